@@ -174,9 +174,9 @@ impl Checker for Durable {
         finding.kind == "lost"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["lost", "failed-but-applied"]);
-        for of in by_key(&seen.operations) {
+        for of in by_key(&history.operations) {
             let key = || key_prefix(of.key);
             let Some(fates) = fates(&of) else {
                 findings.unknown("nothing", || message!("{}no final read succeeded", key()));

@@ -77,9 +77,9 @@ impl Checker for EchoChecker {
         true
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut judgement = Judgement::new(Verdict::Valid);
-        let answered = seen.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
+        let answered = history.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
         if answered.clone().next().is_none() {
             judgement.unknown("nothing", "no request received a response");
         }

@@ -85,10 +85,10 @@ impl Checker for SameLeader {
         "same-leader"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut judgement = Judgement::new(Verdict::Valid);
         let last: Vec<&Operation> =
-            seen.operations.iter().filter(|operation| operation.input == FINALLY).collect();
+            history.operations.iter().filter(|operation| operation.input == FINALLY).collect();
         let answer = |operation: &&Operation| {
             Some((operation.node.clone()?, operation.output.get(1)?.as_str()?.to_owned()))
         };

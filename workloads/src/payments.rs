@@ -100,8 +100,8 @@ impl Workload for Payments {
     }
 }
 
-fn succeeded<'a>(seen: &'a HistoryView<'_>, f: &'a str) -> impl DoubleEndedIterator<Item = &'a Operation> {
-    seen.operations.iter().filter(move |operation| operation.f == f && operation.outcome == Outcome::Ok)
+fn succeeded<'a>(history: &'a HistoryView<'_>, f: &'a str) -> impl DoubleEndedIterator<Item = &'a Operation> {
+    history.operations.iter().filter(move |operation| operation.f == f && operation.outcome == Outcome::Ok)
 }
 
 fn confirmed(read: &Operation) -> impl Iterator<Item = (u64, u64)> {
@@ -121,11 +121,11 @@ impl Checker for NoDoubleSpend {
         "no-double-spend"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["double-spend"]);
         let mut first = BTreeMap::new();
         let mut reported = BTreeSet::new();
-        for read in succeeded(seen, "ledger") {
+        for read in succeeded(history, "ledger") {
             for (coin, to) in confirmed(read) {
                 let (other, earlier) = *first.entry(coin).or_insert((to, read));
                 if other != to && reported.insert(coin) {
@@ -159,18 +159,18 @@ impl Checker for LedgerGrows {
         true
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["never-confirmed"]);
-        let due_ns = succeeded(seen, "pay")
+        let due_ns = succeeded(history, "pay")
             .next_back()
             .map_or(u64::MAX, |last| last.invoked_ns.saturating_add(CONFIRM_NS));
-        let last: BTreeMap<_, _> = succeeded(seen, "ledger")
+        let last: BTreeMap<_, _> = succeeded(history, "ledger")
             .filter(|read| read.invoked_ns >= due_ns)
             .map(|read| (&read.node, read))
             .collect();
         for read in last.values() {
             let coins: BTreeMap<u64, u64> = confirmed(read).collect();
-            if let Some(lost) = succeeded(seen, "pay")
+            if let Some(lost) = succeeded(history, "pay")
                 .find(|pay| payment(&pay.input).is_some_and(|(coin, _)| !coins.contains_key(&coin)))
             {
                 findings.broken("never-confirmed", || {

@@ -330,10 +330,10 @@ impl Checker for LostWrites {
         "lost-writes"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
-        let faults = fault_windows(seen.events);
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
+        let faults = fault_windows(history.events);
         let Fates { acknowledged, lost, unexpected, unread, late, disputed, unconfirmed, unjudged, .. } =
-            Fates::new(seen.events, &seen.operations, &faults);
+            Fates::new(history.events, &history.operations, &faults);
         let mut judgement = Judgement::new(Verdict::Valid);
 
         // Group the lost writes by fault and by node, so that a few reasons can describe all of them.
@@ -374,7 +374,7 @@ impl Checker for LostWrites {
             judgement.broken("unexpected", reason);
         }
         if unread > 0 {
-            judgement.unknown("unread", describe_unread(unread, acknowledged, &seen.operations));
+            judgement.unknown("unread", describe_unread(unread, acknowledged, &history.operations));
         } else if unjudged > 0 || acknowledged == 0 {
             let found = format!(
                 "{} and {} that could not be checked",

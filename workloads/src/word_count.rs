@@ -93,9 +93,9 @@ impl Checker for SequentialOutput {
         "sequential-output"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["wrong-output"]);
-        let mut jobs = seen
+        let mut jobs = history
             .operations
             .iter()
             .filter(|operation| operation.f == JOB && operation.outcome == Outcome::Ok)

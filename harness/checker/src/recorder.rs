@@ -220,9 +220,9 @@ mod tests {
     use super::*;
 
     #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-    struct Tickets(u64);
+    struct PendingRequests(u64);
 
-    impl SequentialSpec for Tickets {
+    impl SequentialSpec for PendingRequests {
         type Op = &'static str;
         type Output = u64;
 
@@ -238,7 +238,7 @@ mod tests {
 
     /// Two threads take 100 tickets each. Both are inside every operation when they pass the barrier.
     fn race(take: impl Fn(&AtomicU64, &Barrier) -> u64 + Sync) -> Judgement {
-        let recorder = Recorder::<Tickets>::default();
+        let recorder = Recorder::<PendingRequests>::default();
         let last = AtomicU64::new(0);
         let barrier = Barrier::new(2);
         std::thread::scope(|scope| {
@@ -261,10 +261,10 @@ mod tests {
     #[test]
     fn a_lost_update_is_found() {
         let judgement = race(|last, barrier| {
-            let ticket = last.load(SeqCst) + 1;
+            let handle = last.load(SeqCst) + 1;
             barrier.wait();
-            last.store(ticket, SeqCst);
-            ticket
+            last.store(handle, SeqCst);
+            handle
         });
         assert_eq!(judgement.valid, Verdict::Invalid);
         assert!(judgement.reasons()[0].contains("returned 1, but"), "{:?}", judgement.reasons());
@@ -272,17 +272,17 @@ mod tests {
 
     #[test]
     fn an_operation_that_never_returns_takes_effect_at_most_once() {
-        for (ticket, expected) in [(1, Verdict::Valid), (2, Verdict::Valid), (3, Verdict::Invalid)] {
-            let recorder = Recorder::<Tickets>::default();
+        for (handle, expected) in [(1, Verdict::Valid), (2, Verdict::Valid), (3, Verdict::Invalid)] {
+            let recorder = Recorder::<PendingRequests>::default();
             drop(recorder.invoke("take"));
-            recorder.record("take", || ticket);
-            assert_eq!(recorder.check(&Budget::default()).valid, expected, "{ticket}");
+            recorder.record("take", || handle);
+            assert_eq!(recorder.check(&Budget::default()).valid, expected, "{handle}");
         }
     }
 
     #[test]
     #[should_panic(expected = "the history is unknown")]
     fn an_empty_history_does_not_pass() {
-        Recorder::<Tickets>::default().assert_linearizable();
+        Recorder::<PendingRequests>::default().assert_linearizable();
     }
 }

@@ -123,31 +123,32 @@ impl Deployment {
         file: &Arc<Description>,
         common: &Values,
         site: &Site,
-        places: &[NodeEnvironment],
+        environments: &[NodeEnvironment],
         placement: Option<Weak<dyn Placement>>,
     ) -> Self {
-        let cast = file.cast(places.len() as u16);
+        let cast = file.cast(environments.len() as u16);
         let roles: BTreeMap<NodeId, &Role> =
             cast.iter().flat_map(|(role, nodes)| nodes.iter().map(|node| (*node, *role))).collect();
         let protocol_error = Arc::<OnceLock<String>>::default();
-        let member = |place: &NodeEnvironment| {
+        let member = |environment: &NodeEnvironment| {
             let mut member = Member::new(
-                place,
-                roles.get(&place.node).unwrap_or(&&file.roles[0]),
+                environment,
+                roles.get(&environment.node).unwrap_or(&&file.roles[0]),
                 common,
                 file.has_peer_port(),
             );
-            member.values.extend(names(site, place.node));
+            member.values.extend(names(site, environment.node));
             member.add_lists(file, &roles);
             match Access::load(file, &member.on_controller(&common["directory"])) {
                 Ok(access) => member.access = Arc::new(access),
                 Err(error) => drop(protocol_error.set(error.to_string())),
             }
-            (place.node, member)
+            (environment.node, member)
         };
-        let members = BTreeMap::from_iter(places.iter().map(member));
-        let proxies =
-            BTreeMap::from_iter(places.iter().filter_map(|place| Some((place.node, place.client_proxy?))));
+        let members = BTreeMap::from_iter(environments.iter().map(member));
+        let proxies = BTreeMap::from_iter(
+            environments.iter().filter_map(|environment| Some((environment.node, environment.client_proxy?))),
+        );
         let proxied_members =
             proxies.keys().map(|node| (*node, members[node].behind_proxy(file, &roles, &proxies))).collect();
         Self {
@@ -274,18 +275,20 @@ impl Deployment {
 }
 
 impl Member {
-    fn new(place: &NodeEnvironment, role: &Role, common: &Values, has_peer_port: bool) -> Self {
-        let node = place.node;
-        let client = place.listen;
-        let listen = shifted(place.listen, has_peer_port.into());
-        let nodes: Vec<String> = place.nodes.iter().map(NodeId::to_string).collect();
+    fn new(environment: &NodeEnvironment, role: &Role, common: &Values, has_peer_port: bool) -> Self {
+        let node = environment.node;
+        let client = environment.listen;
+        let listen = shifted(environment.listen, has_peer_port.into());
+        let nodes: Vec<String> = environment.nodes.iter().map(NodeId::to_string).collect();
         let mut values = common.clone();
-        values.extend(place.uploads().map(|uploads| ("directory".to_owned(), uploads.display().to_string())));
+        values.extend(
+            environment.uploads().map(|uploads| ("directory".to_owned(), uploads.display().to_string())),
+        );
         values.extend(named([
             ("id", &node),
             ("number", &node.number()),
             ("index", &node.index()),
-            ("token", &place.token),
+            ("token", &environment.token),
         ]));
         values.extend(named([
             ("host", &client.ip()),
@@ -299,9 +302,9 @@ impl Member {
             ("extra_port", &shifted(client, 2).port()),
         ]));
         values.extend(named([("nodes", &nodes.join(",")), ("node_count", &nodes.len())]));
-        values.extend(named([("data", &place.data.display()), ("log", &place.log.display())]));
+        values.extend(named([("data", &environment.data.display()), ("log", &environment.log.display())]));
         let mut member = Self {
-            place: place.clone(),
+            place: environment.clone(),
             role: role.clone(),
             values,
             access: Arc::default(),

@@ -48,11 +48,11 @@ pub(crate) enum Inbound {
     /// A peer's message.
     Message { from: NodeId, message: Payload },
     /// A client's request.
-    Request { ticket: RequestHandle, request: Body },
+    Request { handle: RequestHandle, request: Body },
     /// A request for the node's status.
-    Status { ticket: RequestHandle },
+    Status { handle: RequestHandle },
     /// A request for the node's state machine and the length of its log.
-    Inspect { ticket: RequestHandle },
+    Inspect { handle: RequestHandle },
     /// The outcome of an HTTP call of the node.
     HttpReply { call: u64, outcome: Result<u16, HttpCallError> },
 }
@@ -63,9 +63,9 @@ pub(crate) enum Outbound {
     /// A message to a peer.
     Send { to: NodeId, message: Payload },
     /// The reply to a request.
-    Reply { ticket: RequestHandle, result: Result<Body, ErrorReply> },
+    Reply { handle: RequestHandle, result: Result<Body, ErrorReply> },
     /// The reply to a request for the status.
-    Status { ticket: RequestHandle, status: Status, fsyncs: u64 },
+    Status { handle: RequestHandle, status: Status, fsyncs: u64 },
     /// An event for the history.
     NodeEvent(NodeEvent),
     /// An HTTP call to the external service.
@@ -209,23 +209,23 @@ impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> NodeLoop<D, O> {
     fn take(&mut self, input: Inbound) -> Result<(), HostError> {
         match input {
             Inbound::Message { from, message } => self.step(Input::Message { from, message }),
-            Inbound::Request { ticket, request } => match self.program.read_request(&request) {
-                Ok(request) => self.step(Input::Request { ticket, request }),
+            Inbound::Request { handle, request } => match self.program.read_request(&request) {
+                Ok(request) => self.step(Input::Request { handle, request }),
                 Err(refusal) => {
-                    self.queue(Pending::Out(Outbound::Reply { ticket, result: Err(refusal) }));
+                    self.queue(Pending::Out(Outbound::Reply { handle, result: Err(refusal) }));
                     Ok(())
                 }
             },
             Inbound::HttpReply { call, outcome } => self.step(Input::HttpReply { call, outcome }),
-            Inbound::Inspect { ticket } => {
+            Inbound::Inspect { handle } => {
                 let result = Ok(Body::new(&InspectBody { inspection: self.process.inspect() }));
-                self.queue(Pending::Out(Outbound::Reply { ticket, result }));
+                self.queue(Pending::Out(Outbound::Reply { handle, result }));
                 Ok(())
             }
-            Inbound::Status { ticket } => {
+            Inbound::Status { handle } => {
                 let status = self.process.status();
                 let fsyncs = self.storage.fsyncs();
-                self.queue(Pending::Out(Outbound::Status { ticket, status, fsyncs }));
+                self.queue(Pending::Out(Outbound::Status { handle, status, fsyncs }));
                 Ok(())
             }
         }
@@ -260,9 +260,9 @@ impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> NodeLoop<D, O> {
                 }
                 // To itself, or to a node that does not exist.
                 Effect::Send { .. } => {}
-                Effect::Reply { ticket, result } => {
+                Effect::Reply { handle, result } => {
                     let result = result.map(|reply| reply.body());
-                    self.queue(Pending::Out(Outbound::Reply { ticket, result }));
+                    self.queue(Pending::Out(Outbound::Reply { handle, result }));
                 }
                 Effect::Trace { event, detail } => self.queue(Pending::Trace { event, detail }),
                 Effect::NodeEvent(event) => self.queue(Pending::Out(Outbound::NodeEvent(*event))),

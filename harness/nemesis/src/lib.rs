@@ -3,7 +3,7 @@
 //! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
 //!
 //! A [`Schedule`] is a list of timed [`Fault`]s for a cluster of a given size. It is [generated](generate)
-//! from a seed and a [`Profile`] and saved with the run, so that two targets can be tested with the same
+//! from a seed and a [`FaultSelection`] and saved with the run, so that two targets can be tested with the same
 //! faults. A fault may target a role instead of specific nodes, in which case the role is resolved when the
 //! fault starts ([`Fault::resolve`]). A fault may also wait for a trigger, such as a new leader. [`compose`]
 //! combines the effects of several faults on one link.
@@ -41,7 +41,7 @@ pub use fault::parts::{CutMode, Injection, Link, LinkChange, Role, Roles, Target
 pub use fault::selection::NodeSelection;
 pub use generate::aim::GroupFault;
 pub use generate::presets::Preset;
-pub use generate::profile::{Profile, ProfileError};
+pub use generate::selection::{FaultSelection, FaultSelectionError};
 pub use generate::{GuaranteedFaults, RequiredLoadTime, generate, generate_for, needed_ms};
 pub use injection::absences::RemovedMembers;
 pub use injection::injector::Injector;
@@ -62,8 +62,8 @@ pub use schedule::until::HealTrigger;
 pub use schedule::wait::{RecoveryWaitOutcome, WaitCondition};
 pub use schedule::{Schedule, TimedFault};
 pub use steps::{ScriptStep, StepError, StepStart};
-pub use system::pace::SystemTiming;
+pub use system::cluster::ClusterUnderTest;
 pub use system::scope::{AllowedFaults, UnsupportedFaultError};
-pub use system::subject::ClusterUnderTest;
 pub use system::support::{FaultCapabilities, UpgradeSupport};
+pub use system::timing::SystemTiming;
 pub use system::variants::SupportedFaultVariants;

@@ -50,10 +50,10 @@ pub enum Effect<E: EffectTypes> {
         /// The message, which is sent as JSON between real processes.
         message: E::Message,
     },
-    /// Reply to a client's request. Only the first reply for each ticket is delivered.
+    /// Reply to a client's request. Only the first reply for each handle is delivered.
     Reply {
-        /// The ticket with which the request arrived.
-        ticket: RequestHandle,
+        /// The handle with which the request arrived.
+        handle: RequestHandle,
         /// The response or error.
         result: Result<E::Reply, ErrorReply>,
     },
@@ -143,13 +143,13 @@ impl<E: EffectTypes> Effects<E> {
     }
 
     /// Replies to a request with an error; see [`Effect::Reply`].
-    pub fn refuse(&mut self, ticket: RequestHandle, code: ErrorCode, text: impl Into<String>) {
-        self.reply(ticket, Err(ErrorReply::new(code, text)));
+    pub fn refuse(&mut self, handle: RequestHandle, code: ErrorCode, text: impl Into<String>) {
+        self.reply(handle, Err(ErrorReply::new(code, text)));
     }
 
     /// Replies to a client's request; see [`Effect::Reply`].
-    pub fn reply(&mut self, ticket: RequestHandle, result: Result<E::Reply, ErrorReply>) {
-        self.list.push(Effect::Reply { ticket, result });
+    pub fn reply(&mut self, handle: RequestHandle, result: Result<E::Reply, ErrorReply>) {
+        self.list.push(Effect::Reply { handle, result });
     }
 
     /// Sets a timer, replacing any timer with the same name; see [`Effect::SetTimer`].
@@ -238,8 +238,8 @@ impl<E: EffectTypes> Effects<E> {
         for effect in core.drain() {
             let own = match effect {
                 Effect::Send { to, message: said } => Effect::Send { to, message: message(said) },
-                Effect::Reply { ticket, result } => {
-                    reply(self, ticket, result);
+                Effect::Reply { handle, result } => {
+                    reply(self, handle, result);
                     continue;
                 }
                 Effect::SetTimer { timer: name, after } => Effect::SetTimer { timer: timer(name), after },

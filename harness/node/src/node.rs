@@ -207,7 +207,7 @@ pub enum Input<N: Node> {
     /// A client's request arrived.
     Request {
         /// Identifies the request. Pass it to [`Effects::reply`].
-        ticket: RequestHandle,
+        handle: RequestHandle,
         /// The parsed request, of a type that the node supports.
         request: N::Request,
     },

@@ -73,8 +73,9 @@ impl ThemeColour {
 
 /// The declarations of all variables, for the light or the dark scheme.
 fn declarations(dark: bool) -> String {
-    let declare =
-        |ink: &ThemeColour| format!("--{}:#{:06x};", ink.name, if dark { ink.dark } else { ink.light });
+    let declare = |colour: &ThemeColour| {
+        format!("--{}:#{:06x};", colour.name, if dark { colour.dark } else { colour.light })
+    };
     ALL.iter().map(declare).collect()
 }
 

@@ -41,15 +41,15 @@ pub fn dry_run(
     let has_link_faults = settings.schedule.faults.iter().any(|timed| timed.fault.kind().is_of_links());
 
     // Each node gets a section: how it is started at its site, and then the other commands that concern it.
-    let node_section = |place: &NodeEnvironment| {
-        let node = place.node;
-        let index = place.node.index();
+    let node_section = |environment: &NodeEnvironment| {
+        let node = environment.node;
+        let index = environment.node.index();
         let commands = target
             .setup()
             .commands(node)
             .into_iter()
             .map(|(what, launch)| format!("{what}: {}", words(&launch)));
-        let start = format!("start: {}", words(&target.launch_spec(place)));
+        let start = format!("start: {}", words(&target.launch_spec(environment)));
         let (heading, lines) = match &site {
             Site::Hosts(plan) => (
                 format!("{node} on {}", split_host(&plan.hosts[index]).0),
@@ -122,8 +122,8 @@ fn stand_ins(target: &dyn Target, site: &Site, nodes: &[NodeId]) -> Vec<NodeEnvi
 }
 
 /// Replaces the stand-ins.
-fn with_names(line: &str, places: &[NodeEnvironment], site: &Site) -> String {
-    let unknown = places.iter().filter(|place| place.listen.ip().to_string().starts_with("192.0.2.1"));
+fn with_names(line: &str, environments: &[NodeEnvironment], site: &Site) -> String {
+    let unknown = environments.iter().filter(|place| place.listen.ip().to_string().starts_with("192.0.2.1"));
     unknown.fold(line.replace("/dev/null/RUN", "RUN"), |line, place| {
         let name = match site {
             Site::Hosts(plan) => split_host(&plan.hosts[place.node.index()]).0.to_owned(),

@@ -70,7 +70,7 @@ impl Node for Sensor {
 
     fn step(&mut self, input: Input<Self>, _: &mut Env, out: &mut Effects<Self>) {
         match input {
-            Input::Request { ticket, request } => out.reply(ticket, Ok(request)),
+            Input::Request { handle, request } => out.reply(handle, Ok(request)),
             Input::HttpReply { call, outcome } => {
                 out.node_event(match outcome {
                     Ok(status) => NodeEvent::new(1, NodeEventKind::Ok, "post", status),

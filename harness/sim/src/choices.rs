@@ -53,8 +53,8 @@ impl SimSettings {
 
 /// The usual latencies, without the rare long ones, in microseconds.
 fn range(latency: &Latency) -> String {
-    let Latency { least_ns, spread_ns, .. } = latency;
-    format!("{}-{}", least_ns / 1_000, least_ns.saturating_add(*spread_ns) / 1_000)
+    let Latency { min_ns, spread_ns, .. } = latency;
+    format!("{}-{}", min_ns / 1_000, min_ns.saturating_add(*spread_ns) / 1_000)
 }
 
 #[cfg(test)]

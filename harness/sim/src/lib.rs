@@ -66,8 +66,12 @@ pub struct RecordingOptions {
 pub type SimulateFn = fn(&SimSettings, &dyn Workload, RecordingOptions) -> SimRun;
 
 /// Runs one test with nodes of type `N`.
-pub fn simulate<N: Node>(settings: &SimSettings, workload: &dyn Workload, watch: RecordingOptions) -> SimRun {
-    simulate_program(program::<N>(), settings, workload, watch)
+pub fn simulate<N: Node>(
+    settings: &SimSettings,
+    workload: &dyn Workload,
+    recording: RecordingOptions,
+) -> SimRun {
+    simulate_program(program::<N>(), settings, workload, recording)
 }
 
 /// Runs one test with the processes of any program.
@@ -75,7 +79,7 @@ pub fn simulate_program(
     program: &dyn Program,
     settings: &SimSettings,
     workload: &dyn Workload,
-    watch: RecordingOptions,
+    recording: RecordingOptions,
 ) -> SimRun {
-    world::World::new(program, settings, workload, watch).run()
+    world::World::new(program, settings, workload, recording).run()
 }

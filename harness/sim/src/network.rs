@@ -360,7 +360,7 @@ mod tests {
     const LINK: Link = Link { from: NodeId::new(1), to: NodeId::new(2) };
 
     fn network() -> Network<char> {
-        let latency = Latency { least_ns: 100_000, spread_ns: 0, tail: 0.0, tail_ns: 0 };
+        let latency = Latency { min_ns: 100_000, spread_ns: 0, tail: 0.0, tail_ns: 0 };
         Network::new(2, latency, Rng::new(1, Purpose::Network))
     }
 

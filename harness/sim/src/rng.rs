@@ -80,6 +80,6 @@ impl Rng {
         let spread = self.up_to(latency.spread_ns);
         // Rarely, an operation takes much longer.
         let tail = if self.chance(latency.tail) { self.up_to(latency.tail_ns) } else { 0 };
-        latency.least_ns.saturating_add(spread).saturating_add(tail)
+        latency.min_ns.saturating_add(spread).saturating_add(tail)
     }
 }

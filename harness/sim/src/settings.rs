@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Latency {
     /// The minimum latency, in nanoseconds.
-    pub least_ns: u64,
+    pub min_ns: u64,
     /// The maximum jitter, in nanoseconds.
     pub spread_ns: u64,
     /// The probability of an additional long delay, 0 to 1.
@@ -26,15 +26,15 @@ pub struct Latency {
 impl Latency {
     /// A latency that is uniformly distributed from `min` to `max` microseconds, without long delays.
     pub const fn micros(min: u64, max: u64) -> Self {
-        Self { least_ns: min * 1_000, spread_ns: (max - min) * 1_000, tail: 0.0, tail_ns: 0 }
+        Self { min_ns: min * 1_000, spread_ns: (max - min) * 1_000, tail: 0.0, tail_ns: 0 }
     }
 
     /// The largest part of a latency: an hour.
     const MAX_NS: u64 = 3_600_000_000_000;
 
     fn is_possible(&self) -> bool {
-        let Self { least_ns, spread_ns, tail, tail_ns } = *self;
-        least_ns.max(spread_ns).max(tail_ns) <= Self::MAX_NS && (0.0..=1.0).contains(&tail)
+        let Self { min_ns, spread_ns, tail, tail_ns } = *self;
+        min_ns.max(spread_ns).max(tail_ns) <= Self::MAX_NS && (0.0..=1.0).contains(&tail)
     }
 }
 

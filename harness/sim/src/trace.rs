@@ -12,8 +12,8 @@ pub(crate) struct Tracer {
 }
 
 impl Tracer {
-    pub(crate) fn new(watch: RecordingOptions) -> Self {
-        Self { events: watch.trace.then(Vec::new) }
+    pub(crate) fn new(recording: RecordingOptions) -> Self {
+        Self { events: recording.trace.then(Vec::new) }
     }
 
     /// Adds an event. It is created only if the trace is kept.

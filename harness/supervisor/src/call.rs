@@ -22,14 +22,14 @@ const RENAMEAT: i64 = if cfg!(target_arch = "x86_64") { 264 } else { 38 };
 pub(crate) const HANDOVER_FLAG: i32 = libc::MSG_DONTROUTE;
 
 /// The rules for these things.
-pub(crate) fn rules(watched: InterceptOptions) -> Vec<Rule> {
-    let mut rules = if watched.clock { clock::rules() } else { Vec::new() };
+pub(crate) fn rules(intercept: InterceptOptions) -> Vec<Rule> {
+    let mut rules = if intercept.clock { clock::rules() } else { Vec::new() };
     rules.extend(interruptions::rules());
-    if watched.stalls {
+    if intercept.stalls {
         rules.extend(stalls::rules());
     }
     // A thread may stall before each step.
-    let has_steps = watched.steps || watched.stalls;
+    let has_steps = intercept.steps || intercept.stalls;
     if has_steps {
         rules.extend([libc::SYS_sendto, libc::SYS_sendmmsg].map(Rule::always));
         let is_not_handover = Condition { is_negated: true, ..Condition::has_flag(2, HANDOVER_FLAG) };
@@ -37,7 +37,7 @@ pub(crate) fn rules(watched: InterceptOptions) -> Vec<Rule> {
         rules.extend([RENAMEAT, libc::SYS_renameat2, libc::SYS_unlinkat].map(Rule::always));
         rules.extend([RENAME, UNLINK].into_iter().flatten().map(Rule::always));
     }
-    if watched.files || has_steps {
+    if intercept.files || has_steps {
         let syncs = [libc::SYS_fsync, libc::SYS_fdatasync, libc::SYS_sync, libc::SYS_syncfs];
         for number in WRITES.into_iter().chain(syncs) {
             // A write to a socket matters only as a step.
@@ -50,7 +50,7 @@ pub(crate) fn rules(watched: InterceptOptions) -> Vec<Rule> {
             rules.push(Rule::always(open).only_if(Condition::has_flag(1, libc::O_TRUNC)));
         }
     }
-    if watched.files {
+    if intercept.files {
         rules.push(Rule::always(libc::SYS_msync).only_if(Condition::has_flag(2, libc::MS_SYNC)));
         rules.push(Rule::always(libc::SYS_mmap).only_if(Condition::has_flag(3, libc::MAP_SHARED)));
         rules.push(Rule::always(libc::SYS_mprotect).only_if(Condition::has_flag(2, libc::PROT_WRITE)));

@@ -149,7 +149,7 @@ pub(crate) struct State {
     pub interruptions: Interruptions,
     pub steps: Steps,
     data: DataDirectory,
-    watched: InterceptOptions,
+    intercept: InterceptOptions,
     faults: BTreeMap<u64, InForce>,
     /// Present if the clock is watched.
     patch: Option<Patch>,
@@ -166,15 +166,15 @@ pub(crate) struct State {
 }
 
 impl State {
-    pub(crate) fn new(data: &DataDirectory, watched: InterceptOptions) -> Result<Self, SupervisorError> {
+    pub(crate) fn new(data: &DataDirectory, intercept: InterceptOptions) -> Result<Self, SupervisorError> {
         Ok(Self {
-            unsynced: Unsynced::new(data, watched.directories),
+            unsynced: Unsynced::new(data, intercept.directories),
             interruptions: Interruptions::default(),
             steps: Steps::default(),
             data: data.clone(),
-            watched,
+            intercept,
             faults: BTreeMap::new(),
-            patch: watched.clock.then(Patch::new).transpose()?,
+            patch: intercept.clock.then(Patch::new).transpose()?,
             unpatched: None,
             unshortened: None,
             file_times: FileTimes::default(),
@@ -246,15 +246,15 @@ impl State {
         self.unsynced.note_return(caller);
         let call = Call::new(notification.number, notification.arguments);
         let is_stopped = self.faults.values().any(|fault| fault.effect.point.is_some());
-        if is_stopped || (self.watched.steps && since.is_none() && self.stops_before(call, caller)) {
+        if is_stopped || (self.intercept.steps && since.is_none() && self.stops_before(call, caller)) {
             return Ok(Decision::Wait(Instant::now() + HOLD));
         }
         match call {
             // Crash points alone need no undo log.
             Call::Write(_) | Call::Allocate { .. } | Call::Resize { .. } | Call::Sync { .. }
-                if !self.watched.files =>
+                if !self.intercept.files =>
             {
-                if self.watched.steps {
+                if self.intercept.steps {
                     // Without an undo log, nothing depends on seeing the call.
                     let _ = self.only_observe(caller, call);
                 }
@@ -290,7 +290,7 @@ impl State {
             Call::SetSignalAction { signal, address } => {
                 let is_risky = self.interruptions.note_action(caller, signal, address);
                 if is_risky && notification.is_interruptible {
-                    restarts::enable(caller, self.watched);
+                    restarts::enable(caller, self.intercept);
                 }
                 Ok(CONTINUE)
             }

@@ -91,17 +91,17 @@ impl Supervisor {
     /// # Errors
     /// Fails if the directory is not a valid [`DataDirectory`], or if this machine cannot intercept the
     /// requested calls.
-    pub fn start(data: &Path, watched: InterceptOptions) -> Result<Self, SupervisorError> {
-        let data = if watched.files {
+    pub fn start(data: &Path, intercept: InterceptOptions) -> Result<Self, SupervisorError> {
+        let data = if intercept.files {
             DataDirectory::open(data)?
-        } else if watched.steps {
+        } else if intercept.steps {
             DataDirectory::observed(data)?
         } else {
             DataDirectory::unused()
         };
         let (outer, inner) = UnixDatagram::pair()?;
-        let entrance = AttachHandle::new(outer, watched)?;
-        let state = Arc::new(Mutex::new(State::new(&data, watched)?));
+        let entrance = AttachHandle::new(outer, intercept)?;
+        let state = Arc::new(Mutex::new(State::new(&data, intercept)?));
         let shared = Arc::clone(&state);
         let thread = thread::Builder::new().name("supervisor".to_owned());
         let thread = thread.spawn(move || service::serve(&inner, &shared))?;

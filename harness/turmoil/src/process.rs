@@ -35,7 +35,7 @@ pub(crate) struct Job {
     pub test: String,
     pub workload: String,
     pub settings: SimSettings,
-    pub watch: RecordingOptions,
+    pub recording: RecordingOptions,
 }
 
 impl Job {
@@ -129,7 +129,7 @@ impl Launcher {
             serde_json::from_slice(&json).context("cannot read the result of the simulation")?;
         let run = result.map_err(anyhow::Error::msg)?;
         let output = || output().map(|text| text.trim_start_matches("\nrunning 1 test\n").to_owned());
-        Ok(SimRun { output: if job.watch.trace { output()? } else { String::new() }, ..run })
+        Ok(SimRun { output: if job.recording.trace { output()? } else { String::new() }, ..run })
     }
 }
 

@@ -24,9 +24,9 @@ pub fn target<S: Service>() -> TargetEntry {
         turn: AtomicU64::new(0),
         launcher: Launcher::for_this_thread(),
         run: |job, workload, fail| {
-            let Job { settings, watch, .. } = job;
+            let Job { settings, recording, .. } = job;
             sandbox::run(settings.seed, S::STEP_LIMIT, fail, || {
-                cluster::run::<S>(settings, workload(), *watch).map_err(|error| error.to_string())
+                cluster::run::<S>(settings, workload(), *recording).map_err(|error| error.to_string())
             })
         },
     };
@@ -122,11 +122,11 @@ impl Simulator for Turmoil {
         settings: &SimSettings,
         name: &str,
         _: &dyn Workload,
-        watch: RecordingOptions,
+        recording: RecordingOptions,
     ) -> anyhow::Result<SimRun> {
         let test = self.test();
         let workload = name.to_owned();
-        self.launcher.run(&Job { test, workload, settings: settings.clone(), watch })
+        self.launcher.run(&Job { test, workload, settings: settings.clone(), recording })
     }
 
     fn take_over(&self, catalog: &Catalog) -> bool {

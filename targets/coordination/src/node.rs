@@ -132,7 +132,7 @@ impl Node for Coordination {
                 let mut part = Effects::new();
                 match input {
                     Input::Message { from, message } => member.on_message(from, message, env, &mut part),
-                    Input::Request { ticket, request } => member.on_request(ticket, request, env, &mut part),
+                    Input::Request { handle, request } => member.on_request(handle, request, env, &mut part),
                     Input::Timer(Timer::Member(timer)) => member.on_timer(timer, env, &mut part),
                     // A member makes no HTTP calls and has no agent's timer.
                     Input::Timer(Timer::Agent(_)) | Input::HttpReply { .. } => {}
@@ -141,7 +141,7 @@ impl Node for Coordination {
             }
             Part::Agent(agent) => match input {
                 Input::Message { from, message } => agent.on_message(from, message, env, out),
-                Input::Request { ticket, request } => agent.on_request(ticket, request, env, out),
+                Input::Request { handle, request } => agent.on_request(handle, request, env, out),
                 Input::Timer(Timer::Agent(timer)) => agent.on_timer(timer, env, out),
                 Input::Timer(Timer::Member(_)) | Input::HttpReply { .. } => {}
             },

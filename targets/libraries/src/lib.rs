@@ -137,8 +137,8 @@ impl<L: Library> Node for LibraryNode<L> {
 
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>) {
         match input {
-            Input::Request { ticket, request } => {
-                self.library.propose(self.clients.open(ticket, request, env.now()))
+            Input::Request { handle, request } => {
+                self.library.propose(self.clients.open(handle, request, env.now()))
             }
             Input::Message { from, message } => self.library.receive(from, message),
             Input::Timer(Tick) => {
@@ -152,9 +152,9 @@ impl<L: Library> Node for LibraryNode<L> {
         }
         for command in self.library.drain(out) {
             if let Some((id, outcome)) = self.machine.apply(command.as_ref())
-                && let Some(ticket) = self.clients.close(id)
+                && let Some(handle) = self.clients.close(id)
             {
-                out.reply(ticket, outcome);
+                out.reply(handle, outcome);
             }
         }
     }

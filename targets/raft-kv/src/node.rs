@@ -103,32 +103,32 @@ impl Node for RaftKv {
             Input::Timer(timer) => Event::Timer(timer),
             // It makes no HTTP calls.
             Input::HttpReply { .. } => return,
-            Input::Request { ticket, request: Request::Leader(LeaderRequest::ClusterLeader) } => {
+            Input::Request { handle, request: Request::Leader(LeaderRequest::ClusterLeader) } => {
                 let answer = LeaderResponse::new(self.raft.leader(), self.raft.term());
-                return out.reply(ticket, answer.map(RaftKvResponse::Leader));
+                return out.reply(handle, answer.map(RaftKvResponse::Leader));
             }
-            Input::Request { ticket, request: Request::Scan(request) } => {
+            Input::Request { handle, request: Request::Scan(request) } => {
                 let query = RangeQuery::new(request, &self.raft.machine().values, self.scan_bugs);
-                Event::Request(ticket, Op::Query(Query::Scan(Box::new(query))))
+                Event::Request(handle, Op::Query(Query::Scan(Box::new(query))))
             }
-            Input::Request { ticket, request: Request::Txn(request) } => {
+            Input::Request { handle, request: Request::Txn(request) } => {
                 if request.txn.iter().any(MicroOp::is_malformed) {
                     return out
-                        .reply(ticket, Err(ErrorReply::new(ErrorCode::MalformedRequest, EXPECTED_RANGE)));
+                        .reply(handle, Err(ErrorReply::new(ErrorCode::MalformedRequest, EXPECTED_RANGE)));
                 }
                 let begun = self.proposer.begin(request.txn, &self.raft.machine().values);
                 match begun.map(|proposal| bounded(Command::Txn(Box::new(proposal)))) {
-                    Ok(Ok(op)) => Event::Request(ticket, op),
-                    Ok(Err(refusal)) => return out.reply(ticket, Err(refusal)),
-                    Err(response) => return out.reply(ticket, response.into_answer()),
+                    Ok(Ok(op)) => Event::Request(handle, op),
+                    Ok(Err(refusal)) => return out.reply(handle, Err(refusal)),
+                    Err(response) => return out.reply(handle, response.into_answer()),
                 }
             }
-            Input::Request { ticket, request: Request::Reconfigure(request) } => {
-                Event::Request(ticket, Op::Reconfigure(request))
+            Input::Request { handle, request: Request::Reconfigure(request) } => {
+                Event::Request(handle, Op::Reconfigure(request))
             }
-            Input::Request { ticket, request: Request::Kv(request) } => match op(request) {
-                Ok(op) => Event::Request(ticket, op),
-                Err(refusal) => return out.reply(ticket, Err(refusal)),
+            Input::Request { handle, request: Request::Kv(request) } => match op(request) {
+                Ok(op) => Event::Request(handle, op),
+                Err(refusal) => return out.reply(handle, Err(refusal)),
             },
         };
         self.raft.step(event, &mut Cx::new(env, &mut self.effects));
@@ -200,12 +200,12 @@ fn bounded(command: Command) -> Result<Op<Kv>, ErrorReply> {
 }
 
 /// Converts the protocol's outcome into the store's response.
-fn reply(out: &mut Effects<RaftKv>, ticket: RequestHandle, result: Result<Outcome<Response>, ErrorReply>) {
+fn reply(out: &mut Effects<RaftKv>, handle: RequestHandle, result: Result<Outcome<Response>, ErrorReply>) {
     let result = result.and_then(|outcome| match outcome {
         Outcome::Response(response) => response.into_answer(),
         Outcome::Transferring => Ok(RaftKvResponse::Kv(KvResponse::TransferOk)),
         Outcome::Reconfigured => Ok(RaftKvResponse::Reconfigure(ReconfigureOk {})),
         Outcome::Refused(refusal) => Err(refusal),
     });
-    out.reply(ticket, result);
+    out.reply(handle, result);
 }

@@ -91,7 +91,7 @@ impl<S: StateMachine> Raft<S> {
     fn on_event(&mut self, event: Event<S>, cx: &mut Cx<'_, S>) {
         match event {
             Event::Message(from, message) => self.on_message(from, message, cx),
-            Event::Request(ticket, op) => self.on_request(ticket, op, cx),
+            Event::Request(handle, op) => self.on_request(handle, op, cx),
             Event::Own(command) => self.on_own(command, cx),
             Event::Timer(Timer::Election) => self.on_election_timer(cx),
             Event::Timer(Timer::Heartbeat) => self.on_heartbeat_timer(cx),

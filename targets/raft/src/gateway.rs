@@ -23,7 +23,7 @@ impl<S: StateMachine> Gateway<S> {
             if let (Op::Command(_), Outcome::Response(_)) = (&pending.op, &outcome) {
                 self.acknowledged = seq;
             }
-            cx.out.reply(pending.ticket, Ok(outcome));
+            cx.out.reply(pending.handle, Ok(outcome));
         }
     }
 
@@ -41,23 +41,23 @@ impl<S: StateMachine> Gateway<S> {
                 None => ErrorReply::new(ErrorCode::TemporarilyUnavailable, "no leader is known"),
                 Some(_) => ErrorReply::new(ErrorCode::Timeout, "the leader did not answer"),
             };
-            cx.out.reply(pending.ticket, Err(refusal));
+            cx.out.reply(pending.handle, Err(refusal));
         }
     }
 }
 
 impl<S: StateMachine> Raft<S> {
-    pub(crate) fn on_request(&mut self, ticket: RequestHandle, op: Op<S>, cx: &mut Cx<'_, S>) {
+    pub(crate) fn on_request(&mut self, handle: RequestHandle, op: Op<S>, cx: &mut Cx<'_, S>) {
         if let (Op::Query(query), Reads::Local) = (&op, self.settings.reads)
             && !S::needs_leader(query)
         {
-            return cx.out.reply(ticket, Ok(Outcome::Response(self.machine.query(query))));
+            return cx.out.reply(handle, Ok(Outcome::Response(self.machine.query(query))));
         }
         if self.gateway.pending.len() >= self.settings.max_requests {
             let refusal = ErrorReply::new(ErrorCode::TemporarilyUnavailable, "too many requests are waiting");
-            return cx.out.reply(ticket, Err(refusal));
+            return cx.out.reply(handle, Err(refusal));
         }
-        let seq = self.gateway.add(ticket, op, cx.now());
+        let seq = self.gateway.add(handle, op, cx.now());
         if !self.gateway.is_timer_set {
             self.gateway.is_timer_set = true;
             cx.out.set_timer(Timer::Gateway, GATEWAY_TICK);

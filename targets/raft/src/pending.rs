@@ -22,7 +22,7 @@ pub(crate) struct Gateway<S: StateMachine> {
 
 #[derive(Debug)]
 pub(crate) struct Pending<S: StateMachine> {
-    pub ticket: RequestHandle,
+    pub handle: RequestHandle,
     pub op: Op<S>,
     pub since: Time,
     pub sent: Option<Sent>,
@@ -67,12 +67,12 @@ impl<S: StateMachine> Gateway<S> {
         self.pending.remove(&seq)
     }
 
-    pub fn add(&mut self, ticket: RequestHandle, op: Op<S>, now: Time) -> u64 {
+    pub fn add(&mut self, handle: RequestHandle, op: Op<S>, now: Time) -> u64 {
         self.last_seq += 1;
         if matches!(op, Op::Command(_)) {
             self.commands.insert(self.last_seq);
         }
-        self.pending.insert(self.last_seq, Pending { ticket, op, since: now, sent: None });
+        self.pending.insert(self.last_seq, Pending { handle, op, since: now, sent: None });
         self.last_seq
     }
 

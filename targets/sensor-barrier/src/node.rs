@@ -107,7 +107,7 @@ impl Node for SensorBarrier {
                 let mut part = Effects::new();
                 match input {
                     Input::Message { from, message } => member.on_message(from, message, env, &mut part),
-                    Input::Request { ticket, request } => member.on_request(ticket, request, env, &mut part),
+                    Input::Request { handle, request } => member.on_request(handle, request, env, &mut part),
                     Input::Timer(Timer::Member(timer)) => member.on_timer(timer, env, &mut part),
                     // A member makes no HTTP calls and has no sensor's timer.
                     Input::Timer(Timer::Sensor(_)) | Input::HttpReply { .. } => {}
@@ -118,9 +118,9 @@ impl Node for SensorBarrier {
                 let mut part = Effects::new();
                 match input {
                     Input::Message { from, message } => sensor.on_message(from, message, env, &mut part),
-                    Input::Request { ticket, .. } => {
+                    Input::Request { handle, .. } => {
                         let text = "sensors do not accept clients; connect to a member of the ensemble";
-                        out.reply(ticket, Err(ErrorReply::new(ErrorCode::NotSupported, text)));
+                        out.reply(handle, Err(ErrorReply::new(ErrorCode::NotSupported, text)));
                     }
                     Input::Timer(Timer::Sensor(timer)) => sensor.on_timer(timer, env, &mut part),
                     Input::Timer(Timer::Member(_)) => {}

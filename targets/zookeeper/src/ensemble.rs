@@ -89,10 +89,10 @@ impl Setup for ZookeeperBackedTarget {
 
     fn start_companion(
         &self,
-        places: &[NodeEnvironment],
+        environments: &[NodeEnvironment],
         _: Option<Weak<dyn Placement>>,
     ) -> io::Result<Option<CompanionHandle>> {
-        let places: Vec<EndpointConfig> = places
+        let environments: Vec<EndpointConfig> = environments
             .iter()
             .filter(|place| Self::is_server(place.node))
             .map(|place| EndpointConfig {
@@ -105,10 +105,10 @@ impl Setup for ZookeeperBackedTarget {
                 token: place.token.clone(),
             })
             .collect();
-        let endpoints = places.iter().map(|place| (place.listen, place.server)).collect();
+        let endpoints = environments.iter().map(|place| (place.listen, place.server)).collect();
         *self.endpoints.lock().unwrap_or_else(PoisonError::into_inner) = endpoints;
         let sync_reads = self.settings.options.get("reads").is_none_or(|reads| reads != "local");
-        Ok(Some(Box::new(Bridge::start(&places, sync_reads)?)))
+        Ok(Some(Box::new(Bridge::start(&environments, sync_reads)?)))
     }
 }
 
@@ -138,13 +138,13 @@ impl Target for ZookeeperBackedTarget {
         self
     }
 
-    fn launch_spec(&self, place: &NodeEnvironment) -> LaunchSpec {
-        if !Self::is_server(place.node) {
-            return self.own.launch_spec(place);
+    fn launch_spec(&self, environment: &NodeEnvironment) -> LaunchSpec {
+        if !Self::is_server(environment.node) {
+            return self.own.launch_spec(environment);
         }
-        let mut servers = place.addresses.clone();
+        let mut servers = environment.addresses.clone();
         servers.retain(|node, _| Self::is_server(*node));
-        self.servers.server(place, &servers)
+        self.servers.server(environment, &servers)
     }
 
     fn status(

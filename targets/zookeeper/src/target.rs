@@ -60,12 +60,12 @@ const TIMING: &str =
     "tickTime=100\ninitLimit=100\nsyncLimit=30\nminSessionTimeout=200\nmaxSessionTimeout=600000\n";
 
 /// The configuration of a server. `servers` are all servers with their reserved ports.
-fn configuration(place: &NodeEnvironment, servers: &BTreeMap<NodeId, SocketAddr>) -> String {
-    let data = place.data.display();
+fn configuration(environment: &NodeEnvironment, servers: &BTreeMap<NodeId, SocketAddr>) -> String {
+    let data = environment.data.display();
     let mut text = TIMING.to_owned();
     text += &format!(
         "dataDir={data}\nmaxClientCnxns=0\nclientPort={CLIENT_PORT}\nclientPortAddress={}\n",
-        own_address(place.listen)
+        own_address(environment.listen)
     );
     for (node, reserved) in servers {
         let node = *node;
@@ -96,10 +96,10 @@ impl Zookeeper {
     /// How to start a server.
     pub(crate) fn server(
         &self,
-        place: &NodeEnvironment,
+        environment: &NodeEnvironment,
         servers: &BTreeMap<NodeId, SocketAddr>,
     ) -> LaunchSpec {
-        let data = place.data.display();
+        let data = environment.data.display();
         let class_path = format!("{data}:{ARCHIVE}");
         let arguments = [
             "-Xms64m",
@@ -113,17 +113,17 @@ impl Zookeeper {
             "zoo.cfg",
         ];
         let files = [
-            ("zoo.cfg", configuration(place, servers)),
-            ("myid", place.node.number().to_string()),
+            ("zoo.cfg", configuration(environment, servers)),
+            ("myid", environment.node.number().to_string()),
             ("log4j.properties", LOGGING.to_owned()),
         ];
         LaunchSpec {
             program: self.java.clone(),
             args: arguments.map(str::to_owned).to_vec(),
-            working_directory: Some(place.data.clone()),
-            data_directory: place.data.clone(),
+            working_directory: Some(environment.data.clone()),
+            data_directory: environment.data.clone(),
             files: files.map(|(name, text)| (name.to_owned(), text)).into(),
-            log_file: place.log.clone(),
+            log_file: environment.log.clone(),
             ..LaunchSpec::default()
         }
     }

@@ -198,11 +198,11 @@ impl Checker for OneValue {
         "one-value"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut judgement = Judgement::new(Verdict::Valid);
         let mut first: BTreeMap<_, &Operation> = BTreeMap::new();
-        let written = written(&seen.operations);
-        for read in seen.operations.iter() {
+        let written = written(&history.operations);
+        for read in history.operations.iter() {
             if read.outcome != Outcome::Ok || read.input["type"] != "get" {
                 continue;
             }

@@ -29,9 +29,9 @@ impl Checker for Accuracy {
         true
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
-        let outages = Outages::new(seen.events);
-        let queries = queries(&seen.operations);
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
+        let outages = Outages::new(history.events);
+        let queries = queries(&history.operations);
         let mut monitored = monitored(&queries);
         // A node that responds is monitored, even if it is never trusted.
         for query in &queries {

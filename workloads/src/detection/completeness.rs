@@ -45,9 +45,9 @@ impl Checker for Completeness {
         true
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
-        let outages = Outages::new(seen.events);
-        let queries = queries(&seen.operations);
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
+        let outages = Outages::new(history.events);
+        let queries = queries(&history.operations);
         let monitored = monitored(&queries);
         let mut findings = FindingCollector::new(&["not-detected"]);
         let mut judged = BTreeSet::new();

@@ -210,11 +210,11 @@ impl Checker for JobEffects {
         Self::NAME
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
-        let submits = seen.operations.iter().filter(|operation| operation.f == "submit");
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
+        let submits = history.operations.iter().filter(|operation| operation.f == "submit");
         let final_ns = submits.filter_map(|submit| submit.completed_ns).max().unwrap_or(0);
         let mut fates = Fates::default();
-        for batch in by_key(&seen.operations) {
+        for batch in by_key(&history.operations) {
             fates.add_batch(&batch.operations, final_ns);
         }
 

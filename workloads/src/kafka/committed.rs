@@ -62,13 +62,13 @@ impl Checker for CommittedOffsets {
         NAME
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
-        let logs = logs(&seen.operations);
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
+        let logs = logs(&history.operations);
         let mut findings = FindingCollector::new(&[TOO_HIGH]);
         let mut asked = 0;
         let mut shown = 0;
         let mut listed = BTreeMap::<String, Listed>::new();
-        for listing in seen.operations.iter() {
+        for listing in history.operations.iter() {
             if listing.f != LIST || listing.outcome != Outcome::Ok {
                 continue;
             }

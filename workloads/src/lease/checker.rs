@@ -185,10 +185,10 @@ impl Checker for TimeToLive {
         NAME
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["early", "returned", "lingering"]);
-        let faults = fault_windows(seen.events);
-        let keys = by_key(&seen.operations);
+        let faults = fault_windows(history.events);
+        let keys = by_key(&history.operations);
         let mut kept = 0_u64;
         let mut over = 0_u64;
         for lease in keys.iter().filter_map(Granted::new) {

@@ -42,10 +42,10 @@ impl Checker for FencedLease {
         self.0.inputs()
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
-        let mut judgement = self.0.judge(seen, budget);
+    fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement {
+        let mut judgement = self.0.judge(history, budget);
         if judgement.valid != Verdict::Invalid
-            && let Some(acquire) = seen.operations.iter().find(|operation| lacks_token(operation))
+            && let Some(acquire) = history.operations.iter().find(|operation| lacks_token(operation))
         {
             let why = message!(
                 "the lease claim requires an integer fencing token, but the {} returned none; if the locks have \

@@ -124,11 +124,11 @@ impl Checker for ExpiringMutex {
         NAME
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["two-holders"]);
         let lifetime_ns = self.ttl_ns.map_or(0, min_lifetime_ns);
         let mut protected = 0;
-        for lock in by_key(&seen.operations) {
+        for lock in by_key(&history.operations) {
             let holds = holds(&lock.operations);
             protected += holds.iter().filter(|hold| hold.end_ns(lifetime_ns) >= hold.granted_ns).count();
             let violations = conflicts(&holds, lifetime_ns);

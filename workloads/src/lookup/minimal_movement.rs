@@ -27,8 +27,8 @@ impl Checker for MinimalMovement {
         "minimal-movement"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
-        let outages = Outages::new(seen.events);
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
+        let outages = Outages::new(history.events);
         let is_away = |node: &str, during: &Operation| {
             outages.may_be_down(
                 node,
@@ -38,7 +38,7 @@ impl Checker for MinimalMovement {
         };
         let mut findings = FindingCollector::new(&["moved"]);
         let mut pairs = 0;
-        for of in by_key(&seen.operations) {
+        for of in by_key(&history.operations) {
             let owners = owners(&of);
             for ((earlier, old), (later, new)) in owners.iter().zip(owners.iter().skip(1)) {
                 pairs += 1;

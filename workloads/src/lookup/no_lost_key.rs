@@ -15,8 +15,8 @@ impl Checker for NoLostKey {
         "no-lost-key"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
-        let faults = fault_windows(seen.events);
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
+        let faults = fault_windows(history.events);
         let is_calm = |operation: &Operation| {
             let from_ns = operation.invoked_ns.saturating_sub(REPAIR_NS);
             let to_ns = operation.completed_ns.unwrap_or(u64::MAX);
@@ -24,7 +24,7 @@ impl Checker for NoLostKey {
         };
         let mut findings = FindingCollector::new(&["lost", "made-up"]);
         let mut judged = 0;
-        for of in by_key(&seen.operations) {
+        for of in by_key(&history.operations) {
             let insert = of
                 .operations
                 .iter()

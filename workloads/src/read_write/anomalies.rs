@@ -109,9 +109,9 @@ impl Checker for Promised {
         CheckerInputs { budget: self.0 == ConsistencyGuarantee::Atomic, ..CheckerInputs::default() }
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["anomaly"]);
-        let reads = seen.operations.iter().filter(|operation| is_read(operation));
+        let reads = history.operations.iter().filter(|operation| is_read(operation));
         if reads.clone().next().is_none_or(|read| !read.output.is_array()) {
             findings.unknown("nothing", || "expected reads that return a value and its guarantee".to_owned());
             return findings.conclude();
@@ -123,8 +123,12 @@ impl Checker for Promised {
         let is_weak =
             |read: &&Operation| !ConsistencyGuarantee::deserialize(&read.output[1]).ok().is_none_or(implies);
         let weak_keys: HashSet<_> = reads.filter(is_weak).map(|read| &read.key).collect();
-        let promised: Vec<Operation> =
-            seen.operations.iter().filter(|operation| !weak_keys.contains(&operation.key)).cloned().collect();
+        let promised: Vec<Operation> = history
+            .operations
+            .iter()
+            .filter(|operation| !weak_keys.contains(&operation.key))
+            .cloned()
+            .collect();
         // A not-found response specifies no guarantee.
         if !weak_keys.is_empty()
             && !promised.iter().any(|operation| is_read(operation) && !operation.output[1].is_null())
@@ -135,7 +139,7 @@ impl Checker for Promised {
         }
         if self.0 == ConsistencyGuarantee::Atomic {
             return LINEARIZABLE
-                .judge(&HistoryView { events: seen.events, operations: promised.into() }, budget);
+                .judge(&HistoryView { events: history.events, operations: promised.into() }, budget);
         }
         for anomaly in by_key(&promised).iter().flat_map(|of| anomalies(of, self.0)) {
             findings.broken("anomaly", || sentence(anomaly));

@@ -32,14 +32,14 @@ impl Checker for AtEachNode {
         [super::stable_latency::metrics(run), super::spread::metrics(run)].concat()
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
         let nodes: BTreeSet<&Name> =
-            final_reads(&seen.operations).filter_map(|read| read.node.as_ref()).collect();
+            final_reads(&history.operations).filter_map(|read| read.node.as_ref()).collect();
         let at = |operation: &Operation, node: &Name| {
             let key = Some(Value::from(node.as_str()));
             Operation { key, ..operation.clone() }
         };
-        let operations = seen.operations.iter().flat_map(|operation| match operation.f.as_str() {
+        let operations = history.operations.iter().flat_map(|operation| match operation.f.as_str() {
             "broadcast" | "add" => nodes.iter().map(|node| at(operation, node)).collect(),
             "read" => nodes
                 .iter()
@@ -48,8 +48,8 @@ impl Checker for AtEachNode {
                 .collect(),
             _ => Vec::new(),
         });
-        let view = HistoryView { events: seen.events, operations: Cow::Owned(operations.collect()) };
-        let add = if seen.operations.iter().any(|operation| operation.f == "broadcast") {
+        let view = HistoryView { events: history.events, operations: Cow::Owned(operations.collect()) };
+        let add = if history.operations.iter().any(|operation| operation.f == "broadcast") {
             "broadcast"
         } else {
             "add"

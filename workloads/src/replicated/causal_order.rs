@@ -23,14 +23,14 @@ impl Checker for CausalOrder {
         "causal-order"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
-        let named = |f: &'static str| seen.operations.iter().filter(move |operation| operation.f == f);
+    fn judge(&self, view: &HistoryView<'_>, _: &Budget) -> Judgement {
+        let named = |f: &'static str| view.operations.iter().filter(move |operation| operation.f == f);
         let senders: HashMap<&Value, &str> = named("broadcast")
             .filter_map(|operation| Some((&operation.input, operation.node.as_deref()?)))
             .collect();
         let lists: BTreeMap<&str, &Vec<Value>> = named("read").filter_map(list).collect();
         let mut findings = FindingCollector::new(&["out-of-order", "cause-missing"]);
-        check_causes(seen, &mut findings);
+        check_causes(view, &mut findings);
         for (node, list) in &lists {
             let positions: HashMap<&Value, usize> = list.iter().zip(0..).collect();
             for (sender, history) in &lists {
@@ -61,12 +61,12 @@ let read = cited(read).with(read.map(wrong));
 /// A message's causes are whatever the last read on its sender returned before the broadcast. A read that
 /// contains the message but lacks a cause is reported as `cause-missing`. Operations are visited in
 /// invocation order.
-fn check_causes(seen: &HistoryView<'_>, findings: &mut FindingCollector) {
-    let outages = Outages::new(seen.events);
+fn check_causes(history: &HistoryView<'_>, findings: &mut FindingCollector) {
+    let outages = Outages::new(history.events);
     let mut last_reads: BTreeMap<&str, (&Operation, &[Value])> = BTreeMap::new();
     // For each sender, its messages in the order of their broadcasts, each with its causes.
     let mut sent: BTreeMap<&str, Vec<(&Value, &[Value])>> = BTreeMap::new();
-    for operation in seen.operations.iter() {
+    for operation in history.operations.iter() {
         if operation.f == "read"
             && let Some((node, list)) = list(operation)
         {

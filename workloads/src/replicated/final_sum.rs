@@ -32,11 +32,11 @@ impl Checker for FinalSum {
         true
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["wrong-sum", "diverged"]);
-        let reads = final_reads(&seen.operations).filter(|read| read.outcome == Outcome::Ok);
+        let reads = final_reads(&history.operations).filter(|read| read.outcome == Outcome::Ok);
         let last: BTreeMap<_, _> = reads.map(|read| (replica(read), read)).collect();
-        let sums = possible_sums(deltas(seen, Outcome::Ok), deltas(seen, Outcome::Info));
+        let sums = possible_sums(deltas(history, Outcome::Ok), deltas(history, Outcome::Info));
         let (Some(sums), Some((first, agreed))) = (sums, last.first_key_value()) else {
             let why = "expected final reads 5 s after the last addition, and only a few indeterminate \
                  additions";
@@ -83,9 +83,11 @@ fn replica(read: &Operation) -> String {
 }
 
 /// The deltas of the additions with this outcome.
-fn deltas<'a>(seen: &'a HistoryView<'_>, outcome: Outcome) -> impl Iterator<Item = i64> + 'a {
-    let additions =
-        seen.operations.iter().filter(move |operation| operation.f == "add" && operation.outcome == outcome);
+fn deltas<'a>(history: &'a HistoryView<'_>, outcome: Outcome) -> impl Iterator<Item = i64> + 'a {
+    let additions = history
+        .operations
+        .iter()
+        .filter(move |operation| operation.f == "add" && operation.outcome == outcome);
     additions.filter_map(|add| whole(&add.input))
 }
 

@@ -35,12 +35,12 @@ impl Checker for Translated {
         self.name
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement {
         let operations = match self.translate {
-            Translation::Each(translate) => seen.operations.iter().flat_map(translate).collect(),
-            Translation::Whole(translate) => translate(&seen.operations),
+            Translation::Each(translate) => history.operations.iter().flat_map(translate).collect(),
+            Translation::Whole(translate) => translate(&history.operations),
         };
-        self.checker.judge(&HistoryView { events: seen.events, operations: operations.into() }, budget)
+        self.checker.judge(&HistoryView { events: history.events, operations: operations.into() }, budget)
     }
 
     fn online(&self, budget: &Budget) -> Option<Box<dyn OnlineChecker + '_>> {

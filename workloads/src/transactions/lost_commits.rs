@@ -98,10 +98,10 @@ impl Checker for LostCommits {
         Self::NAME
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
         // For each key with a marker, the transaction that has read it, if one has committed.
         let mut markers: BTreeMap<u64, Option<&Operation>> = BTreeMap::new();
-        for txn in seen.operations.iter() {
+        for txn in history.operations.iter() {
             if txn.input[0][2].as_u64() >= Some(FIRST_MARKER)
                 && let Some(key) = txn.input[0][1].as_u64()
             {
@@ -115,7 +115,7 @@ impl Checker for LostCommits {
         }
 
         let mut lost = Vec::new();
-        for txn in seen.operations.iter().filter(|txn| txn.outcome == Outcome::Ok) {
+        for txn in history.operations.iter().filter(|txn| txn.outcome == Outcome::Ok) {
             let appends = txn.input.as_array().into_iter().flatten().filter(|step| step[0] == "append");
             for step in appends {
                 let Some(Some(marker)) = step[1].as_u64().and_then(|key| markers.get(&key)) else { continue };

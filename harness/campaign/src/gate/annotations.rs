@@ -13,11 +13,11 @@ pub fn annotations(report: &GateReport) -> Vec<String> {
     report.concerns.iter().map(annotation).collect()
 }
 
-fn annotation(concern: &GateIssue) -> String {
-    let words = Words::new(concern);
-    let level = if concern.verdict() == Verdict::Invalid { "error" } else { "warning" };
+fn annotation(issue: &GateIssue) -> String {
+    let words = Words::new(issue);
+    let level = if issue.verdict() == Verdict::Invalid { "error" } else { "warning" };
     let reproduce = words.reproduce.map(|command| format!("\nto reproduce: {command}")).unwrap_or_default();
-    let message = format!("{}: {}{reproduce}", concern.cell(), short(&words.why, 1000));
+    let message = format!("{}: {}{reproduce}", issue.cell(), short(&words.why, 1000));
     format!("::{level} title={}::{}", property(&words.title), data(&message))
 }
 

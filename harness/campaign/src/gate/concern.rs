@@ -156,8 +156,8 @@ pub struct GateReport {
 
 impl GateReport {
     /// The link to the report of a concern's run, if that run is stored.
-    pub(crate) fn link(&self, concern: &GateIssue) -> Option<String> {
-        let path = match concern {
+    pub(crate) fn link(&self, issue: &GateIssue) -> Option<String> {
+        let path = match issue {
             GateIssue::NewFinding { finding, .. } => {
                 link_to_run(finding.first.directory.as_ref()?, Some(&finding.checker))
             }

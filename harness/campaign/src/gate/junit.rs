@@ -14,25 +14,25 @@ pub fn test_cases(report: &GateReport) -> Vec<TestCase> {
     for cell in &report.cells {
         cells.insert(&cell.cell, Vec::new());
     }
-    for concern in &report.concerns {
-        cells.entry(concern.cell()).or_default().push(concern);
+    for issue in &report.concerns {
+        cells.entry(issue.cell()).or_default().push(issue);
     }
 
     let mut cases = Vec::new();
     for (cell, concerns) in cells {
         let mut case = TestCase::new(cell, report.seconds(Some(cell)));
-        let is_not_run = |concern: &&GateIssue| matches!(concern, GateIssue::NotRun { .. });
+        let is_not_run = |issue: &&GateIssue| matches!(issue, GateIssue::NotRun { .. });
         case.is_skipped = !concerns.is_empty() && concerns.iter().all(is_not_run);
-        for concern in concerns {
-            let words = Words::new(concern);
+        for issue in concerns {
+            let words = Words::new(issue);
             let mut details = words.why;
             if let Some(command) = words.reproduce {
                 details += &format!("\nto reproduce: {command}");
             }
-            if let Some(link) = report.link(concern) {
+            if let Some(link) = report.link(issue) {
                 details += &format!("\nreport: {link}");
             }
-            case.add_problem(concern.verdict().max(Verdict::Unknown), &words.title, &details);
+            case.add_problem(issue.verdict().max(Verdict::Unknown), &words.title, &details);
         }
         cases.push(case);
     }

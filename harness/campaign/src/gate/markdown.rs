@@ -73,16 +73,16 @@ pub fn markdown(report: &GateReport) -> String {
 
 /// The concerns. Findings of one kind in several cells of one target are together.
 fn groups(report: &GateReport) -> Vec<Vec<&GateIssue>> {
-    let kind = |concern: &GateIssue| {
-        let GateIssue::NewFinding { target, finding, .. } = concern else { return None };
+    let kind = |issue: &GateIssue| {
+        let GateIssue::NewFinding { target, finding, .. } = issue else { return None };
         let kind = finding.first.diagnosis.as_ref().map(|found| found.kind.clone());
         Some((target.clone(), finding.checker.clone(), finding.verdict, kind))
     };
     let mut groups: Vec<Vec<&GateIssue>> = Vec::new();
-    for concern in &report.concerns {
-        match groups.iter_mut().find(|group| kind(concern).is_some() && kind(group[0]) == kind(concern)) {
-            Some(group) => group.push(concern),
-            None => groups.push(vec![concern]),
+    for issue in &report.concerns {
+        match groups.iter_mut().find(|group| kind(issue).is_some() && kind(group[0]) == kind(issue)) {
+            Some(group) => group.push(issue),
+            None => groups.push(vec![issue]),
         }
     }
     groups
@@ -99,9 +99,9 @@ pub(crate) fn headline(report: &GateReport) -> String {
 }
 
 /// Adds one concern: what failed, where, and how to reproduce it.
-fn section(text: &mut String, concern: &GateIssue) {
-    let words = Words::new(concern);
-    let _ = writeln!(text, "**{}** in `{}`", plain(&words.title), plain(concern.cell()));
+fn section(text: &mut String, issue: &GateIssue) {
+    let words = Words::new(issue);
+    let _ = writeln!(text, "**{}** in `{}`", plain(&words.title), plain(issue.cell()));
     let _ = writeln!(text, "\n> {}\n", plain(&short(&words.why, MAX_REASON)));
     if let Some(reproduce) = words.reproduce {
         let _ = writeln!(text, "```sh\n{}\n```\n", short(&reproduce, 2000).replace("```", ""));

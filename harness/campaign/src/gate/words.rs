@@ -19,8 +19,8 @@ pub(crate) struct Words {
 }
 
 impl Words {
-    pub(crate) fn new(concern: &GateIssue) -> Self {
-        match concern {
+    pub(crate) fn new(issue: &GateIssue) -> Self {
+        match issue {
             GateIssue::NewFinding { finding, kind, runs, .. } => {
                 Self::new_finding(finding, kind.as_deref(), *runs)
             }

@@ -9,7 +9,7 @@ use ordalia_history::verdict::only_reads;
 use ordalia_history::{Operations, Outcome};
 
 use super::overwritten::Overwritten;
-use super::partition::KeyTask;
+use super::partition::KeyHistory;
 use super::{Call, Model};
 
 /// The nodes that acknowledge this many writes after the anomaly are taken to be in service.
@@ -31,7 +31,7 @@ pub(super) enum Anomaly {
 /// The history of a key around the call `stuck`, which observed the overwritten state `old`.
 pub(super) struct Aftermath<'a, M: Model> {
     pub model: &'a M,
-    pub key: &'a KeyTask<M>,
+    pub key: &'a KeyHistory<M>,
     pub operations: Operations<'a>,
     pub stuck: usize,
     pub old: &'a M::State,
@@ -40,7 +40,7 @@ pub(super) struct Aftermath<'a, M: Model> {
 impl<M: Model> Aftermath<'_, M> {
     pub fn classify(&self, proof: Overwritten) -> Anomaly {
         // If only a read suggests that the state was overwritten, that read may be the stale one.
-        if self.model.produces(&self.key.task.calls[proof.by].op).is_none() {
+        if self.model.produces(&self.key.history.calls[proof.by].op).is_none() {
             return Anomaly::StaleRead;
         }
         let observers = self.observers();
@@ -49,7 +49,7 @@ impl<M: Model> Aftermath<'_, M> {
             return Anomaly::StaleRead;
         }
         // A request can be retried for as long as it is open.
-        let calls = &self.key.task.calls;
+        let calls = &self.key.history.calls;
         let is_open_writer = |call: &Call<M::Op>| {
             self.writes_old_state(call)
                 && call.complete.is_none_or(|end| Some(end) > calls[proof.by].complete)
@@ -64,7 +64,7 @@ impl<M: Model> Aftermath<'_, M> {
     /// The completed calls from `stuck` on that observe the old state before it is written again.
     fn observers(&self) -> Vec<usize> {
         let mut observers = vec![self.stuck];
-        for (position, call) in self.key.task.calls.iter().enumerate().skip(self.stuck + 1) {
+        for (position, call) in self.key.history.calls.iter().enumerate().skip(self.stuck + 1) {
             if self.writes_old_state(call) {
                 break;
             }
@@ -77,7 +77,7 @@ impl<M: Model> Aftermath<'_, M> {
 
     /// Whether some other state is known both before and after one of the observers began.
     fn has_newer_state_survived(&self, observers: &[usize]) -> bool {
-        let calls = &self.key.task.calls;
+        let calls = &self.key.history.calls;
         let mut known_since = HashMap::new();
         for call in calls {
             let Some(end) = call.complete else { continue };
@@ -98,7 +98,7 @@ impl<M: Model> Aftermath<'_, M> {
 
     /// Whether an update was based on the old state, or all nodes in service returned it.
     fn has_system_adopted_old_state(&self, observers: &[usize], proof: Overwritten) -> bool {
-        let calls = &self.key.task.calls;
+        let calls = &self.key.history.calls;
         if observers.iter().any(|observer| self.model.produces(&calls[*observer].op).is_some()) {
             return true;
         }
@@ -122,7 +122,7 @@ impl<M: Model> Aftermath<'_, M> {
     /// serves reads while it replays its log does that.
     fn may_be_replaying(&self, observers: &[usize], proof: Overwritten) -> bool {
         let last = observers.last().copied().unwrap_or(self.stuck);
-        let is_final = last + 1 == self.key.task.calls.len();
+        let is_final = last + 1 == self.key.history.calls.len();
         if is_final || observers.iter().any(|observer| self.node(*observer) != self.node(proof.by)) {
             return false;
         }

@@ -65,15 +65,16 @@ impl<S> Counterexample<S> {
     /// A failure with one of the legal orders before it.
     pub(super) fn after<M: Model<State = S>>(
         model: &M,
-        task: &ObjectHistory<M>,
+        history: &ObjectHistory<M>,
         prefix: Vec<usize>,
         stuck: usize,
     ) -> Self
     where
         S: Clone,
     {
-        let state =
-            prefix.iter().try_fold(task.init.clone(), |state, at| model.step(&state, &task.calls[*at].op));
+        let state = prefix
+            .iter()
+            .try_fold(history.init.clone(), |state, at| model.step(&state, &history.calls[*at].op));
         Self { prefix, states: state.into_iter().collect(), ..Self::bare(stuck) }
     }
 }
@@ -87,7 +88,7 @@ pub trait Algorithm<M: Model>: Send + Sync {
     fn search(
         &self,
         model: &M,
-        task: &ObjectHistory<M>,
+        history: &ObjectHistory<M>,
         tracker: &BudgetTracker,
     ) -> LinearizationResult<M::State>;
 
@@ -96,10 +97,10 @@ pub trait Algorithm<M: Model>: Send + Sync {
     fn decide(
         &self,
         model: &M,
-        task: &ObjectHistory<M>,
+        history: &ObjectHistory<M>,
         tracker: &BudgetTracker,
     ) -> (LinearizationResult<M::State>, &'static str) {
-        (self.search(model, task, tracker), self.name())
+        (self.search(model, history, tracker), self.name())
     }
 
     /// Searches like `decide`, but may return [`BudgetLimit::Steps`] to yield to other keys, in which case it is
@@ -107,11 +108,11 @@ pub trait Algorithm<M: Model>: Send + Sync {
     fn attempt(
         &self,
         model: &M,
-        task: &ObjectHistory<M>,
+        history: &ObjectHistory<M>,
         tracker: &BudgetTracker,
         rounds: &mut ResumableSearchState,
     ) -> (LinearizationResult<M::State>, &'static str) {
         let _ = rounds;
-        self.decide(model, task, tracker)
+        self.decide(model, history, tracker)
     }
 }

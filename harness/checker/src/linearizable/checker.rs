@@ -13,7 +13,7 @@ use ordalia_history::verdict::{
 use super::algorithm::{Algorithm, LinearizationResult};
 use super::model::Model;
 use super::online::{Online, WINDOW};
-use super::partition::{KeyTask, partition};
+use super::partition::{KeyHistory, partition};
 use super::portfolio::AutoAlgorithm;
 use super::schedule::{Status, in_rounds};
 use super::searched::{Searched, SearchedKey};
@@ -50,13 +50,13 @@ impl<M: Model> Linearizable<M> {
     /// The result for each key, and the algorithm that decided it, in the order of the tasks.
     fn decide(
         &self,
-        keys: &[KeyTask<M>],
+        keys: &[KeyHistory<M>],
         tracker: &BudgetTracker,
     ) -> Vec<(LinearizationResult<M::State>, &'static str)> {
         let slots: Vec<_> = keys.iter().map(|_| Mutex::new(None)).collect();
-        let sizes = keys.iter().map(|key| key.task.calls.len()).collect::<Vec<_>>();
+        let sizes = keys.iter().map(|key| key.history.calls.len()).collect::<Vec<_>>();
         in_rounds(&sizes, &|at, rounds| {
-            let decided = self.algorithm.attempt(&self.model, &keys[at].task, tracker, rounds);
+            let decided = self.algorithm.attempt(&self.model, &keys[at].history, tracker, rounds);
             let status = Status::new(&decided.0);
             *slots[at].lock().unwrap_or_else(PoisonError::into_inner) = Some(decided);
             status
@@ -89,7 +89,7 @@ impl<M: Model> Linearizable<M> {
                 };
             }
         };
-        progress.expect(keys.iter().map(|key| key.task.completed() as u64).sum());
+        progress.expect(keys.iter().map(|key| key.history.completed() as u64).sum());
         let tracker = BudgetTracker::with_progress(budget, Arc::clone(progress));
         let (findings, deciders): (Vec<_>, Vec<_>) = self.decide(&keys, &tracker).into_iter().unzip();
         let mut searched: Vec<Box<dyn SearchedKey>> = Vec::new();
@@ -117,8 +117,8 @@ impl<M: Model> Checker for Linearizable<M> {
         CheckerInputs { budget: true, ..CheckerInputs::default() }
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
-        self.examine_all(Operations::Listed(&seen.operations), budget, &Arc::default()).judgement
+    fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement {
+        self.examine_all(Operations::Listed(&history.operations), budget, &Arc::default()).judgement
     }
 
     fn online(&self, budget: &Budget) -> Option<Box<dyn OnlineChecker + '_>> {
@@ -151,11 +151,11 @@ impl<M: Model> LinearizabilityChecker for Linearizable<M> {
     fn visualize(
         &self,
         history: &History,
-        examination: &LinearizabilityAnalysis,
+        analysis: &LinearizabilityAnalysis,
     ) -> LinearizabilityVisualization {
         match partition(&self.model, &history.operations) {
-            Ok(keys) => visualization::visualize(&self.model, &keys, examination),
-            Err(_) => LinearizabilityVisualization::without_words(examination),
+            Ok(keys) => visualization::visualize(&self.model, &keys, analysis),
+            Err(_) => LinearizabilityVisualization::without_words(analysis),
         }
     }
 
@@ -192,7 +192,7 @@ fn tally<S>(findings: &[LinearizationResult<S>], deciders: &[&'static str]) -> B
 
 /// The result for one key, with calls replaced by positions of recorded operations.
 fn found<M: Model>(
-    key: &KeyTask<M>,
+    key: &KeyHistory<M>,
     finding: LinearizationResult<M::State>,
     algorithm: &'static str,
 ) -> KeyLinearizabilityAnalysis {

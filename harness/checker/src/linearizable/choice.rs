@@ -66,13 +66,13 @@ impl<M: Model> Algorithm<M> for Alone<M> {
     fn search(
         &self,
         model: &M,
-        task: &ObjectHistory<M>,
+        history: &ObjectHistory<M>,
         tracker: &BudgetTracker,
     ) -> LinearizationResult<M::State> {
-        match self.0.decide(model, task, tracker) {
+        match self.0.decide(model, history, tracker) {
             Ok(DecisionProcedureResult::Legal { order }) => LinearizationResult::Linearizable { order },
             Ok(DecisionProcedureResult::Illegal { core }) => {
-                locate(model, task, Suspicion::Core(&core), tracker)
+                locate(model, history, Suspicion::Core(&core), tracker)
             }
             Ok(DecisionProcedureResult::Abstain(why)) => {
                 LinearizationResult::Exhausted { limit: BudgetLimit::NotApplicable(why), placed: 0, at: None }

@@ -9,14 +9,14 @@ use ordalia_history::{Operation, Operations, Outcome, Value};
 
 use super::aftermath::{Aftermath, Anomaly};
 use super::overwritten::{Overwritten, overwritten};
-use super::partition::KeyTask;
+use super::partition::KeyHistory;
 use super::{Counterexample, Model, ParsedOp};
 
 /// The number of observations after the stuck call that are examined. Each takes a pass over the history, and a later one is
 /// likely to have another cause.
 const MAX_OBSERVATIONS: usize = 5;
 
-/// The facts about a call that cannot be placed. Calls are named by their position in the task.
+/// The facts about a call that cannot be placed. Calls are named by their position in the history.
 pub(super) struct Diagnosis<'a> {
     /// The call that cannot be placed.
     pub stuck: usize,
@@ -58,12 +58,12 @@ pub(super) enum Cause<'a> {
 impl<'a> Diagnosis<'a> {
     pub(super) fn new<M: Model>(
         model: &M,
-        key: &KeyTask<M>,
+        key: &KeyHistory<M>,
         operations: Operations<'a>,
         counterexample: &'a Counterexample<M::State>,
     ) -> Self {
         let stuck = counterexample.stuck;
-        let calls = &key.task.calls;
+        let calls = &key.history.calls;
         let op = &calls[stuck].op;
         let mut states = Vec::new();
         let mut state_values = Vec::new();
@@ -103,22 +103,26 @@ impl<'a> Diagnosis<'a> {
 }
 
 /// Returns the call that produced the last state of the legal order.
-fn setter<M: Model>(model: &M, key: &KeyTask<M>, counterexample: &Counterexample<M::State>) -> Option<usize> {
+fn setter<M: Model>(
+    model: &M,
+    key: &KeyHistory<M>,
+    counterexample: &Counterexample<M::State>,
+) -> Option<usize> {
     let state = counterexample.states.first()?;
-    let produces_state = |call: &usize| model.produces(&key.task.calls[*call].op).as_ref() == Some(state);
+    let produces_state = |call: &usize| model.produces(&key.history.calls[*call].op).as_ref() == Some(state);
     counterexample.prefix.iter().copied().rfind(produces_state)
 }
 
 /// Whether a call after the stuck one observed a state that no operation has tried to produce.
 fn has_later_garbage<M: Model>(
     model: &M,
-    key: &KeyTask<M>,
+    key: &KeyHistory<M>,
     operations: Operations<'_>,
     stuck: usize,
 ) -> bool {
-    let calls = &key.task.calls;
+    let calls = &key.history.calls;
     let mut known = HashSet::<_>::from_iter(calls.iter().filter_map(|call| model.produces(&call.op)));
-    known.insert(key.task.init.clone());
+    known.insert(key.history.init.clone());
     let mut is_new = |call: &usize| model.observes(&calls[*call].op).is_some_and(|state| known.insert(state));
     let observers = (stuck + 1..calls.len()).filter(|call| calls[*call].complete.is_some() && is_new(call));
     observers.take(MAX_OBSERVATIONS).any(|call| {
@@ -129,11 +133,11 @@ fn has_later_garbage<M: Model>(
 /// Explains the first wrong observation among the few that follow the stuck call.
 fn next_misread<'a, M: Model>(
     model: &M,
-    key: &KeyTask<M>,
+    key: &KeyHistory<M>,
     operations: Operations<'a>,
     stuck: usize,
 ) -> Option<Cause<'a>> {
-    let calls = &key.task.calls;
+    let calls = &key.history.calls;
     let observers = (stuck + 1..calls.len())
         .filter(|call| calls[*call].complete.is_some() && model.observes(&calls[*call].op).is_some());
     observers.take(MAX_OBSERVATIONS).find_map(|call| misread(model, key, operations, call))
@@ -145,11 +149,11 @@ fn next_misread<'a, M: Model>(
 /// written in time and nothing proves that it was overwritten. `operations` is only searched for a failed writer.
 fn misread<'a, M: Model>(
     model: &M,
-    key: &KeyTask<M>,
+    key: &KeyHistory<M>,
     operations: Operations<'a>,
     stuck: usize,
 ) -> Option<Cause<'a>> {
-    let calls = &key.task.calls;
+    let calls = &key.history.calls;
     let observed = model.observes(&calls[stuck].op)?;
     // The calls are in order of invocation, so the first writer is the one that began first.
     let mut first_writer = None;
@@ -162,7 +166,7 @@ fn misread<'a, M: Model>(
         }
     }
     let state = model.show_state(&observed, &key.values);
-    if observed != key.task.init {
+    if observed != key.history.init {
         let Some(writer) = first_writer else {
             let failed = failed_writer(model, key, operations, &observed);
             return Some(Cause::NeverWritten { state, failed });
@@ -171,7 +175,7 @@ fn misread<'a, M: Model>(
             return Some(Cause::FutureRead { state, writer });
         }
     }
-    let proof = overwritten(model, &key.task, stuck, &observed)?;
+    let proof = overwritten(model, &key.history, stuck, &observed)?;
     let by_write = model.produces(&calls[proof.by].op).is_some();
     let anomaly = Aftermath { model, key, operations, stuck, old: &observed }.classify(proof);
     Some(Cause::Overwritten { state, proof, by_write, anomaly })
@@ -180,7 +184,7 @@ fn misread<'a, M: Model>(
 /// Returns a failed operation that would have produced the state.
 fn failed_writer<'a, M: Model>(
     model: &M,
-    key: &KeyTask<M>,
+    key: &KeyHistory<M>,
     operations: Operations<'a>,
     state: &M::State,
 ) -> Option<&'a Operation> {

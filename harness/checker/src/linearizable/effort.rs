@@ -49,14 +49,21 @@ pub struct StepCounter<'a> {
 
 impl<'a> StepCounter<'a> {
     /// Creates a step counter for the first search of a history.
-    pub fn new(tracker: &'a BudgetTracker, allowance: StepBudget) -> Self {
-        Self::after(0, tracker, allowance)
+    pub fn new(tracker: &'a BudgetTracker, budget: StepBudget) -> Self {
+        Self::after(0, tracker, budget)
     }
 
     /// The effort of a search after others, which have reported so many calls as placed.
-    pub(super) fn after(reported: u64, tracker: &'a BudgetTracker, allowance: StepBudget) -> Self {
+    pub(super) fn after(reported: u64, tracker: &'a BudgetTracker, budget: StepBudget) -> Self {
         let zero = || Cell::new(0);
-        Self { tracker, allowance, spent: zero(), recent: zero(), placed: zero(), reported: reported.into() }
+        Self {
+            tracker,
+            allowance: budget,
+            spent: zero(),
+            recent: zero(),
+            placed: zero(),
+            reported: reported.into(),
+        }
     }
 
     /// Returns the budget tracker for the whole check.
@@ -122,10 +129,10 @@ mod tests {
     #[test]
     fn a_search_earns_steps_by_placing_calls() {
         let tracker = BudgetTracker::new(&Budget::default());
-        let effort = StepCounter::new(&tracker, StepBudget { steps: 10_000, steps_per_call: 100 });
-        assert_eq!(effort.spend(9_000), Ok(()));
-        effort.reach(50);
-        assert_eq!((effort.spend(6_000), effort.spend(5_000)), (Ok(()), Err(BudgetLimit::Steps(15_000))));
+        let steps = StepCounter::new(&tracker, StepBudget { steps: 10_000, steps_per_call: 100 });
+        assert_eq!(steps.spend(9_000), Ok(()));
+        steps.reach(50);
+        assert_eq!((steps.spend(6_000), steps.spend(5_000)), (Ok(()), Err(BudgetLimit::Steps(15_000))));
     }
 
     #[test]
@@ -135,10 +142,10 @@ mod tests {
         let tracker = BudgetTracker::with_progress(&Budget::default(), Arc::clone(&progress));
         let mut reported = 0;
         for placed in [30, 20, 40] {
-            let effort = StepCounter::after(reported, &tracker, StepBudget::UNLIMITED);
-            effort.reach(placed);
-            effort.spend(7).unwrap();
-            reported = effort.report();
+            let steps = StepCounter::after(reported, &tracker, StepBudget::UNLIMITED);
+            steps.reach(placed);
+            steps.spend(7).unwrap();
+            reported = steps.report();
         }
         assert_eq!((progress.read(), progress.steps()), ((40, 100), 21));
     }

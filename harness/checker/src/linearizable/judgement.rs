@@ -11,9 +11,9 @@ use ordalia_history::{Operations, Value};
 use serde_json::json;
 
 use super::explain::FailureContext;
+use super::history::peak_concurrency;
 use super::partition::sorted_by;
 use super::searched::SearchedKey;
-use super::task::peak_concurrency;
 use super::{BudgetLimit, Call, LinearizabilityFailure, SearchStopPosition};
 use crate::wording::{self, key_prefix};
 use crate::{Judgement, Message, message};

@@ -31,11 +31,11 @@ pub(super) enum Suspicion<'a> {
 /// legal order before it and the possible states are added.
 pub(super) fn unexplained<M: Model>(
     model: &M,
-    task: &ObjectHistory<M>,
+    history: &ObjectHistory<M>,
     tracker: &BudgetTracker,
 ) -> Option<LinearizationResult<M::State>> {
-    let stuck = unreachable(model, task, tracker).ok().flatten()?;
-    let until = until(task, task.calls[stuck].complete?);
+    let stuck = unreachable(model, history, tracker).ok().flatten()?;
+    let until = until(history, history.calls[stuck].complete?);
     let found = (until.peak_concurrency() <= MAX_CONCURRENCY).then(|| by_frontier(model, &until, tracker));
     Some(LinearizationResult::NotLinearizable(found.flatten().unwrap_or(Counterexample::bare(stuck))))
 }
@@ -43,22 +43,22 @@ pub(super) fn unexplained<M: Model>(
 /// The failure of an illegal history.
 pub(super) fn locate<M: Model>(
     model: &M,
-    task: &ObjectHistory<M>,
+    history: &ObjectHistory<M>,
     suspicion: Suspicion<'_>,
     tracker: &BudgetTracker,
 ) -> LinearizationResult<M::State> {
     let end = match suspicion {
-        Suspicion::Core(core) => core.iter().filter_map(|call| task.calls[*call].complete).max(),
+        Suspicion::Core(core) => core.iter().filter_map(|call| history.calls[*call].complete).max(),
         Suspicion::Near(event, _) => Some(event),
     };
     let end = end.unwrap_or(u64::MAX);
-    // In a statement of its own, so that this copy of the task is dropped before the next is made.
-    let found = by_frontier(model, &until(task, end), tracker);
+    // In a statement of its own, so that this copy of the history is dropped before the next is made.
+    let found = by_frontier(model, &until(history, end), tracker);
     let found = found.or_else(|| {
-        let found = by_cuts(model, task, end, suspicion, tracker);
+        let found = by_cuts(model, history, end, suspicion, tracker);
         match (found, suspicion) {
             (Some(found), Suspicion::Core(core)) if found.states.is_empty() => {
-                in_core(model, task, core, tracker).or(Some(found))
+                in_core(model, history, core, tracker).or(Some(found))
             }
             (found, _) => found,
         }
@@ -75,10 +75,10 @@ fn silent(tracker: &BudgetTracker) -> BudgetTracker {
 
 fn by_frontier<M: Model>(
     model: &M,
-    task: &ObjectHistory<M>,
+    history: &ObjectHistory<M>,
     tracker: &BudgetTracker,
 ) -> Option<Counterexample<M::State>> {
-    match FrontierSearch::within(model, task, &StepCounter::new(&silent(tracker), ALLOWANCE)) {
+    match FrontierSearch::within(model, history, &StepCounter::new(&silent(tracker), ALLOWANCE)) {
         LinearizationResult::NotLinearizable(found) => Some(found),
         _ => None,
     }
@@ -87,12 +87,12 @@ fn by_frontier<M: Model>(
 /// The failure of the core alone.
 fn in_core<M: Model>(
     model: &M,
-    task: &ObjectHistory<M>,
+    history: &ObjectHistory<M>,
     core: &[usize],
     tracker: &BudgetTracker,
 ) -> Option<Counterexample<M::State>> {
-    let calls = core.iter().map(|call| task.calls[*call].clone()).collect();
-    let found = by_frontier(model, &ObjectHistory { init: task.init.clone(), calls }, tracker)?;
+    let calls = core.iter().map(|call| history.calls[*call].clone()).collect();
+    let found = by_frontier(model, &ObjectHistory { init: history.init.clone(), calls }, tracker)?;
     let prefix = found.prefix.into_iter().map(|call| core[call]).collect();
     Some(Counterexample { prefix, stuck: core[found.stuck], ..found })
 }
@@ -100,13 +100,13 @@ fn in_core<M: Model>(
 /// The first completion up to which a fast algorithm refutes the history, and a legal order before it if one is found.
 fn by_cuts<M: Model>(
     model: &M,
-    task: &ObjectHistory<M>,
+    history: &ObjectHistory<M>,
     near: u64,
     suspicion: Suspicion<'_>,
     tracker: &BudgetTracker,
 ) -> Option<Counterexample<M::State>> {
-    let end = |call: usize| task.calls[call].complete.unwrap_or(u64::MAX);
-    let completed = (0..task.calls.len()).filter(|call| task.calls[*call].complete.is_some());
+    let end = |call: usize| history.calls[call].complete.unwrap_or(u64::MAX);
+    let completed = (0..history.calls.len()).filter(|call| history.calls[*call].complete.is_some());
     let completed = sorted_by(completed.collect(), &end);
     let last = completed.len().checked_sub(1)?;
     let guess = completed.partition_point(|call| end(*call) < near).min(last);
@@ -118,7 +118,7 @@ fn by_cuts<M: Model>(
     let tracker = silent(tracker);
     let mut prefix = None;
     let first = first_failing(guess, last, &mut |at| {
-        match judge(model, &until(task, end(completed[at])), &tracker, allowance) {
+        match judge(model, &until(history, end(completed[at])), &tracker, allowance) {
             Ok(None) => return Ok(true),
             Ok(order) => prefix = order,
             Err(BudgetLimit::Steps(_) | BudgetLimit::NotApplicable(_)) => prefix = None,
@@ -127,8 +127,8 @@ fn by_cuts<M: Model>(
         Ok(false)
     });
     Some(match (first, prefix) {
-        (Ok(0), _) => Counterexample::after(model, task, Vec::new(), completed[0]),
-        (Ok(first), Some(prefix)) => Counterexample::after(model, task, prefix, completed[first]),
+        (Ok(0), _) => Counterexample::after(model, history, Vec::new(), completed[0]),
+        (Ok(first), Some(prefix)) => Counterexample::after(model, history, prefix, completed[first]),
         (Ok(first) | Err(first), _) => Counterexample::bare(completed[first]),
     })
 }
@@ -136,23 +136,23 @@ fn by_cuts<M: Model>(
 /// A legal order from the polynomial algorithms or the guide; `None` if they refute the history.
 fn judge<M: Model>(
     model: &M,
-    task: &ObjectHistory<M>,
+    history: &ObjectHistory<M>,
     tracker: &BudgetTracker,
-    allowance: StepBudget,
+    budget: StepBudget,
 ) -> Result<Option<Vec<usize>>, BudgetLimit> {
     for procedure in model.decision_procedures() {
-        match procedure.decide(model, task, tracker)? {
+        match procedure.decide(model, history, tracker)? {
             DecisionProcedureResult::Legal { order } => return Ok(Some(order)),
             DecisionProcedureResult::Illegal { .. } => return Ok(None),
             DecisionProcedureResult::Abstain(_) => {}
         }
     }
     let mut reservation = tracker.reservation();
-    let guide = model.guide(task, &mut reservation)?;
+    let guide = model.guide(history, &mut reservation)?;
     if guide.contradiction(tracker)?.is_some() {
         return Ok(None);
     }
-    Ok(match guide.search(&StepCounter::new(tracker, allowance))? {
+    Ok(match guide.search(&StepCounter::new(tracker, budget))? {
         HeuristicResult::Legal { order } => Some(order),
         HeuristicResult::Illegal { .. } => None,
     })
@@ -185,13 +185,13 @@ fn first_failing(
 
 /// The history up to an event: calls that complete later are pending. Positions do not change, because calls
 /// are sorted by invocation.
-fn until<M: Model>(task: &ObjectHistory<M>, end: u64) -> ObjectHistory<M> {
-    let invoked = task.calls.partition_point(|call| call.invoke <= end);
+fn until<M: Model>(history: &ObjectHistory<M>, end: u64) -> ObjectHistory<M> {
+    let invoked = history.calls.partition_point(|call| call.invoke <= end);
     let cut = |call: &Call<M::Op>| Call {
         complete: call.complete.filter(|complete| *complete <= end),
         ..call.clone()
     };
-    ObjectHistory { init: task.init.clone(), calls: task.calls[..invoked].iter().map(cut).collect() }
+    ObjectHistory { init: history.init.clone(), calls: history.calls[..invoked].iter().map(cut).collect() }
 }
 
 #[cfg(test)]

@@ -93,23 +93,23 @@ pub trait Model: Send + Sync {
     /// cannot be reserved.
     fn guide(
         &self,
-        task: &ObjectHistory<Self>,
+        history: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
     ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit>
     where
         Self: Sized,
     {
-        let _ = (task, reservation);
+        let _ = (history, reservation);
         Err(BudgetLimit::NotApplicable("the model has no guide"))
     }
 
     /// Returns a model with fewer states that allows exactly the same orderings of this history, or `None` if
     /// there is no such model. The reduced model merges states that no call in the history can distinguish.
-    fn reduced(&self, task: &ObjectHistory<Self>) -> Option<Self>
+    fn reduced(&self, history: &ObjectHistory<Self>) -> Option<Self>
     where
         Self: Sized,
     {
-        let _ = task;
+        let _ = history;
         None
     }
 

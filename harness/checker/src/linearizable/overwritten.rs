@@ -2,7 +2,7 @@
 
 use super::{Call, Model, ObjectHistory};
 
-/// The proof that a state was gone before a call began that observed it. Calls are named by their position in the task.
+/// The proof that a state was gone before a call began that observed it. Calls are named by their position in the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Overwritten {
     /// A call that left or observed another state, and completed before the stale call began.
@@ -16,11 +16,11 @@ pub(super) struct Overwritten {
 /// The model must know the state that each call leaves. A write is preferred as the proof, and then a read of a newer state.
 pub(super) fn overwritten<M: Model>(
     model: &M,
-    task: &ObjectHistory<M>,
+    history: &ObjectHistory<M>,
     stale: usize,
     state: &M::State,
 ) -> Option<Overwritten> {
-    let search = Search { model, task, stale, state };
+    let search = Search { model, history, stale, state };
     search
         .by(|op| model.produces(op))
         .or_else(|| search.by(|op| model.produces(op).or_else(|| model.observes(op))))
@@ -28,7 +28,7 @@ pub(super) fn overwritten<M: Model>(
 
 struct Search<'a, M: Model> {
     model: &'a M,
-    task: &'a ObjectHistory<M>,
+    history: &'a ObjectHistory<M>,
     stale: usize,
     state: &'a M::State,
 }
@@ -48,7 +48,7 @@ impl<M: Model> Search<'_, M> {
         let others = self.others(leaves);
         let first_after = |end: u64| others.get(others.partition_point(|other| other.invoke <= end));
         let mut latest = None;
-        if *self.state == self.task.init {
+        if *self.state == self.history.init {
             latest = Some((others.first()?, None));
         }
         for (call, end) in self.sources()? {
@@ -62,7 +62,7 @@ impl<M: Model> Search<'_, M> {
 
     /// The calls that show another state and completed before the stale call began, in order of invocation.
     fn others(&self, leaves: impl Fn(&M::Op) -> Option<M::State>) -> Vec<Other> {
-        let began = self.task.calls[self.stale].invoke;
+        let began = self.history.calls[self.stale].invoke;
         let other = |(call, candidate): (usize, &Call<M::Op>)| {
             let complete = candidate.complete.filter(|complete| *complete < began)?;
             (leaves(&candidate.op)? != *self.state).then_some(Other {
@@ -71,7 +71,7 @@ impl<M: Model> Search<'_, M> {
                 call,
             })
         };
-        let mut others: Vec<Other> = self.task.calls.iter().enumerate().filter_map(other).collect();
+        let mut others: Vec<Other> = self.history.calls.iter().enumerate().filter_map(other).collect();
         for at in (1..others.len()).rev() {
             if others[at].complete < others[at - 1].complete {
                 others[at - 1] = Other { invoke: others[at - 1].invoke, ..others[at] };
@@ -83,8 +83,8 @@ impl<M: Model> Search<'_, M> {
     /// For each write of the state that the stale call could have seen: a call that shows that it took effect, and the event
     /// by which it had. `None` if one of them may take effect at any time.
     fn sources(&self) -> Option<Vec<(usize, u64)>> {
-        let calls = self.task.calls.iter().enumerate();
-        let end = self.task.calls[self.stale].complete?;
+        let calls = self.history.calls.iter().enumerate();
+        let end = self.history.calls[self.stale].complete?;
         let calls = calls.filter(|(at, call)| *at != self.stale && call.invoke <= end);
         let is_state = |state: Option<M::State>| state.as_ref() == Some(self.state);
         let completed = |(at, call): (usize, &Call<M::Op>)| Some((at, call.complete?));
@@ -92,7 +92,7 @@ impl<M: Model> Search<'_, M> {
             calls.clone().filter(|(_, call)| is_state(self.model.produces(&call.op))).collect();
         match writes[..] {
             // Whoever saw the state has seen this write, even if its own outcome is unknown.
-            [write] if *self.state != self.task.init => {
+            [write] if *self.state != self.history.init => {
                 let readers = calls.filter(|(_, call)| is_state(self.model.observes(&call.op)));
                 readers
                     .chain([write])

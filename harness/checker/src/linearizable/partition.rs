@@ -7,12 +7,12 @@ use ordalia_history::{Operation, Operations, Value};
 use super::{Call, Model, ObjectHistory, ParsedOp, UnsupportedOperation, ValueInterner};
 
 /// The history of one key, parsed by the model.
-pub(super) struct KeyTask<M: Model> {
+pub(super) struct KeyHistory<M: Model> {
     /// The key; `None` if the test has a single object.
     pub(super) key: Option<Value>,
     /// The input of the algorithm.
-    pub(super) task: ObjectHistory<M>,
-    /// For each call of the task, the position of its operation in the history.
+    pub(super) history: ObjectHistory<M>,
+    /// For each call of the history, the position of its operation in the history.
     pub(super) sources: Vec<usize>,
     /// The values in this history.
     pub(super) values: ValueInterner,
@@ -22,21 +22,21 @@ pub(super) struct KeyTask<M: Model> {
 pub(super) fn partition<'a, M: Model>(
     model: &M,
     operations: impl Into<Operations<'a>>,
-) -> Result<Vec<KeyTask<M>>, UnsupportedOperation> {
-    let mut tasks: Vec<KeyTask<M>> = Vec::new();
+) -> Result<Vec<KeyHistory<M>>, UnsupportedOperation> {
+    let mut histories: Vec<KeyHistory<M>> = Vec::new();
     let operations = operations.into();
     each_with_key(operations, &mut |at, source, operation| {
-        if at == tasks.len() {
-            tasks.push(KeyTask::new(model, operation.key.clone()));
+        if at == histories.len() {
+            histories.push(KeyHistory::new(model, operation.key.clone()));
             // A long list that grows is copied each time. Often there is one key, and memory that is never written costs nothing.
-            tasks[at].reserve(if at == 0 { operations.len() } else { 0 });
+            histories[at].reserve(if at == 0 { operations.len() } else { 0 });
         }
-        tasks[at].add(model, source, operation)
+        histories[at].add(model, source, operation)
     })?;
-    for task in &mut tasks {
-        task.sort();
+    for history in &mut histories {
+        history.sort();
     }
-    Ok(tasks)
+    Ok(histories)
 }
 
 /// Receives the number of a key, the position of an operation on it, and the operation.
@@ -66,21 +66,21 @@ pub(super) fn sorted_by(mut positions: Vec<usize>, key: &dyn Fn(usize) -> u64) -
     positions
 }
 
-impl<M: Model> KeyTask<M> {
+impl<M: Model> KeyHistory<M> {
     fn new(model: &M, key: Option<Value>) -> Self {
         let mut values = ValueInterner::default();
         let init = model.init(&mut values);
-        Self { key, task: ObjectHistory { init, calls: Vec::new() }, sources: Vec::new(), values }
+        Self { key, history: ObjectHistory { init, calls: Vec::new() }, sources: Vec::new(), values }
     }
 
     fn reserve(&mut self, calls: usize) {
-        self.task.calls.reserve_exact(calls);
+        self.history.calls.reserve_exact(calls);
         self.sources.reserve_exact(calls);
     }
 
     /// Whether a completed operation shows the state of the object. If none does, every history is legal.
     pub(super) fn is_observed(&self, model: &M) -> bool {
-        self.task.calls.iter().any(|call| call.complete.is_some() && model.depends_on_state(&call.op))
+        self.history.calls.iter().any(|call| call.complete.is_some() && model.depends_on_state(&call.op))
     }
 
     fn add(&mut self, model: &M, source: usize, operation: &Operation) -> Result<(), UnsupportedOperation> {
@@ -89,18 +89,18 @@ impl<M: Model> KeyTask<M> {
             ParsedOp::Optional(op) => (op, None),
             ParsedOp::Required(op) => (op, Some(operation.complete_index.unwrap_or(u64::MAX))),
         };
-        self.task.calls.push(Call { op, invoke: operation.invoke_index, complete });
+        self.history.calls.push(Call { op, invoke: operation.invoke_index, complete });
         self.sources.push(source);
         Ok(())
     }
 
     /// Sorts the calls by invocation. Paired histories are sorted already.
     fn sort(&mut self) {
-        if self.task.calls.is_sorted_by_key(|call| call.invoke) {
+        if self.history.calls.is_sorted_by_key(|call| call.invoke) {
             return;
         }
-        let order = sorted_by((0..self.sources.len()).collect(), &|at| self.task.calls[at].invoke);
-        self.task.calls = order.iter().map(|at| self.task.calls[*at].clone()).collect();
+        let order = sorted_by((0..self.sources.len()).collect(), &|at| self.history.calls[at].invoke);
+        self.history.calls = order.iter().map(|at| self.history.calls[*at].clone()).collect();
         self.sources = order.iter().map(|at| self.sources[*at]).collect();
     }
 }
@@ -135,7 +135,7 @@ mod tests {
     fn calls_are_sorted_by_invocation_and_keep_their_position() {
         let operations = [write(1, (4, 5)), write(2, (0, 3)), write(3, (1, 2))];
         let keys = partition(&Register::new(Value::Null), &operations[..]).unwrap();
-        let invoked: Vec<u64> = keys[0].task.calls.iter().map(|call| call.invoke).collect();
+        let invoked: Vec<u64> = keys[0].history.calls.iter().map(|call| call.invoke).collect();
         assert_eq!((invoked, keys[0].sources.clone()), (vec![0, 1, 4], vec![1, 2, 0]));
     }
 }

@@ -3,9 +3,9 @@
 //! Each search is intractable on some histories that another decides immediately, so they run in rounds with
 //! a growing step limit. The total time is then within a constant factor of the best search's time.
 
+use super::history::peak_concurrency;
 use super::locate::{Suspicion, locate, unexplained};
 use super::rounds::{ResumableSearchState, Turn};
-use super::task::peak_concurrency;
 use super::{
     Algorithm, BudgetLimit, BudgetTracker, Counterexample, DecisionProcedureResult, FrontierSearch,
     HeuristicResult, LinearizationResult, Model, ObjectHistory, Wgl,
@@ -28,16 +28,16 @@ impl<M: Model> Algorithm<M> for AutoAlgorithm {
     fn search(
         &self,
         model: &M,
-        task: &ObjectHistory<M>,
+        history: &ObjectHistory<M>,
         tracker: &BudgetTracker,
     ) -> LinearizationResult<M::State> {
-        self.decide(model, task, tracker).0
+        self.decide(model, history, tracker).0
     }
 
-    fn decide(&self, model: &M, task: &ObjectHistory<M>, tracker: &BudgetTracker) -> Decided<M> {
+    fn decide(&self, model: &M, history: &ObjectHistory<M>, tracker: &BudgetTracker) -> Decided<M> {
         let mut rounds = ResumableSearchState::default();
         loop {
-            let (finding, name) = self.attempt(model, task, tracker, &mut rounds);
+            let (finding, name) = self.attempt(model, history, tracker, &mut rounds);
             if !finding.is_unfinished() {
                 return (finding, name);
             }
@@ -47,11 +47,11 @@ impl<M: Model> Algorithm<M> for AutoAlgorithm {
     fn attempt(
         &self,
         model: &M,
-        task: &ObjectHistory<M>,
+        history: &ObjectHistory<M>,
         tracker: &BudgetTracker,
         rounds: &mut ResumableSearchState,
     ) -> Decided<M> {
-        let mut round = Round { model, task, tracker, rounds };
+        let mut round = Round { model, history, tracker, rounds };
         match round.run() {
             Some(decided) => decided,
             None => (rounds.end(), "frontier"),
@@ -62,7 +62,7 @@ impl<M: Model> Algorithm<M> for AutoAlgorithm {
 /// One round for one key. Each of its algorithms returns `None` if it does not decide.
 struct Round<'a, M: Model> {
     model: &'a M,
-    task: &'a ObjectHistory<M>,
+    history: &'a ObjectHistory<M>,
     tracker: &'a BudgetTracker,
     rounds: &'a mut ResumableSearchState,
 }
@@ -89,7 +89,7 @@ impl<M: Model> Round<'_, M> {
 
         // The remaining searches use the reduced model if there is one. In the first round the frontier search has already
         // run on the full model, so it runs again only if the model differs.
-        let reduced = self.model.reduced(self.task);
+        let reduced = self.model.reduced(self.history);
         if (!is_first_round || reduced.is_some())
             && let Some(decided) = self.search(Turn::Frontier, reduced.as_ref())
         {
@@ -104,14 +104,14 @@ impl<M: Model> Round<'_, M> {
 
     /// Runs the depth-first search that forgets crashed calls after a while. This search can only prove that a history is legal.
     fn search_recent(&mut self, reduced: Option<&M>) -> Option<Decided<M>> {
-        let Self { model, task, tracker, .. } = *self;
+        let Self { model, history, tracker, .. } = *self;
 
         // Without crashed calls, this would repeat the plain depth-first search.
-        if task.completed() == task.calls.len() {
+        if history.completed() == history.calls.len() {
             return None;
         }
-        let effort = self.rounds.begin(Turn::Recent, tracker)?;
-        let completed = task.calls.iter().filter(|call| call.complete.is_some());
+        let steps = self.rounds.begin(Turn::Recent, tracker)?;
+        let completed = history.calls.iter().filter(|call| call.complete.is_some());
         let concurrency = peak_concurrency(&mut completed.map(|call| call.with(())));
 
         // Widen the horizon until an order is found, the search reaches a limit, or the horizon covers the whole history.
@@ -119,30 +119,30 @@ impl<M: Model> Round<'_, M> {
             let horizon = self.rounds.horizon(concurrency);
 
             // Each completed call has two events, so a horizon of this length forgets nothing.
-            if horizon as usize >= 2 * task.completed() {
+            if horizon as usize >= 2 * history.completed() {
                 break BudgetLimit::NotApplicable("all crashed calls are recent");
             }
-            match Wgl::with_horizon(reduced.unwrap_or(model), task, &effort, Some(horizon)) {
+            match Wgl::with_horizon(reduced.unwrap_or(model), history, &steps, Some(horizon)) {
                 legal @ LinearizationResult::Linearizable { .. } => return Some((legal, "wgl-recent")),
                 // A legal order may need a crashed call that was forgotten, so this is not a verdict.
                 LinearizationResult::NotLinearizable(_) => self.rounds.widen(),
                 LinearizationResult::Exhausted { limit, .. } => break limit,
             }
         };
-        self.rounds.stop(Turn::Recent, limit, &effort, None);
+        self.rounds.stop(Turn::Recent, limit, &steps, None);
         None
     }
 
     /// Runs the decision procedures of the model. If none decides, looks for a result that no order can explain.
     fn decide_without_search(&mut self) -> Option<Decided<M>> {
-        let Self { model, task, tracker, .. } = *self;
+        let Self { model, history, tracker, .. } = *self;
         for procedure in model.decision_procedures() {
-            let finding = match procedure.decide(model, task, tracker) {
+            let finding = match procedure.decide(model, history, tracker) {
                 Ok(DecisionProcedureResult::Abstain(_)) => continue,
                 Ok(DecisionProcedureResult::Legal { order }) => LinearizationResult::Linearizable { order },
                 // The verdict is certain, but the report also needs the place where the history fails.
-                Ok(DecisionProcedureResult::Illegal { core }) => unexplained(model, task, tracker)
-                    .unwrap_or_else(|| locate(model, task, Suspicion::Core(&core), tracker)),
+                Ok(DecisionProcedureResult::Illegal { core }) => unexplained(model, history, tracker)
+                    .unwrap_or_else(|| locate(model, history, Suspicion::Core(&core), tracker)),
                 // Another algorithm may need less memory. If the time is up, it is up for all.
                 Err(limit) => {
                     self.rounds.note(limit);
@@ -152,20 +152,20 @@ impl<M: Model> Round<'_, M> {
             return Some((finding, procedure.name()));
         }
 
-        let finding = unexplained(model, task, tracker)?;
+        let finding = unexplained(model, history, tracker)?;
         Some((finding, "reachable"))
     }
 
     /// Checks the necessary conditions of the model's guide, and then runs the guide's search.
     fn search_guided(&mut self) -> Option<Decided<M>> {
-        let Self { model, task, tracker, .. } = *self;
-        let effort = self.rounds.begin(Turn::Guided, tracker)?;
+        let Self { model, history, tracker, .. } = *self;
+        let steps = self.rounds.begin(Turn::Guided, tracker)?;
         let allowance = self.rounds.allowance(Turn::Guided);
 
         // Build the guide and run it. `name` records which of its two parts has produced the result.
         let mut reservation = tracker.reservation();
         let mut name = "conditions";
-        let found = model.guide(task, &mut reservation).and_then(|guide| {
+        let found = model.guide(history, &mut reservation).and_then(|guide| {
             // The conditions do not depend on the steps of a round, so they are checked only once.
             if self.rounds.is_first()
                 && let Some(near) = guide.contradiction(tracker)?
@@ -173,7 +173,7 @@ impl<M: Model> Round<'_, M> {
                 return Ok(HeuristicResult::Illegal { near });
             }
             name = "guided";
-            guide.search(&effort)
+            guide.search(&steps)
         });
 
         // The guide is gone. Release its memory, because locating a failure may need it.
@@ -181,42 +181,42 @@ impl<M: Model> Round<'_, M> {
 
         // An order from a guide counts only after it has been replayed in the model.
         let limit = match found {
-            Ok(HeuristicResult::Legal { order }) if task.is_legal(model, &order) => {
-                effort.reach(task.completed());
+            Ok(HeuristicResult::Legal { order }) if history.is_legal(model, &order) => {
+                steps.reach(history.completed());
                 return Some((LinearizationResult::Linearizable { order }, name));
             }
             Ok(HeuristicResult::Illegal { near }) => {
-                return Some((locate(model, task, Suspicion::Near(near, allowance), tracker), name));
+                return Some((locate(model, history, Suspicion::Near(near, allowance), tracker), name));
             }
             Ok(HeuristicResult::Legal { .. }) => {
                 BudgetLimit::NotApplicable("the guided search produced an illegal order")
             }
             Err(limit) => limit,
         };
-        self.rounds.stop(Turn::Guided, limit, &effort, None);
+        self.rounds.stop(Turn::Guided, limit, &steps, None);
         None
     }
 
     /// Runs the depth-first search or the frontier search, as `turn` says. Uses the model `reduced` if it is given.
     fn search(&mut self, turn: Turn, reduced: Option<&M>) -> Option<Decided<M>> {
         let model = reduced.unwrap_or(self.model);
-        let task = self.task;
-        let effort = self.rounds.begin(turn, self.tracker)?;
+        let history = self.history;
+        let steps = self.rounds.begin(turn, self.tracker)?;
         let (finding, name) = match turn {
-            Turn::DepthFirst => (Wgl::within(model, task, &effort), "wgl"),
-            _ => (FrontierSearch::within(model, task, &effort), "frontier"),
+            Turn::DepthFirst => (Wgl::within(model, history, &steps), "wgl"),
+            _ => (FrontierSearch::within(model, history, &steps), "frontier"),
         };
         match finding {
             LinearizationResult::Exhausted { limit, placed, at } => {
-                effort.reach(placed);
-                self.rounds.stop(turn, limit, &effort, at);
+                steps.reach(placed);
+                self.rounds.stop(turn, limit, &steps, at);
                 None
             }
             // The states of a reduced model mean nothing to a reader.
             LinearizationResult::NotLinearizable(Counterexample { prefix, stuck, .. })
                 if reduced.is_some() =>
             {
-                let counterexample = Counterexample::after(self.model, task, prefix, stuck);
+                let counterexample = Counterexample::after(self.model, history, prefix, stuck);
                 Some((LinearizationResult::NotLinearizable(counterexample), name))
             }
             decided => Some((decided, name)),

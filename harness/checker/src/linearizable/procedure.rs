@@ -33,7 +33,7 @@ pub trait DecisionProcedure<M: Model>: Send + Sync {
     fn decide(
         &self,
         model: &M,
-        task: &ObjectHistory<M>,
+        history: &ObjectHistory<M>,
         tracker: &BudgetTracker,
     ) -> Result<DecisionProcedureResult, BudgetLimit>;
 }

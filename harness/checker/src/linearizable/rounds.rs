@@ -66,12 +66,12 @@ impl ResumableSearchState {
         &mut self,
         turn: Turn,
         limit: BudgetLimit,
-        effort: &StepCounter<'_>,
+        steps: &StepCounter<'_>,
         at: Option<SearchStopPosition>,
     ) {
         self.note(limit);
         self.stopped[turn as usize] = Some(limit);
-        self.placed = self.placed.max(effort.placed());
+        self.placed = self.placed.max(steps.placed());
         self.at = self.at.into_iter().chain(at).max_by_key(|at| at.event);
     }
 

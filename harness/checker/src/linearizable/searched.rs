@@ -4,10 +4,10 @@
 use ordalia_history::{Operations, Value};
 
 use super::diagnosis::Diagnosis;
-use super::partition::KeyTask;
+use super::partition::KeyHistory;
 use super::{BudgetLimit, Call, LinearizationResult, Model, SearchStopPosition};
 
-/// The history of one key with the result of its search. Calls are named by their position in the task.
+/// The history of one key with the result of its search. Calls are named by their position in the history.
 pub(super) trait SearchedKey {
     /// The key; `None` if the test has a single object.
     fn key(&self) -> &Option<Value>;
@@ -40,7 +40,7 @@ pub(super) trait SearchedKey {
 /// The [`SearchedKey`] of a model.
 pub(super) struct Searched<'a, M: Model> {
     pub model: &'a M,
-    pub key: &'a KeyTask<M>,
+    pub key: &'a KeyHistory<M>,
     pub finding: &'a LinearizationResult<M::State>,
 }
 
@@ -54,7 +54,7 @@ impl<M: Model> SearchedKey for Searched<'_, M> {
     }
 
     fn completed(&self) -> usize {
-        self.key.task.completed()
+        self.key.history.completed()
     }
 
     fn is_observed(&self) -> bool {
@@ -62,11 +62,11 @@ impl<M: Model> SearchedKey for Searched<'_, M> {
     }
 
     fn interval(&self, call: usize) -> Call<()> {
-        self.key.task.calls[call].with(())
+        self.key.history.calls[call].with(())
     }
 
     fn show(&self, call: usize) -> String {
-        self.model.show(&self.key.task.calls[call].op, &self.key.values)
+        self.model.show(&self.key.history.calls[call].op, &self.key.values)
     }
 
     fn stuck(&self) -> Option<usize> {

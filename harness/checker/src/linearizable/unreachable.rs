@@ -14,14 +14,14 @@ use super::{BudgetLimit, BudgetTracker, Model, ObjectHistory, ReachableResults};
 /// Fails if the budget of time or memory runs out.
 pub(super) fn unreachable<M: Model>(
     model: &M,
-    task: &ObjectHistory<M>,
+    history: &ObjectHistory<M>,
     tracker: &BudgetTracker,
 ) -> Result<Option<usize>, BudgetLimit> {
-    let Some(reachable) = model.reachable(&task.init) else { return Ok(None) };
+    let Some(reachable) = model.reachable(&history.init) else { return Ok(None) };
     let mut reservation = tracker.reservation();
-    reservation.charge(task.calls.len().saturating_mul(size_of::<u64>()))?;
-    let mut pass = Pass { task, reachable, waiting: Vec::new(), due: u64::MAX };
-    for (at, call) in task.calls.iter().enumerate() {
+    reservation.charge(history.calls.len().saturating_mul(size_of::<u64>()))?;
+    let mut pass = Pass { history, reachable, waiting: Vec::new(), due: u64::MAX };
+    for (at, call) in history.calls.iter().enumerate() {
         while pass.due < call.invoke {
             tracker.check_time()?;
             if let Some(found) = pass.settle() {
@@ -39,7 +39,7 @@ pub(super) fn unreachable<M: Model>(
 }
 
 struct Pass<'a, M: Model> {
-    task: &'a ObjectHistory<M>,
+    history: &'a ObjectHistory<M>,
     reachable: Box<dyn ReachableResults<M::Op>>,
     /// The pending calls whose results are not possible yet.
     waiting: Vec<usize>,
@@ -49,7 +49,7 @@ struct Pass<'a, M: Model> {
 
 impl<M: Model> Pass<'_, M> {
     fn begin(&mut self, at: usize) {
-        let call = &self.task.calls[at];
+        let call = &self.history.calls[at];
         if self.reachable.allows(&call.op) {
             self.reachable.note(&call.op);
         } else {
@@ -60,12 +60,12 @@ impl<M: Model> Pass<'_, M> {
 
     /// Handles the next completion of a waiting call. Returns that call if its result is still not possible.
     fn settle(&mut self) -> Option<usize> {
-        let Self { task, reachable, waiting, due } = self;
+        let Self { history, reachable, waiting, due } = self;
         let mut left = usize::MAX;
         while waiting.len() < left {
             left = waiting.len();
             waiting.retain(|at| {
-                let op = &task.calls[*at].op;
+                let op = &history.calls[*at].op;
                 let allowed = reachable.allows(op);
                 if allowed {
                     reachable.note(op);
@@ -73,9 +73,9 @@ impl<M: Model> Pass<'_, M> {
                 !allowed
             });
         }
-        let ended = |at: &&usize| task.calls[**at].complete == Some(*due);
+        let ended = |at: &&usize| history.calls[**at].complete == Some(*due);
         let found = waiting.iter().find(ended).copied();
-        *due = waiting.iter().filter_map(|at| task.calls[*at].complete).min().unwrap_or(u64::MAX);
+        *due = waiting.iter().filter_map(|at| history.calls[*at].complete).min().unwrap_or(u64::MAX);
         found
     }
 }

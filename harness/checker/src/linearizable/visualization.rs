@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::partition::KeyTask;
+use super::partition::KeyHistory;
 use super::{KeyVisualization, LinearizabilityAnalysis, LinearizabilityVisualization, Model};
 
 /// The maximum total length of one key's states, in characters. Above this, only the last states are written.
@@ -17,32 +17,33 @@ const MAX_TEXT: usize = 2_000;
 /// The result with the texts of the model.
 pub(super) fn visualize<M: Model>(
     model: &M,
-    keys: &[KeyTask<M>],
-    examination: &LinearizabilityAnalysis,
+    keys: &[KeyHistory<M>],
+    analysis: &LinearizabilityAnalysis,
 ) -> LinearizabilityVisualization {
-    let mut visualization = LinearizabilityVisualization::without_words(examination);
+    let mut visualization = LinearizabilityVisualization::without_words(analysis);
     visualization.model = model.name().to_owned();
     visualization.object = model.object().to_owned();
-    for (task, key) in keys.iter().zip(&mut visualization.keys) {
+    for (history, key) in keys.iter().zip(&mut visualization.keys) {
         let mut texts = Texts::default();
-        let calls = task.sources.iter().zip(&task.task.calls);
-        key.shown =
-            calls.map(|(source, call)| (*source, texts.number(model.show(&call.op, &task.values)))).collect();
-        replay(model, task, key, &mut texts);
+        let calls = history.sources.iter().zip(&history.history.calls);
+        key.shown = calls
+            .map(|(source, call)| (*source, texts.number(model.show(&call.op, &history.values))))
+            .collect();
+        replay(model, history, key, &mut texts);
         key.texts = texts.by_number;
     }
     visualization
 }
 
 /// Writes the states that the order passes through.
-fn replay<M: Model>(model: &M, task: &KeyTask<M>, key: &mut KeyVisualization, texts: &mut Texts) {
+fn replay<M: Model>(model: &M, history: &KeyHistory<M>, key: &mut KeyVisualization, texts: &mut Texts) {
     let call_of: HashMap<usize, usize> =
-        task.sources.iter().enumerate().map(|(call, source)| (*source, call)).collect();
-    let mut state = task.task.init.clone();
+        history.sources.iter().enumerate().map(|(call, source)| (*source, call)).collect();
+    let mut state = history.history.init.clone();
     let mut spent = 0;
     let mut write = |state: &M::State, left: usize| {
         (spent < MAX_STATE_CHARACTERS || left < LAST_STATES).then(|| {
-            let text = model.show_state(state, &task.values);
+            let text = model.show_state(state, &history.values);
             spent += text.len();
             texts.number(text)
         })
@@ -50,7 +51,7 @@ fn replay<M: Model>(model: &M, task: &KeyTask<M>, key: &mut KeyVisualization, te
     key.initial = write(&state, 0);
     let mut last = key.initial;
     for (at, source) in key.order.iter().enumerate() {
-        let call = call_of.get(source).and_then(|call| task.task.calls.get(*call));
+        let call = call_of.get(source).and_then(|call| history.history.calls.get(*call));
         // If the model does not accept the order, the search has a bug. The states after this point are left
         // out.
         let Some(next) = call.and_then(|call| model.step(&state, &call.op)) else { break };

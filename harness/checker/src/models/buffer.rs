@@ -91,10 +91,10 @@ pub trait QueueDiscipline: Clone + Debug + Default + Send + Sync + 'static {
     /// # Errors
     /// Fails if the discipline has no guide, or if the memory cannot be reserved.
     fn guide(
-        task: &ObjectHistory<QueueOrStack<Self>>,
+        history: &ObjectHistory<QueueOrStack<Self>>,
         reservation: &mut MemoryReservation<'_>,
     ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
-        let _ = (task, reservation);
+        let _ = (history, reservation);
         Err(BudgetLimit::NotApplicable("the model has no guide"))
     }
 }
@@ -218,10 +218,10 @@ impl<D: QueueDiscipline> Model for QueueOrStack<D> {
 
     fn guide(
         &self,
-        task: &ObjectHistory<Self>,
+        history: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
     ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
-        D::guide(task, reservation)
+        D::guide(history, reservation)
     }
 
     /// Finds a value that was taken more often than it was put in.

@@ -200,10 +200,10 @@ impl Model for Counter {
 
     fn guide(
         &self,
-        task: &ObjectHistory<Self>,
+        history: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
     ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
-        guides::counter_guide(task, reservation)
+        guides::counter_guide(history, reservation)
     }
 
     fn state_after(&self, op: &CounterOp) -> Option<i128> {

@@ -86,9 +86,9 @@ impl QueueDiscipline for Fifo {
     }
 
     fn guide(
-        task: &ObjectHistory<FifoQueue>,
+        history: &ObjectHistory<FifoQueue>,
         reservation: &mut MemoryReservation<'_>,
     ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
-        guides::queue_guide(task, reservation)
+        guides::queue_guide(history, reservation)
     }
 }

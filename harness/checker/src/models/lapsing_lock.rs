@@ -88,9 +88,9 @@ impl Checker for LeaseLockChecker {
         CheckerInputs { budget: true, ..CheckerInputs::default() }
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
-        let operations = self.translate(&seen.operations);
-        let translated = HistoryView { events: seen.events, operations: operations.into() };
+    fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement {
+        let operations = self.translate(&history.operations);
+        let translated = HistoryView { events: history.events, operations: operations.into() };
         Linearizable::new(FencedLock).judge(&translated, budget)
     }
 }

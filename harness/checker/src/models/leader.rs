@@ -182,21 +182,21 @@ impl DecisionProcedure<Leader> for OnePerTerm {
     fn decide(
         &self,
         _: &Leader,
-        task: &ObjectHistory<Leader>,
+        history: &ObjectHistory<Leader>,
         tracker: &BudgetTracker,
     ) -> Result<DecisionProcedureResult, BudgetLimit> {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
-        reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
+        reservation.charge(history.calls.len().saturating_mul(BYTES_PER_CALL))?;
         let mut first: HashMap<ValueId, usize> = HashMap::new();
-        let mut order = Vec::with_capacity(task.calls.len());
-        for (at, call) in task.calls.iter().enumerate().filter(|(_, call)| call.complete.is_some()) {
-            let initial = task.init.binary_search_by_key(&call.op.term, |(term, _)| *term);
-            if initial.is_ok_and(|known| task.init[known].1 != call.op.leader) {
+        let mut order = Vec::with_capacity(history.calls.len());
+        for (at, call) in history.calls.iter().enumerate().filter(|(_, call)| call.complete.is_some()) {
+            let initial = history.init.binary_search_by_key(&call.op.term, |(term, _)| *term);
+            if initial.is_ok_and(|known| history.init[known].1 != call.op.leader) {
                 return Ok(DecisionProcedureResult::Abstain("a report contradicts the initial state"));
             }
             let known = *first.entry(call.op.term).or_insert(at);
-            if task.calls[known].op.leader != call.op.leader {
+            if history.calls[known].op.leader != call.op.leader {
                 return Ok(DecisionProcedureResult::Illegal { core: vec![known, at] });
             }
             order.push(at);

@@ -264,10 +264,10 @@ impl Model for MultiRegister {
 
     fn guide(
         &self,
-        task: &ObjectHistory<Self>,
+        history: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
     ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
-        guides::multi_register_guide(task, reservation)
+        guides::multi_register_guide(history, reservation)
     }
 
     fn renumber(

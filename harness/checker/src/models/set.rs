@@ -259,10 +259,10 @@ impl Model for Set {
 
     fn guide(
         &self,
-        task: &ObjectHistory<Self>,
+        history: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
     ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
-        guides::set_guide(task, reservation)
+        guides::set_guide(history, reservation)
     }
 
     fn show_state(&self, state: &Multiset, values: &ValueInterner) -> String {

@@ -43,11 +43,11 @@ impl Checker for Bank {
         true
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["wrong-total", "negative", "wrong-accounts"]);
         let mut reads = 0;
         let mut transfers = 0;
-        for of in by_key(&seen.operations) {
+        for of in by_key(&history.operations) {
             reads += self.check_key(&of, &mut findings);
             let moved =
                 |operation: &&&Operation| operation.f == "transfer" && operation.outcome == Outcome::Ok;

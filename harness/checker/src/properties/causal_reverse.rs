@@ -35,10 +35,10 @@ impl Checker for CausalReverse {
         "causal-reverse"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["reversed", "made-up"]);
         let mut reads = 0;
-        for of in by_key(&seen.operations) {
+        for of in by_key(&history.operations) {
             let Some(writes) = Writes::new(&of, &mut findings) else { continue };
             for read in of
                 .operations

@@ -35,10 +35,10 @@ impl Checker for Convergence {
         "convergence"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["diverged"]);
         let nodes: BTreeSet<&str> =
-            seen.operations.iter().filter_map(|operation| operation.node.as_deref()).collect();
+            history.operations.iter().filter_map(|operation| operation.node.as_deref()).collect();
         if nodes.len() < 2 {
             findings.unknown("nothing", || {
                 format!("the history mentions {} nodes, expected at least 2", nodes.len())
@@ -46,7 +46,7 @@ impl Checker for Convergence {
             return findings.conclude();
         }
         let mut converged = 0usize;
-        for of in by_key(&seen.operations) {
+        for of in by_key(&history.operations) {
             converged += usize::from(self.check_key(&of, &nodes, &mut findings));
         }
         findings.detail("nodes", &nodes);

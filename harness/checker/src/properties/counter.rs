@@ -81,10 +81,10 @@ impl Checker for Counter {
         true
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["out-of-bounds"]);
         let mut reads = 0;
-        for of in by_key(&seen.operations) {
+        for of in by_key(&history.operations) {
             reads += self.check_key(&of, &mut findings);
         }
         if reads == 0 {

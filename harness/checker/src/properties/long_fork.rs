@@ -44,11 +44,11 @@ impl Checker for LongFork {
         true
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["fork"]);
         let mut groups = Groups::new();
         let mut written = Written::default();
-        for operation in seen.operations.iter() {
+        for operation in history.operations.iter() {
             match parts(operation) {
                 Ok((writes, reads)) => {
                     for write in writes { written.add(operation, write, &mut findings); }
@@ -66,10 +66,10 @@ impl Checker for LongFork {
         let mut compared = 0;
         for reads in groups.values_mut() {
             compared += reads.len().saturating_sub(1);
-            for (read, seen) in reads.iter() {
-                written.expect(read, seen, &mut findings);
+            for (read, history) in reads.iter() {
+                written.expect(read, history, &mut findings);
             }
-            reads.sort_by_key(|(read, seen)| (count(seen), read.invoke_index));
+            reads.sort_by_key(|(read, history)| (count(history), read.invoke_index));
             for pair in reads.windows(2) {
                 compare(&pair[0], &pair[1], &mut findings);
             }

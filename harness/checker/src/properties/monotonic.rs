@@ -47,11 +47,11 @@ impl Checker for Monotonic {
         true
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings =
             FindingCollector::new(&["backwards-in-process", "backwards-in-real-time", "backwards-in-list"]);
         let mut reads = 0;
-        for of in by_key(&seen.operations) {
+        for of in by_key(&history.operations) {
             let observations = observations(&of, &mut findings);
             reads += observations.iter().filter(|(operation, _)| operation.f == "read").count();
             self.judge(of.key, &observations, &mut findings);

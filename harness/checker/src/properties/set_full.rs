@@ -150,26 +150,26 @@ impl Checker for SetFull {
         if self.linearizable { "set-full-linearizable" } else { "set-full" }
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let is_broadcast = seen.operations.iter().any(|operation| operation.f == "broadcast");
-        self.judge_keys(if is_broadcast { "broadcast" } else { "add" }, seen, false)
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+        let is_broadcast = history.operations.iter().any(|operation| operation.f == "broadcast");
+        self.judge_keys(if is_broadcast { "broadcast" } else { "add" }, history, false)
     }
 }
 
 impl SetFull {
     /// Checks a history whose keys are replicas of a single set. `add` is the name of the operation that adds
     /// an element. Each element is counted once, and is considered lost if any replica has lost it.
-    pub fn judge_copies(&self, add: &str, seen: &HistoryView<'_>) -> Judgement {
-        self.judge_keys(add, seen, true)
+    pub fn judge_copies(&self, add: &str, history: &HistoryView<'_>) -> Judgement {
+        self.judge_keys(add, history, true)
     }
 
-    fn judge_keys(&self, add: &str, seen: &HistoryView<'_>, are_copies: bool) -> Judgement {
+    fn judge_keys(&self, add: &str, history: &HistoryView<'_>, are_copies: bool) -> Judgement {
         let mut kinds = vec!["lost", "duplicated", "made-up"];
         kinds.extend(self.linearizable.then_some("stale"));
         let findings = FindingCollector::new(&kinds);
         let mut tally =
             Tally { are_copies, fates: HashMap::new(), reported: HashSet::new(), reads: 0, findings };
-        for of in by_key(&seen.operations) {
+        for of in by_key(&history.operations) {
             self.check_key(add, &of, &mut tally);
         }
         let mut counts = tally.counts();

@@ -143,7 +143,7 @@ impl Checker for TotalQueue {
         finding.kind == "lost"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, view: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut kinds = vec!["lost", "unexpected"];
         kinds.extend((!self.at_least_once).then_some("duplicated"));
         let mut findings = FindingCollector::new(&kinds);
@@ -151,8 +151,8 @@ impl Checker for TotalQueue {
         let mut duplicated = 0;
         let mut taken = 0;
         let mut perhaps_lost = 0;
-        let explained = if self.crashed_take { self.explained_crashes(seen) } else { HashSet::new() };
-        for of in by_key(&seen.operations) {
+        let explained = if self.crashed_take { self.explained_crashes(view) } else { HashSet::new() };
+        for of in by_key(&view.operations) {
             let mut queue = read(&of, &mut findings);
             queue.crashed_in_faults =
                 of.operations.iter().filter(|operation| explained.contains(&operation.invoke_index)).count();
@@ -210,11 +210,11 @@ fn duplicated_of(history: &ValueHistory<'_>) -> usize {
 impl TotalQueue {
     /// The invocation indices of the dequeues with unknown outcome that a fault explains: one was active since shortly before
     /// the node's last response. A system that fails a dequeue without a fault gets no excuse for losing its value.
-    fn explained_crashes(&self, seen: &HistoryView<'_>) -> HashSet<u64> {
-        let faults = fault_windows(seen.events);
+    fn explained_crashes(&self, history: &HistoryView<'_>) -> HashSet<u64> {
+        let faults = fault_windows(history.events);
         let mut last_response_ns = HashMap::new();
         let mut explained = HashSet::new();
-        for operation in seen.operations.iter() {
+        for operation in history.operations.iter() {
             let since_ns = last_response_ns.entry(operation.node.as_deref()).or_insert(0_u64);
             if operation.received_response() {
                 *since_ns = operation.invoked_ns;

@@ -29,11 +29,11 @@ impl Checker for UniqueIds {
         true
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["duplicated"]);
         let mut first: HashMap<&Value, &Operation> = HashMap::new();
         let mut acknowledged = 0u64;
-        for operation in seen.operations.iter() {
+        for operation in history.operations.iter() {
             if operation.f != "generate" {
                 findings.unknown("unsupported", || {
                     let event = operation.invoke_index;
@@ -51,7 +51,7 @@ impl Checker for UniqueIds {
         if acknowledged == 0 {
             findings.unknown("nothing", || "no identifier was generated".to_owned());
         }
-        findings.detail("attempted", seen.operations.len());
+        findings.detail("attempted", history.operations.len());
         findings.detail("acknowledged", acknowledged);
         findings.detail("distinct", first.len());
         findings.conclude()

@@ -46,8 +46,8 @@ impl Checker for IsolationChecker {
         true
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
-        TransactionHistoryBuilder::from_events(seen.events).map_or_else(
+    fn judge(&self, view: &HistoryView<'_>, budget: &Budget) -> Judgement {
+        TransactionHistoryBuilder::from_events(view.events).map_or_else(
             |(event, why)| {
                 let mut judgement = Judgement::new(Verdict::Unknown);
                 judgement.unknown("unsupported", message!("{}: {why}", wording::event(event)));

@@ -24,7 +24,7 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::{Map, Value, json};
 
 use crate::support::objects::{
-    Cell, Elements, End, Entry, Line, Maker, Numbered, Pair, Tally, Terms, flip, simulate, task,
+    Cell, Elements, End, Entry, Line, Maker, Numbered, Pair, Tally, Terms, flip, history, simulate,
 };
 use crate::support::{compare, oracle, replay, shapes};
 
@@ -46,25 +46,25 @@ impl Tried {
 
 /// Compares all algorithms of the model with brute force. Returns the verdict, and how many polynomial
 /// algorithms decided.
-fn judge<M: Model>(model: &M, task: &ObjectHistory<M>) -> (bool, u64) {
-    let expected = compare(model, task);
+fn judge<M: Model>(model: &M, history: &ObjectHistory<M>) -> (bool, u64) {
+    let expected = compare(model, history);
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 28 });
     let mut decided = 0;
     for procedure in model.decision_procedures() {
         let name = procedure.name();
-        let calls = &task.calls;
-        match procedure.decide(model, task, &tracker).unwrap_or_else(|limit| panic!("{name}: {limit}")) {
+        let calls = &history.calls;
+        match procedure.decide(model, history, &tracker).unwrap_or_else(|limit| panic!("{name}: {limit}")) {
             DecisionProcedureResult::Abstain(_) => continue,
             DecisionProcedureResult::Legal { order } => {
                 assert!(expected, "{name}: wrongly legal: {calls:#?}");
-                replay(model, task, &order);
+                replay(model, history, &order);
                 let left_out = |call: &usize| calls[*call].complete.is_some() && !order.contains(call);
                 assert_eq!((0..calls.len()).find(left_out), None, "{name}: {order:?} {calls:#?}");
             }
             DecisionProcedureResult::Illegal { core } => {
                 assert!(!expected, "{name}: wrongly illegal: {calls:#?}");
                 let calls = core.iter().map(|call| calls[*call].clone()).collect();
-                let alone = ObjectHistory { init: task.init.clone(), calls };
+                let alone = ObjectHistory { init: history.init.clone(), calls };
                 assert!(!oracle(model, &alone), "{name}: its core is legal: {:#?}", alone.calls);
             }
         }
@@ -88,10 +88,10 @@ fn random<M: Model>(model: &M, make: Maker, rounds: u64, seed: u64) -> Tried {
             flip(rng, &mut operations, make, domain);
         }
         let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
-            let task = task(model, &operations);
-            let (legal, decided) = judge(model, &task);
+            let history = history(model, &operations);
+            let (legal, decided) = judge(model, &history);
             assert!(legal || flips > 0, "a real object did this: {operations:#?}");
-            tried.crashed += task.calls.iter().filter(|call| call.complete.is_none()).count() as u64;
+            tried.crashed += history.calls.iter().filter(|call| call.complete.is_none()).count() as u64;
             tried.decided += decided;
             tried.verdict(legal);
         }));
@@ -263,7 +263,7 @@ fn letter(f: &str, input: Value, answer: Result<Value, &str>) -> Operation {
 
 /// Checks all histories with `count` of these operations; see [`judge`].
 fn exhaust<M: Model>(model: &M, alphabet: &[Operation], count: usize) {
-    let read = task(model, alphabet);
+    let read = history(model, alphabet);
     assert_eq!(read.calls.len(), alphabet.len(), "each letter says something");
     let mut tried = Tried::default();
     shapes(count, &mut |spans| {

@@ -19,7 +19,7 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 
 use crate::support::objects::{
-    Cell, Elements, End, Entry, Line, Maker, Object, OperationResult, Pair, Table, flip, simulate, task,
+    Cell, Elements, End, Entry, Line, Maker, Object, OperationResult, Pair, Table, flip, history, simulate,
 };
 use crate::support::{oracle, replay, search};
 
@@ -53,23 +53,23 @@ struct Tally {
     refuted: u32,
 }
 
-fn compare<M: Model>(model: &M, task: &ObjectHistory<M>, tally: &mut Tally) {
-    let is_legal = oracle(model, task);
-    let calls = &task.calls;
+fn compare<M: Model>(model: &M, history: &ObjectHistory<M>, tally: &mut Tally) {
+    let is_legal = oracle(model, history);
+    let calls = &history.calls;
     *(if is_legal { &mut tally.legal } else { &mut tally.illegal }) += 1;
-    if let Some(reduced) = model.reduced(task) {
-        let found = search(&FrontierSearch, &reduced, task);
+    if let Some(reduced) = model.reduced(history) {
+        let found = search(&FrontierSearch, &reduced, history);
         assert_eq!(matches!(found, LinearizationResult::Linearizable { .. }), is_legal, "{calls:#?}");
     }
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, ..Budget::default() });
-    let guide = model.guide(task, &mut tracker.reservation()).unwrap();
+    let guide = model.guide(history, &mut tracker.reservation()).unwrap();
     if guide.contradiction(&tracker).unwrap().is_some() {
         assert!(!is_legal, "wrongly contradicted: {calls:#?}");
         tally.contradicted += 1;
     }
     match guide.search(&StepCounter::new(&tracker, StepBudget { steps: 0, steps_per_call: 0 })) {
         Ok(HeuristicResult::Legal { order }) => {
-            replay(model, task, &order);
+            replay(model, history, &order);
             assert!(
                 (0..calls.len()).all(|at| order.contains(&at) || calls[at].complete.is_none()),
                 "{calls:#?}"
@@ -96,16 +96,16 @@ fn compare_random<M: Model>(model: &M, make: Maker) -> Tally {
         for _ in 0..round % 3 {
             flip(rng, &mut operations, make, domain);
         }
-        let mut task = task(model, &operations);
+        let mut history = history(model, &operations);
         // In a history that is cut, calls that have a result may be pending.
         if round % 4 == 0 {
-            for call in &mut task.calls {
+            for call in &mut history.calls {
                 if call.complete.is_some() && !rng.random_bool(0.75) {
                     call.complete = None;
                 }
             }
         }
-        compare(model, &task, &mut tally);
+        compare(model, &history, &mut tally);
     }
     tally
 }
@@ -172,14 +172,14 @@ fn ordered_maps_agree_with_brute_force() {
 /// The algorithm that finds an order for a history with many crashes. Memory is too short for a search that goes astray.
 fn decider_of_legal<M: Model>(model: &M, make: Maker, clients: usize, domain: i64) -> &'static str {
     let operations = simulate(&mut ChaCha8Rng::seed_from_u64(1), make().as_mut(), clients, 600, domain);
-    let task = task(model, &operations);
+    let history = history(model, &operations);
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 22 });
     let (LinearizationResult::Linearizable { order }, algorithm) =
-        AutoAlgorithm.decide(model, &task, &tracker)
+        AutoAlgorithm.decide(model, &history, &tracker)
     else {
         panic!("{} is not decided", model.name())
     };
-    replay(model, &task, &order);
+    replay(model, &history, &order);
     algorithm
 }
 

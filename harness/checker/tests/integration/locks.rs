@@ -37,7 +37,7 @@ fn token(ids: &[ValueId], number: usize) -> FencingToken {
     FencingToken { number: number as u64, value: ids[number] }
 }
 
-fn task(calls: &[Call<FencedLockOp>]) -> ObjectHistory<FencedLock> {
+fn history(calls: &[Call<FencedLockOp>]) -> ObjectHistory<FencedLock> {
     ObjectHistory { init: FencedLockState::default(), calls: calls.to_vec() }
 }
 
@@ -64,13 +64,13 @@ fn qualifies(calls: &[Call<FencedLockOp>]) -> bool {
 
 /// Compares the algorithm `holds` with brute force. Returns both results.
 fn confirm(calls: &[Call<FencedLockOp>]) -> (bool, bool) {
-    let task = task(calls);
-    let expected = compare(&FencedLock, &task);
+    let history = history(calls);
+    let expected = compare(&FencedLock, &history);
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 24 });
-    match FencedLockDecisionProcedure.decide(&FencedLock, &task, &tracker).unwrap() {
+    match FencedLockDecisionProcedure.decide(&FencedLock, &history, &tracker).unwrap() {
         DecisionProcedureResult::Legal { order } => {
             assert!(expected, "wrongly legal: {calls:#?}");
-            replay(&FencedLock, &task, &order);
+            replay(&FencedLock, &history, &order);
             let missing = (0..calls.len()).find(|at| !order.contains(at) && calls[*at].complete.is_some());
             assert_eq!(missing, None, "{calls:#?}");
         }
@@ -89,7 +89,7 @@ fn confirm(calls: &[Call<FencedLockOp>]) -> (bool, bool) {
 /// The core fails alone, and no call outside it depends on a call inside it.
 fn check_core(calls: &[Call<FencedLockOp>], core: &[usize]) {
     let alone: Vec<_> = core.iter().map(|at| calls[*at].clone()).collect();
-    let finding = search(&Wgl, &FencedLock, &task(&alone));
+    let finding = search(&Wgl, &FencedLock, &history(&alone));
     assert!(matches!(finding, LinearizationResult::NotLinearizable(_)), "{calls:#?} {core:?}");
     let dependency = |at: &usize| FencedLock.dependency(&calls[*at].op);
     let left: Vec<usize> = (0..calls.len())

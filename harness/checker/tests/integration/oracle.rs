@@ -28,18 +28,18 @@ fn values(count: i64) -> Vec<ValueId> {
     std::iter::once(ValueId::NIL).chain((1..count).map(|value| values.intern(&json!(value)))).collect()
 }
 
-fn task(calls: &Calls) -> ObjectHistory<Register> {
+fn history(calls: &Calls) -> ObjectHistory<Register> {
     ObjectHistory { init: ValueId::NIL, calls: calls.clone() }
 }
 
 fn search(algorithm: &dyn Algorithm<Register>, calls: &Calls) -> LinearizationResult<ValueId> {
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 26 });
-    algorithm.search(&model(), &task(calls), &tracker)
+    algorithm.search(&model(), &history(calls), &tracker)
 }
 
 /// Compares all searches with brute force, and checks the proofs of the frontier search.
 fn compare(calls: &Calls) -> bool {
-    let expected = support::compare(&model(), &task(calls));
+    let expected = support::compare(&model(), &history(calls));
     for algorithm in [&Wgl as &dyn Algorithm<Register>, &FrontierSearch] {
         let LinearizationResult::NotLinearizable(counterexample) = search(algorithm, calls) else { continue };
         assert_eq!(replay(calls, &counterexample.prefix), counterexample.states[0]);
@@ -52,7 +52,7 @@ fn compare(calls: &Calls) -> bool {
 }
 
 fn replay(calls: &Calls, order: &[usize]) -> ValueId {
-    support::replay(&model(), &task(calls), order)
+    support::replay(&model(), &history(calls), order)
 }
 
 fn alphabet() -> Vec<RegisterOp> {
@@ -186,7 +186,7 @@ fn hard(writes: u64) -> Calls {
 }
 
 fn search_within(calls: &Calls, time: Duration, memory_bytes: u64) -> LinearizationResult<ValueId> {
-    Wgl.search(&model(), &task(calls), &BudgetTracker::new(&Budget { time, memory_bytes }))
+    Wgl.search(&model(), &history(calls), &BudgetTracker::new(&Budget { time, memory_bytes }))
 }
 
 #[test]

@@ -37,12 +37,12 @@ fn tracker() -> BudgetTracker {
 }
 
 /// Compares the algorithm with the correct verdict, and checks its proof. Returns whether it abstained.
-fn held_to(task: &ObjectHistory<VersionedRegister>, expected: bool) -> bool {
-    let calls = &task.calls;
-    match VersionedRegisterDecisionProcedure.decide(&model(), task, &tracker()).unwrap() {
+fn held_to(history: &ObjectHistory<VersionedRegister>, expected: bool) -> bool {
+    let calls = &history.calls;
+    match VersionedRegisterDecisionProcedure.decide(&model(), history, &tracker()).unwrap() {
         DecisionProcedureResult::Legal { order } => {
             assert!(expected, "wrongly legal: {calls:#?}");
-            replay(&model(), task, &order);
+            replay(&model(), history, &order);
             let missing = (0..calls.len()).find(|at| calls[*at].complete.is_some() && !order.contains(at));
             assert_eq!(missing, None, "{order:?} {calls:#?}");
         }
@@ -51,7 +51,7 @@ fn held_to(task: &ObjectHistory<VersionedRegister>, expected: bool) -> bool {
             let writes = |at: &usize| matches!(calls[*at].op, VersionedOp::Write(..) | VersionedOp::Cas(..));
             assert!((0..calls.len()).filter(writes).all(|at| core.contains(&at)), "{core:?} {calls:#?}");
             let alone = core.iter().map(|at| calls[*at].clone()).collect();
-            let alone = ObjectHistory { init: task.init, calls: alone };
+            let alone = ObjectHistory { init: history.init, calls: alone };
             assert!(!oracle(&model(), &alone), "a legal core {core:?}: {calls:#?}");
         }
         DecisionProcedureResult::Abstain(why) => {
@@ -88,9 +88,9 @@ fn all_histories_of_three_calls() {
                 let calls = spans.iter().enumerate();
                 let calls =
                     calls.map(|(at, span)| Call { op: op(at), invoke: span.0, complete: span.1 }).collect();
-                let task = ObjectHistory { init, calls };
-                let legal = oracle(&model(), &task);
-                seen[usize::from(held_to(&task, legal))][usize::from(legal)] += 1;
+                let history = ObjectHistory { init, calls };
+                let legal = oracle(&model(), &history);
+                seen[usize::from(held_to(&history, legal))][usize::from(legal)] += 1;
             }
         });
     }
@@ -172,11 +172,11 @@ fn simulate(rng: &mut ChaCha8Rng, shape: &Shape) -> ObjectHistory<VersionedRegis
 }
 
 /// Changes the version, the value or the interval of a call.
-fn mutate(rng: &mut ChaCha8Rng, task: &mut ObjectHistory<VersionedRegister>, domain: usize) {
-    let at = rng.random_range(0..task.calls.len());
+fn mutate(rng: &mut ChaCha8Rng, history: &mut ObjectHistory<VersionedRegister>, domain: usize) {
+    let at = rng.random_range(0..history.calls.len());
     let value = values(domain)[rng.random_range(0..domain)];
     let other = |rng: &mut ChaCha8Rng, version: u64| (version + rng.random_range(0..3)).saturating_sub(1);
-    let call = &mut task.calls[at];
+    let call = &mut history.calls[at];
     call.op = match call.op {
         VersionedOp::Read(Some((held, version))) if rng.random_bool(0.7) => {
             VersionedOp::Read(Some((held, other(rng, version))))
@@ -190,7 +190,7 @@ fn mutate(rng: &mut ChaCha8Rng, task: &mut ObjectHistory<VersionedRegister>, dom
         attempt @ VersionedOp::Attempt(..) => attempt,
     };
     if rng.random_bool(0.2) {
-        task.calls[at].complete = None;
+        history.calls[at].complete = None;
     }
 }
 
@@ -201,16 +201,16 @@ fn random_as_brute_force_decides(rounds: usize, seed: u64) {
         let domain = 1 + round % 4;
         let crashes = [0.1, 0.3, 0.6][round % 3];
         let shape = Shape { clients: 2 + round % 4, count: rng.random_range(3..9), domain, crashes };
-        let mut task = simulate(&mut rng, &shape);
+        let mut history = simulate(&mut rng, &shape);
         for _ in 0..round % 3 {
-            mutate(&mut rng, &mut task, domain);
+            mutate(&mut rng, &mut history, domain);
         }
-        let legal = oracle(&model(), &task);
-        assert!(legal || !round.is_multiple_of(3), "a real register did this: {:#?}", task.calls);
+        let legal = oracle(&model(), &history);
+        assert!(legal || !round.is_multiple_of(3), "a real register did this: {:#?}", history.calls);
         verdicts[usize::from(legal)] += 1;
-        assert!(!held_to(&task, legal), "{:#?}", task.calls);
+        assert!(!held_to(&history, legal), "{:#?}", history.calls);
         if round.is_multiple_of(16) {
-            confirm(&AutoAlgorithm, &model(), &task, legal);
+            confirm(&AutoAlgorithm, &model(), &history, legal);
         }
     }
     assert!(verdicts.iter().all(|count| *count > rounds / 8), "{verdicts:?}");
@@ -236,22 +236,22 @@ fn long_histories_agree_with_the_search() {
     let mut verdicts = [0; 2];
     for round in 0..60 {
         let shape = Shape { clients: 2 + round % 4, count: 30, domain: 1_000, crashes: 0.05 };
-        let mut task = simulate(&mut rng, &shape);
+        let mut history = simulate(&mut rng, &shape);
         for _ in 0..round % 3 {
-            mutate(&mut rng, &mut task, 50);
+            mutate(&mut rng, &mut history, 50);
         }
         let small = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 20 });
-        let legal = match FrontierSearch.search(&model(), &task, &small) {
+        let legal = match FrontierSearch.search(&model(), &history, &small) {
             LinearizationResult::Linearizable { .. } => true,
             LinearizationResult::NotLinearizable(_) => false,
             LinearizationResult::Exhausted { .. } => continue,
         };
         verdicts[usize::from(legal)] += 1;
-        match VersionedRegisterDecisionProcedure.decide(&model(), &task, &tracker()).unwrap() {
+        match VersionedRegisterDecisionProcedure.decide(&model(), &history, &tracker()).unwrap() {
             DecisionProcedureResult::Legal { order } => {
-                assert!(legal && replay(&model(), &task, &order) != Some((ValueId::NIL, 0)))
+                assert!(legal && replay(&model(), &history, &order) != Some((ValueId::NIL, 0)))
             }
-            DecisionProcedureResult::Illegal { .. } => assert!(!legal, "{:#?}", task.calls),
+            DecisionProcedureResult::Illegal { .. } => assert!(!legal, "{:#?}", history.calls),
             DecisionProcedureResult::Abstain(why) => panic!("{why}"),
         }
     }
@@ -273,11 +273,11 @@ fn the_first_failing_completion_is_found_despite_crashes() {
     let stale = VersionedOp::Read(Some((v[(50 * 7) % 200], 50)));
     calls.push(Call { op: stale, invoke: 600, complete: Some(601) });
     calls.push(Call { op: VersionedOp::Read(None), invoke: 602, complete: Some(603) });
-    let task = ObjectHistory { init: None, calls };
-    match AutoAlgorithm.search(&model(), &task, &tracker()) {
+    let history = ObjectHistory { init: None, calls };
+    match AutoAlgorithm.search(&model(), &history, &tracker()) {
         LinearizationResult::NotLinearizable(found) => {
             assert_eq!(found.stuck, 300);
-            replay(&model(), &task, &found.prefix);
+            replay(&model(), &history, &found.prefix);
         }
         other => panic!("{other:?}"),
     }

@@ -30,9 +30,9 @@ fn values(count: usize) -> Vec<ValueId> {
     std::iter::once(ValueId::NIL).chain((1..count).map(|value| values.intern(&json!(value)))).collect()
 }
 
-fn decide(task: &ObjectHistory<Register>) -> DecisionProcedureResult {
+fn decide(history: &ObjectHistory<Register>) -> DecisionProcedureResult {
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 28 });
-    RegisterDecisionProcedure.decide(&model(), task, &tracker).unwrap()
+    RegisterDecisionProcedure.decide(&model(), history, &tracker).unwrap()
 }
 
 /// Whether the algorithm must decide: each value is written once, and no cas was refused.
@@ -48,11 +48,11 @@ fn qualifies(calls: &Calls) -> bool {
 
 /// Compares the algorithm with the expected verdict, and checks its proof. Returns whether it abstained.
 fn confirm(calls: &Calls, expected: bool) -> bool {
-    let task = ObjectHistory::<Register> { init: ValueId::NIL, calls: calls.clone() };
-    match decide(&task) {
+    let history = ObjectHistory::<Register> { init: ValueId::NIL, calls: calls.clone() };
+    match decide(&history) {
         DecisionProcedureResult::Legal { order } => {
             assert!(expected, "wrongly legal: {calls:#?}");
-            replay(&model(), &task, &order);
+            replay(&model(), &history, &order);
             let placed: HashSet<usize> = order.into_iter().collect();
             let missing = (0..calls.len()).filter(|call| !placed.contains(call));
             assert!(missing.into_iter().all(|call| calls[call].complete.is_none()), "{calls:#?}");
@@ -263,9 +263,9 @@ fn long_histories_agree_with_the_search() {
         if round % 4 > 1 {
             mutate(&mut rng, &mut calls, shape);
         }
-        let task = ObjectHistory { init: ValueId::NIL, calls: calls.clone() };
+        let history = ObjectHistory { init: ValueId::NIL, calls: calls.clone() };
         let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 24 });
-        let expected = match Wgl.search(&model(), &task, &tracker) {
+        let expected = match Wgl.search(&model(), &history, &tracker) {
             LinearizationResult::Linearizable { .. } => true,
             LinearizationResult::NotLinearizable(_) => false,
             LinearizationResult::Exhausted { .. } => continue,
@@ -282,8 +282,8 @@ fn too_little_memory_is_a_limit() {
         &mut ChaCha8Rng::seed_from_u64(4),
         Shape { clients: 5, calls: 500, cas: true, refused: true },
     );
-    let task = ObjectHistory::<Register> { init: ValueId::NIL, calls };
+    let history = ObjectHistory::<Register> { init: ValueId::NIL, calls };
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 10_000 });
-    assert!(RegisterDecisionProcedure.decide(&model(), &task, &tracker).is_err());
+    assert!(RegisterDecisionProcedure.decide(&model(), &history, &tracker).is_err());
     assert_eq!(tracker.reservation().charge(10_000), Ok(()), "all was given back");
 }

@@ -144,9 +144,9 @@ impl Tracer {
     pub(super) fn schedule_call(&mut self, tid: i32, host: Host) {
         let Some(thread) = self.threads.get_mut(&tid) else { return };
         thread.streak = thread.streak.saturating_add(1);
-        let least_ns =
-            CALL_NS.iter().find(|(calls, _)| thread.streak > *calls).map_or(1, |(_, least_ns)| *least_ns);
-        let mut delay_ns = self.vary(tid, least_ns);
+        let min_ns =
+            CALL_NS.iter().find(|(calls, _)| thread.streak > *calls).map_or(1, |(_, min_ns)| *min_ns);
+        let mut delay_ns = self.vary(tid, min_ns);
 
         let chance = mix(&[self.seed, self.now_ns, tid as u64]);
         if host != Host::FIRST && chance.checked_rem(self.stall_odds) == Some(0) {
@@ -196,8 +196,8 @@ impl Tracer {
         self.now_ns.saturating_add(timeout_ns).checked_next_multiple_of(TIMER_SLACK_NS).unwrap_or(NEVER)
     }
 
-    /// A time between `least_ns` and twice as much.
-    pub(super) fn vary(&self, tid: i32, least_ns: u64) -> u64 {
-        least_ns + mix(&[self.seed, tid as u64, self.now_ns]) % least_ns
+    /// A time between `min_ns` and twice as much.
+    pub(super) fn vary(&self, tid: i32, min_ns: u64) -> u64 {
+        min_ns + mix(&[self.seed, tid as u64, self.now_ns]) % min_ns
     }
 }

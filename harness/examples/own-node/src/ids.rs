@@ -60,10 +60,10 @@ impl Node for Ids {
     }
 
     fn step(&mut self, input: Input<Self>, _: &mut Env, out: &mut Effects<Self>) {
-        if let Input::Request { ticket, request: Request::Generate } = input {
+        if let Input::Request { handle, request: Request::Generate } = input {
             self.made += 1;
             let id = format!("{}-{}-{}", self.node, self.start, self.made);
-            out.reply(ticket, Ok(Response::GenerateOk { id }));
+            out.reply(handle, Ok(Response::GenerateOk { id }));
         }
     }
 

@@ -58,10 +58,10 @@ impl Node for Store {
     }
 
     fn step(&mut self, input: Input<Self>, _: &mut Env, out: &mut Effects<Self>) {
-        if let Input::Request { ticket, request } = input {
+        if let Input::Request { handle, request } = input {
             match self.serve(&request, out) {
-                Ok(response) => out.reply(ticket, Ok(response)),
-                Err(code) => out.refuse(ticket, code, "refused"),
+                Ok(response) => out.reply(handle, Ok(response)),
+                Err(code) => out.refuse(handle, code, "refused"),
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_nemesis::{Profile, TimedFault};
+use ordalia_nemesis::{FaultSelection, TimedFault};
 use ordalia_store::plan::unknown;
 use toml::de::{DeTable, DeValue};
 
@@ -402,7 +402,7 @@ impl Check<'_> {
     fn faults(&self) -> Result<(), Mistake> {
         let Description { faults, upgrade, leader, client, roles, .. } = self.file;
         for (name, fault) in &faults.custom {
-            let is_free = name != "none" && !Profile::known().contains(name);
+            let is_free = name != "none" && !FaultSelection::known().contains(name);
             self.demand(
                 is_name(name),
                 &["faults", name],

@@ -124,8 +124,8 @@ impl Checker for CustomChecker {
         CheckerInputs { budget: true, ..CheckerInputs::default() }
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
-        self.ask(&seen.operations, budget)
+    fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement {
+        self.ask(&history.operations, budget)
             .unwrap_or_else(|why| not_judged(self.failure.get_or_init(|| why.to_string())))
     }
 

@@ -26,9 +26,9 @@ impl Checker for OwnStats {
         !self.rare.contains(f)
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement {
         let mut counts: BTreeMap<&str, (usize, bool)> = BTreeMap::new();
-        for operation in seen.operations.iter() {
+        for operation in history.operations.iter() {
             let (invoked, is_answered) = counts.entry(&operation.f).or_default();
             *invoked += 1;
             *is_answered = *is_answered || operation.received_response();
@@ -39,8 +39,8 @@ impl Checker for OwnStats {
             .filter(|(_, (invoked, is_answered))| has_frequent && *invoked < FEW && *is_answered);
         let rare = self.rare.iter().map(String::as_str);
         let mut judgement =
-            Stats::default().exempting(spared.map(|(f, _)| *f).chain(rare)).judge(seen, budget);
-        judge_opaque_keys(seen, &|f| self.requires(f), &mut judgement);
+            Stats::default().exempting(spared.map(|(f, _)| *f).chain(rare)).judge(history, budget);
+        judge_opaque_keys(history, &|f| self.requires(f), &mut judgement);
         judgement
     }
 }

@@ -54,22 +54,23 @@ pub(crate) struct Hub {
 impl Hub {
     pub fn start(
         settings: Settings,
-        places: &[NodeEnvironment],
+        environments: &[NodeEnvironment],
         protocol_error: Arc<OnceLock<String>>,
     ) -> io::Result<Arc<Self>> {
-        let first = places.first().ok_or(ErrorKind::InvalidInput)?;
-        let links = places.iter().flat_map(|place| {
+        let first = environments.first().ok_or(ErrorKind::InvalidInput)?;
+        let links = environments.iter().flat_map(|place| {
             place.peers.iter().map(|(peer, address)| ((place.node, *peer), link(*address)))
         });
-        let (senders, receivers): (Vec<_>, Vec<_>) = places.iter().map(|_| mpsc::unbounded_channel()).unzip();
+        let (senders, receivers): (Vec<_>, Vec<_>) =
+            environments.iter().map(|_| mpsc::unbounded_channel()).unzip();
         let hub = Arc::new(Self {
             settings,
             switch: Mutex::new(Switch::new(first, settings)?),
             links: links.collect(),
-            incarnations: places.iter().map(|place| place.node).zip(senders).collect(),
+            incarnations: environments.iter().map(|place| place.node).zip(senders).collect(),
             protocol_error,
         });
-        for (place, incarnations) in places.iter().zip(receivers) {
+        for (place, incarnations) in environments.iter().zip(receivers) {
             tokio::spawn(Arc::clone(&hub).attend_all(place.node, incarnations));
             let listener = std::net::TcpListener::bind(place.listen)?;
             listener.set_nonblocking(true)?;

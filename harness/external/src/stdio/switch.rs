@@ -106,9 +106,9 @@ impl Meter {
 }
 
 impl Switch {
-    pub fn new(place: &NodeEnvironment, settings: Settings) -> io::Result<Self> {
+    pub fn new(environment: &NodeEnvironment, settings: Settings) -> io::Result<Self> {
         let slot = |node: &NodeId| Slot {
-            name: format!("n{}", usize::from(node.number()) % place.nodes.len()),
+            name: format!("n{}", usize::from(node.number()) % environment.nodes.len()),
             input: None,
             starts: 0,
             is_ready: false,
@@ -117,17 +117,17 @@ impl Switch {
             output: Meter::new(0),
         };
         Ok(Self {
-            slots: place.nodes.iter().map(slot).collect(),
+            slots: environment.nodes.iter().map(slot).collect(),
             settings,
             calls: Calls::default(),
-            trace: Trace::create(&place.trace)?,
+            trace: Trace::create(&environment.trace)?,
             traffic: Traffic::default(),
             services: Services::default(),
             sent: VecDeque::new(),
             forgotten: 0,
             topology: None,
-            token: place.token.clone(),
-            rng: ChaCha8Rng::seed_from_u64(place.seed),
+            token: environment.token.clone(),
+            rng: ChaCha8Rng::seed_from_u64(environment.seed),
         })
     }
 

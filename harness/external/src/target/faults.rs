@@ -98,7 +98,7 @@ pub(super) fn support(file: &Description, options: &Values) -> FaultCapabilities
 
 #[cfg(test)]
 mod tests {
-    use ordalia_nemesis::{AllowedFaults, Profile};
+    use ordalia_nemesis::{AllowedFaults, FaultSelection};
     use ordalia_node::SystemAssumptions;
 
     use super::*;
@@ -120,7 +120,7 @@ mod tests {
 
     #[test]
     fn the_default_faults_and_all_have_what_the_file_declares() {
-        let all = |keys| Profile::parse_for("all", &scope(keys)).unwrap().to_string();
+        let all = |keys| FaultSelection::parse_for("all", &scope(keys)).unwrap().to_string();
         assert_eq!(all(""), "kill,pause,partition,delay,bandwidth,crash,restart-all");
         assert_eq!(all("durable = true"), all("") + ",power-loss");
         for (keys, usual) in [
@@ -139,7 +139,7 @@ mod tests {
             (CUSTOM, "kill,partition,custom"),
             (&format!("faults.kinds = ['kill']\n{CUSTOM}"), "kill,custom"),
         ] {
-            assert_eq!(Profile::usual(&scope(keys)), usual, "{keys}");
+            assert_eq!(FaultSelection::usual(&scope(keys)), usual, "{keys}");
         }
     }
 

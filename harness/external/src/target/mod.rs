@@ -190,11 +190,11 @@ impl External {
         built.map(drop)
     }
 
-    /// The command that starts a node in the version that `place` names. A node that has joined the cluster also gets the
+    /// The command that starts a node in the version that `environment` names. A node that has joined the cluster also gets the
     /// `arguments` of `[membership]`.
-    fn command(&self, member: &Member, place: &NodeEnvironment) -> Option<Words> {
+    fn command(&self, member: &Member, environment: &NodeEnvironment) -> Option<Words> {
         let mut command = member.role.command.clone()?;
-        if place.version == Version::New
+        if environment.version == Version::New
             && let Some(upgrade) = &self.file.upgrade
             && upgrade.role.as_ref().is_none_or(|role| *role == member.role.name)
         {
@@ -203,7 +203,7 @@ impl External {
                 old.clone_from(new);
             }
         }
-        if place.joined.is_some()
+        if environment.joined.is_some()
             && let Some(membership) = &self.file.membership
             && let Some(arguments) = &membership.arguments
         {
@@ -245,18 +245,18 @@ impl Setup for External {
 
     fn start_companion(
         &self,
-        places: &[NodeEnvironment],
+        environments: &[NodeEnvironment],
         placement: Option<Weak<dyn Placement>>,
     ) -> io::Result<Option<CompanionHandle>> {
         // In a dry run, nothing can listen at the addresses of the nodes.
         let stdio = if placement.is_some() { self.stdio } else { None };
         let deployment =
-            Arc::new(Deployment::new(&self.file, &self.common, &self.info.site, places, placement));
+            Arc::new(Deployment::new(&self.file, &self.common, &self.info.site, environments, placement));
         self.deployment
             .set(Arc::clone(&deployment))
             .map_err(|_| io::Error::other("this target has already been run"))?;
         let hub = stdio
-            .map(|settings| Hub::start(settings, places, Arc::clone(&deployment.protocol_error)))
+            .map(|settings| Hub::start(settings, environments, Arc::clone(&deployment.protocol_error)))
             .transpose()?;
         Ok(Some(Box::new(Keeper(deployment, hub.map(|hub| Arc::clone(self.hub.get_or_init(|| hub)))))))
     }
@@ -472,11 +472,12 @@ impl Target for External {
         Some(self)
     }
 
-    fn launch_spec(&self, place: &NodeEnvironment) -> LaunchSpec {
-        let member = &self.deployment().members[&place.node];
-        let joining = place.joined.as_ref().map(|members| self.deployment().among(member, members));
+    fn launch_spec(&self, environment: &NodeEnvironment) -> LaunchSpec {
+        let member = &self.deployment().members[&environment.node];
+        let joining = environment.joined.as_ref().map(|members| self.deployment().among(member, members));
         let member = joining.as_ref().unwrap_or(member);
-        let launch = self.command(member, place).map(|command| self.deployment().launch(member, &command));
+        let launch =
+            self.command(member, environment).map(|command| self.deployment().launch(member, &command));
         let mut launch = launch.unwrap_or_default();
         if joining.is_some()
             && let Some(membership) = &self.file.membership

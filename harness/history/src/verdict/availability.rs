@@ -52,8 +52,8 @@ impl Checker for AvailabilityChecker {
         Self::NAME
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        self.judge_source(seen)
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+        self.judge_source(history)
     }
 
     fn judge_in_passes(&self, source: &dyn OperationSource) -> Option<Judgement> {

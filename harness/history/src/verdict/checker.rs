@@ -66,7 +66,7 @@ pub trait Checker: Send + Sync {
     }
 
     /// Judges the operations in the checker's scope, within the budget.
-    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement;
+    fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement;
 
     /// Checks a history within the budget.
     fn check(&self, history: &History, budget: &Budget) -> Judgement {

@@ -69,9 +69,9 @@ pub trait LinearizabilityChecker: Checker {
     fn visualize(
         &self,
         history: &History,
-        examination: &LinearizabilityAnalysis,
+        analysis: &LinearizabilityAnalysis,
     ) -> LinearizabilityVisualization {
         let _ = history;
-        LinearizabilityVisualization::without_words(examination)
+        LinearizabilityVisualization::without_words(analysis)
     }
 }

@@ -63,13 +63,13 @@ pub struct KeyVisualization {
 
 impl LinearizabilityVisualization {
     /// Creates a visualization without the model's labels.
-    pub fn without_words(examination: &LinearizabilityAnalysis) -> Self {
+    pub fn without_words(analysis: &LinearizabilityAnalysis) -> Self {
         Self {
-            verdict: examination.judgement.valid,
-            findings: examination.judgement.findings.clone(),
+            verdict: analysis.judgement.valid,
+            findings: analysis.judgement.findings.clone(),
             model: String::new(),
             object: "object".to_owned(),
-            keys: examination.keys.iter().map(KeyVisualization::without_words).collect(),
+            keys: analysis.keys.iter().map(KeyVisualization::without_words).collect(),
             invocations: Vec::new(),
         }
     }

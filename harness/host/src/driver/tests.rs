@@ -75,8 +75,8 @@ struct Fixture {
 fn describe(outbound: &Outbound) -> String {
     match outbound {
         Outbound::Send { to, .. } => format!("send {to}"),
-        Outbound::Reply { ticket, result } => format!("reply {} {}", ticket.0, result.is_ok()),
-        Outbound::Status { ticket, .. } => format!("status {}", ticket.0),
+        Outbound::Reply { handle, result } => format!("reply {} {}", handle.0, result.is_ok()),
+        Outbound::Status { handle, .. } => format!("status {}", handle.0),
         Outbound::NodeEvent(event) => format!("event {}", event.f),
         Outbound::HttpCall { url, .. } => format!("call {url}"),
     }
@@ -106,10 +106,10 @@ impl Fixture {
         Fixture { driver, inbox: Inbox::new(100), journal, status }
     }
 
-    /// Adds requests to the inbox, with tickets from 0.
+    /// Adds requests to the inbox, with handles from 0.
     fn request(&self, requests: impl IntoIterator<Item = Body>) {
-        for (ticket, request) in requests.into_iter().enumerate() {
-            assert!(self.inbox.push(Inbound::Request { ticket: RequestHandle(ticket as u64), request }));
+        for (handle, request) in requests.into_iter().enumerate() {
+            assert!(self.inbox.push(Inbound::Request { handle: RequestHandle(handle as u64), request }));
         }
     }
 
@@ -120,7 +120,7 @@ impl Fixture {
     }
 
     fn ticks(&mut self) -> serde_json::Value {
-        assert!(self.inbox.push(Inbound::Status { ticket: RequestHandle(99) }));
+        assert!(self.inbox.push(Inbound::Status { handle: RequestHandle(99) }));
         self.batch();
         self.status.borrow().fields["ticks"].clone()
     }
@@ -143,7 +143,7 @@ fn one_sync_commits_a_batch_and_the_effects_after_it_wait() {
     let directory = tempfile::tempdir().unwrap();
     let mut fixture = Fixture::over(directory.path());
     fixture.request([read("x"), write("x", 1), read("x"), write("y", 2)]);
-    assert!(fixture.inbox.push(Inbound::Status { ticket: RequestHandle(9) }));
+    assert!(fixture.inbox.push(Inbound::Status { handle: RequestHandle(9) }));
     assert_eq!(
         fixture.batch(),
         [

@@ -12,10 +12,10 @@ use tokio::net::TcpStream;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::Notify;
 
+use super::handles::{PendingRequest, PendingRequests};
 use super::lines::{LONGEST_LINE, Lines};
 use super::outbox::{Limit, Outbox};
 use super::router::Router;
-use super::tickets::{PendingRequest, Tickets};
 use crate::throttle::Throttle;
 
 /// The limit of unread replies. The connection of a client that exceeds it is closed.
@@ -33,7 +33,7 @@ pub(super) struct Connection {
     pub(super) outbox: Outbox,
     /// Limits the log lines about invalid input.
     pub(super) warnings: Throttle,
-    pub(super) tickets: Tickets,
+    pub(super) handles: PendingRequests,
     /// The last name of the client. Nearly all connections have only one.
     name: RefCell<Rc<str>>,
     half_closed: Cell<bool>,
@@ -49,16 +49,16 @@ impl Connection {
             remote,
             outbox,
             warnings: Throttle::default(),
-            tickets: Tickets::new(number),
+            handles: PendingRequests::new(number),
             name: RefCell::new("".into()),
             half_closed: Cell::new(false),
             closed: Notify::new(),
         }
     }
 
-    /// Issues a ticket for a request, or returns `None` if too many requests are pending.
-    pub(super) fn ticket(&self, client: &str, msg_id: u64) -> Option<RequestHandle> {
-        self.tickets.issue(PendingRequest { client: self.intern(client), msg_id })
+    /// Issues a handle for a request, or returns `None` if too many requests are pending.
+    pub(super) fn handle(&self, client: &str, msg_id: u64) -> Option<RequestHandle> {
+        self.handles.issue(PendingRequest { client: self.intern(client), msg_id })
     }
 
     /// Writes the waiting lines, as far as the socket accepts them now.
@@ -86,7 +86,7 @@ impl Connection {
 
     /// Whether the client has shut down its write half and no requests are pending.
     fn is_over(&self) -> bool {
-        self.half_closed.get() && self.tickets.all_answered()
+        self.half_closed.get() && self.handles.all_answered()
     }
 }
 

@@ -11,12 +11,12 @@
 //! a node.
 
 mod connection;
+pub(crate) mod handles;
 mod inbound;
 pub(crate) mod lines;
 mod link;
 mod outbox;
 mod router;
-pub(crate) mod tickets;
 
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, TcpListener as StdListener};

@@ -12,10 +12,10 @@ use serde::Serialize;
 use tokio::net::tcp::OwnedWriteHalf;
 
 use super::connection::Connection;
+use super::handles::{PendingRequest, PendingRequests};
 use super::inbound::{self, Line};
 use super::link::Link;
 use super::outbox::NotTaken;
-use super::tickets::{PendingRequest, Tickets};
 use crate::driver::{Inbound, Outbound};
 use crate::inbox::Inbox;
 use crate::throttle::Throttle;
@@ -98,8 +98,8 @@ impl Router {
             Err(error) => return self.reject_body(connection, client, line.body.get(), &error),
         };
         match request.kind() {
-            "status" => self.ask_core(connection, client, msg_id, |ticket| Inbound::Status { ticket }),
-            "inspect" => self.ask_core(connection, client, msg_id, |ticket| Inbound::Inspect { ticket }),
+            "status" => self.ask_core(connection, client, msg_id, |handle| Inbound::Status { handle }),
+            "inspect" => self.ask_core(connection, client, msg_id, |handle| Inbound::Inspect { handle }),
             "ping" => {
                 self.write(connection, client, PingBody { kind: "ping_ok", in_reply_to: msg_id });
                 connection.outbox.wake();
@@ -112,7 +112,7 @@ impl Router {
                 let text = format!("this is {}, not {}", self.name, line.dest);
                 self.refuse(connection, client, msg_id, ErrorReply::new(ErrorCode::NodeNotFound, text));
             }
-            _ => self.ask_core(connection, client, msg_id, |ticket| Inbound::Request { ticket, request }),
+            _ => self.ask_core(connection, client, msg_id, |handle| Inbound::Request { handle, request }),
         }
     }
 
@@ -128,7 +128,7 @@ impl Router {
         }
     }
 
-    /// Adds a request to the inbox of the core, with a new ticket.
+    /// Adds a request to the inbox of the core, with a new handle.
     fn ask_core(
         &self,
         connection: &Connection,
@@ -136,12 +136,12 @@ impl Router {
         msg_id: u64,
         inbound: impl FnOnce(RequestHandle) -> Inbound,
     ) {
-        let Some(ticket) = connection.ticket(client, msg_id) else {
+        let Some(handle) = connection.handle(client, msg_id) else {
             self.warn(connection, "too many pending requests; closing the connection");
             return connection.close();
         };
-        if self.push(inbound(ticket)).is_err()
-            && let Some(pending) = connection.tickets.redeem(ticket)
+        if self.push(inbound(handle)).is_err()
+            && let Some(pending) = connection.handles.redeem(handle)
         {
             let refusal = ErrorReply::new(ErrorCode::TemporarilyUnavailable, "too many inputs are waiting");
             self.refuse(connection, &pending.client, pending.msg_id, refusal);
@@ -234,10 +234,10 @@ impl Router {
                     link.send(&message);
                 }
             }
-            Outbound::Reply { ticket, result } => self.answer(ticket, |connection, pending| {
+            Outbound::Reply { handle, result } => self.answer(handle, |connection, pending| {
                 self.reply(connection, pending, result);
             }),
-            Outbound::Status { ticket, status, fsyncs } => self.answer(ticket, |connection, pending| {
+            Outbound::Status { handle, status, fsyncs } => self.answer(handle, |connection, pending| {
                 self.reply_status(connection, pending, status, fsyncs);
             }),
             // The core handles these itself.
@@ -245,11 +245,11 @@ impl Router {
         }
     }
 
-    /// Finds the connection and the request of a ticket. Nothing happens if the client has disconnected.
-    fn answer(&self, ticket: RequestHandle, write: impl FnOnce(&Connection, &PendingRequest)) {
-        let connection = self.connections.borrow().get(&Tickets::connection_of(ticket)).cloned();
+    /// Finds the connection and the request of a handle. Nothing happens if the client has disconnected.
+    fn answer(&self, handle: RequestHandle, write: impl FnOnce(&Connection, &PendingRequest)) {
+        let connection = self.connections.borrow().get(&PendingRequests::connection_of(handle)).cloned();
         let Some(connection) = connection else { return };
-        if let Some(pending) = connection.tickets.redeem(ticket) {
+        if let Some(pending) = connection.handles.redeem(handle) {
             write(&connection, &pending);
             self.unwritten.borrow_mut().push(connection);
         }

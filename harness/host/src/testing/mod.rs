@@ -1,6 +1,6 @@
 //! A host for conformance tests, which runs in virtual time with an in-memory disk and no network.
 //!
-//! It uses the real host's node loop, inbox, timers, storage and tickets; only the sockets, file system and
+//! It uses the real host's node loop, inbox, timers, storage and handles; only the sockets, file system and
 //! clock are replaced. The test controls when the node loop runs.
 
 mod memory;
@@ -20,7 +20,7 @@ use crate::HostError;
 use crate::clock::Clock;
 use crate::driver::{Inbound, NodeLoop, Outbound};
 use crate::inbox::Inbox;
-use crate::network::tickets::{PendingRequest, Tickets};
+use crate::network::handles::{PendingRequest, PendingRequests};
 use crate::storage::Storage;
 
 /// The maximum number of waiting inputs.
@@ -56,7 +56,7 @@ pub enum Event<N: Node> {
     Durable(RecoveredState<N::Record>),
 }
 
-/// An event before its ticket or its disk image is resolved.
+/// An event before its handle or its disk image is resolved.
 #[derive(Debug)]
 enum Raw {
     Outbound(Outbound),
@@ -72,8 +72,8 @@ pub struct TestHost<N: Node> {
     clock: Clock,
     disk: MemoryDisk,
     journal: Journal,
-    /// The running process, if there is one, with its inbox and its tickets.
-    process: Option<(NodeLoop<MemoryDisk, Outlet>, Inbox, Tickets)>,
+    /// The running process, if there is one, with its inbox and its handles.
+    process: Option<(NodeLoop<MemoryDisk, Outlet>, Inbox, PendingRequests)>,
     incarnations: u32,
     durable: Image,
     events: Vec<Event<N>>,
@@ -111,14 +111,14 @@ impl<N: Node> TestHost<N> {
             Ok(())
         });
         self.incarnations += 1;
-        let tickets = Tickets::new(self.incarnations);
+        let handles = PendingRequests::new(self.incarnations);
         let disk = self.disk.clone();
         let clock = self.clock.clone();
         let seed = u64::from(self.incarnations);
         let started = guarded(|| NodeLoop::start(program::<N>(), &self.config, seed, disk, clock, outlet));
-        self.read_journal(&tickets, started.is_ok());
+        self.read_journal(&handles, started.is_ok());
         let process = started.inspect_err(|_| self.disk.crash())?;
-        self.process = Some((process, Inbox::new(INBOX), tickets));
+        self.process = Some((process, Inbox::new(INBOX), handles));
         self.end_if_failed();
         Ok(())
     }
@@ -145,9 +145,9 @@ impl<N: Node> TestHost<N> {
 
     /// Adds a client request to the inbox. [`Event::Replied`] echoes its `request_id`.
     pub fn request(&self, request_id: u64, request: Body) -> Option<RequestHandle> {
-        let (_, inbox, tickets) = self.process.as_ref()?;
-        let ticket = tickets.issue(PendingRequest { client: "test".into(), msg_id: request_id })?;
-        inbox.push(Inbound::Request { ticket, request }).then_some(ticket)
+        let (_, inbox, handles) = self.process.as_ref()?;
+        let handle = handles.issue(PendingRequest { client: "test".into(), msg_id: request_id })?;
+        inbox.push(Inbound::Request { handle, request }).then_some(handle)
     }
 
     /// Adds a peer's message to the inbox.
@@ -167,12 +167,12 @@ impl<N: Node> TestHost<N> {
 
     /// Processes all pending inputs as one batch.
     pub fn batch(&mut self) {
-        let Some((mut driver, inbox, tickets)) = self.process.take() else { return };
+        let Some((mut driver, inbox, handles)) = self.process.take() else { return };
         let outcome = guarded(|| driver.batch(&inbox));
-        self.read_journal(&tickets, outcome.is_ok());
+        self.read_journal(&handles, outcome.is_ok());
         match outcome {
             Ok(()) => {
-                self.process = Some((driver, inbox, tickets));
+                self.process = Some((driver, inbox, handles));
                 self.end_if_failed();
             }
             Err(_) => self.disk.crash(),
@@ -181,10 +181,10 @@ impl<N: Node> TestHost<N> {
 
     /// Returns the node's status if it is running. This processes a batch, so the inbox must be empty.
     pub fn status(&mut self) -> Option<Status> {
-        let (_, inbox, tickets) = self.process.as_ref()?;
-        let ticket = tickets.issue(PendingRequest { client: "test".into(), msg_id: u64::MAX })?;
+        let (_, inbox, handles) = self.process.as_ref()?;
+        let handle = handles.issue(PendingRequest { client: "test".into(), msg_id: u64::MAX })?;
         self.status = None;
-        inbox.push(Inbound::Status { ticket }).then_some(())?;
+        inbox.push(Inbound::Status { handle }).then_some(())?;
         self.batch();
         self.status.take()
     }
@@ -221,7 +221,7 @@ impl<N: Node> TestHost<N> {
 
     /// Converts the journal to events. Consecutive syncs count as one write. In a batch that failed, a write counts
     /// only if it changed the state that a restart would find.
-    fn read_journal(&mut self, tickets: &Tickets, succeeded: bool) {
+    fn read_journal(&mut self, handles: &PendingRequests, succeeded: bool) {
         let journal = std::mem::take(&mut *lock(&self.journal));
         let mut written = None;
         for raw in journal {
@@ -229,28 +229,32 @@ impl<N: Node> TestHost<N> {
                 Raw::Durable(image) => written = Some(image),
                 Raw::Outbound(outbound) => {
                     self.note_durable(written.take(), succeeded);
-                    self.note_left(outbound, tickets);
+                    self.note_left(outbound, handles);
                 }
             }
         }
         self.note_durable(written, succeeded);
     }
 
-    fn note_left(&mut self, outbound: Outbound, tickets: &Tickets) {
-        // As in the router, which first looks for the connection of a ticket.
-        let redeem = |ticket| {
-            if Tickets::connection_of(ticket) == self.incarnations { tickets.redeem(ticket) } else { None }
+    fn note_left(&mut self, outbound: Outbound, handles: &PendingRequests) {
+        // As in the router, which first looks for the connection of a handle.
+        let redeem = |handle| {
+            if PendingRequests::connection_of(handle) == self.incarnations {
+                handles.redeem(handle)
+            } else {
+                None
+            }
         };
         match outbound {
             Outbound::Send { to, message } => self.events.push(Event::Sent { to, message: message.take() }),
-            Outbound::Reply { ticket, result } => {
-                let request = redeem(ticket);
+            Outbound::Reply { handle, result } => {
+                let request = redeem(handle);
                 self.events
                     .extend(request.map(|request| Event::Replied { request_id: request.msg_id, result }));
             }
             Outbound::NodeEvent(event) => self.events.push(Event::NodeEvent(event)),
             Outbound::HttpCall { call, url, .. } => self.events.push(Event::HttpCall { call, url }),
-            Outbound::Status { ticket, status, .. } => self.status = redeem(ticket).map(|_| status),
+            Outbound::Status { handle, status, .. } => self.status = redeem(handle).map(|_| status),
         }
     }
 

@@ -257,7 +257,7 @@ pub(super) fn outlasts_failover(info: &RunInfo, schedule: &Schedule, timed: &Tim
     timed.round.is_none()
         && timed.until.as_ref().is_none_or(ends_by_failover)
         && timed.fault.kind() != FaultKind::Disk
-        && timed.for_ms >= info.plan.pace().unwrap_or_default().shortest_failover_ms()
+        && timed.for_ms >= info.plan.system_timing().unwrap_or_default().shortest_failover_ms()
         && !disturbs_successor(schedule, timed)
 }
 

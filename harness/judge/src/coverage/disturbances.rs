@@ -24,7 +24,7 @@ pub(super) struct Disturbances(Vec<Disturbance>);
 
 impl Disturbances {
     pub fn new(run: &Replayed<'_>) -> Self {
-        let recovery_ms = run.info.plan.pace().unwrap_or_default().recovery_ms.max(MIN_RECOVERY_MS);
+        let recovery_ms = run.info.plan.system_timing().unwrap_or_default().recovery_ms.max(MIN_RECOVERY_MS);
         let recovered_ns = |end_ns: u64| end_ns.saturating_add(recovery_ms.saturating_mul(1_000_000));
 
         let mut all = Vec::new();

@@ -204,7 +204,8 @@ pub(crate) fn failed_failover(attempts: &[FailoverAttempt]) -> Option<Finding> {
 /// Returns how long the leader must be gone before a failover is due, in nanoseconds.
 fn due_ns(info: &RunInfo) -> u64 {
     // Injecting a fault takes a moment, so a fault that was planned with exactly this length is slightly shorter.
-    let planned_ns = info.plan.pace().unwrap_or_default().shortest_failover_ms().saturating_mul(1_000_000);
+    let planned_ns =
+        info.plan.system_timing().unwrap_or_default().shortest_failover_ms().saturating_mul(1_000_000);
     planned_ns - planned_ns / 20
 }
 

@@ -185,7 +185,12 @@ impl<'a> FailoverEvidence<'a> {
         let missed = format!("no other node {lack} while {absent} was unavailable (for up to {longest})");
         let change = self.longer_faults(longest_ns);
         // A fault that is shorter than a known failover time is no sign that the system lacks a failover.
-        if self.info.plan.pace().is_some_and(|pace| pace.failover_ms > Some(longest_ns / 1_000_000)) {
+        if self
+            .info
+            .plan
+            .system_timing()
+            .is_some_and(|timing| timing.failover_ms > Some(longest_ns / 1_000_000))
+        {
             return format!("{missed}; {change}");
         }
         let alternative = match cause {
@@ -204,8 +209,8 @@ impl<'a> FailoverEvidence<'a> {
         if plan.fault_duration.is_some() {
             return "use a longer --fault-duration".to_owned();
         }
-        let pace = plan.pace().unwrap_or_default();
-        if longest_ns / 1_000_000 + 50 < pace.shortest_failover_ms() {
+        let timing = plan.system_timing().unwrap_or_default();
+        if longest_ns / 1_000_000 + 50 < timing.shortest_failover_ms() {
             return "use a longer --time-limit".to_owned();
         }
         match plan.failover_time.and_then(|failover| failover.time()) {

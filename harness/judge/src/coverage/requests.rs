@@ -48,7 +48,7 @@ fn count_undisturbed(
     disturbances: &Disturbances,
     is_counted: &dyn Fn(&Operation) -> bool,
 ) -> u64 {
-    let first_write_ms = run.info.plan.pace().unwrap_or_default().first_write_ms;
+    let first_write_ms = run.info.plan.system_timing().unwrap_or_default().first_write_ms;
     let gaps = disturbances.gaps(first_write_ms.saturating_mul(1_000_000)..u64::MAX, None);
     let mut count = 0;
     run.history.each_of_clients(&mut |operation| {

@@ -115,7 +115,7 @@ fn repetitions<'a>(run: &Replayed<'a>, miss: &FailoverAttempt) -> Vec<&'a TimedF
 /// Returns a copy of a fault that lasts until another node serves, or until just after the failover limit.
 fn failover_test(run: &Replayed<'_>, timed: &TimedFault, limit_ns: u64) -> TimedFault {
     // The limit applies only from the end of the recovery from the previous fault.
-    let margin_ms = run.info.plan.pace().unwrap_or_default().recovery_ms.saturating_add(1_000);
+    let margin_ms = run.info.plan.system_timing().unwrap_or_default().recovery_ms.saturating_add(1_000);
     // The delay gives the status monitor time to see the new leader.
     let until = HealTrigger { delay_ms: 500, ..HealTrigger::new(TimedFault::SERVED) };
     TimedFault { for_ms: margin_ms.saturating_add(limit_ns / 1_000_000), until: Some(until), ..timed.clone() }

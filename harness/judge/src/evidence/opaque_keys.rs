@@ -23,13 +23,13 @@ struct Attempts {
 /// Makes the verdict unknown if most keys never served an operation type that `is_required` accepts, or if
 /// most keys were not accessed after the last restart.
 pub fn judge_opaque_keys(
-    seen: &HistoryView<'_>,
+    history: &HistoryView<'_>,
     is_required: &dyn Fn(&str) -> bool,
     judgement: &mut Judgement,
 ) {
-    let faults = seen.faults();
+    let faults = history.faults();
     let mut by_kind: BTreeMap<&str, HashMap<&Value, Attempts>> = BTreeMap::new();
-    for operation in seen.operations.iter() {
+    for operation in history.operations.iter() {
         let Some(key) = &operation.key else { continue };
         if !is_required(&operation.f) {
             continue;
@@ -41,7 +41,7 @@ pub fn judge_opaque_keys(
     for (f, keys) in &by_kind {
         judge_kind(f, keys, judgement);
     }
-    judge_revisits(&seen.operations, &faults, judgement);
+    judge_revisits(&history.operations, &faults, judgement);
 }
 
 fn judge_kind(f: &str, keys: &HashMap<&Value, Attempts>, judgement: &mut Judgement) {

@@ -147,8 +147,8 @@ impl Checker for Stats {
         self.expected.contains(f) || !self.rare.contains(f)
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        self.judge_source(seen)
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+        self.judge_source(history)
     }
 
     fn judge_in_passes(&self, source: &dyn OperationSource) -> Option<Judgement> {

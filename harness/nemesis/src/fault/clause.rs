@@ -73,11 +73,11 @@ impl ClusterContext<'_> {
 
     /// `the leader n2 was killed`, `n1 and n3 (cache) were killed`
     fn were(&self, nodes: &[NodeId], what: &str) -> String {
-        let subject = self.with_roles(nodes);
+        let cluster = self.with_roles(nodes);
         match nodes {
-            [one] if Some(*one) == self.leader => format!("the leader {subject} was {what}"),
-            [_] => format!("{subject} was {what}"),
-            _ => format!("{subject} were {what}"),
+            [one] if Some(*one) == self.leader => format!("the leader {cluster} was {what}"),
+            [_] => format!("{cluster} was {what}"),
+            _ => format!("{cluster} were {what}"),
         }
     }
 

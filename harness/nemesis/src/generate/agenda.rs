@@ -9,10 +9,10 @@ use ordalia_node::NodeGroup;
 use crate::fault::definition::Weighted;
 use crate::generate::rng::Rng;
 use crate::generate::table::{FaultTable, aimed_rows};
-use crate::system::pace::{Length, SystemTiming, TABLE_FAILOVER_MS};
+use crate::system::timing::{Length, SystemTiming, TABLE_FAILOVER_MS};
 use crate::{
-    ClusterUnderTest, Fault, FaultKind, FaultRequest, GroupFault, NodeSelection, PartitionShape,
-    PossibleLeader, Preset, Profile, RequestedFault, Role, Schedule, Targets, TimedFault,
+    ClusterUnderTest, Fault, FaultKind, FaultRequest, FaultSelection, GroupFault, NodeSelection,
+    PartitionShape, PossibleLeader, Preset, RequestedFault, Role, Schedule, Targets, TimedFault,
 };
 
 /// The kinds that take a node away from its peers, so that another one must take over. A cut comes first, because only there the
@@ -53,9 +53,9 @@ impl Item {
     }
 
     /// The name of the group at which the item is aimed.
-    fn group<'s>(&self, subject: &'s ClusterUnderTest) -> Option<&'s str> {
+    fn group<'s>(&self, cluster: &'s ClusterUnderTest) -> Option<&'s str> {
         let (position, _) = self.form?.0.aim?;
-        Some(&subject.groups[position].name)
+        Some(&cluster.groups[position].name)
     }
 
     /// Whether the verdict requires this item.
@@ -79,44 +79,44 @@ pub(super) enum Purpose {
 
 /// Lists the faults that a schedule with this profile must have.
 pub(super) fn items(
-    subject: &ClusterUnderTest,
-    profile: &Profile,
+    cluster: &ClusterUnderTest,
+    selection: &FaultSelection,
     table: &FaultTable,
-    pace: &SystemTiming,
+    timing: &SystemTiming,
     rng: &mut Rng,
 ) -> Vec<Item> {
     let mut items = Vec::new();
-    let unit_ms = pace.unit_ms();
-    let removals = removals(subject, table);
+    let unit_ms = timing.unit_ms();
+    let removals = removals(cluster, table);
     // The sequences of presets have their own timing and their own failovers, and need the whole load.
-    let has_presets = !profile.presets.is_empty();
-    let is_full = profile.agenda == GuaranteedFaults::Full && !has_presets;
+    let has_presets = !selection.presets.is_empty();
+    let is_full = selection.agenda == GuaranteedFaults::Full && !has_presets;
 
-    let has_failovers = profile.needs_failover || profile.agenda != GuaranteedFaults::Required;
-    if pace.failover_ms.is_some() && has_failovers && !has_presets {
+    let has_failovers = selection.needs_failover || selection.agenda != GuaranteedFaults::Required;
+    if timing.failover_ms.is_some() && has_failovers && !has_presets {
         let count = if is_full { removals.len() } else { 1 };
         for (position, removal) in removals.iter().take(count).enumerate() {
-            items.extend(failover(removal, position == 0, subject, profile, unit_ms, rng));
+            items.extend(failover(removal, position == 0, cluster, selection, unit_ms, rng));
         }
-        items.extend(other_leaders(subject, profile, unit_ms, rng));
+        items.extend(other_leaders(cluster, selection, unit_ms, rng));
     }
     // A search leaves this to its tests without partitions. A slow system gets too few random faults to have it by chance.
-    let is_about_restarts = profile.is_randomized && !profile.kinds.contains_key(&FaultKind::Partition);
+    let is_about_restarts = selection.is_randomized && !selection.kinds.contains_key(&FaultKind::Partition);
     let blackout = blackout(table);
     if is_full || (is_about_restarts && !has_presets) {
         items.extend(blackout.clone());
     }
-    if !profile.is_sampled {
-        require_kinds(&mut items, profile, table, unit_ms);
+    if !selection.is_sampled {
+        require_kinds(&mut items, selection, table, unit_ms);
     }
     if let Some(blackout) = blackout {
-        restart_after_disk_errors(&mut items, &blackout, profile);
+        restart_after_disk_errors(&mut items, &blackout, selection);
     }
-    if !has_presets || !profile.is_sampled {
-        items.extend(roles(subject, profile, unit_ms, rng));
+    if !has_presets || !selection.is_sampled {
+        items.extend(roles(cluster, selection, unit_ms, rng));
     }
     if is_full {
-        items.extend(further_lengths(&removals, pace, rng));
+        items.extend(further_lengths(&removals, timing, rng));
     }
     items
 }
@@ -131,12 +131,12 @@ fn blackout(table: &FaultTable) -> Option<Item> {
 
 /// Adds a `blackout` after the last transient disk error, because only recovery shows its damage. A hurried test gets one after
 /// each error, before a compaction can repair the damage.
-fn restart_after_disk_errors(items: &mut Vec<Item>, blackout: &Item, profile: &Profile) {
+fn restart_after_disk_errors(items: &mut Vec<Item>, blackout: &Item, selection: &FaultSelection) {
     for position in (0..items.len()).rev() {
         let Item { kind, form, .. } = &items[position];
         if *kind == FaultKind::Disk && form.is_some_and(|(row, _)| is_transient_error(row.variant)) {
             items.insert(position + 1, blackout.clone());
-            if !profile.is_hurried() {
+            if !selection.is_hurried() {
                 return;
             }
         }
@@ -150,47 +150,47 @@ fn is_transient_error(variant: &str) -> bool {
 /// What the verdict requires of a schedule with these items.
 pub(super) fn request(
     items: &[Item],
-    subject: &ClusterUnderTest,
-    profile: &Profile,
+    cluster: &ClusterUnderTest,
+    selection: &FaultSelection,
     table: &FaultTable,
 ) -> FaultRequest {
-    let mut request = FaultRequest { is_sampled: profile.is_sampled, ..FaultRequest::default() };
-    let main = NodeGroup::electing(&subject.groups);
+    let mut request = FaultRequest { is_sampled: selection.is_sampled, ..FaultRequest::default() };
+    let main = NodeGroup::electing(&cluster.groups);
     for item in items.iter().filter(|item| item.purpose == Purpose::Failover) {
         let other =
-            item.group(subject).filter(|name| NodeGroup::electing_for(&subject.groups, Some(name)) != main);
+            item.group(cluster).filter(|name| NodeGroup::electing_for(&cluster.groups, Some(name)) != main);
         let group = other.map(str::to_owned);
         if !request.failovers.contains(&group) {
             request.failovers.push(group);
         }
     }
-    if profile.is_sampled {
+    if selection.is_sampled {
         return request;
     }
 
-    for &kind in profile.kinds.keys() {
+    for &kind in selection.kinds.keys() {
         let any = RequestedFault::new(kind);
-        let variants = distinct_variants(kind, profile, table);
+        let variants = distinct_variants(kind, selection, table);
         if kind == FaultKind::Custom {
-            for custom in &profile.custom {
+            for custom in &selection.custom {
                 request.faults.push(RequestedFault { custom: Some(custom.name.clone()), ..any.clone() });
             }
         } else if !variants.is_empty() {
             for row in variants {
                 request.faults.push(RequestedFault { variant: Some(row.variant.to_owned()), ..any.clone() });
             }
-        } else if !profile.has_all || !table.rows_of(kind).is_empty() {
+        } else if !selection.has_all || !table.rows_of(kind).is_empty() {
             request.faults.push(any);
         }
     }
-    for preset in &profile.presets {
-        let unlisted = preset.kinds().iter().filter(|kind| !profile.kinds.contains_key(kind));
+    for preset in &selection.presets {
+        let unlisted = preset.kinds().iter().filter(|kind| !selection.kinds.contains_key(kind));
         request.faults.extend(unlisted.map(|kind| RequestedFault::new(*kind)));
     }
-    if profile.presets.contains(&Preset::Triggers) {
-        request.triggers.clone_from(&subject.triggers);
+    if selection.presets.contains(&Preset::Triggers) {
+        request.triggers.clone_from(&cluster.triggers);
     }
-    for aim in &profile.aims {
+    for aim in &selection.aims {
         request
             .faults
             .push(RequestedFault { role: Some(aim.group.clone()), ..RequestedFault::new(aim.kind) });
@@ -200,8 +200,8 @@ pub(super) fn request(
 }
 
 /// A row for each named variant of a kind that is possible in the cluster, if the user has named several. Each is then required.
-fn distinct_variants(kind: FaultKind, profile: &Profile, table: &FaultTable) -> Vec<Weighted> {
-    let Some(named) = profile.kinds.get(&kind).filter(|_| profile.names_variants_of(kind)) else {
+fn distinct_variants(kind: FaultKind, selection: &FaultSelection, table: &FaultTable) -> Vec<Weighted> {
+    let Some(named) = selection.kinds.get(&kind).filter(|_| selection.names_variants_of(kind)) else {
         return Vec::new();
     };
     let row_of = |name| table.rows_of(kind).iter().find(|row| row.variant == name && row.aim.is_none());
@@ -225,9 +225,9 @@ fn require_variant(items: &mut Vec<Item>, kind: FaultKind, row: Weighted, unit_m
 }
 
 /// Makes sure that the items have each kind of the profile, and marks the first item of each kind as required.
-fn require_kinds(items: &mut Vec<Item>, profile: &Profile, table: &FaultTable, unit_ms: u64) {
-    for kind in table.listed_kinds().filter(|kind| profile.kinds.contains_key(kind)) {
-        for row in distinct_variants(kind, profile, table) {
+fn require_kinds(items: &mut Vec<Item>, selection: &FaultSelection, table: &FaultTable, unit_ms: u64) {
+    for kind in table.listed_kinds().filter(|kind| selection.kinds.contains_key(kind)) {
+        for row in distinct_variants(kind, selection, table) {
             require_variant(items, kind, row, unit_ms);
         }
         if let [row] = table.rows_of(kind)
@@ -244,7 +244,7 @@ fn require_kinds(items: &mut Vec<Item>, profile: &Profile, table: &FaultTable, u
             continue;
         }
         // Custom faults are generated in turn, so this many items have each of them once.
-        let count = if kind == FaultKind::Custom { profile.custom.len() } else { 1 };
+        let count = if kind == FaultKind::Custom { selection.custom.len() } else { 1 };
         for _ in 0..count {
             items.push(Item { kind, form: None, purpose: Purpose::Requested, targets: None });
         }
@@ -252,12 +252,12 @@ fn require_kinds(items: &mut Vec<Item>, profile: &Profile, table: &FaultTable, u
 }
 
 /// Lengths near and below the failover time, and around each other timeout. The kinds take turns with them.
-fn further_lengths(removals: &[Removal], pace: &SystemTiming, rng: &mut Rng) -> Vec<Item> {
+fn further_lengths(removals: &[Removal], timing: &SystemTiming, rng: &mut Rng) -> Vec<Item> {
     let mut lengths = Vec::new();
-    if let Some(failover_ms) = pace.failover_ms {
+    if let Some(failover_ms) = timing.failover_ms {
         lengths.extend([Length::Near(failover_ms), Length::Below(failover_ms)]);
     }
-    for &timeout_ms in &pace.timeouts_ms {
+    for &timeout_ms in &timing.timeouts_ms {
         lengths.extend([Length::Above(timeout_ms), Length::Near(timeout_ms), Length::Below(timeout_ms)]);
     }
 
@@ -286,12 +286,12 @@ impl Removal {
 
 /// For each kind of the table that can do so, the row that takes the leader away. Without a known leader, it takes any single
 /// serving node.
-fn removals(subject: &ClusterUnderTest, table: &FaultTable) -> Vec<Removal> {
-    let serving = NodeGroup::for_clients(&subject.groups);
-    let has_leader = subject.has_leader();
+fn removals(cluster: &ClusterUnderTest, table: &FaultTable) -> Vec<Removal> {
+    let serving = NodeGroup::for_clients(&cluster.groups);
+    let has_leader = cluster.has_leader();
     let selects = |row: &Weighted, selection: NodeSelection| match row.aim {
         Some((_, aimed)) if has_leader => aimed == selection && selection == NodeSelection::Leader,
-        Some((position, aimed)) => aimed == selection && subject.groups[position].nodes == serving,
+        Some((position, aimed)) => aimed == selection && cluster.groups[position].nodes == serving,
         None => row.variant == selection.name(),
     };
 
@@ -302,10 +302,10 @@ fn removals(subject: &ClusterUnderTest, table: &FaultTable) -> Vec<Removal> {
             removals.push(Removal { kind, row, needs_aim: false });
         } else if let Some(&row) = rows.iter().find(|row| selects(row, NodeSelection::One)) {
             // The nodes that serve clients come first, and theirs is the failover that was measured.
-            let is_for_any_group = !has_leader && row.aim.is_none() && subject.groups.len() > 1;
+            let is_for_any_group = !has_leader && row.aim.is_none() && cluster.groups.len() > 1;
             let aim = if is_for_any_group { Some((0, NodeSelection::One)) } else { row.aim };
             removals.push(Removal { kind, row: Weighted { aim, ..row }, needs_aim: has_leader });
-        } else if let Some(&row) = rows.iter().find(|row| removes_minority(kind, row, subject)) {
+        } else if let Some(&row) = rows.iter().find(|row| removes_minority(kind, row, cluster)) {
             removals.push(Removal { kind, row, needs_aim: has_leader });
         }
     }
@@ -313,9 +313,9 @@ fn removals(subject: &ClusterUnderTest, table: &FaultTable) -> Vec<Removal> {
 }
 
 /// Whether the faults of a row take a minority away, and that minority can be chosen to contain the leader or a given node.
-fn removes_minority(kind: FaultKind, row: &Weighted, subject: &ClusterUnderTest) -> bool {
-    let size = usize::from(subject.size());
-    if row.aim.is_some() || subject.groups.len() > 1 {
+fn removes_minority(kind: FaultKind, row: &Weighted, cluster: &ClusterUnderTest) -> bool {
+    let size = usize::from(cluster.size());
+    if row.aim.is_some() || cluster.groups.len() > 1 {
         return false;
     }
     if kind == FaultKind::Partition
@@ -323,7 +323,7 @@ fn removes_minority(kind: FaultKind, row: &Weighted, subject: &ClusterUnderTest)
         && shape.can_follow_leader()
     {
         let side = shape.smaller_side(size);
-        return 2 * side < size && (side == 1 || subject.has_leader());
+        return 2 * side < size && (side == 1 || cluster.has_leader());
     }
     row.variant == NodeSelection::Minority.name()
 }
@@ -333,22 +333,22 @@ fn removes_minority(kind: FaultKind, row: &Weighted, subject: &ClusterUnderTest)
 fn failover(
     removal: &Removal,
     is_first: bool,
-    subject: &ClusterUnderTest,
-    profile: &Profile,
+    cluster: &ClusterUnderTest,
+    selection: &FaultSelection,
     unit_ms: u64,
     rng: &mut Rng,
 ) -> Vec<Item> {
-    let is_required = is_first && profile.needs_failover;
+    let is_required = is_first && selection.needs_failover;
     let item =
         removal.item(Length::Above(unit_ms), if is_required { Purpose::Failover } else { Purpose::Breadth });
     // A partition and a kill are the two ways in which a node goes away: silently, or with its connections.
-    let is_thorough = profile.agenda == GuaranteedFaults::Full && REMOVING[..2].contains(&removal.kind);
-    if subject.has_leader() || !(is_required || is_thorough) {
+    let is_thorough = selection.agenda == GuaranteedFaults::Full && REMOVING[..2].contains(&removal.kind);
+    if cluster.has_leader() || !(is_required || is_thorough) {
         return vec![item];
     }
 
     let mut items = Vec::new();
-    for suspect in rng.shuffled(&PossibleLeader::all(&subject.groups, None)) {
+    for suspect in rng.shuffled(&PossibleLeader::all(&cluster.groups, None)) {
         let PossibleLeader::Node(node) = suspect else { continue };
         let purpose = if is_required || items.is_empty() { item.purpose } else { Purpose::Depth };
         items.push(Item { targets: Some(Targets::Nodes(vec![node])), purpose, ..item.clone() });
@@ -357,17 +357,22 @@ fn failover(
 }
 
 /// A failover of each group that has another leader than the main one. A full agenda has one by a partition and one by a kill.
-fn other_leaders(subject: &ClusterUnderTest, profile: &Profile, unit_ms: u64, rng: &mut Rng) -> Vec<Item> {
-    let mut kinds = unrestricted_kinds(profile);
+fn other_leaders(
+    cluster: &ClusterUnderTest,
+    selection: &FaultSelection,
+    unit_ms: u64,
+    rng: &mut Rng,
+) -> Vec<Item> {
+    let mut kinds = unrestricted_kinds(selection);
     kinds.truncate(2);
 
     let mut items = Vec::new();
-    for group in NodeGroup::with_other_leaders(&subject.groups) {
-        let count = if profile.agenda == GuaranteedFaults::Full { kinds.len() } else { 1 };
-        let mut purpose = if profile.needs_failover { Purpose::Failover } else { Purpose::Breadth };
+    for group in NodeGroup::with_other_leaders(&cluster.groups) {
+        let count = if selection.agenda == GuaranteedFaults::Full { kinds.len() } else { 1 };
+        let mut purpose = if selection.needs_failover { Purpose::Failover } else { Purpose::Breadth };
         for kind in rng.shuffled(&kinds).into_iter().take(count) {
             let aim = GroupFault { kind, group: group.name.clone(), selection: Some(NodeSelection::Leader) };
-            if let Some(&row) = aimed_rows(&aim, &subject.groups, subject.size()).first() {
+            if let Some(&row) = aimed_rows(&aim, &cluster.groups, cluster.size()).first() {
                 items.push(Item::new(kind, row, Length::Above(unit_ms), purpose));
                 purpose = Purpose::Depth;
             }
@@ -377,40 +382,41 @@ fn other_leaders(subject: &ClusterUnderTest, profile: &Profile, unit_ms: u64, rn
 }
 
 /// The kinds that take nodes away, and that the profile allows for any node.
-fn unrestricted_kinds(profile: &Profile) -> Vec<FaultKind> {
+fn unrestricted_kinds(selection: &FaultSelection) -> Vec<FaultKind> {
     let is_unrestricted =
-        |kind: &FaultKind| profile.kinds.get(kind).is_some_and(|variants| variants.is_empty());
+        |kind: &FaultKind| selection.kinds.get(kind).is_some_and(|variants| variants.is_empty());
     REMOVING.into_iter().filter(is_unrestricted).collect()
 }
 
 /// A fault for each group that the profile aims at. If it has a kind for any node, each other group gets one too.
-fn roles(subject: &ClusterUnderTest, profile: &Profile, unit_ms: u64, rng: &mut Rng) -> Vec<Item> {
-    let kinds = unrestricted_kinds(profile);
-    let has_each_role = profile.agenda != GuaranteedFaults::Required && profile.presets.is_empty();
+fn roles(cluster: &ClusterUnderTest, selection: &FaultSelection, unit_ms: u64, rng: &mut Rng) -> Vec<Item> {
+    let kinds = unrestricted_kinds(selection);
+    let has_each_role = selection.agenda != GuaranteedFaults::Required && selection.presets.is_empty();
 
-    let mut aims = profile.aims.clone();
-    if has_each_role && subject.groups.len() > 1 && !kinds.is_empty() {
-        for group in rng.shuffled(&subject.groups) {
+    let mut aims = selection.aims.clone();
+    if has_each_role && cluster.groups.len() > 1 && !kinds.is_empty() {
+        for group in rng.shuffled(&cluster.groups) {
             // Clients need some node to talk to, but a helper is missed only if all of its nodes are away.
-            let selection = if group.takes_clients { NodeSelection::One } else { NodeSelection::All };
+            let nodes = if group.takes_clients { NodeSelection::One } else { NodeSelection::All };
             aims.push(GroupFault {
                 kind: kinds[rng.index(kinds.len())],
                 group: group.name,
-                selection: Some(selection),
+                selection: Some(nodes),
             });
         }
     }
 
     let mut items = Vec::new();
     for aim in aims {
-        let rows = aimed_rows(&aim, &subject.groups, subject.size());
+        let rows = aimed_rows(&aim, &cluster.groups, cluster.size());
         if !rows.is_empty() {
             let row = rows[rng.index(rows.len())];
             // The failovers have taken nodes that serve clients away for a long time already.
-            let serves = row.aim.is_some_and(|(position, _)| subject.groups[position].takes_clients);
-            let is_named = profile.aims.contains(&aim);
+            let serves = row.aim.is_some_and(|(position, _)| cluster.groups[position].takes_clients);
+            let is_named = selection.aims.contains(&aim);
             let length = if serves && !is_named { Length::Below(unit_ms) } else { Length::Near(unit_ms) };
-            let purpose = if is_named && !profile.is_sampled { Purpose::Requested } else { Purpose::Breadth };
+            let purpose =
+                if is_named && !selection.is_sampled { Purpose::Requested } else { Purpose::Breadth };
             items.push(Item::new(aim.kind, row, length, purpose));
         }
     }
@@ -430,8 +436,8 @@ fn is_one_way(timed: &TimedFault) -> bool {
 /// Whether a schedule can meet its request: it has each fault at a certain time, and an undisturbed fault for each failover.
 pub(super) fn is_met(
     schedule: &Schedule,
-    subject: &ClusterUnderTest,
-    pace: &SystemTiming,
+    cluster: &ClusterUnderTest,
+    timing: &SystemTiming,
     table: &FaultTable,
 ) -> bool {
     let Some(request) = &schedule.request else { return true };
@@ -451,7 +457,7 @@ pub(super) fn is_met(
         }
     }
 
-    let needed_ms = pace.shortest_failover_ms();
+    let needed_ms = timing.shortest_failover_ms();
     let is_undisturbed = |timed: &TimedFault| {
         let overlaps =
             |other: &TimedFault| other.at_ms < timed.at_ms + needed_ms && timed.at_ms < other.end_ms();
@@ -461,9 +467,9 @@ pub(super) fn is_met(
             .any(|other| other.id != timed.id && other.outage().is_some() && overlaps(other))
     };
     for group in &request.failovers {
-        for suspect in PossibleLeader::all(&subject.groups, group.as_deref()) {
+        for suspect in PossibleLeader::all(&cluster.groups, group.as_deref()) {
             let mut removing =
-                schedule.faults.iter().filter(|timed| timed.removes(&suspect, &subject.groups));
+                schedule.faults.iter().filter(|timed| timed.removes(&suspect, &cluster.groups));
             if !removing.any(|timed| timed.for_ms >= needed_ms && is_undisturbed(timed)) {
                 return false;
             }
@@ -473,7 +479,7 @@ pub(super) fn is_met(
 }
 
 /// Whether random faults happen to hit each role that these items are aimed at.
-pub(super) fn has_roles(items: &[Item], schedule: &Schedule, subject: &ClusterUnderTest) -> bool {
+pub(super) fn has_roles(items: &[Item], schedule: &Schedule, cluster: &ClusterUnderTest) -> bool {
     let is_hit_alone = |group: &NodeGroup| {
         schedule.faults.iter().any(|timed| match timed.fault.targets() {
             _ if timed.group.as_ref() == Some(&group.name) => true,
@@ -482,5 +488,5 @@ pub(super) fn has_roles(items: &[Item], schedule: &Schedule, subject: &ClusterUn
         })
     };
     let mut aims = items.iter().filter_map(|item| item.form?.0.aim);
-    aims.all(|(position, _)| is_hit_alone(&subject.groups[position]))
+    aims.all(|(position, _)| is_hit_alone(&cluster.groups[position]))
 }

@@ -161,7 +161,7 @@ pub(crate) fn hit(fault: &mut Fault, targets: Targets, cluster: &[NodeId]) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{AllowedFaults, ClusterUnderTest, Profile, Schedule, generate_for};
+    use crate::{AllowedFaults, ClusterUnderTest, FaultSelection, Schedule, generate_for};
 
     /// `app` has n1 and n2, `metadata` elects among n3 to n5, and `cache` is n6.
     fn groups() -> Vec<NodeGroup> {
@@ -173,14 +173,14 @@ mod tests {
         ]
     }
 
-    fn parse(faults: &str) -> Result<Profile, String> {
-        Profile::parse_for(faults, &AllowedFaults::everything().with_groups(groups()))
+    fn parse(faults: &str) -> Result<FaultSelection, String> {
+        FaultSelection::parse_for(faults, &AllowedFaults::everything().with_groups(groups()))
             .map_err(|error| error.to_string())
     }
 
     fn schedule(faults: &str) -> Schedule {
-        let subject = ClusterUnderTest { groups: groups(), ..ClusterUnderTest::new(6) };
-        let schedule = generate_for(1, &subject, 60_000, &parse(faults).unwrap());
+        let cluster = ClusterUnderTest { groups: groups(), ..ClusterUnderTest::new(6) };
+        let schedule = generate_for(1, &cluster, 60_000, &parse(faults).unwrap());
         assert!(schedule.faults.len() > 10 && schedule.check().is_ok(), "{faults}: {schedule:?}");
         schedule
     }
@@ -218,11 +218,11 @@ mod tests {
 
     #[test]
     fn every_possible_aim_is_printed_as_it_was_given_and_gives_a_valid_schedule() {
-        let subject = ClusterUnderTest { groups: groups(), ..ClusterUnderTest::new(6) };
+        let cluster = ClusterUnderTest { groups: groups(), ..ClusterUnderTest::new(6) };
         for name in FaultKind::ALL.iter().flat_map(|kind| GroupFault::known(*kind, &groups())) {
-            let profile = parse(&name).unwrap();
-            assert_eq!(profile.to_string(), name);
-            assert_eq!(generate_for(1, &subject, 20_000, &profile).check(), Ok(()), "{name}");
+            let selection = parse(&name).unwrap();
+            assert_eq!(selection.to_string(), name);
+            assert_eq!(generate_for(1, &cluster, 20_000, &selection).check(), Ok(()), "{name}");
         }
     }
 

@@ -5,7 +5,7 @@
 
 use crate::generate::rng::Rng;
 use crate::moves::{SingleFaults, Span};
-use crate::{ClusterUnderTest, FaultKind, Profile, TimedFault};
+use crate::{ClusterUnderTest, FaultKind, FaultSelection, TimedFault};
 
 /// The first stream of random numbers. Each kind has its own.
 const FIRST_STREAM: u64 = 201;
@@ -23,23 +23,23 @@ const CLOCK_MS: (u64, u64) = (400, 1_200);
 const SHORTEST_MS: u64 = 200;
 
 /// Splits a profile into its foreground and its background. `None` if it has no background.
-pub(super) fn split(profile: &Profile) -> Option<(Profile, Profile)> {
+pub(super) fn split(selection: &FaultSelection) -> Option<(FaultSelection, FaultSelection)> {
     // Faults of a given duration, and those that are aimed at a role, keep their turns.
-    if !profile.is_randomized || profile.fixed_ms.is_some() {
+    if !selection.is_randomized || selection.fixed_ms.is_some() {
         return None;
     }
-    let mut foreground = profile.clone();
-    let mut background = Profile {
+    let mut foreground = selection.clone();
+    let mut background = FaultSelection {
         kinds: [].into(),
         aims: Vec::new(),
         presets: [].into(),
         needs_failover: false,
-        ..profile.clone()
+        ..selection.clone()
     };
     background.kinds.extend(foreground.kinds.remove_entry(&FaultKind::Clock));
 
     (background.custom, foreground.custom) =
-        profile.custom.iter().cloned().partition(|custom| custom.is_event);
+        selection.custom.iter().cloned().partition(|custom| custom.is_event);
     if !background.custom.is_empty() {
         background.kinds.entry(FaultKind::Custom).or_default();
     }
@@ -49,19 +49,19 @@ pub(super) fn split(profile: &Profile) -> Option<(Profile, Profile)> {
     (!background.is_none()).then_some((foreground, background))
 }
 
-/// Returns back-to-back faults of each kind in `profile`, which accompany the sorted `foreground` faults. Without any, they fill
+/// Returns back-to-back faults of each kind in `selection`, which accompany the sorted `foreground` faults. Without any, they fill
 /// the load.
 pub(super) fn accompany(
     foreground: &[TimedFault],
     seed: u64,
-    subject: &ClusterUnderTest,
+    cluster: &ClusterUnderTest,
     duration_ms: u64,
-    profile: &Profile,
+    selection: &FaultSelection,
 ) -> Vec<TimedFault> {
     let stages = stages(foreground, duration_ms);
     let mut faults = Vec::new();
-    for (stream, &kind) in (FIRST_STREAM..).zip(profile.kinds.keys()) {
-        let mut singles = SingleFaults::new(subject, profile, Rng::new(seed, stream));
+    for (stream, &kind) in (FIRST_STREAM..).zip(selection.kinds.keys()) {
+        let mut singles = SingleFaults::new(cluster, selection, Rng::new(seed, stream));
         for stage in &stages {
             let mut start_ms = stage.start_ms;
             while start_ms < stage.end_ms()
@@ -100,13 +100,13 @@ mod tests {
     use super::*;
 
     fn schedule(faults: &str, seed: u64) -> Schedule {
-        let profile = Profile {
+        let selection = FaultSelection {
             is_randomized: true,
-            pace: Some(SystemTiming::default()),
+            timing: Some(SystemTiming::default()),
             agenda: GuaranteedFaults::Brief,
-            ..Profile::parse(faults).unwrap()
+            ..FaultSelection::parse(faults).unwrap()
         };
-        generate(seed, 3, 20_000, &profile)
+        generate(seed, 3, 20_000, &selection)
     }
 
     fn of_kind(schedule: &Schedule, kind: FaultKind) -> Vec<&TimedFault> {

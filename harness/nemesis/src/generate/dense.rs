@@ -78,34 +78,42 @@ pub(super) struct DenseBouts<'a> {
     cluster: Cluster,
     /// The actual leader takes the place of this one when a bout has waited for the recovery.
     leader: Option<NodeId>,
-    pace: Option<&'a SystemTiming>,
+    timing: Option<&'a SystemTiming>,
     duration_ms: u64,
     rng: Rng,
 }
 
 impl<'a> DenseBouts<'a> {
-    /// The bouts have only the kinds of fault that `scope` claims. They wait for the recovery only with a `pace` and `may_wait`.
+    /// The bouts have only the kinds of fault that `allowed` claims. They wait for the recovery only with a `timing` and `may_wait`.
     pub fn new(
         mix: &Mix,
-        subject: &ClusterUnderTest,
-        scope: AllowedFaults,
-        pace: Option<&'a SystemTiming>,
+        cluster: &ClusterUnderTest,
+        allowed: AllowedFaults,
+        timing: Option<&'a SystemTiming>,
         may_wait: bool,
         duration_ms: u64,
         mut rng: Rng,
     ) -> Self {
-        let cluster = Cluster::new(subject, scope).with_timing(pace);
-        let pace = pace.filter(|_| may_wait);
+        let move_cluster = Cluster::new(cluster, allowed).with_timing(timing);
+        let timing = timing.filter(|_| may_wait);
         let mut bouts = mix.bouts.to_vec();
-        bouts.retain(|bout| bout.moves.iter().all(|chosen| chosen.suits(&cluster)));
-        let leader = if pace.is_some() && subject.has_leader() { cluster.assumed_leader() } else { None };
-        Self { deck: Deck::led_by_first(bouts, &mut rng), cluster, leader, pace, duration_ms, rng }
+        bouts.retain(|bout| bout.moves.iter().all(|chosen| chosen.suits(&move_cluster)));
+        let leader =
+            if timing.is_some() && cluster.has_leader() { move_cluster.assumed_leader() } else { None };
+        Self {
+            deck: Deck::led_by_first(bouts, &mut rng),
+            cluster: move_cluster,
+            leader,
+            timing,
+            duration_ms,
+            rng,
+        }
     }
 }
 
 impl Bouts for DenseBouts<'_> {
     fn room(&mut self) -> Range<u64> {
-        LEAD_MS..self.duration_ms.saturating_sub(self.pace.map_or(0, |pace| pace.first_write_ms))
+        LEAD_MS..self.duration_ms.saturating_sub(self.timing.map_or(0, |timing| timing.first_write_ms))
     }
 
     fn next_bout(&mut self, room: Range<u64>) -> Vec<TimedFault> {
@@ -124,11 +132,11 @@ impl Bouts for DenseBouts<'_> {
 
     fn gap_after(&mut self, bout_ms: u64) -> Gap {
         let election_ms = self.cluster.election_ms;
-        if let Some(pace) = self.pace {
+        if let Some(timing) = self.timing {
             return Gap {
                 calm_ms: election_ms,
-                wait: Some(pace.recovery_wait()),
-                waiting_ms: pace.recovery_ms / 2,
+                wait: Some(timing.recovery_wait()),
+                waiting_ms: timing.recovery_ms / 2,
             };
         }
         // Nodes that do not vote usually hold sessions. A long bout has ended those, which has slow consequences.
@@ -142,12 +150,12 @@ impl Bout {
     /// The faults of the steps that fit into `room`, in order of time.
     fn faults(
         &self,
-        cluster: &Cluster,
+        move_cluster: &Cluster,
         leader: Option<NodeId>,
         mut room: Span,
         rng: &mut Rng,
     ) -> Vec<TimedFault> {
-        let mut builder = MoveBuilder::new(rng.between(0, u64::MAX), cluster, leader);
+        let mut builder = MoveBuilder::new(rng.between(0, u64::MAX), move_cluster, leader);
         if self.needs_leader && leader.is_none() {
             room = Span::between(builder.install_leader(room.start_ms), room.end_ms());
         }
@@ -158,10 +166,11 @@ impl Bout {
         }
 
         // The background begins first, so that messages are already in flight at the first step.
-        let mut start_ms = room.start_ms + if self.background.is_empty() { 0 } else { cluster.percent(50) };
+        let mut start_ms =
+            room.start_ms + if self.background.is_empty() { 0 } else { move_cluster.percent(50) };
         let mut end_ms = None;
         for _ in 0..self.steps {
-            let length_ms = cluster.percent(rng.between(self.length.0, self.length.1));
+            let length_ms = move_cluster.percent(rng.between(self.length.0, self.length.1));
             let span = Span { start_ms, length_ms: length_ms + OVERLAP_MS };
             if span.end_ms() > room.end_ms() {
                 break;
@@ -171,7 +180,7 @@ impl Bout {
             }
             builder.end_step(length_ms);
             end_ms = Some(span.end_ms());
-            start_ms += length_ms + cluster.percent(self.gap);
+            start_ms += length_ms + move_cluster.percent(self.gap);
         }
         let Some(end_ms) = end_ms else { return Vec::new() };
         for chosen in self.background {
@@ -179,7 +188,7 @@ impl Bout {
         }
 
         let mut faults = builder.into_faults();
-        faults.retain(|timed| cluster.allows(timed) && timed.end_ms() <= room.end_ms());
+        faults.retain(|timed| move_cluster.allows(timed) && timed.end_ms() <= room.end_ms());
         faults.sort_by_key(|timed| timed.at_ms);
         // Latency alone is what remains of moves that need a leader, if the target names none.
         if faults.iter().all(|timed| timed.fault.kind() == FaultKind::Delay) {
@@ -194,7 +203,7 @@ mod tests {
     use ordalia_history::FaultEffect;
 
     use super::*;
-    use crate::{FaultCapabilities, GuaranteedFaults, Preset, Profile, RequestedFault, generate_for};
+    use crate::{FaultCapabilities, FaultSelection, GuaranteedFaults, Preset, RequestedFault, generate_for};
 
     /// A minute of a mix for a target file, which claims all faults but those that are `on_request`.
     fn minute(name: &str, nodes: u16, on_request: &[FaultKind]) -> Vec<TimedFault> {
@@ -203,12 +212,13 @@ mod tests {
             on_request: on_request.to_vec(),
             ..FaultCapabilities::default()
         };
-        let profile = Profile::parse_for(name, &AllowedFaults::everything().supporting(support)).unwrap();
+        let selection =
+            FaultSelection::parse_for(name, &AllowedFaults::everything().supporting(support)).unwrap();
         generate_for(
             1,
             &ClusterUnderTest::electing(nodes),
             60_000,
-            &Profile { pace: Some(SystemTiming::default()), ..profile },
+            &FaultSelection { timing: Some(SystemTiming::default()), ..selection },
         )
         .faults
     }
@@ -220,9 +230,9 @@ mod tests {
 
     #[test]
     fn the_churn_of_a_system_without_failover_has_brief_partitions_with_gaps() {
-        let pace = Some(SystemTiming { failover_ms: None, ..SystemTiming::default() });
-        let profile = Profile { pace, ..Profile::parse("churn").unwrap() };
-        let mut faults = generate_for(1, &ClusterUnderTest::new(3), 60_000, &profile).faults;
+        let timing = Some(SystemTiming { failover_ms: None, ..SystemTiming::default() });
+        let selection = FaultSelection { timing, ..FaultSelection::parse("churn").unwrap() };
+        let mut faults = generate_for(1, &ClusterUnderTest::new(3), 60_000, &selection).faults;
         faults.retain(|timed| timed.fault.kind() == FaultKind::Partition);
         assert!(faults.len() > 40, "{}", faults.len());
         for pair in faults.windows(2) {
@@ -257,19 +267,21 @@ mod tests {
 
     #[test]
     fn a_mix_that_the_user_names_requires_its_main_kind() {
-        let profile =
-            Profile { agenda: GuaranteedFaults::Required, ..Profile::parse("crash-points").unwrap() };
-        let request = generate_for(1, &ClusterUnderTest::electing(3), 10_000, &profile).request.unwrap();
+        let selection = FaultSelection {
+            agenda: GuaranteedFaults::Required,
+            ..FaultSelection::parse("crash-points").unwrap()
+        };
+        let request = generate_for(1, &ClusterUnderTest::electing(3), 10_000, &selection).request.unwrap();
         assert_eq!(request.faults, [RequestedFault::new(FaultKind::Crash)]);
     }
 
     #[test]
     fn every_preset_is_valid_in_every_cluster_size() {
         for preset in Preset::ALL {
-            let profile = Profile::parse(preset.name()).unwrap();
+            let selection = FaultSelection::parse(preset.name()).unwrap();
             for nodes in 1..=7 {
                 for seed in 0..5 {
-                    let schedule = generate_for(seed, &ClusterUnderTest::electing(nodes), 30_000, &profile);
+                    let schedule = generate_for(seed, &ClusterUnderTest::electing(nodes), 30_000, &selection);
                     assert_eq!(schedule.check(), Ok(()), "{preset}, {nodes} nodes, seed {seed}");
                     assert!(schedule.end_ms() <= 30_000);
                 }
@@ -286,9 +298,9 @@ mod tests {
 
     #[test]
     fn a_fault_waits_for_its_trigger_until_a_restarted_node_has_recovered() {
-        let pace = Some(SystemTiming { recovery_ms: 10_000, ..SystemTiming::default() });
-        let profile = Profile { pace, ..Profile::parse("triggers").unwrap() };
-        let faults = generate_for(1, &ClusterUnderTest::electing(3), 60_000, &profile).faults;
+        let timing = Some(SystemTiming { recovery_ms: 10_000, ..SystemTiming::default() });
+        let selection = FaultSelection { timing, ..FaultSelection::parse("triggers").unwrap() };
+        let faults = generate_for(1, &ClusterUnderTest::electing(3), 60_000, &selection).faults;
         assert!(
             faults[1].trigger.is_some() && faults[1].end_ms() > faults[0].end_ms() + 10_000,
             "{faults:?}"

@@ -11,10 +11,10 @@ pub(crate) mod deck;
 pub(crate) mod dense;
 pub(crate) mod interactive;
 pub(crate) mod presets;
-pub(crate) mod profile;
 pub(crate) mod rng;
 mod rounds;
 pub(crate) mod sampler;
+pub(crate) mod selection;
 mod sparse;
 pub(crate) mod table;
 #[cfg(test)]
@@ -27,7 +27,7 @@ use sparse::SparseBouts;
 use timeline::lay_out;
 
 use crate::generate::rng::Rng;
-use crate::{ClusterUnderTest, Preset, Profile, Schedule};
+use crate::{ClusterUnderTest, FaultSelection, Preset, Schedule};
 
 pub use agenda::GuaranteedFaults;
 
@@ -37,8 +37,8 @@ pub use agenda::GuaranteedFaults;
 /// load phase ends. One fault in four overlaps with a fault of another kind, because many bugs require two
 /// faults, such as a crash during a partition. Faults that are impossible in a small cluster are omitted,
 /// such as targeting a majority of two nodes or partitioning a single node, so the schedule may be empty.
-pub fn generate(seed: u64, nodes: u16, duration_ms: u64, profile: &Profile) -> Schedule {
-    generate_for(seed, &ClusterUnderTest::new(nodes), duration_ms, profile)
+pub fn generate(seed: u64, nodes: u16, duration_ms: u64, selection: &FaultSelection) -> Schedule {
+    generate_for(seed, &ClusterUnderTest::new(nodes), duration_ms, selection)
 }
 
 /// Like [`generate`], but for a cluster with known groups, triggers and election timeout.
@@ -52,35 +52,40 @@ pub fn generate(seed: u64, nodes: u16, duration_ms: u64, profile: &Profile) -> S
 /// enough that random faults usually cover the agenda, and they are replaced only if they do not. If the load
 /// phase is too short for the agenda, the required faults are packed closely together, and a fault is
 /// [omitted](Schedule::missing_faults) only if it still does not fit.
-pub fn generate_for(seed: u64, subject: &ClusterUnderTest, duration_ms: u64, profile: &Profile) -> Schedule {
-    let Some((foreground, background)) = background::split(profile) else {
-        return generate_foreground(seed, subject, duration_ms, profile);
+pub fn generate_for(
+    seed: u64,
+    cluster: &ClusterUnderTest,
+    duration_ms: u64,
+    selection: &FaultSelection,
+) -> Schedule {
+    let Some((foreground, background)) = background::split(selection) else {
+        return generate_foreground(seed, cluster, duration_ms, selection);
     };
     let Schedule { mut faults, mut request, .. } =
-        generate_foreground(seed, subject, duration_ms, &foreground);
-    let added = background::accompany(&faults, seed, subject, duration_ms, &background);
+        generate_foreground(seed, cluster, duration_ms, &foreground);
+    let added = background::accompany(&faults, seed, cluster, duration_ms, &background);
     faults.extend(added);
     if let Some(request) = &mut request {
-        request.faults.extend(SparseBouts::new(seed, subject, duration_ms, &background).request().faults);
+        request.faults.extend(SparseBouts::new(seed, cluster, duration_ms, &background).request().faults);
     }
-    Schedule { request, ..into_schedule(faults, seed, subject, profile) }
+    Schedule { request, ..into_schedule(faults, seed, cluster, selection) }
 }
 
 fn generate_foreground(
     seed: u64,
-    subject: &ClusterUnderTest,
+    cluster: &ClusterUnderTest,
     duration_ms: u64,
-    profile: &Profile,
+    selection: &FaultSelection,
 ) -> Schedule {
-    let sparse = || SparseBouts::new(seed, subject, duration_ms, profile);
-    let generate = |sparse: SparseBouts<'_>| complete(lay_out(sparse), seed, subject, duration_ms, profile);
-    if profile.agenda == GuaranteedFaults::Empty {
+    let sparse = || SparseBouts::new(seed, cluster, duration_ms, selection);
+    let generate = |sparse: SparseBouts<'_>| complete(lay_out(sparse), seed, cluster, duration_ms, selection);
+    if selection.agenda == GuaranteedFaults::Empty {
         return generate(sparse());
     }
 
     let planned = sparse().with_agenda();
     let request = Some(planned.request());
-    if profile.pace.is_none() {
+    if selection.timing.is_none() {
         let random = Schedule { request: request.clone(), ..generate(sparse()) };
         if planned.is_met_by(&random) && planned.has_roles_in(&random) {
             return random;
@@ -105,50 +110,52 @@ pub struct RequiredLoadTime {
 }
 
 /// Returns the load duration that a profile's agenda requires.
-pub fn needed_ms(subject: &ClusterUnderTest, profile: &Profile) -> RequiredLoadTime {
-    let foreground = background::split(profile).map(|(foreground, _)| foreground);
-    SparseBouts::new(0, subject, 0, foreground.as_ref().unwrap_or(profile)).with_agenda().needed()
+pub fn needed_ms(cluster: &ClusterUnderTest, selection: &FaultSelection) -> RequiredLoadTime {
+    let foreground = background::split(selection).map(|(foreground, _)| foreground);
+    SparseBouts::new(0, cluster, 0, foreground.as_ref().unwrap_or(selection)).with_agenda().needed()
 }
 
 /// Overlays the faults of the sparse mix with the presets of the profile.
 fn complete(
     mut faults: Vec<crate::TimedFault>,
     seed: u64,
-    subject: &ClusterUnderTest,
+    cluster: &ClusterUnderTest,
     duration_ms: u64,
-    profile: &Profile,
+    selection: &FaultSelection,
 ) -> Schedule {
     // Each preset has its own stream of random numbers.
-    for (stream, preset) in (2..).zip(&profile.presets) {
-        if let Some(mut scope) = profile.mix_scope.clone() {
+    for (stream, preset) in (2..).zip(&selection.presets) {
+        if let Some(mut scope) = selection.mix_scope.clone() {
             scope.claimed = preset.kinds_within(Some(&scope));
             // A wait would separate the faults of the mix from those that are meant to overlap with them.
-            let is_alone = faults.is_empty() && profile.presets.len() == 1;
-            let pace = profile.pace.as_ref();
+            let is_alone = faults.is_empty() && selection.presets.len() == 1;
+            let timing = selection.timing.as_ref();
             let rng = Rng::new(seed, stream);
-            let mix = preset.mix_for(pace);
+            let mix = preset.mix_for(timing);
             faults.extend(match preset {
-                Preset::Rounds => lay_out(RoundBouts::new(subject, scope, pace, is_alone, duration_ms, rng)),
-                _ => lay_out(DenseBouts::new(mix, subject, scope, pace, is_alone, duration_ms, rng)),
+                Preset::Rounds => {
+                    lay_out(RoundBouts::new(cluster, scope, timing, is_alone, duration_ms, rng))
+                }
+                _ => lay_out(DenseBouts::new(mix, cluster, scope, timing, is_alone, duration_ms, rng)),
             });
         }
     }
-    into_schedule(faults, seed, subject, profile)
+    into_schedule(faults, seed, cluster, selection)
 }
 
 fn into_schedule(
     faults: Vec<crate::TimedFault>,
     seed: u64,
-    subject: &ClusterUnderTest,
-    profile: &Profile,
+    cluster: &ClusterUnderTest,
+    selection: &FaultSelection,
 ) -> Schedule {
-    let mut schedule = Schedule::new(subject.size(), Some(seed), faults);
+    let mut schedule = Schedule::new(cluster.size(), Some(seed), faults);
 
     // The first fault waits for data, whichever mix it belongs to.
-    if let Some(pace) = &profile.pace
+    if let Some(timing) = &selection.timing
         && let Some(first) = schedule.faults.first_mut()
     {
-        first.wait = Some(pace.recovery_wait());
+        first.wait = Some(timing.recovery_wait());
     }
     schedule
 }

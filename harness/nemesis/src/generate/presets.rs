@@ -77,8 +77,8 @@ impl Preset {
     }
 
     /// The moves of the preset for a system with this timing.
-    pub(crate) fn mix_for(self, pace: Option<&SystemTiming>) -> &'static Mix {
-        let never_fails_over = pace.is_some_and(|pace| pace.failover_ms.is_none());
+    pub(crate) fn mix_for(self, timing: Option<&SystemTiming>) -> &'static Mix {
+        let never_fails_over = timing.is_some_and(|timing| timing.failover_ms.is_none());
         if self == Preset::Churn && never_fails_over { &BRIEF_CHURN } else { self.mix() }
     }
 
@@ -103,14 +103,14 @@ impl Preset {
     }
 
     /// The kinds of fault that it uses for a target: those that it needs, and its optional ones if the target claims them.
-    pub(crate) fn kinds_within(self, scope: Option<&AllowedFaults>) -> Vec<FaultKind> {
+    pub(crate) fn kinds_within(self, allowed: Option<&AllowedFaults>) -> Vec<FaultKind> {
         let mut kinds = self.kinds().to_vec();
-        let Some(scope) = scope else { return kinds };
+        let Some(allowed) = allowed else { return kinds };
         for &kind in self.mix().optional_kinds {
             // The administrative commands of a real system are too slow for dense membership changes.
             let is_suitable =
-                if kind == Membership { scope.support.is_simulated } else { scope.is_in_all(kind) };
-            if is_suitable && scope.claimed.contains(&kind) {
+                if kind == Membership { allowed.support.is_simulated } else { allowed.is_in_all(kind) };
+            if is_suitable && allowed.claimed.contains(&kind) {
                 kinds.push(kind);
             }
         }

@@ -117,26 +117,33 @@ pub(super) struct RoundBouts<'a> {
     has_leader: bool,
     /// The system's failover time. 0 if it is not known.
     failover_ms: u64,
-    pace: Option<&'a SystemTiming>,
+    timing: Option<&'a SystemTiming>,
     duration_ms: u64,
     rng: Rng,
 }
 
 impl<'a> RoundBouts<'a> {
-    /// The rounds have only the kinds of fault that `scope` claims. A series waits for the recovery only with a `pace` and
+    /// The rounds have only the kinds of fault that `allowed` claims. A series waits for the recovery only with a `timing` and
     /// `may_wait`.
     pub fn new(
-        subject: &ClusterUnderTest,
-        scope: AllowedFaults,
-        pace: Option<&'a SystemTiming>,
+        cluster: &ClusterUnderTest,
+        allowed: AllowedFaults,
+        timing: Option<&'a SystemTiming>,
         may_wait: bool,
         duration_ms: u64,
         rng: Rng,
     ) -> Self {
-        let cluster = Cluster::new(subject, scope).with_timing(pace);
-        let failover_ms = pace.and_then(|pace| pace.failover_ms).unwrap_or(0);
-        let pace = if may_wait { pace } else { None };
-        Self { cluster, has_leader: subject.has_leader(), failover_ms, pace, duration_ms, rng }
+        let move_cluster = Cluster::new(cluster, allowed).with_timing(timing);
+        let failover_ms = timing.and_then(|timing| timing.failover_ms).unwrap_or(0);
+        let timing = if may_wait { timing } else { None };
+        Self {
+            cluster: move_cluster,
+            has_leader: cluster.has_leader(),
+            failover_ms,
+            timing,
+            duration_ms,
+            rng,
+        }
     }
 
     fn latency_ms(&self) -> u64 {
@@ -310,7 +317,7 @@ impl<'a> RoundBouts<'a> {
 
 impl Bouts for RoundBouts<'_> {
     fn room(&mut self) -> Range<u64> {
-        LEAD_MS..self.duration_ms.saturating_sub(self.pace.map_or(0, |pace| pace.first_write_ms))
+        LEAD_MS..self.duration_ms.saturating_sub(self.timing.map_or(0, |timing| timing.first_write_ms))
     }
 
     fn next_bout(&mut self, room: Range<u64>) -> Vec<TimedFault> {
@@ -352,10 +359,10 @@ impl Bouts for RoundBouts<'_> {
     }
 
     fn gap_after(&mut self, _: u64) -> Gap {
-        match self.pace {
+        match self.timing {
             // The last round has reserved time for its limit, which is about what the recovery takes.
-            Some(pace) => {
-                Gap { calm_ms: self.cluster.percent(50), wait: Some(pace.recovery_wait()), waiting_ms: 0 }
+            Some(timing) => {
+                Gap { calm_ms: self.cluster.percent(50), wait: Some(timing.recovery_wait()), waiting_ms: 0 }
             }
             None => Gap { calm_ms: self.cluster.percent(300), wait: None, waiting_ms: 0 },
         }

@@ -39,17 +39,17 @@ pub(crate) struct FaultSampler {
 }
 
 impl FaultSampler {
-    pub(crate) fn new(subject: &ClusterUnderTest, rng: Rng) -> Self {
-        let groups = subject.members();
+    pub(crate) fn new(cluster: &ClusterUnderTest, rng: Rng) -> Self {
+        let groups = cluster.members();
         let mut nodes = groups.concat();
         nodes.sort_unstable();
         Self {
             rng,
             nodes,
             groups,
-            has_leader: subject.has_leader(),
-            within_first: subject.within_first,
-            byzantine_nodes: (subject.byzantine_nodes.max(1).into(), None),
+            has_leader: cluster.has_leader(),
+            within_first: cluster.within_first,
+            byzantine_nodes: (cluster.byzantine_nodes.max(1).into(), None),
             damaged_nodes: None,
             upgraded: Vec::new(),
             custom: VecDeque::new(),

@@ -13,9 +13,10 @@ use super::timeline::{Bouts, Gap};
 use crate::fault::definition::Weighted;
 use crate::generate::rng::Rng;
 use crate::moves::{SingleFaults, Span};
-use crate::system::pace::{ELECTION_MS, Length, TABLE_LONGEST_MS};
+use crate::system::timing::{ELECTION_MS, Length, TABLE_LONGEST_MS};
 use crate::{
-    ClusterUnderTest, FaultKind, FaultRequest, PartitionShape, Profile, Schedule, SystemTiming, TimedFault,
+    ClusterUnderTest, FaultKind, FaultRequest, FaultSelection, PartitionShape, Schedule, SystemTiming,
+    TimedFault,
 };
 
 /// The shortest random fault, in milliseconds.
@@ -43,23 +44,23 @@ const MIN_ROLES_MS: u64 = 8_000;
 /// The bouts of the sparse mix.
 pub(super) struct SparseBouts<'a> {
     singles: SingleFaults<'a>,
-    subject: &'a ClusterUnderTest,
+    cluster: &'a ClusterUnderTest,
     seed: u64,
     /// The length of the load.
     duration_ms: u64,
     /// The pace of the profile, or the default pace.
-    pace: SystemTiming,
+    timing: SystemTiming,
     /// The faults that come before the random ones.
     agenda: VecDeque<Item>,
     /// The pace for the lengths of the agenda. Without a pace in the profile, it follows from the election timeout.
-    agenda_pace: SystemTiming,
+    agenda_timing: SystemTiming,
     /// The length to which a failover of the agenda is shortened at most, in milliseconds.
     min_failover_ms: u64,
     /// The same for the other items.
     min_item_ms: u64,
     /// The gap between the items of a packed agenda, in milliseconds. `None` unless the agenda is packed.
     packed_gap_ms: Option<u64>,
-    profile: &'a Profile,
+    selection: &'a FaultSelection,
     /// The scale of the durations in per cent. They are shortened if the interval is too short for them.
     scale_percent: u64,
     /// The mean length of a quiet period.
@@ -71,40 +72,40 @@ pub(super) struct SparseBouts<'a> {
 impl<'a> SparseBouts<'a> {
     pub(super) fn new(
         seed: u64,
-        subject: &'a ClusterUnderTest,
+        cluster: &'a ClusterUnderTest,
         duration_ms: u64,
-        profile: &'a Profile,
+        selection: &'a FaultSelection,
     ) -> Self {
-        let singles = SingleFaults::new(subject, profile, Rng::new(seed, 1));
+        let singles = SingleFaults::new(cluster, selection, Rng::new(seed, 1));
         let table = singles.table();
 
-        let interval_ms = profile.interval_ms.max(1);
-        let pace = profile.pace.clone().unwrap_or_default();
-        let (scale_percent, quiet_ms) = if profile.pace.is_some() || profile.fixed_ms.is_some() {
+        let interval_ms = selection.interval_ms.max(1);
+        let timing = selection.timing.clone().unwrap_or_default();
+        let (scale_percent, quiet_ms) = if selection.timing.is_some() || selection.fixed_ms.is_some() {
             // These faults have their lengths for a reason, so a short interval does not shorten them.
-            let mean_ms = profile.fixed_ms.unwrap_or(pace.stretched_ms(table.mean_ms()));
-            let calm_ms = if profile.is_hurried() { pace.calm_ms() / HURRY } else { pace.calm_ms() };
+            let mean_ms = selection.fixed_ms.unwrap_or(timing.stretched_ms(table.mean_ms()));
+            let calm_ms = if selection.is_hurried() { timing.calm_ms() / HURRY } else { timing.calm_ms() };
             (100, interval_ms.saturating_sub(mean_ms).max(calm_ms))
         } else {
             fit_interval(interval_ms, table.mean_ms(), table.kinds() > 1)
         };
 
-        let election_ms = subject.election_timeout.map_or(ELECTION_MS, |timeout| timeout.as_millis() as u64);
+        let election_ms = cluster.election_timeout.map_or(ELECTION_MS, |timeout| timeout.as_millis() as u64);
         let by_elections =
             SystemTiming { failover_ms: Some(election_ms.saturating_mul(2)), ..SystemTiming::default() };
-        let agenda_pace = profile.pace.clone().unwrap_or(by_elections);
+        let agenda_timing = selection.timing.clone().unwrap_or(by_elections);
         Self {
             singles,
-            subject,
+            cluster,
             seed,
-            pace,
+            timing,
             agenda: VecDeque::new(),
-            min_failover_ms: agenda_pace.shortest_failover_ms(),
+            min_failover_ms: agenda_timing.shortest_failover_ms(),
             min_item_ms: MIN_ITEM_MS,
             packed_gap_ms: None,
-            agenda_pace,
+            agenda_timing,
             duration_ms,
-            profile,
+            selection,
             scale_percent,
             quiet_ms,
             election_ms,
@@ -115,7 +116,7 @@ impl<'a> SparseBouts<'a> {
     pub(super) fn with_agenda(mut self) -> Self {
         let mut rng = Rng::new(self.seed, AGENDA_STREAM);
         self.agenda =
-            agenda::items(self.subject, self.profile, self.singles.table(), &self.agenda_pace, &mut rng)
+            agenda::items(self.cluster, self.selection, self.singles.table(), &self.agenda_timing, &mut rng)
                 .into();
         self
     }
@@ -129,14 +130,14 @@ impl<'a> SparseBouts<'a> {
 
         // Each item but the last is followed by a gap. The failovers get what remains, up to the time that they need.
         let gaps = count.saturating_sub(1);
-        let others_ms = (count - failovers) * self.profile.fixed_ms.unwrap_or(MIN_PACKED_MS);
+        let others_ms = (count - failovers) * self.selection.fixed_ms.unwrap_or(MIN_PACKED_MS);
         let for_failovers_ms = available_ms.saturating_sub(others_ms + gaps * MIN_PACKED_MS);
         self.min_failover_ms =
             self.min_failover_ms.min(for_failovers_ms / failovers.max(1)).max(MIN_PACKED_MS);
         self.min_item_ms = MIN_PACKED_MS;
 
         // Half of any spare time goes to the gaps, and the other half to the faults.
-        let failovers_ms = failovers * self.profile.fixed_ms.unwrap_or(self.min_failover_ms);
+        let failovers_ms = failovers * self.selection.fixed_ms.unwrap_or(self.min_failover_ms);
         let spare_ms = for_failovers_ms.saturating_sub(failovers_ms);
         self.packed_gap_ms = Some((MIN_PACKED_MS + spare_ms / (2 * count).max(1)).min(self.longest_gap_ms()));
         self
@@ -144,33 +145,33 @@ impl<'a> SparseBouts<'a> {
 
     /// What the verdict requires of the schedule.
     pub(super) fn request(&self) -> FaultRequest {
-        agenda::request(&Vec::from(self.agenda.clone()), self.subject, self.profile, self.singles.table())
+        agenda::request(&Vec::from(self.agenda.clone()), self.cluster, self.selection, self.singles.table())
     }
 
     /// Whether a schedule can meet its request.
     pub(super) fn is_met_by(&self, schedule: &Schedule) -> bool {
-        agenda::is_met(schedule, self.subject, &self.agenda_pace, self.singles.table())
+        agenda::is_met(schedule, self.cluster, &self.agenda_timing, self.singles.table())
     }
 
     /// Whether a schedule hits the roles of the agenda, or is too short to be expected to.
     pub(super) fn has_roles_in(&self, schedule: &Schedule) -> bool {
         self.duration_ms < MIN_ROLES_MS
-            || self.profile.fixed_ms.is_some()
-            || agenda::has_roles(&Vec::from(self.agenda.clone()), schedule, self.subject)
+            || self.selection.fixed_ms.is_some()
+            || agenda::has_roles(&Vec::from(self.agenda.clone()), schedule, self.cluster)
     }
 
     /// The time that the agenda needs if each of its faults is as long as it can be.
     pub(super) fn needed(&self) -> RequiredLoadTime {
-        let lead_ms = self.pace.first_write_ms.saturating_add(FIRST_MS.1 + self.extra_lead_ms());
+        let lead_ms = self.timing.first_write_ms.saturating_add(FIRST_MS.1 + self.extra_lead_ms());
         let mut agenda_ms = lead_ms;
         let mut required_ms = lead_ms;
         for item in &self.agenda {
             let longest_ms = match item.form {
                 Some((_, length)) => length.range_ms().1,
-                None if self.profile.is_hurried() => MIN_KIND_MS,
-                None => self.pace.stretched_ms(TABLE_LONGEST_MS),
+                None if self.selection.is_hurried() => MIN_KIND_MS,
+                None => self.timing.stretched_ms(TABLE_LONGEST_MS),
             };
-            let fault_ms = self.profile.fixed_ms.unwrap_or(self.hurried_item_ms(item, longest_ms));
+            let fault_ms = self.selection.fixed_ms.unwrap_or(self.hurried_item_ms(item, longest_ms));
             agenda_ms = agenda_ms.saturating_add(fault_ms).saturating_add(self.longest_gap_ms());
             if item.is_required() {
                 required_ms =
@@ -187,13 +188,13 @@ impl<'a> SparseBouts<'a> {
 
     /// The longest planned time between the end of one bout and the next one.
     fn longest_gap_ms(&self) -> u64 {
-        self.pace.planned_recovery_ms().saturating_add(self.quiet_ms.saturating_mul(3) / 2)
+        self.timing.planned_recovery_ms().saturating_add(self.quiet_ms.saturating_mul(3) / 2)
     }
 
     /// The length to which an item is shortened at most.
     fn min_ms(&self, item: &Item) -> u64 {
         let min_ms = if item.purpose == Purpose::Failover { self.min_failover_ms } else { self.min_item_ms };
-        self.profile.fixed_ms.unwrap_or(min_ms)
+        self.selection.fixed_ms.unwrap_or(min_ms)
     }
 
     /// The range for the start of the first fault. In a very short load, it begins within the first quarter.
@@ -206,16 +207,16 @@ impl<'a> SparseBouts<'a> {
     /// The time by which all faults must be over. With a pace, that leaves time for the first write, and for some load after
     /// the last fault.
     fn usable_ms(&self) -> u64 {
-        if self.profile.pace.is_none() {
+        if self.selection.timing.is_none() {
             return self.duration_ms;
         }
         let tail_ms = self.longest_gap_ms().min(self.duration_ms / 10);
-        (self.duration_ms - tail_ms).saturating_sub(self.pace.first_write_ms)
+        (self.duration_ms - tail_ms).saturating_sub(self.timing.first_write_ms)
     }
 
     /// The extra time under load that a slow system gets before its first fault.
     fn extra_lead_ms(&self) -> u64 {
-        if self.profile.pace.is_some() { self.pace.unit_ms() / 10 } else { 0 }
+        if self.selection.timing.is_some() { self.timing.unit_ms() / 10 } else { 0 }
     }
 
     /// Takes the next item of the agenda that is needed, or for which there is time.
@@ -224,7 +225,7 @@ impl<'a> SparseBouts<'a> {
             let item = self.agenda.pop_front()?;
             let shortest_ms = item.form.map_or(0, |(_, length)| length.range_ms().0);
             if item.purpose != Purpose::Depth
-                || self.profile.fixed_ms.unwrap_or(shortest_ms) <= self.room_ms(room)
+                || self.selection.fixed_ms.unwrap_or(shortest_ms) <= self.room_ms(room)
             {
                 return Some(item);
             }
@@ -288,7 +289,7 @@ impl<'a> SparseBouts<'a> {
     /// A fault with a random duration. `None` if it does not fit.
     fn random_fault(&mut self, room: &Range<u64>, kind: FaultKind, row: Weighted) -> Option<TimedFault> {
         let shortest = self.scaled(SHORTEST_MS).max(1);
-        let longest = self.scaled(self.pace.stretched_ms(TABLE_LONGEST_MS)).max(shortest);
+        let longest = self.scaled(self.timing.stretched_ms(TABLE_LONGEST_MS)).max(shortest);
         let drawn_ms = self.sample_duration_ms(row);
         // These limits do not apply to a duration that is measured in election timeouts.
         let for_ms = if row.by_election { drawn_ms } else { drawn_ms.clamp(shortest, longest) };
@@ -298,14 +299,14 @@ impl<'a> SparseBouts<'a> {
     /// Shortens an item of a hurried test. One that must outlast a failover gets the shortest length that does.
     fn hurried_item_ms(&self, item: &Item, for_ms: u64) -> u64 {
         match item.form {
-            Some((_, length @ Length::Above(_))) if self.profile.is_hurried() => length.range_ms().0,
+            Some((_, length @ Length::Above(_))) if self.selection.is_hurried() => length.range_ms().0,
             _ => self.hurried_ms(item.kind, for_ms),
         }
     }
 
     /// Shortens a fault that only keeps nodes down, in a hurried test.
     fn hurried_ms(&self, kind: FaultKind, for_ms: u64) -> u64 {
-        let is_shortened = self.profile.is_hurried()
+        let is_shortened = self.selection.is_hurried()
             && kind != FaultKind::Disk
             && kind.effects().contains(&FaultEffect::EndsProcess);
         if is_shortened { for_ms.min(MIN_ITEM_MS.max(for_ms / HURRY)) } else { for_ms }
@@ -320,12 +321,12 @@ impl<'a> SparseBouts<'a> {
         row: Weighted,
     ) -> Option<TimedFault> {
         // A fault of a fixed duration is not shortened.
-        let shortest_ms = self.profile.fixed_ms.unwrap_or(self.scaled(SHORTEST_MS)).max(1);
+        let shortest_ms = self.selection.fixed_ms.unwrap_or(self.scaled(SHORTEST_MS)).max(1);
         let left_ms = room.end.saturating_sub(room.start);
         if left_ms < shortest_ms {
             return None;
         }
-        let length_ms = self.profile.fixed_ms.unwrap_or(for_ms).min(left_ms);
+        let length_ms = self.selection.fixed_ms.unwrap_or(for_ms).min(left_ms);
         Some(self.singles.make(kind, row, Span { start_ms: room.start, length_ms }))
     }
 
@@ -334,7 +335,7 @@ impl<'a> SparseBouts<'a> {
         let drawn_ms = self.singles.rng().between(row.min_ms, row.max_ms);
         match row.by_election {
             true => (drawn_ms.saturating_mul(self.election_ms) / ELECTION_MS).max(1),
-            false => self.scaled(self.pace.stretched_ms(drawn_ms)),
+            false => self.scaled(self.timing.stretched_ms(drawn_ms)),
         }
     }
 
@@ -362,21 +363,21 @@ impl Bouts for SparseBouts<'_> {
     fn gap_after(&mut self, _bout_ms: u64) -> Gap {
         let calm_ms = self.singles.rng().between(self.quiet_ms / 2, self.quiet_ms * 3 / 2).max(1);
         // A wait would tear apart the bouts of a preset that runs at the same time.
-        let can_wait = self.profile.pace.is_some() && self.profile.presets.is_empty();
-        let wait = can_wait.then(|| self.pace.recovery_wait());
+        let can_wait = self.selection.timing.is_some() && self.selection.presets.is_empty();
+        let wait = can_wait.then(|| self.timing.recovery_wait());
 
         if let Some(gap_ms) = self.packed_gap_ms
             && !self.agenda.is_empty()
         {
             // The wait for the recovery takes up to half of a packed gap.
-            let waiting_ms = self.pace.planned_recovery_ms().min(gap_ms / 2);
+            let waiting_ms = self.timing.planned_recovery_ms().min(gap_ms / 2);
             return Gap { calm_ms: gap_ms - waiting_ms, wait, waiting_ms };
         }
         // A quarter of the random bouts hit a cluster that is still recovering, because many defects are in that code.
         if !can_wait || (self.agenda.is_empty() && self.singles.rng().one_in(4)) {
             return Gap { calm_ms, wait: None, waiting_ms: 0 };
         }
-        Gap { calm_ms, wait, waiting_ms: self.pace.planned_recovery_ms() }
+        Gap { calm_ms, wait, waiting_ms: self.timing.planned_recovery_ms() }
     }
 }
 

@@ -8,7 +8,7 @@ use ordalia_node::NodeGroup;
 use crate::fault::definition::{Variant, Weighted};
 use crate::generate::deck::Deck;
 use crate::generate::rng::Rng;
-use crate::{FaultKind, GroupFault, Profile};
+use crate::{FaultKind, FaultSelection, GroupFault};
 
 /// A profile's faults. The kind is sampled first, then the fault.
 #[derive(Clone, Debug)]
@@ -19,30 +19,36 @@ pub(crate) struct FaultTable {
 
 impl FaultTable {
     /// The table of a profile for a cluster of this size. Kinds that are not possible in it are left out.
-    pub(crate) fn new(profile: &Profile, nodes: u16, has_leader: bool, groups: &[NodeGroup]) -> Self {
-        let fits = |variant: &Variant| match profile.damaged_nodes {
+    pub(crate) fn new(
+        selection: &FaultSelection,
+        nodes: u16,
+        has_leader: bool,
+        groups: &[NodeGroup],
+    ) -> Self {
+        let fits = |variant: &Variant| match selection.damaged_nodes {
             Some(damaged_nodes) if variant.lasting => damaged_nodes > 0,
             _ => nodes >= variant.min_nodes && (has_leader || !variant.leader),
         };
         // Only nodes that elect a leader are taken to work without a minority that never comes back. If the members
         // change, those nodes may become a majority, and they could never join again.
-        let spares_minority = has_leader && !profile.all_kinds().contains(&FaultKind::Membership);
+        let spares_minority = has_leader && !selection.all_kinds().contains(&FaultKind::Membership);
         let rows_for = |kind: FaultKind| -> Vec<Weighted> {
             let info = kind.info();
-            let is_tolerated =
-                |variant: &Variant| spares_minority || !variant.lasting || profile.names(kind, variant.name);
+            let is_tolerated = |variant: &Variant| {
+                spares_minority || !variant.lasting || selection.names(kind, variant.name)
+            };
             let makes_sense =
                 |row: &&Weighted| match info.variants.iter().find(|variant| variant.name == row.variant) {
                     Some(variant) => {
-                        fits(variant) && is_tolerated(variant) && profile.includes(kind, variant.name)
+                        fits(variant) && is_tolerated(variant) && selection.includes(kind, variant.name)
                     }
-                    None if kind == FaultKind::Custom => !profile.custom.is_empty(),
+                    None if kind == FaultKind::Custom => !selection.custom.is_empty(),
                     None => nodes >= 2 || !kind.is_of_links(),
                 };
             // A variant with weight 0 gets weight 1 if it was requested by name.
             let weight = |row: &Weighted| {
-                let default_weight = if profile.is_swept { row.swept_weight } else { row.weight };
-                default_weight.max(usize::from(profile.names(kind, row.variant)))
+                let default_weight = if selection.is_swept { row.swept_weight } else { row.weight };
+                default_weight.max(usize::from(selection.names(kind, row.variant)))
             };
 
             // A row is listed as many times as its weight says.
@@ -52,8 +58,8 @@ impl FaultTable {
 
         let mut rows = Vec::new();
         for &kind in FaultKind::ALL {
-            let mut kind_rows = if profile.kinds.contains_key(&kind) { rows_for(kind) } else { Vec::new() };
-            for aim in profile.aims.iter().filter(|aim| aim.kind == kind) {
+            let mut kind_rows = if selection.kinds.contains_key(&kind) { rows_for(kind) } else { Vec::new() };
+            for aim in selection.aims.iter().filter(|aim| aim.kind == kind) {
                 kind_rows.extend(aimed_rows(aim, groups, nodes));
             }
             if !kind_rows.is_empty() {
@@ -137,7 +143,7 @@ mod tests {
     use super::*;
 
     fn table(names: &str, nodes: u16) -> FaultTable {
-        FaultTable::new(&Profile::parse(names).unwrap(), nodes, true, &[])
+        FaultTable::new(&FaultSelection::parse(names).unwrap(), nodes, true, &[])
     }
 
     #[test]
@@ -178,7 +184,7 @@ mod tests {
 
     #[test]
     fn without_a_leader_no_fault_targets_one() {
-        let equals = |names| FaultTable::new(&Profile::parse(names).unwrap(), 5, false, &[]);
+        let equals = |names| FaultTable::new(&FaultSelection::parse(names).unwrap(), 5, false, &[]);
         assert_eq!(equals("kill:leader,partition:leader").kinds(), 0);
         let mut table = equals("kill,partition");
         let mut rng = Rng::new(1, 0);

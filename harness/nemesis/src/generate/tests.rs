@@ -12,15 +12,15 @@ use crate::{
 
 #[test]
 fn same_arguments_give_the_same_bytes_and_other_seeds_other_schedules() {
-    let profile = Profile::parse("all,mixed,figure-8").unwrap();
-    let text = |seed| generate_for(seed, &ClusterUnderTest::electing(5), 30_000, &profile).to_json();
+    let selection = FaultSelection::parse("all,mixed,figure-8").unwrap();
+    let text = |seed| generate_for(seed, &ClusterUnderTest::electing(5), 30_000, &selection).to_json();
     assert_eq!(text(7), text(7));
     assert_ne!(text(7), text(8));
 }
 
 #[test]
 fn the_first_fault_of_seed_1_does_not_change() {
-    let schedule = generate(1, 5, 20_000, &Profile::default());
+    let schedule = generate(1, 5, 20_000, &FaultSelection::default());
     let first = schedule.to_json().lines().nth(5).map(str::trim).map(str::to_owned);
     assert_eq!(first.as_deref(), Some(FIRST_OF_SEED_1));
 }
@@ -31,7 +31,7 @@ const FIRST_OF_SEED_1: &str =
 #[test]
 fn schedules_for_real_processes_do_not_change() {
     let kinds = "kill,pause,partition,delay,loss,duplicate,reorder,bandwidth";
-    let real = Profile::parse(kinds).unwrap();
+    let real = FaultSelection::parse(kinds).unwrap();
     let schedule = |seed| generate_for(seed, &ClusterUnderTest::electing(5), 60_000, &real);
     let text: Vec<String> = (1..9).map(|seed| schedule(seed).to_json()).collect();
     let sum = text.concat().bytes().fold(0xcbf2_9ce4_8422_2325_u64, |sum, byte| {
@@ -52,19 +52,19 @@ fn two_groups(first: u16, all: u16) -> ClusterUnderTest {
 
 #[test]
 fn one_group_is_the_whole_cluster() {
-    let profile = Profile::parse("all,mixed,figure-8,triggers").unwrap();
+    let selection = FaultSelection::parse("all,mixed,figure-8,triggers").unwrap();
     for seed in 0..10 {
-        let whole = generate_for(seed, &ClusterUnderTest::electing(5), 30_000, &profile);
-        assert_eq!(generate_for(seed, &two_groups(5, 5), 30_000, &profile).to_json(), whole.to_json());
+        let whole = generate_for(seed, &ClusterUnderTest::electing(5), 30_000, &selection);
+        assert_eq!(generate_for(seed, &two_groups(5, 5), 30_000, &selection).to_json(), whole.to_json());
     }
 }
 
 #[test]
 fn a_first_group_without_links_is_not_divided_alone() {
     let inner = |within_first| {
-        let profile = Profile::parse("partition:halves,partition:one").unwrap();
-        let subject = ClusterUnderTest { within_first, ..two_groups(3, 7) };
-        let schedules = (0..10).map(|seed| generate_for(seed, &subject, 60_000, &profile));
+        let selection = FaultSelection::parse("partition:halves,partition:one").unwrap();
+        let cluster = ClusterUnderTest { within_first, ..two_groups(3, 7) };
+        let schedules = (0..10).map(|seed| generate_for(seed, &cluster, 60_000, &selection));
         let faults: Vec<_> = schedules.flat_map(|schedule| schedule.faults).collect();
         let is_inner = |fault: &Fault| {
             let Fault::Partition(Partition { links, .. }) = fault else { panic!("{fault:?}") };
@@ -78,12 +78,12 @@ fn a_first_group_without_links_is_not_divided_alone() {
 
 #[test]
 fn each_group_is_targeted_and_of_a_large_one_a_few_nodes_or_all() {
-    let profile = Profile::parse("kill,pause,clock,disk,partition").unwrap();
+    let selection = FaultSelection::parse("kill,pause,clock,disk,partition").unwrap();
     let mut hits = [0, 0];
     let mut inner = 0;
     let mut outer = 0;
     for seed in 0..30 {
-        let schedule = generate_for(seed, &two_groups(3, 13), 60_000, &profile);
+        let schedule = generate_for(seed, &two_groups(3, 13), 60_000, &selection);
         assert_eq!(schedule.check(), Ok(()));
         for timed in &schedule.faults {
             if let Fault::Partition(Partition { links, shape, .. }) = &timed.fault {
@@ -108,7 +108,7 @@ fn each_group_is_targeted_and_of_a_large_one_a_few_nodes_or_all() {
 #[test]
 fn flips_leave_a_majority_and_disks_fail_in_every_way() {
     for seed in 0..50 {
-        let schedule = generate(seed, 5, 60_000, &Profile::parse("clock,disk").unwrap());
+        let schedule = generate(seed, 5, 60_000, &FaultSelection::parse("clock,disk").unwrap());
         assert_eq!(schedule.check(), Ok(()));
         let count =
             |test: fn(&Fault) -> bool| schedule.faults.iter().filter(|timed| test(&timed.fault)).count();
@@ -117,41 +117,48 @@ fn flips_leave_a_majority_and_disks_fail_in_every_way() {
         assert!(count(|fault| matches!(fault, Fault::Disk(Disk { fault: DiskFault::Slow { .. }, .. }))) > 2);
         assert!(count(|fault| fault.kind() == FaultKind::Clock) > 5);
     }
-    let flips = generate(1, 7, 60_000, &Profile::parse("disk:flip").unwrap());
+    let flips = generate(1, 7, 60_000, &FaultSelection::parse("disk:flip").unwrap());
     assert_eq!(flips.faults.len(), 3);
 }
 
 #[test]
 fn the_triggers_mix_waits_for_each_trigger_of_the_target() {
-    let subject = ClusterUnderTest::electing(5);
-    let schedule = generate_for(1, &subject, 60_000, &Profile::parse("triggers").unwrap());
+    let cluster = ClusterUnderTest::electing(5);
+    let schedule = generate_for(1, &cluster, 60_000, &FaultSelection::parse("triggers").unwrap());
     let awaited = BTreeSet::from_iter(schedule.faults.into_iter().filter_map(|timed| timed.trigger));
-    assert_eq!(awaited, BTreeSet::from_iter(subject.triggers));
+    assert_eq!(awaited, BTreeSet::from_iter(cluster.triggers));
 }
 
 #[test]
 fn the_triggers_mix_requests_the_triggers_of_the_target() {
-    let subject = ClusterUnderTest::electing(5);
-    let profile = Profile { agenda: GuaranteedFaults::Required, ..Profile::parse("kill,triggers").unwrap() };
-    assert_eq!(generate_for(1, &subject, 60_000, &profile).request.unwrap().triggers, subject.triggers);
+    let cluster = ClusterUnderTest::electing(5);
+    let selection = FaultSelection {
+        agenda: GuaranteedFaults::Required,
+        ..FaultSelection::parse("kill,triggers").unwrap()
+    };
+    assert_eq!(generate_for(1, &cluster, 60_000, &selection).request.unwrap().triggers, cluster.triggers);
 }
 
 /// The book's appendix on detection quotes these numbers.
 #[test]
 fn only_the_agenda_guarantees_a_failover_of_a_slow_system() {
-    let pace = SystemTiming {
+    let timing = SystemTiming {
         first_write_ms: 4_000,
         failover_ms: Some(20_000),
         recovery_ms: 10_000,
         timeouts_ms: Vec::new(),
     };
     let causes_failover = |timed: &TimedFault| {
-        timed.fault.role() == Some(Role::Leader) && timed.for_ms >= pace.shortest_failover_ms()
+        timed.fault.role() == Some(Role::Leader) && timed.for_ms >= timing.shortest_failover_ms()
     };
     for (agenda, expected) in [(GuaranteedFaults::Empty, 516), (GuaranteedFaults::Full, 1_000)] {
-        let profile =
-            Profile { agenda, pace: Some(pace.clone()), needs_failover: true, ..Profile::default() };
-        let schedules = (0..1_000).map(|seed| generate(seed, 3, 120_000, &profile));
+        let selection = FaultSelection {
+            agenda,
+            timing: Some(timing.clone()),
+            needs_failover: true,
+            ..FaultSelection::default()
+        };
+        let schedules = (0..1_000).map(|seed| generate(seed, 3, 120_000, &selection));
         assert_eq!(
             schedules.filter(|schedule| schedule.faults.iter().any(causes_failover)).count(),
             expected
@@ -161,15 +168,15 @@ fn only_the_agenda_guarantees_a_failover_of_a_slow_system() {
 
 #[test]
 fn the_triggers_mix_is_empty_for_a_target_without_triggers() {
-    assert_eq!(generate(1, 5, 60_000, &Profile::parse("triggers").unwrap()).faults, []);
+    assert_eq!(generate(1, 5, 60_000, &FaultSelection::parse("triggers").unwrap()).faults, []);
 }
 
 #[test]
 fn without_a_leader_no_fault_targets_the_leader() {
-    let subject = ClusterUnderTest { groups: NodeGroup::all_leaderless(5), ..ClusterUnderTest::electing(5) };
-    let profile = Profile::parse("all,triggers,mixed").unwrap();
+    let cluster = ClusterUnderTest { groups: NodeGroup::all_leaderless(5), ..ClusterUnderTest::electing(5) };
+    let selection = FaultSelection::parse("all,triggers,mixed").unwrap();
     for seed in 0..10 {
-        let schedule = generate_for(seed, &subject, 60_000, &profile);
+        let schedule = generate_for(seed, &cluster, 60_000, &selection);
         assert!(schedule.faults.len() > 10);
         assert!(schedule.faults.iter().all(|timed| timed.fault.role() != Some(Role::Leader)), "{schedule:?}");
     }
@@ -179,8 +186,8 @@ fn without_a_leader_no_fault_targets_the_leader() {
 fn the_interval_is_kept_in_the_mean() {
     for faults in ["kill,partition", "kill", "partition", "clock,disk:slow", "all"] {
         for interval_ms in [500, 1500, 4000] {
-            let profile = Profile { interval_ms, ..Profile::parse(faults).unwrap() };
-            let schedule = generate(1, 5, 2_000_000, &profile);
+            let selection = FaultSelection { interval_ms, ..FaultSelection::parse(faults).unwrap() };
+            let schedule = generate(1, 5, 2_000_000, &selection);
             let mean = 2_000_000 / schedule.faults.len() as u64;
             assert!(mean.abs_diff(interval_ms) < interval_ms / 8, "{faults} {interval_ms}: {mean}");
         }
@@ -190,7 +197,7 @@ fn the_interval_is_kept_in_the_mean() {
 #[test]
 fn the_default_profile_has_all_its_variants_within_30_seconds() {
     for seed in 0..50 {
-        let schedule = generate(seed, 5, 30_000, &Profile::default());
+        let schedule = generate(seed, 5, 30_000, &FaultSelection::default());
         let labels: BTreeSet<String> = schedule.faults.iter().map(|timed| timed.fault.label(None)).collect();
         let long_leader_cut = schedule
             .faults
@@ -205,7 +212,7 @@ fn the_default_profile_has_all_its_variants_within_30_seconds() {
 
 #[test]
 fn pairs_overlap_and_never_more_than_two() {
-    let schedule = generate(3, 5, 600_000, &Profile::default());
+    let schedule = generate(3, 5, 600_000, &FaultSelection::default());
     let in_force = |at: u64| schedule.faults.iter().filter(|f| f.at_ms <= at && at < f.end_ms()).count();
     let most = schedule.faults.iter().map(|fault| in_force(fault.at_ms)).max();
     assert_eq!(most, Some(2));
@@ -215,17 +222,18 @@ fn pairs_overlap_and_never_more_than_two() {
 fn short_tests_have_faults_too() {
     for duration_ms in [1000, 2000, 5000] {
         for seed in 0..20 {
-            assert!(!generate(seed, 3, duration_ms, &Profile::default()).faults.is_empty());
+            assert!(!generate(seed, 3, duration_ms, &FaultSelection::default()).faults.is_empty());
         }
     }
-    assert!(generate(1, 3, 0, &Profile::default()).faults.is_empty());
-    assert!(generate(1, 1, 9000, &Profile::parse("partition").unwrap()).faults.is_empty());
+    assert!(generate(1, 3, 0, &FaultSelection::default()).faults.is_empty());
+    assert!(generate(1, 1, 9000, &FaultSelection::parse("partition").unwrap()).faults.is_empty());
 }
 
 /// The schedules of a sweep with these kinds, for some seeds.
 fn swept(kinds: &[FaultKind]) -> Vec<Schedule> {
-    let profile = Profile::new(kinds.iter().copied());
-    let schedules = (0..40).map(|seed| generate_for(seed, &ClusterUnderTest::electing(5), 60_000, &profile));
+    let selection = FaultSelection::new(kinds.iter().copied());
+    let schedules =
+        (0..40).map(|seed| generate_for(seed, &ClusterUnderTest::electing(5), 60_000, &selection));
     schedules.inspect(|schedule| assert_eq!(schedule.check(), Ok(()))).collect()
 }
 
@@ -239,7 +247,7 @@ fn only_sweeps_and_names_have_the_variants_that_other_schedules_lack() {
     let kinds = [FaultKind::Partition, FaultKind::Bandwidth];
     let schedules = swept(&kinds);
     assert!(count(&schedules, waits) > 20 && count(&schedules, jams) > 20);
-    let named = |names: &str| [generate(1, 5, 60_000, &Profile::parse(names).unwrap())];
+    let named = |names: &str| [generate(1, 5, 60_000, &FaultSelection::parse(names).unwrap())];
     let usual = named("partition,bandwidth");
     assert_eq!((count(&usual, waits), count(&usual, jams)), (0, 0));
     assert!(count(&named("partition:unanswered"), waits) > 5 && count(&named("bandwidth:jam"), jams) > 5);
@@ -247,12 +255,12 @@ fn only_sweeps_and_names_have_the_variants_that_other_schedules_lack() {
 
 #[test]
 fn some_pauses_are_as_long_as_an_election_timeout() {
-    let profile = Profile::new([FaultKind::Pause]);
-    let subject = ClusterUnderTest {
+    let selection = FaultSelection::new([FaultKind::Pause]);
+    let cluster = ClusterUnderTest {
         election_timeout: Some(std::time::Duration::from_millis(1000)),
         ..ClusterUnderTest::electing(5)
     };
-    let schedules = (0..20).map(|seed| generate_for(seed, &subject, 60_000, &profile));
+    let schedules = (0..20).map(|seed| generate_for(seed, &cluster, 60_000, &selection));
     let lengths: Vec<u64> =
         schedules.flat_map(|schedule| schedule.faults).map(|timed| timed.for_ms).collect();
     let near = |range: std::ops::RangeInclusive<u64>| lengths.iter().filter(|ms| range.contains(*ms)).count();
@@ -260,20 +268,25 @@ fn some_pauses_are_as_long_as_an_election_timeout() {
 }
 
 /// The default faults for a system that needs 20 s to fail over and 10 s to recover.
-fn slow_profile() -> Profile {
-    let pace = crate::SystemTiming {
+fn slow_profile() -> FaultSelection {
+    let timing = crate::SystemTiming {
         first_write_ms: 4_000,
         failover_ms: Some(20_000),
         recovery_ms: 10_000,
         timeouts_ms: vec![],
     };
-    Profile { pace: Some(pace), agenda: GuaranteedFaults::Full, needs_failover: true, ..Profile::default() }
+    FaultSelection {
+        timing: Some(timing),
+        agenda: GuaranteedFaults::Full,
+        needs_failover: true,
+        ..FaultSelection::default()
+    }
 }
 
 /// The faults of some seeds, each in a load of the time that the agenda needs.
-fn slow_schedules(subject: &ClusterUnderTest, profile: &Profile) -> Vec<Schedule> {
-    let duration_ms = needed_ms(subject, profile).agenda_ms;
-    (0..30).map(|seed| generate_for(seed, subject, duration_ms, profile)).collect()
+fn slow_schedules(cluster: &ClusterUnderTest, selection: &FaultSelection) -> Vec<Schedule> {
+    let duration_ms = needed_ms(cluster, selection).agenda_ms;
+    (0..30).map(|seed| generate_for(seed, cluster, duration_ms, selection)).collect()
 }
 
 #[test]
@@ -288,9 +301,9 @@ fn the_first_fault_of_a_slow_system_waits_for_data_and_outlasts_a_failover() {
 
 #[test]
 fn lengths_fall_below_near_and_above_each_timeout() {
-    let mut profile = slow_profile();
-    profile.pace.as_mut().unwrap().timeouts_ms = vec![100_000];
-    for schedule in slow_schedules(&ClusterUnderTest::new(3), &profile) {
+    let mut selection = slow_profile();
+    selection.timing.as_mut().unwrap().timeouts_ms = vec![100_000];
+    for schedule in slow_schedules(&ClusterUnderTest::new(3), &selection) {
         for timeout_ms in [20_000, 100_000] {
             for percent in [20..=40, 85..=115, 140..=190] {
                 let is_within =
@@ -306,9 +319,9 @@ fn lengths_fall_below_near_and_above_each_timeout() {
 
 #[test]
 fn each_role_is_hit_alone() {
-    let subject = two_groups(3, 5);
-    for schedule in slow_schedules(&subject, &slow_profile()) {
-        for group in &subject.groups {
+    let cluster = two_groups(3, 5);
+    for schedule in slow_schedules(&cluster, &slow_profile()) {
+        for group in &cluster.groups {
             assert!(
                 schedule.faults.iter().any(|timed| timed.group.as_ref() == Some(&group.name)),
                 "{schedule:?}"
@@ -319,10 +332,10 @@ fn each_role_is_hit_alone() {
 
 #[test]
 fn without_a_known_leader_each_node_is_cut_off_and_killed_for_longer_than_a_failover() {
-    let subject =
+    let cluster =
         ClusterUnderTest { groups: ordalia_node::NodeGroup::all_leaderless(5), ..ClusterUnderTest::new(5) };
     let nodes = ordalia_node::NodeId::all(5);
-    for schedule in slow_schedules(&subject, &slow_profile()) {
+    for schedule in slow_schedules(&cluster, &slow_profile()) {
         let mut removed = std::collections::BTreeSet::new();
         for timed in schedule.faults.iter().take(10).filter(|timed| timed.for_ms >= 30_000) {
             let injection =
@@ -335,16 +348,16 @@ fn without_a_known_leader_each_node_is_cut_off_and_killed_for_longer_than_a_fail
 
 #[test]
 fn each_group_that_elects_has_a_failover() {
-    let mut subject = two_groups(3, 6);
-    for group in &mut subject.groups {
+    let mut cluster = two_groups(3, 6);
+    for group in &mut cluster.groups {
         group.elects = true;
     }
-    for schedule in slow_schedules(&subject, &slow_profile()) {
+    for schedule in slow_schedules(&cluster, &slow_profile()) {
         let is_failover = |timed: &&crate::TimedFault| {
             timed.fault.role() == Some(crate::Role::Leader) && timed.for_ms >= 30_000
         };
         let mut failovers = schedule.faults.iter().filter(is_failover);
-        assert!(failovers.any(|timed| timed.group.as_ref() == Some(&subject.groups[1].name)), "{schedule:?}");
+        assert!(failovers.any(|timed| timed.group.as_ref() == Some(&cluster.groups[1].name)), "{schedule:?}");
     }
 }
 
@@ -358,20 +371,21 @@ fn most_later_faults_wait_for_the_recovery_and_some_do_not() {
 
 #[test]
 fn the_shortest_load_for_a_failover_has_one() {
-    let subject = ClusterUnderTest::new(3);
-    let profile = Profile { kinds: Profile::new([FaultKind::Kill]).kinds, ..slow_profile() };
-    let duration_ms = needed_ms(&subject, &profile).failover_ms.unwrap();
+    let cluster = ClusterUnderTest::new(3);
+    let selection = FaultSelection { kinds: FaultSelection::new([FaultKind::Kill]).kinds, ..slow_profile() };
+    let duration_ms = needed_ms(&cluster, &selection).failover_ms.unwrap();
     for seed in 0..30 {
-        let schedule = generate_for(seed, &subject, duration_ms, &profile);
+        let schedule = generate_for(seed, &cluster, duration_ms, &selection);
         assert!(schedule.faults[0].for_ms >= 24_000, "{schedule:?}");
     }
 }
 
 #[test]
 fn a_quick_system_always_has_a_failover_with_an_agenda() {
-    let profile = Profile { agenda: GuaranteedFaults::Brief, needs_failover: true, ..Profile::default() };
+    let selection =
+        FaultSelection { agenda: GuaranteedFaults::Brief, needs_failover: true, ..FaultSelection::default() };
     for seed in 0..200 {
-        let schedule = generate_for(seed, &ClusterUnderTest::new(5), 10_000, &profile);
+        let schedule = generate_for(seed, &ClusterUnderTest::new(5), 10_000, &selection);
         let fails_over = |timed: &crate::TimedFault| {
             timed.fault.role() == Some(crate::Role::Leader) && timed.for_ms >= 1_200
         };
@@ -381,12 +395,12 @@ fn a_quick_system_always_has_a_failover_with_an_agenda() {
 
 #[test]
 fn a_fixed_duration_is_that_of_every_fault() {
-    for profile in [Profile::default(), slow_profile()] {
+    for selection in [FaultSelection::default(), slow_profile()] {
         let schedule = generate_for(
             1,
             &ClusterUnderTest::new(3),
             200_000,
-            &Profile { fixed_ms: Some(7_000), ..profile },
+            &FaultSelection { fixed_ms: Some(7_000), ..selection },
         );
         assert!(
             schedule.faults.len() > 3 && schedule.faults.iter().all(|timed| timed.for_ms == 7_000),
@@ -396,17 +410,21 @@ fn a_fixed_duration_is_that_of_every_fault() {
 }
 
 /// The profile of a list of faults that the user has requested for a quick system.
-fn requested(faults: &str) -> Profile {
-    Profile { agenda: GuaranteedFaults::Required, needs_failover: true, ..Profile::parse(faults).unwrap() }
+fn requested(faults: &str) -> FaultSelection {
+    FaultSelection {
+        agenda: GuaranteedFaults::Required,
+        needs_failover: true,
+        ..FaultSelection::parse(faults).unwrap()
+    }
 }
 
 #[test]
 fn each_requested_kind_is_scheduled_even_in_a_short_load() {
     // Custom faults need a target that defines them.
     for kind in FaultKind::ALL.iter().filter(|kind| **kind != FaultKind::Custom) {
-        let profile = requested(&format!("kill,partition,{kind}"));
+        let selection = requested(&format!("kill,partition,{kind}"));
         for seed in 0..20 {
-            let schedule = generate_for(seed, &ClusterUnderTest::electing(5), 2_000, &profile);
+            let schedule = generate_for(seed, &ClusterUnderTest::electing(5), 2_000, &selection);
             assert!(schedule.request.as_ref().unwrap().faults.iter().any(|fault| fault.kind == *kind));
             assert!(schedule.missing_faults().is_empty(), "{schedule:?}");
         }
@@ -424,13 +442,15 @@ fn a_load_that_is_too_short_lacks_the_same_faults_with_every_seed() {
 
 #[test]
 fn the_order_of_the_requested_faults_does_not_matter() {
-    let subject = two_groups(3, 5);
-    let scope = crate::AllowedFaults::everything().with_groups(subject.groups.clone());
-    let [first, second] = [0, 1].map(|position| format!("kill:{}", subject.groups[position].name));
+    let cluster = two_groups(3, 5);
+    let scope = crate::AllowedFaults::everything().with_groups(cluster.groups.clone());
+    let [first, second] = [0, 1].map(|position| format!("kill:{}", cluster.groups[position].name));
     let schedule = |faults: String| {
-        let profile =
-            Profile { agenda: GuaranteedFaults::Required, ..Profile::parse_for(&faults, &scope).unwrap() };
-        generate_for(1, &subject, 10_000, &profile)
+        let selection = FaultSelection {
+            agenda: GuaranteedFaults::Required,
+            ..FaultSelection::parse_for(&faults, &scope).unwrap()
+        };
+        generate_for(1, &cluster, 10_000, &selection)
     };
     assert_eq!(schedule(format!("{first},pause,{second}")), schedule(format!("{second},{first},pause")));
 }
@@ -454,9 +474,9 @@ fn faults_that_cannot_cause_a_failover_request_none() {
 #[test]
 fn a_requested_partition_cuts_both_directions_at_least_once() {
     let is_two_way = |timed: &TimedFault| matches!(&timed.fault, Fault::Partition(partition) if partition.shape != PartitionShape::OneWay);
-    let profile = Profile { needs_failover: false, ..requested("kill,partition") };
+    let selection = FaultSelection { needs_failover: false, ..requested("kill,partition") };
     for seed in 0..200 {
-        let schedule = generate_for(seed, &ClusterUnderTest::new(2), 4_000, &profile);
+        let schedule = generate_for(seed, &ClusterUnderTest::new(2), 4_000, &selection);
         assert!(schedule.faults.iter().any(is_two_way), "{schedule:?}");
     }
 }
@@ -503,13 +523,13 @@ fn equal_halves_request_no_failover() {
 
 #[test]
 fn a_restart_follows_the_last_required_disk_error() {
-    let profile = Profile {
-        pace: Some(crate::SystemTiming::default()),
+    let selection = FaultSelection {
+        timing: Some(crate::SystemTiming::default()),
         agenda: GuaranteedFaults::Full,
-        ..Profile::parse("disk:failed-write,disk:failed-sync,power-loss").unwrap()
+        ..FaultSelection::parse("disk:failed-write,disk:failed-sync,power-loss").unwrap()
     };
     for seed in 0..20 {
-        let faults = generate(seed, 3, 30_000, &profile).faults;
+        let faults = generate(seed, 3, 30_000, &selection).faults;
         let mut errors = faults.iter().filter(|timed| timed.fault.kind() == FaultKind::Disk);
         let next = &faults[errors.nth(1).unwrap().id as usize + 1];
         assert_eq!(next.fault.kind(), FaultKind::PowerLoss, "seed {seed}");
@@ -517,21 +537,21 @@ fn a_restart_follows_the_last_required_disk_error() {
 }
 
 /// A test of a search in a system with this failover time.
-fn searching(faults: &str, failover_ms: u64) -> Profile {
-    Profile {
-        pace: Some(SystemTiming { failover_ms: Some(failover_ms), ..SystemTiming::default() }),
+fn searching(faults: &str, failover_ms: u64) -> FaultSelection {
+    FaultSelection {
+        timing: Some(SystemTiming { failover_ms: Some(failover_ms), ..SystemTiming::default() }),
         agenda: GuaranteedFaults::Brief,
         is_randomized: true,
         needs_failover: true,
         interval_ms: 700,
-        ..Profile::parse(faults).unwrap()
+        ..FaultSelection::parse(faults).unwrap()
     }
 }
 
 #[test]
 fn a_search_of_a_quick_system_needs_little_time_for_each_kind() {
-    let profile = searching("kill,restart-all,power-loss", 300);
-    let agenda_ms = needed_ms(&ClusterUnderTest::electing(3), &profile).agenda_ms;
+    let selection = searching("kill,restart-all,power-loss", 300);
+    let agenda_ms = needed_ms(&ClusterUnderTest::electing(3), &selection).agenda_ms;
     assert!(agenda_ms < 8_000, "{agenda_ms}");
 }
 

@@ -148,12 +148,12 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::{Fault, Profile, generate};
+    use crate::{Fault, FaultSelection, generate};
 
     #[test]
     fn each_drawn_fault_changes_the_version_of_all_its_nodes_and_the_first_one_upgrades() {
         for seed in 0..50 {
-            let schedule = generate(seed, 5, 30_000, &Profile::parse("upgrade").unwrap());
+            let schedule = generate(seed, 5, 30_000, &FaultSelection::parse("upgrade").unwrap());
             let mut upgraded = BTreeSet::new();
             let mut versions = Vec::new();
             for timed in schedule.faults {

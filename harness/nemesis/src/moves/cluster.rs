@@ -2,7 +2,7 @@
 
 use ordalia_node::{NodeGroup, NodeId};
 
-use crate::system::pace::ELECTION_MS;
+use crate::system::timing::ELECTION_MS;
 use crate::{AllowedFaults, ClusterUnderTest, SystemTiming, TimedFault};
 
 /// The range of time scales, in milliseconds. Within it, no fraction of a timeout is zero, and no multiple overflows.
@@ -31,30 +31,30 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Describes the cluster of a subject. Moves use only the faults that `scope` claims.
-    pub fn new(subject: &ClusterUnderTest, mut scope: AllowedFaults) -> Self {
-        scope.claimed.retain(|kind| subject.size() > 1 || !kind.is_of_links());
-        let min_ms = if scope.support.is_external { MIN_EXTERNAL_ELECTION_MS } else { MIN_ELECTION_MS };
-        let election_ms = match subject.election_timeout {
+    /// Describes the cluster of a subject. Moves use only the faults that `allowed` claims.
+    pub fn new(cluster: &ClusterUnderTest, mut allowed: AllowedFaults) -> Self {
+        allowed.claimed.retain(|kind| cluster.size() > 1 || !kind.is_of_links());
+        let min_ms = if allowed.support.is_external { MIN_EXTERNAL_ELECTION_MS } else { MIN_ELECTION_MS };
+        let election_ms = match cluster.election_timeout {
             Some(timeout) => timeout.as_millis().clamp(min_ms, MAX_ELECTION_MS) as u64,
             None => ELECTION_MS,
         };
-        let mut voters = NodeGroup::electing(&subject.groups);
+        let mut voters = NodeGroup::electing(&cluster.groups);
         if voters.is_empty() {
-            voters = NodeGroup::for_clients(&subject.groups);
+            voters = NodeGroup::for_clients(&cluster.groups);
         }
-        let mut triggers = subject.triggers.clone();
-        if scope.support.is_simulated {
+        let mut triggers = cluster.triggers.clone();
+        if allowed.support.is_simulated {
             triggers.extend(TimedFault::SIMULATED_TRIGGERS.map(str::to_owned));
         }
-        let scope = scope.with_groups(subject.groups.clone());
+        let allowed = allowed.with_groups(cluster.groups.clone());
         Self {
-            nodes: NodeId::all(subject.size().max(1)),
+            nodes: NodeId::all(cluster.size().max(1)),
             voters,
             election_ms,
             recovery_ms: 0,
             fails_over: false,
-            scope,
+            scope: allowed,
             triggers,
         }
     }

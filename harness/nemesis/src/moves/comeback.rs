@@ -61,7 +61,7 @@ impl MoveBuilder<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::{ClusterUnderTest, FaultKind, Profile, generate_for};
+    use crate::{ClusterUnderTest, FaultKind, FaultSelection, generate_for};
 
     #[test]
     fn from_five_nodes_on_old_answers_wait_for_the_second_election_of_their_receiver() {
@@ -70,7 +70,7 @@ mod tests {
                 1,
                 &ClusterUnderTest::electing(nodes),
                 30_000,
-                &Profile::parse("comeback").unwrap(),
+                &FaultSelection::parse("comeback").unwrap(),
             );
             assert_eq!(schedule.check(), Ok(()));
             let replays = Vec::from_iter(

@@ -113,10 +113,17 @@ impl MoveBuilder<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{ClusterUnderTest, Fault, Link, Partition, Profile, Schedule, TimedFault, generate_for};
+    use crate::{
+        ClusterUnderTest, Fault, FaultSelection, Link, Partition, Schedule, TimedFault, generate_for,
+    };
 
     fn figure_8(nodes: u16) -> Schedule {
-        generate_for(5, &ClusterUnderTest::electing(nodes), 30_000, &Profile::parse("figure-8").unwrap())
+        generate_for(
+            5,
+            &ClusterUnderTest::electing(nodes),
+            30_000,
+            &FaultSelection::parse("figure-8").unwrap(),
+        )
     }
 
     /// The links that are cut at a time. With `elected`, also those that wait for an election.

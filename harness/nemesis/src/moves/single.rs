@@ -6,12 +6,12 @@ use crate::generate::aim::{hit, retarget};
 use crate::generate::rng::Rng;
 use crate::generate::sampler::FaultSampler;
 use crate::generate::table::FaultTable;
-use crate::{ClusterUnderTest, Fault, FaultKind, Profile, Targets, TimedFault};
+use crate::{ClusterUnderTest, Fault, FaultKind, FaultSelection, Targets, TimedFault};
 
 /// Makes the single faults of one schedule. Permanent damage and Byzantine nodes are limited across all of them.
 pub(crate) struct SingleFaults<'a> {
-    subject: &'a ClusterUnderTest,
-    profile: &'a Profile,
+    cluster: &'a ClusterUnderTest,
+    selection: &'a FaultSelection,
     table: FaultTable,
     draw: FaultSampler,
     /// How many more nodes may be taken down permanently.
@@ -19,18 +19,18 @@ pub(crate) struct SingleFaults<'a> {
 }
 
 impl<'a> SingleFaults<'a> {
-    pub fn new(subject: &'a ClusterUnderTest, profile: &'a Profile, rng: Rng) -> Self {
-        let mut draw = FaultSampler::new(subject, rng);
-        if let Some(nodes) = profile.damaged_nodes {
+    pub fn new(cluster: &'a ClusterUnderTest, selection: &'a FaultSelection, rng: Rng) -> Self {
+        let mut draw = FaultSampler::new(cluster, rng);
+        if let Some(nodes) = selection.damaged_nodes {
             draw.limit_damage(nodes);
         }
-        draw.custom.extend(profile.custom.iter().cloned());
-        draw.has_bursts = profile.is_randomized;
+        draw.custom.extend(selection.custom.iter().cloned());
+        draw.has_bursts = selection.is_randomized;
         let nodes = u16::try_from(draw.nodes.len()).unwrap_or(u16::MAX);
-        let table = FaultTable::new(profile, nodes, draw.has_leader, &subject.groups);
+        let table = FaultTable::new(selection, nodes, draw.has_leader, &cluster.groups);
         // Only a minority of the first group may be taken down permanently.
         let lasting_left = draw.groups.first().map_or(0, |first| first.len().saturating_sub(1) / 2);
-        Self { subject, profile, table, draw, lasting_left }
+        Self { cluster, selection, table, draw, lasting_left }
     }
 
     /// The variants that are possible in the cluster.
@@ -50,8 +50,8 @@ impl<'a> SingleFaults<'a> {
     /// Makes a fault of this variant.
     pub fn make(&mut self, kind: FaultKind, row: Weighted, span: Span) -> TimedFault {
         let mut timed = span.with(self.sample_fault(kind, row));
-        timed.group = row.aim.map(|(group, _)| self.subject.groups[group].name.clone());
-        if self.profile.names_variants_of(kind) {
+        timed.group = row.aim.map(|(group, _)| self.cluster.groups[group].name.clone());
+        if self.selection.names_variants_of(kind) {
             timed.variant = Some(row.variant.to_owned());
         }
         match row.trigger {
@@ -66,7 +66,7 @@ impl<'a> SingleFaults<'a> {
         if let Targets::Nodes(nodes) = targets
             && timed.group.is_some()
         {
-            let group = self.subject.groups.iter().find(|group| group.nodes.contains(&nodes[0]));
+            let group = self.cluster.groups.iter().find(|group| group.nodes.contains(&nodes[0]));
             timed.group = group.map(|group| group.name.clone());
         }
     }
@@ -75,7 +75,7 @@ impl<'a> SingleFaults<'a> {
     fn sample_fault(&mut self, kind: FaultKind, row: Weighted) -> Fault {
         let info = kind.info();
         let is_lasting = info.variants.iter().any(|variant| variant.name == row.variant && variant.lasting);
-        if is_lasting && self.profile.damaged_nodes.is_none() {
+        if is_lasting && self.selection.damaged_nodes.is_none() {
             self.lasting_left = self.lasting_left.saturating_sub(1);
             if self.lasting_left == 0 {
                 let lasting = info.variants.iter().filter(|variant| variant.lasting);
@@ -87,7 +87,7 @@ impl<'a> SingleFaults<'a> {
 
         let mut fault = (info.draw)(row.variant, &mut self.draw);
         if let Some((group, selection)) = row.aim {
-            retarget(&mut fault, &self.subject.groups[group], selection, &mut self.draw);
+            retarget(&mut fault, &self.cluster.groups[group], selection, &mut self.draw);
         }
         fault
     }

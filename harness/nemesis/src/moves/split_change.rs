@@ -94,11 +94,11 @@ impl MoveBuilder<'_> {
 mod tests {
     use std::collections::BTreeSet;
 
-    use crate::{ClusterUnderTest, FaultKind, Profile, generate_for};
+    use crate::{ClusterUnderTest, FaultKind, FaultSelection, generate_for};
 
     fn kinds(nodes: u16, faults: &str) -> BTreeSet<FaultKind> {
-        let profile = Profile::parse(faults).unwrap();
-        let schedule = generate_for(5, &ClusterUnderTest::electing(nodes), 120_000, &profile);
+        let selection = FaultSelection::parse(faults).unwrap();
+        let schedule = generate_for(5, &ClusterUnderTest::electing(nodes), 120_000, &selection);
         assert!(schedule.end_ms() <= 120_000);
         schedule.faults.iter().map(|timed| timed.fault.kind()).collect()
     }
@@ -114,8 +114,12 @@ mod tests {
     #[test]
     fn no_node_is_lost_for_good_while_the_members_change() {
         let has_lasting = |faults| {
-            let schedule =
-                generate_for(5, &ClusterUnderTest::electing(5), 600_000, &Profile::parse(faults).unwrap());
+            let schedule = generate_for(
+                5,
+                &ClusterUnderTest::electing(5),
+                600_000,
+                &FaultSelection::parse(faults).unwrap(),
+            );
             schedule.faults.iter().any(|timed| timed.fault.is_lasting())
         };
         assert!(has_lasting("disk") && !has_lasting("disk,membership") && !has_lasting("disk,split-change"));

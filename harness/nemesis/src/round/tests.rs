@@ -4,10 +4,10 @@ use ordalia_node::{CrashLimit, CrashModel, NodeId, Status, SystemAssumptions};
 
 use super::*;
 use crate::{
-    AllowedFaults, ClusterUnderTest, ClusterView, CutMode, FaultHandle, FaultKind, FaultRecord, HealTrigger,
-    Injection, Input, Link, LinkChange, Nemesis, NemesisAction, Outcome, Partition, PartitionShape, Pause,
-    PollingConfig, PowerLoss, Profile, SystemTiming, Targets, UnsyncedDataLoss, WaitCondition, WakeReason,
-    both_ways, generate_for,
+    AllowedFaults, ClusterUnderTest, ClusterView, CutMode, FaultHandle, FaultKind, FaultRecord,
+    FaultSelection, HealTrigger, Injection, Input, Link, LinkChange, Nemesis, NemesisAction, Outcome,
+    Partition, PartitionShape, Pause, PollingConfig, PowerLoss, SystemTiming, Targets, UnsyncedDataLoss,
+    WaitCondition, WakeReason, both_ways, generate_for,
 };
 
 const MS: u64 = 1_000_000;
@@ -302,8 +302,9 @@ fn a_round_must_begin_with_a_partition() {
 }
 
 fn generated(nodes: u16) -> Schedule {
-    let profile = Profile { pace: Some(SystemTiming::default()), ..Profile::parse("rounds").unwrap() };
-    generate_for(1, &ClusterUnderTest::electing(nodes), 60_000, &profile)
+    let selection =
+        FaultSelection { timing: Some(SystemTiming::default()), ..FaultSelection::parse("rounds").unwrap() };
+    generate_for(1, &ClusterUnderTest::electing(nodes), 60_000, &selection)
 }
 
 #[test]
@@ -327,9 +328,9 @@ fn consecutive_quorums_are_bare_majorities_that_share_one_node() {
 
 #[test]
 fn a_round_outlasts_a_failover_that_takes_many_election_timeouts() {
-    let pace = SystemTiming { failover_ms: Some(6_000), ..SystemTiming::default() };
-    let profile = Profile { pace: Some(pace), ..Profile::parse("rounds").unwrap() };
-    let mut rounds = generate_for(1, &ClusterUnderTest::electing(3), 60_000, &profile).faults;
+    let timing = SystemTiming { failover_ms: Some(6_000), ..SystemTiming::default() };
+    let selection = FaultSelection { timing: Some(timing), ..FaultSelection::parse("rounds").unwrap() };
+    let mut rounds = generate_for(1, &ClusterUnderTest::electing(3), 60_000, &selection).faults;
     rounds.retain(|timed| timed.round.is_some() && timed.until.is_some());
     assert!(rounds.iter().map(|round| round.for_ms).min() > Some(6_000));
 }
@@ -344,10 +345,10 @@ fn a_script_reproduces_generated_rounds() {
         };
         Vec::from_iter(schedule.series().iter().map(|series| Vec::from_iter(series.faults().map(describe))))
     };
-    let subject = ClusterUnderTest::electing(3);
+    let cluster = ClusterUnderTest::electing(3);
     let schedule = generated(3);
-    let steps = schedule.to_steps(&subject.groups, &[]);
-    let again = Schedule::from_steps(&steps, &subject, &[], &SystemTiming::default(), 1).unwrap();
+    let steps = schedule.to_steps(&cluster.groups, &[]);
+    let again = Schedule::from_steps(&steps, &cluster, &[], &SystemTiming::default(), 1).unwrap();
     assert_eq!(outline(&again), outline(&schedule));
 }
 
@@ -373,8 +374,8 @@ fn a_target_that_needs_time_between_crashes_gets_none_in_rounds() {
         SystemAssumptions { crashes, ..SystemAssumptions::ASYNCHRONOUS },
         true,
     );
-    let profile = Profile::parse_for("rounds", &scope).unwrap();
-    let schedule = generate_for(1, &ClusterUnderTest::electing(3), 60_000, &profile);
+    let selection = FaultSelection::parse_for("rounds", &scope).unwrap();
+    let schedule = generate_for(1, &ClusterUnderTest::electing(3), 60_000, &selection);
     assert!(schedule.has_rounds());
     assert!(!schedule.faults.iter().any(|timed| timed.fault.kind().crashes()));
 }

@@ -179,8 +179,8 @@ mod tests {
                 selection: crate::NodeSelection::One,
                 is_event: true,
             }];
-            let profile = crate::Profile { custom, ..crate::Profile::new([*kind]) };
-            let drawn = crate::generate(1, 5, 30_000, &profile).to_json();
+            let selection = crate::FaultSelection { custom, ..crate::FaultSelection::new([*kind]) };
+            let drawn = crate::generate(1, 5, 30_000, &selection).to_json();
             let typo = drawn.replacen("\"kind\":", "\"typo\":1,\"kind\":", 1);
             let error = Schedule::from_json(&typo, "s.json").unwrap_err().to_string();
             assert!(error.contains("unknown field `typo`"), "{kind}: {error}");

@@ -73,7 +73,7 @@ fn exchange(value: &mut Value, one: &str, other: &str) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{AllowedFaults, Profile, generate};
+    use crate::{AllowedFaults, FaultSelection, generate};
 
     #[test]
     fn the_assumed_leader_and_the_real_one_change_places() {
@@ -93,8 +93,8 @@ mod tests {
 
     #[test]
     fn every_kind_stays_valid_and_can_be_changed_back() {
-        let profile = Profile::parse_for("all", &AllowedFaults::everything()).unwrap();
-        let schedule = Schedule { leader: Some(NodeId::new(1)), ..generate(1, 5, 300_000, &profile) };
+        let selection = FaultSelection::parse_for("all", &AllowedFaults::everything()).unwrap();
+        let schedule = Schedule { leader: Some(NodeId::new(1)), ..generate(1, 5, 300_000, &selection) };
         let led = schedule.led_by(Some(NodeId::new(4)));
         assert_eq!((led.check(), led.faults == schedule.faults), (Ok(()), false));
         assert_eq!(led.led_by(schedule.leader), schedule);

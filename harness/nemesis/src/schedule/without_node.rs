@@ -51,7 +51,7 @@ fn remove(value: &mut Value, node: &Value) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{AllowedFaults, Profile, generate};
+    use crate::{AllowedFaults, FaultSelection, generate};
 
     #[test]
     fn the_last_node_takes_the_name_of_the_removed_one() {
@@ -73,7 +73,7 @@ mod tests {
     #[test]
     fn most_faults_of_every_kind_are_kept() {
         let large =
-            generate(1, 7, 300_000, &Profile::parse_for("all", &AllowedFaults::everything()).unwrap());
+            generate(1, 7, 300_000, &FaultSelection::parse_for("all", &AllowedFaults::everything()).unwrap());
         for node in NodeId::all(7) {
             let small = large.without_node(node);
             assert!(small.faults.iter().all(|timed| timed.fault.fits(6)));

@@ -28,19 +28,19 @@ impl Schedule {
     /// Fails on the first step with an unknown name or an invalid setting.
     pub fn from_steps(
         steps: &[ScriptStep],
-        subject: &ClusterUnderTest,
+        cluster: &ClusterUnderTest,
         custom: &[CustomKind],
-        pace: &SystemTiming,
+        timing: &SystemTiming,
         seed: u64,
     ) -> Result<Self, StepError> {
-        let mut draw = FaultSampler::new(subject, Rng::new(seed, 1));
+        let mut draw = FaultSampler::new(cluster, Rng::new(seed, 1));
         let nodes = u16::try_from(draw.nodes.len()).unwrap_or(u16::MAX);
-        let recovery = WaitCondition::Recovery { limit_ms: pace.wait_limit_ms() };
+        let recovery = WaitCondition::Recovery { limit_ms: timing.wait_limit_ms() };
         let mut faults: Vec<TimedFault> = Vec::new();
         let mut end_ms = 0;
         for step in steps {
             let refuse = |why: String| StepError { origin: step.origin.clone(), why };
-            let name = Name::parse(&step.fault, &subject.groups, custom).map_err(refuse)?;
+            let name = Name::parse(&step.fault, &cluster.groups, custom).map_err(refuse)?;
             let fault = make_fault(step, &name, &mut draw).map_err(refuse)?;
 
             check_round_keys(step, &fault, draw.has_leader).map_err(|why| refuse(why.to_owned()))?;
@@ -51,7 +51,7 @@ impl Schedule {
                 (.., StepStart::AfterEarlier) => (end_ms, Some(WaitCondition::EarlierFaults)),
                 (_, Some(previous), StepStart::WithPrevious) => (previous.at_ms, None),
             };
-            let for_ms = step.for_ms.unwrap_or_else(|| default_length_ms(step, &fault, pace));
+            let for_ms = step.for_ms.unwrap_or_else(|| default_length_ms(step, &fault, timing));
             let mut timed = TimedFault::new(from_ms.saturating_add(step.after_ms), for_ms, fault);
             timed.round = step.round;
             timed.leader = step.leader;
@@ -124,14 +124,14 @@ fn continue_series(step: &ScriptStep, earlier: &[TimedFault]) -> Result<Option<u
 }
 
 /// The duration of a step without `for`, in milliseconds.
-fn default_length_ms(step: &ScriptStep, fault: &Fault, pace: &SystemTiming) -> u64 {
+fn default_length_ms(step: &ScriptStep, fault: &Fault, timing: &SystemTiming) -> u64 {
     // A round needs its restarted nodes, and ends its other faults by itself.
     if matches!(step.round, Some(RoundPart::Same | RoundPart::All)) && fault.kind().crashes() {
         return 1;
     }
     // A trigger gets much time, because the step ends as soon as it fires.
     let has_trigger = step.on.is_some() || step.until.is_some();
-    if has_trigger { pace.long_fault_ms().saturating_mul(3) } else { pace.long_fault_ms() }
+    if has_trigger { timing.long_fault_ms().saturating_mul(3) } else { timing.long_fault_ms() }
 }
 
 impl<'a> Name<'a> {

@@ -2,7 +2,7 @@ use ordalia_node::{NodeGroup, NodeId};
 
 use super::*;
 use crate::{
-    ClusterUnderTest, Fault, Profile, Role, Roles, RoundPart, Schedule, SystemTiming, TimedFault,
+    ClusterUnderTest, Fault, FaultSelection, Role, Roles, RoundPart, Schedule, SystemTiming, TimedFault,
     WaitCondition, generate_for,
 };
 
@@ -120,8 +120,8 @@ fn the_script_of_a_schedule_has_no_links_for_a_cut_of_the_leader() {
 
 #[test]
 fn the_script_of_a_schedule_makes_the_same_injections_at_the_same_times() {
-    let subject = ClusterUnderTest { triggers: ClusterUnderTest::electing(4).triggers, ..cluster() };
-    let profile = Profile::parse("all,triggers,membership,upgrade:restart,clock:strobe").unwrap();
+    let cluster = ClusterUnderTest { triggers: ClusterUnderTest::electing(4).triggers, ..cluster() };
+    let selection = FaultSelection::parse("all,triggers,membership,upgrade:restart,clock:strobe").unwrap();
     let nodes = NodeId::all(4);
     let roles = Roles { leader: Some(nodes[1]), trigger: Some(nodes[2]), message: None };
     let effect = |timed: &TimedFault| {
@@ -134,8 +134,8 @@ fn the_script_of_a_schedule_makes_the_same_injections_at_the_same_times() {
         )
     };
     for seed in 0..50 {
-        let original = generate_for(seed, &subject, 30_000, &profile);
-        let again = compile(&original.to_steps(&subject.groups, &[])).unwrap();
+        let original = generate_for(seed, &cluster, 30_000, &selection);
+        let again = compile(&original.to_steps(&cluster.groups, &[])).unwrap();
         for (original, again) in original.faults.iter().zip(&again.faults) {
             assert_eq!(effect(original), effect(again), "seed {seed}");
         }

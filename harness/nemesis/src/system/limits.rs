@@ -86,7 +86,7 @@ fn spare_one(fault: &mut TimedFault) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Kill, Profile, generate};
+    use crate::{FaultSelection, Kill, generate};
 
     const LIMIT: CrashLimit = CrashLimit { nodes: 1, repair_ms: 1_000 };
 
@@ -104,7 +104,7 @@ mod tests {
     #[test]
     fn drawn_schedules_are_brought_within_the_limit() {
         for seed in 0..20 {
-            let drawn = generate(seed, 5, 30_000, &Profile::default());
+            let drawn = generate(seed, 5, 30_000, &FaultSelection::default());
             assert!(drawn.first_over(LIMIT).is_some());
             let limited = drawn.limited(LIMIT);
             assert!(limited.first_over(LIMIT).is_none() && limited.check().is_ok());

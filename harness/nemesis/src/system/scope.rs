@@ -380,21 +380,21 @@ mod tests {
     use ordalia_node::{CrashModel, LinkModel, NodeId, TimingModel};
 
     use super::*;
-    use crate::{Kill, Profile, ProfileError, Targets};
+    use crate::{FaultSelection, FaultSelectionError, Kill, Targets};
 
     fn real() -> AllowedFaults {
         AllowedFaults::new(FaultKind::ALL, SystemAssumptions::ASYNCHRONOUS, true)
     }
 
-    fn refused(names: &str, scope: &AllowedFaults) -> String {
-        Profile::parse_for(names, scope).unwrap_err().to_string()
+    fn refused(names: &str, allowed: &AllowedFaults) -> String {
+        FaultSelection::parse_for(names, allowed).unwrap_err().to_string()
     }
 
     #[test]
     fn all_means_all_supported_kinds_and_others_are_refused() {
-        let all = |scope: &AllowedFaults| Profile::parse_for("all", scope).unwrap().kinds;
+        let all = |allowed: &AllowedFaults| FaultSelection::parse_for("all", allowed).unwrap().kinds;
         let left_out =
-            |scope| Vec::from_iter(FaultKind::ALL.iter().filter(|kind| !all(scope).contains_key(kind)));
+            |allowed| Vec::from_iter(FaultKind::ALL.iter().filter(|kind| !all(allowed).contains_key(kind)));
         let simulated = real().supporting(FaultCapabilities::for_simulator());
         let real = real();
         use FaultKind::{Byzantine, ClientCut, Custom, Membership, PowerLoss, Upgrade};
@@ -404,8 +404,8 @@ mod tests {
             [&Byzantine, &ClientCut, &PowerLoss, &Membership, &Upgrade, &Custom]
         );
         assert_eq!(
-            Profile::parse_for("all,disk:wipe", &simulated),
-            Err(ProfileError::Scope(UnsupportedFaultError::NoFiles))
+            FaultSelection::parse_for("all,disk:wipe", &simulated),
+            Err(FaultSelectionError::Scope(UnsupportedFaultError::NoFiles))
         );
         let kills = AllowedFaults::new(&[FaultKind::Kill], SystemAssumptions::ASYNCHRONOUS, true);
         assert_eq!(refused("loss", &kills), "loss faults are not supported by this target");
@@ -425,14 +425,14 @@ mod tests {
         let durable = external(&[FaultKind::PowerLoss]);
         let simulated = real().supporting(FaultCapabilities::for_simulator());
         for name in TRANSIENT {
-            let schedule = crate::generate(1, 1, 10_000, &Profile::parse_for(name, &durable).unwrap());
+            let schedule = crate::generate(1, 1, 10_000, &FaultSelection::parse_for(name, &durable).unwrap());
             assert_eq!(durable.check_schedule(&schedule), Ok(()));
             for (scope, why) in [
                 (&external(&[]), UnsupportedFaultError::NotDurable),
                 (&simulated, UnsupportedFaultError::NoFiles),
             ] {
                 assert_eq!(scope.check_schedule(&schedule).unwrap_err().1, why);
-                assert_eq!(Profile::parse_for(name, scope), Err(why.into()));
+                assert_eq!(FaultSelection::parse_for(name, scope), Err(why.into()));
             }
         }
     }
@@ -441,14 +441,15 @@ mod tests {
     fn transient_disk_errors_are_generated_only_on_request() {
         let is_transient =
             |timed: &TimedFault| matches!(&timed.fault, Fault::Disk(disk) if disk.fault.is_transient());
-        for profile in [Profile::parse("disk").unwrap(), Profile::new([FaultKind::Disk])] {
-            assert!(!crate::generate(1, 3, 300_000, &profile).faults.iter().any(is_transient));
+        for selection in [FaultSelection::parse("disk").unwrap(), FaultSelection::new([FaultKind::Disk])] {
+            assert!(!crate::generate(1, 3, 300_000, &selection).faults.iter().any(is_transient));
         }
     }
 
     #[test]
     fn thread_stalls_need_a_supervisor() {
-        let schedule = crate::generate(1, 1, 10_000, &Profile::parse_for("pause:thread", &real()).unwrap());
+        let schedule =
+            crate::generate(1, 1, 10_000, &FaultSelection::parse_for("pause:thread", &real()).unwrap());
         assert_eq!(real().check_schedule(&schedule), Ok(()));
         let containers = FaultCapabilities { is_unsupervised: true, ..FaultCapabilities::default() };
         for scope in
@@ -456,7 +457,7 @@ mod tests {
         {
             assert_eq!(scope.check_schedule(&schedule).unwrap_err().1, UnsupportedFaultError::NoSupervisor);
             assert_eq!(
-                Profile::parse_for("pause:thread", &scope),
+                FaultSelection::parse_for("pause:thread", &scope),
                 Err(UnsupportedFaultError::NoSupervisor.into())
             );
         }
@@ -464,13 +465,16 @@ mod tests {
 
     #[test]
     fn a_plain_pause_removes_its_nodes_and_a_thread_stall_does_not() {
-        for (profile, outage) in [
-            (Profile::parse("pause").unwrap(), Some(crate::Outage::Silence)),
-            (Profile::new([FaultKind::Pause]), Some(crate::Outage::Silence)),
-            (Profile::parse("pause:thread").unwrap(), None),
+        for (selection, outage) in [
+            (FaultSelection::parse("pause").unwrap(), Some(crate::Outage::Silence)),
+            (FaultSelection::new([FaultKind::Pause]), Some(crate::Outage::Silence)),
+            (FaultSelection::parse("pause:thread").unwrap(), None),
         ] {
             assert!(
-                crate::generate(1, 3, 100_000, &profile).faults.iter().all(|timed| timed.outage() == outage)
+                crate::generate(1, 3, 100_000, &selection)
+                    .faults
+                    .iter()
+                    .all(|timed| timed.outage() == outage)
             );
         }
     }
@@ -484,7 +488,8 @@ mod tests {
                 damaged_nodes: Some(damaged_nodes),
                 ..FaultCapabilities::default()
             });
-            let schedule = crate::generate(1, nodes, 60_000, &Profile::parse_for("disk", &scope).unwrap());
+            let schedule =
+                crate::generate(1, nodes, 60_000, &FaultSelection::parse_for("disk", &scope).unwrap());
             assert!(
                 schedule.faults.len() > 20 && schedule.faults.iter().all(|timed| timed.fault.is_lasting())
             );
@@ -496,20 +501,21 @@ mod tests {
 
     #[test]
     fn without_a_number_a_majority_is_never_damaged() {
-        let profile = Profile::parse("disk:flip,disk:wipe,disk:truncate").unwrap();
-        assert_eq!(crate::generate(1, 5, 60_000, &profile).faults.len(), 2);
+        let selection = FaultSelection::parse("disk:flip,disk:wipe,disk:truncate").unwrap();
+        assert_eq!(crate::generate(1, 5, 60_000, &selection).faults.len(), 2);
     }
 
     #[test]
     fn versions_change_only_as_the_target_allows() {
         let with =
             |versions| real().supporting(FaultCapabilities { versions, ..FaultCapabilities::default() });
-        let drawn = |names, versions| Profile::parse_for(names, &with(versions)).map(|it| it.to_string());
+        let drawn =
+            |names, versions| FaultSelection::parse_for(names, &with(versions)).map(|it| it.to_string());
         assert_eq!(drawn("upgrade", UpgradeSupport::One), Err(UnsupportedFaultError::OneVersion.into()));
         assert_eq!(drawn("upgrade:restart", UpgradeSupport::One).unwrap(), "upgrade:restart");
         assert_eq!(drawn("upgrade", UpgradeSupport::Up).unwrap(), "upgrade:up");
         assert_eq!(drawn("upgrade:down", UpgradeSupport::Up), Err(UnsupportedFaultError::NoDowngrade.into()));
-        let both_ways = crate::generate(1, 3, 30_000, &Profile::parse("upgrade").unwrap());
+        let both_ways = crate::generate(1, 3, 30_000, &FaultSelection::parse("upgrade").unwrap());
         assert_eq!(
             with(UpgradeSupport::Up).check_schedule(&both_ways).unwrap_err().1,
             UnsupportedFaultError::NoDowngrade
@@ -527,10 +533,10 @@ mod tests {
         let custom = vec![kind("compact"), kind("failover")];
         let declared = vec![FaultKind::Custom];
         let scope = real().supporting(FaultCapabilities { custom, declared, ..FaultCapabilities::default() });
-        let profile = |names| Profile::parse_for(names, &scope).unwrap();
-        assert_eq!(profile("failover,kill").to_string(), "kill,failover");
-        assert_eq!(Profile::usual(&scope), "kill,partition,custom");
-        let schedule = crate::generate(1, 3, 30_000, &profile("custom"));
+        let selection = |names| FaultSelection::parse_for(names, &scope).unwrap();
+        assert_eq!(selection("failover,kill").to_string(), "kill,failover");
+        assert_eq!(FaultSelection::usual(&scope), "kill,partition,custom");
+        let schedule = crate::generate(1, 3, 30_000, &selection("custom"));
         let names = Vec::from_iter(schedule.faults.iter().take(3).map(|timed| timed.fault.name()));
         assert_eq!(names, ["compact", "failover", "compact"]);
         assert_eq!(scope.check_schedule(&schedule), Ok(()));
@@ -555,12 +561,13 @@ mod tests {
 
     #[test]
     fn the_default_faults_do_not_violate_assumptions() {
-        let usual = |kinds| Profile::usual(&AllowedFaults::new(kinds, SystemAssumptions::ASYNCHRONOUS, true));
+        let usual =
+            |kinds| FaultSelection::usual(&AllowedFaults::new(kinds, SystemAssumptions::ASYNCHRONOUS, true));
         assert_eq!(usual(FaultKind::ALL), "kill,partition");
         assert_eq!(usual(&[FaultKind::Pause, FaultKind::Kill]), "kill");
         assert_eq!(usual(&[FaultKind::Loss]), "none");
         let silent = AllowedFaults::new(FaultKind::ALL, SystemAssumptions::ASYNCHRONOUS, false);
-        assert_eq!(Profile::usual(&silent), "kill");
+        assert_eq!(FaultSelection::usual(&silent), "kill");
         assert!(refused("loss", &silent).ends_with("because its nodes exchange no messages"));
     }
 
@@ -580,8 +587,8 @@ mod tests {
         );
         assert!(why.contains("--beyond-assumptions"));
         let beyond = scope.beyond(true);
-        assert!(Profile::parse_for("partition,kill", &beyond).is_ok());
-        let schedule = crate::generate(1, 5, 60_000, &Profile::parse("kill,reorder").unwrap());
+        assert!(FaultSelection::parse_for("partition,kill", &beyond).is_ok());
+        let schedule = crate::generate(1, 5, 60_000, &FaultSelection::parse("kill,reorder").unwrap());
         assert_eq!(schedule.beyond(&synchronous), [FaultKind::Kill]);
         assert!(schedule.beyond(&SystemAssumptions::ASYNCHRONOUS).is_empty());
     }

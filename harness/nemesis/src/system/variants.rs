@@ -106,7 +106,7 @@ fn replace_unless_among<T: Copy + PartialEq>(value: &mut T, supported: &[T]) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{AllowedFaults, FaultCapabilities, Profile, generate};
+    use crate::{AllowedFaults, FaultCapabilities, FaultSelection, generate};
 
     fn limited() -> AllowedFaults {
         let variants = SupportedFaultVariants {
@@ -122,7 +122,7 @@ mod tests {
         for (faults, reason) in
             [("partition", "reset connections"), ("power-loss", "keep part of the unsynced data")]
         {
-            let drawn = generate(1, 3, 300_000, &Profile::parse_for(faults, &limited()).unwrap());
+            let drawn = generate(1, 3, 300_000, &FaultSelection::parse_for(faults, &limited()).unwrap());
             let (_, why) = limited().check_schedule(&drawn).unwrap_err();
             assert!(why.to_string().contains(reason), "{why}");
             let fitted = limited().fit(drawn.clone());
@@ -133,7 +133,7 @@ mod tests {
 
     #[test]
     fn torn_writes_are_refused_by_name() {
-        let why = Profile::parse_for("power-loss:torn", &limited()).unwrap_err().to_string();
+        let why = FaultSelection::parse_for("power-loss:torn", &limited()).unwrap_err().to_string();
         assert!(why.contains("a power loss always discards all of it"), "{why}");
     }
 }

@@ -1,6 +1,6 @@
 //! Properties of all generated schedules.
 
-use ordalia_nemesis::{Fault, Link, Profile, Roles, Schedule, TimedFault, generate};
+use ordalia_nemesis::{Fault, FaultSelection, Link, Roles, Schedule, TimedFault, generate};
 use ordalia_node::NodeId;
 use proptest::prelude::*;
 
@@ -8,11 +8,11 @@ use proptest::prelude::*;
 const MESSAGE: Link = Link { from: NodeId::new(1), to: NodeId::new(2) };
 
 /// A profile from any list of known names.
-fn profile() -> impl Strategy<Value = Profile> {
-    let names = proptest::sample::subsequence(Profile::known(), 1..6);
+fn selection() -> impl Strategy<Value = FaultSelection> {
+    let names = proptest::sample::subsequence(FaultSelection::known(), 1..6);
     (names, 50..5000_u64).prop_map(|(names, interval_ms)| {
-        let profile = Profile::parse(&names.join(",")).expect("known names");
-        Profile { interval_ms, ..profile }
+        let selection = FaultSelection::parse(&names.join(",")).expect("known names");
+        FaultSelection { interval_ms, ..selection }
     })
 }
 
@@ -30,9 +30,9 @@ proptest! {
 
     #[test]
     fn generated_schedules_are_valid(
-        seed: u64, nodes in 1..9_u16, duration_ms in 0..60_000_u64, profile in profile(),
+        seed: u64, nodes in 1..9_u16, duration_ms in 0..60_000_u64, selection in selection(),
     ) {
-        let schedule = generate(seed, nodes, duration_ms, &profile);
+        let schedule = generate(seed, nodes, duration_ms, &selection);
         prop_assert_eq!(schedule.check(), Ok(()));
         prop_assert_eq!(schedule.check_fits(nodes), Ok(()));
         prop_assert!(schedule.check_fits(nodes + 1).is_err());
@@ -50,8 +50,8 @@ proptest! {
     }
 
     #[test]
-    fn generated_schedules_read_back_as_written(seed: u64, nodes in 1..9_u16, profile in profile()) {
-        let schedule = generate(seed, nodes, 20_000, &profile);
+    fn generated_schedules_read_back_as_written(seed: u64, nodes in 1..9_u16, selection in selection()) {
+        let schedule = generate(seed, nodes, 20_000, &selection);
         let text = schedule.to_json();
         let read = Schedule::from_json(&text, "schedule.json").expect("what was written");
         prop_assert_eq!(&read, &schedule);
@@ -61,15 +61,15 @@ proptest! {
     }
 
     #[test]
-    fn a_profile_reads_back_as_shown(profile in profile()) {
-        let shown = Profile::parse(&profile.to_string()).expect("what was shown");
-        prop_assert_eq!(Profile { interval_ms: profile.interval_ms, has_all: profile.has_all, ..shown }, profile);
+    fn a_profile_reads_back_as_shown(selection in selection()) {
+        let shown = FaultSelection::parse(&selection.to_string()).expect("what was shown");
+        prop_assert_eq!(FaultSelection { interval_ms: selection.interval_ms, has_all: selection.has_all, ..shown }, selection);
     }
 }
 
 #[test]
 fn a_schedule_for_another_size_names_the_first_fault_that_does_not_fit() {
-    let schedule = generate(1, 5, 30_000, &Profile::default());
+    let schedule = generate(1, 5, 30_000, &FaultSelection::default());
     let error = schedule.check_fits(3).unwrap_err().to_string();
     assert!(error.starts_with("the schedule was created for 5 nodes: fault "), "{error}");
     let error = schedule.check_fits(7).unwrap_err().to_string();

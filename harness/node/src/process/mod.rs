@@ -115,7 +115,7 @@ pub enum Input {
     /// A client's request arrived.
     Request {
         /// Identifies the request in the reply.
-        ticket: RequestHandle,
+        handle: RequestHandle,
         /// The parsed request.
         request: Request,
     },

@@ -92,7 +92,7 @@ impl<N: Node> Shell<N> {
                     continue;
                 }
                 Effect::Send { to, message } => Effect::Send { to, message: Payload::new(message) },
-                Effect::Reply { ticket, result } => Effect::Reply { ticket, result: result.map(Reply::new) },
+                Effect::Reply { handle, result } => Effect::Reply { handle, result: result.map(Reply::new) },
                 Effect::Persist(record) => Effect::Persist(Payload::new(record)),
                 Effect::WriteBehind(record) => Effect::WriteBehind(Payload::new(record)),
                 Effect::Snapshot { state, records } => {
@@ -112,7 +112,7 @@ impl<N: Node> Process for Shell<N> {
     fn step(&mut self, input: Input, env: &mut Env, out: &mut Effects) {
         let input = match input {
             Input::Message { from, message } => crate::Input::Message { from, message: message.take() },
-            Input::Request { ticket, request } => crate::Input::Request { ticket, request: unbox(request) },
+            Input::Request { handle, request } => crate::Input::Request { handle, request: unbox(request) },
             Input::HttpReply { call, outcome } => crate::Input::HttpReply { call, outcome },
             Input::Timer => {
                 let Some(timer) = self.timers.pop() else { return };

@@ -28,7 +28,7 @@ use std::time::Duration;
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::one_line;
 use ordalia_judge::{RunVerdict, STORE_FULL};
-use ordalia_nemesis::{Profile, Schedule};
+use ordalia_nemesis::{FaultSelection, Schedule};
 use ordalia_runner::placement::Site;
 use ordalia_runner::{ControllerLog, Observer, lock};
 use ordalia_store::plan::{FailoverExpectation, Mode, PreloadSize, Rate, TestPlan, span};
@@ -325,8 +325,9 @@ impl RealTest {
         if settings.plan.direct {
             scope.claimed.retain(|kind| !kind.is_of_links());
         }
-        let profile = Profile::parse_for(if settings.has_drawn_kinds { "all" } else { names }, &scope);
-        Ok(Requested::from_profile(&profile.map_err(|error| wrong_faults(&error))?, &groups, is_running))
+        let selection =
+            FaultSelection::parse_for(if settings.has_drawn_kinds { "all" } else { names }, &scope);
+        Ok(Requested::from_selection(&selection.map_err(|error| wrong_faults(&error))?, &groups, is_running))
     }
 
     /// The longest wait for a failover.

@@ -3,7 +3,7 @@
 //! Any other fault could destroy data that the user has not put at risk, and a violation under it would be
 //! irrelevant to the test.
 
-use ordalia_nemesis::{FaultKind, NodeSelection, Profile, Role, Roles, Schedule};
+use ordalia_nemesis::{FaultKind, FaultSelection, NodeSelection, Role, Roles, Schedule};
 use ordalia_node::{NodeGroup, NodeId};
 
 /// The nodes that one fault of a calibration hits.
@@ -35,10 +35,10 @@ pub(super) struct Requested {
 
 impl Requested {
     /// The faults that a list such as `kill:cache,partition` requests.
-    pub(super) fn from_profile(profile: &Profile, groups: &[NodeGroup], is_exact: bool) -> Self {
+    pub(super) fn from_selection(selection: &FaultSelection, groups: &[NodeGroup], is_exact: bool) -> Self {
         let cluster = cluster(groups);
         let mut requests = Vec::new();
-        for (&kind, variants) in &profile.kinds {
+        for (&kind, variants) in &selection.kinds {
             if variants.is_empty() {
                 requests.push(Request { kind, nodes: cluster.clone(), selection: None });
             }
@@ -46,11 +46,11 @@ impl Requested {
                 requests.push(Request {
                     kind,
                     nodes: cluster.clone(),
-                    selection: Some(selection(kind, variant)),
+                    selection: Some(node_selection(kind, variant)),
                 });
             }
         }
-        for aim in &profile.aims {
+        for aim in &selection.aims {
             for group in groups.iter().filter(|group| group.name == aim.group) {
                 requests.push(Request {
                     kind: aim.kind,
@@ -60,10 +60,10 @@ impl Requested {
             }
         }
         // The sequences of a preset hit varying parts of the cluster.
-        let presets = Profile {
-            presets: profile.presets.clone(),
-            mix_scope: profile.mix_scope.clone(),
-            ..Profile::none()
+        let presets = FaultSelection {
+            presets: selection.presets.clone(),
+            mix_scope: selection.mix_scope.clone(),
+            ..FaultSelection::none()
         };
         for kind in presets.all_kinds() {
             requests.push(Request { kind, nodes: cluster.clone(), selection: Some(NodeSelection::Minority) });
@@ -132,7 +132,7 @@ impl Request {
 
 /// How many nodes a variant hits. The other shapes of a partition cut off a part of the cluster, and the other variants of a power
 /// loss hit all of it.
-fn selection(kind: FaultKind, variant: &str) -> NodeSelection {
+fn node_selection(kind: FaultKind, variant: &str) -> NodeSelection {
     let other = if kind.is_of_links() { NodeSelection::Minority } else { NodeSelection::All };
     NodeSelection::ALL.into_iter().find(|selection| selection.name() == variant).unwrap_or(other)
 }

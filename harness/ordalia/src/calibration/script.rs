@@ -77,8 +77,9 @@ pub(super) fn schedule(
     if let Some(first) = steps.first_mut() {
         first.after_ms = CALM_MS;
     }
-    let subject = ClusterUnderTest { groups: groups.to_vec(), ..ClusterUnderTest::new(cluster.len() as u16) };
-    let mut schedule = Schedule::from_steps(&steps, &subject, &[], &SystemTiming::default(), 0)?;
+    let under_test =
+        ClusterUnderTest { groups: groups.to_vec(), ..ClusterUnderTest::new(cluster.len() as u16) };
+    let mut schedule = Schedule::from_steps(&steps, &under_test, &[], &SystemTiming::default(), 0)?;
     for timed in &mut schedule.faults {
         // The runner ends the calibration at its limit, before the fault would begin regardless.
         timed.wait =
@@ -200,7 +201,7 @@ fn step(fault: String, nodes: &[NodeId]) -> ScriptStep {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_nemesis::{AllowedFaults, Profile};
+    use ordalia_nemesis::{AllowedFaults, FaultSelection};
 
     use super::*;
 
@@ -218,8 +219,9 @@ mod tests {
     }
 
     fn for_list(faults: &str, is_exact: bool) -> Vec<String> {
-        let profile = Profile::parse_for(faults, &AllowedFaults::everything().with_groups(groups())).unwrap();
-        labels(&groups(), &Requested::from_profile(&profile, &groups(), is_exact))
+        let selection =
+            FaultSelection::parse_for(faults, &AllowedFaults::everything().with_groups(groups())).unwrap();
+        labels(&groups(), &Requested::from_selection(&selection, &groups(), is_exact))
     }
 
     #[test]
@@ -232,7 +234,8 @@ mod tests {
     #[test]
     fn the_leader_is_removed_until_it_is_replaced_and_until_another_node_serves() {
         let limits = Limits { failover: Duration::from_secs(1), recovery: Duration::from_secs(1) };
-        let requested = Requested::from_profile(&Profile::parse("kill:leader").unwrap(), &groups(), false);
+        let requested =
+            Requested::from_selection(&FaultSelection::parse("kill:leader").unwrap(), &groups(), false);
         let faults = schedule(&groups(), &requested, Goal::Failover, limits).unwrap().faults;
         let triggers = Vec::from_iter(faults.into_iter().filter_map(|timed| Some(timed.until?.trigger)));
         assert_eq!(triggers, [TimedFault::SERVED, TimedFault::NEW_LEADER]);
@@ -259,8 +262,8 @@ mod tests {
     fn a_script_allows_only_its_own_nodes_of_a_running_system() {
         let groups = NodeGroup::all_leaderless(3);
         let steps = [step("kill".to_owned(), &[NodeId::new(3)])];
-        let subject = ClusterUnderTest { groups: groups.clone(), ..ClusterUnderTest::new(3) };
-        let script = Schedule::from_steps(&steps, &subject, &[], &SystemTiming::default(), 0).unwrap();
+        let cluster = ClusterUnderTest { groups: groups.clone(), ..ClusterUnderTest::new(3) };
+        let script = Schedule::from_steps(&steps, &cluster, &[], &SystemTiming::default(), 0).unwrap();
         assert_eq!(labels(&groups, &Requested::from_script(&script, &groups, true)), ["kill n3"]);
     }
 }

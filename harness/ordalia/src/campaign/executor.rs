@@ -78,14 +78,14 @@ impl<'a> LocalExecutor<'a> {
     /// An executor that has stored no run yet.
     pub(super) fn new(
         campaign: &'a Campaign<'a>,
-        watcher: &'a dyn CampaignObserver,
+        observer: &'a dyn CampaignObserver,
         interrupted: watch::Receiver<bool>,
     ) -> Self {
         let directory = campaign.results.clone();
         let timings = Mutex::new(campaign.timings.clone());
         Self {
             campaign,
-            watcher,
+            watcher: observer,
             timings,
             interrupted,
             directory,

@@ -101,7 +101,7 @@ impl Campaign<'_> {
     /// Fails if the results cannot be written.
     pub fn run(
         &self,
-        watcher: &dyn CampaignObserver,
+        observer: &dyn CampaignObserver,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<(CampaignDirectory, Summary), Error> {
         if let Some(cell) = self.plan.open_cell()
@@ -114,17 +114,17 @@ impl Campaign<'_> {
             );
             return Err(Error::usage(why));
         }
-        let (directory, record) = self.directory(watcher)?;
-        let (journal, past) = resume_journal(&directory.journal(), &record.system, watcher)?;
+        let (directory, record) = self.directory(observer)?;
+        let (journal, past) = resume_journal(&directory.journal(), &record.system, observer)?;
         let _lock = DirectoryLock::new(directory.root())?;
         if !past.done.is_empty() || !past.begun.is_empty() {
             let done = many(past.done.len(), "run");
             let begun = past.begun.len();
-            watcher.note(&format!("already done: {done}; rerunning after interruption: {begun}"));
+            observer.note(&format!("already done: {done}; rerunning after interruption: {begun}"));
         }
-        let executor = LocalExecutor::new(self, watcher, interrupted.clone());
+        let executor = LocalExecutor::new(self, observer, interrupted.clone());
         let stop = || *interrupted.borrow();
-        let work = CampaignRunner { plan: self.plan, executor: &executor, watcher, stop: &stop };
+        let work = CampaignRunner { plan: self.plan, executor: &executor, watcher: observer, stop: &stop };
         let worked = work.run(&self.order, journal, &past, self.limits)?;
         let summary = Summary::new(self.plan, &record, &worked);
         directory.write_summary(&summary)?;
@@ -137,15 +137,15 @@ impl Campaign<'_> {
     /// the cell's runs recalibrate and report the failure.
     pub fn calibrate(
         &self,
-        watcher: &dyn CampaignObserver,
+        observer: &dyn CampaignObserver,
         interrupted: &watch::Receiver<bool>,
     ) -> (BTreeMap<String, TestPlan>, BTreeMap<String, InvalidCalibration>) {
-        let executor = LocalExecutor::new(self, watcher, interrupted.clone());
+        let executor = LocalExecutor::new(self, observer, interrupted.clone());
         let mut invalid = BTreeMap::<String, InvalidCalibration>::new();
         for cell in self.plan.cells.iter().filter(|cell| cell.plan.mode == Mode::Real) {
             let seed = cell.plan.seeds.get(0).unwrap_or_default();
             let Err(failure) = executor.calibrated_test(cell, seed) else { continue };
-            watcher.note(&format!("{}: {failure}", cell.name));
+            observer.note(&format!("{}: {failure}", cell.name));
             if let Error::Calibration(calibration) = failure {
                 invalid.insert(cell.name.clone(), *calibration);
             }
@@ -169,10 +169,10 @@ impl Campaign<'_> {
         &self,
         cell: &Cell,
         seed: u64,
-        watcher: &dyn CampaignObserver,
+        observer: &dyn CampaignObserver,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<RealTest, Error> {
-        LocalExecutor::new(self, watcher, interrupted.clone()).calibrated_test(cell, seed)
+        LocalExecutor::new(self, observer, interrupted.clone()).calibrated_test(cell, seed)
     }
 
     /// Returns the version of the systems under test, together with any overrides of cell settings.
@@ -184,7 +184,7 @@ impl Campaign<'_> {
     }
 
     /// The directory of the campaign to resume, or a new directory.
-    fn directory(&self, watcher: &dyn CampaignObserver) -> Result<(CampaignDirectory, PlanRecord), Error> {
+    fn directory(&self, observer: &dyn CampaignObserver) -> Result<(CampaignDirectory, PlanRecord), Error> {
         let record = PlanRecord { system: self.fingerprint(), ..PlanRecord::new(self.plan) };
         let stored = if self.fresh {
             StoredCampaign::Nothing
@@ -193,12 +193,12 @@ impl Campaign<'_> {
         };
         match stored {
             StoredCampaign::Unfinished(directory) => {
-                watcher.note(&format!("resuming {}", directory.root().display()));
+                observer.note(&format!("resuming {}", directory.root().display()));
                 let record = directory.record()?;
                 return Ok((directory, record));
             }
             StoredCampaign::Outdated(directory, stale) => {
-                watcher.note(&format!("{stale}, so {} will not be resumed", directory.root().display()));
+                observer.note(&format!("{stale}, so {} will not be resumed", directory.root().display()));
             }
             StoredCampaign::Nothing => {}
         }
@@ -209,7 +209,7 @@ impl Campaign<'_> {
             None => many(self.order.len(), "run"),
         };
         let cells = many(self.plan.cells.len(), "cell");
-        watcher.note(&format!("{runs} in {cells}; recording to {}", directory.root().display()));
+        observer.note(&format!("{runs} in {cells}; recording to {}", directory.root().display()));
         Ok((directory, record))
     }
 }
@@ -218,11 +218,11 @@ impl Campaign<'_> {
 fn resume_journal(
     path: &ConfinedPath,
     system: &Fingerprint,
-    watcher: &dyn CampaignObserver,
+    observer: &dyn CampaignObserver,
 ) -> Result<(Journal, JournalState), Error> {
     let (journal, past) = open_journal(path, system).map_err(as_usage)?;
     if let Some(stale) = &past.discarded {
-        watcher.note(&discarded(stale));
+        observer.note(&discarded(stale));
     }
     Ok((journal, past))
 }

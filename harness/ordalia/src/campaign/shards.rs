@@ -80,24 +80,24 @@ impl Campaign<'_> {
         &self,
         worker: &Worker,
         round: usize,
-        watcher: &dyn CampaignObserver,
+        observer: &dyn CampaignObserver,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<CampaignOutcome, Error> {
         let directory = worker.directory();
         let journal = ConfinedPath::new(&directory).join(format!("journal-{}.jsonl", round + 1));
-        let (journal, past) = resume_journal(&journal, worker.system(), watcher)?;
+        let (journal, past) = resume_journal(&journal, worker.system(), observer)?;
         let runs = many(self.order.len(), "run");
         let done = past.done.len();
-        watcher.note(&format!(
+        observer.note(&format!(
             "shard {}: {runs}, {done} already done; working in {}",
             worker.shard(),
             directory.display()
         ));
         // Storing a run costs more than simulating it, so the shards share the limit.
         let kept = KEPT_PER_CELL.div_ceil(worker.shard().count());
-        let executor = LocalExecutor::new(self, watcher, interrupted.clone()).storing(directory, kept);
+        let executor = LocalExecutor::new(self, observer, interrupted.clone()).storing(directory, kept);
         let stop = || *interrupted.borrow();
-        let work = CampaignRunner { plan: self.plan, executor: &executor, watcher, stop: &stop };
+        let work = CampaignRunner { plan: self.plan, executor: &executor, watcher: observer, stop: &stop };
         Ok(work.run(&self.order, journal, &past, self.limits)?)
     }
 

@@ -40,7 +40,7 @@ pub trait Simulator: Debug + Sync {
         settings: &SimSettings,
         name: &str,
         workload: &dyn Workload,
-        watch: RecordingOptions,
+        recording: RecordingOptions,
     ) -> anyhow::Result<SimRun>;
 
     /// If [`simulate`](Self::simulate) spawned this process for this target and one of the catalog's
@@ -76,9 +76,9 @@ impl Simulator for NodeSimulator {
         settings: &SimSettings,
         _: &str,
         workload: &dyn Workload,
-        watch: RecordingOptions,
+        recording: RecordingOptions,
     ) -> anyhow::Result<SimRun> {
-        Ok((self.0)(settings, workload, watch))
+        Ok((self.0)(settings, workload, recording))
     }
 }
 

@@ -11,7 +11,7 @@ pub struct HistoryCheckResult {
     /// The judgements from all checkers, which identify events as the input file does.
     pub verdict: TestVerdict,
     /// What was checked.
-    pub subject: CheckedHistoryKind,
+    pub kind: CheckedHistoryKind,
     /// How the file was read, with the notices about that. The events are not kept.
     pub source: LoadedHistory,
 }

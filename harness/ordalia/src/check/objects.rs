@@ -126,11 +126,7 @@ pub fn judge(
     if has_report && let Loaded::Listed(history) = history {
         report::write(catalog, check, test, history, &source, &verdict)?;
     }
-    Ok(HistoryCheckResult {
-        verdict,
-        subject: CheckedHistoryKind::Objects(outcomes),
-        source: source.recorded,
-    })
+    Ok(HistoryCheckResult { verdict, kind: CheckedHistoryKind::Objects(outcomes), source: source.recorded })
 }
 
 impl<'a> Checks<'a> {
@@ -340,17 +336,17 @@ impl<'a> Checks<'a> {
         &self,
         history: &Loaded,
         numbering: &EventNumbering,
-        examination: &mut LinearizabilityAnalysis,
+        analysis: &mut LinearizabilityAnalysis,
     ) -> Result<(), Error> {
         let Some((model, checker)) = &self.linearizable else { return Ok(()) };
         let checker = checker.as_ref();
         let check = self.check;
         let initial = self.initial;
-        let judgement = &mut examination.judgement;
+        let judgement = &mut analysis.judgement;
 
         // If the operations do not fit the model, suggest other models.
         if judgement.valid == Verdict::Unknown
-            && examination.keys.is_empty()
+            && analysis.keys.is_empty()
             && checker.fits(history.operations()).is_err()
         {
             let names = choice::other_models(model, history.operations());
@@ -375,7 +371,7 @@ impl<'a> Checks<'a> {
 
         // The history is packed only if no file is to be written.
         let Loaded::Listed(history) = history else { return Ok(()) };
-        let checked = CheckedHistory { model, initial, checker, history, found: examination, check };
+        let checked = CheckedHistory { model, initial, checker, history, found: analysis, check };
         checked.write()?;
         if let Some(path) = &check.html {
             // If the report takes `path`, the timeline goes to a file beside it and links back to the report.
@@ -386,7 +382,7 @@ impl<'a> Checks<'a> {
             } else {
                 (path.as_path(), None)
             };
-            timeline::write(place, &check.file, checker, history, numbering, examination, &hints)?;
+            timeline::write(place, &check.file, checker, history, numbering, analysis, &hints)?;
         }
         Ok(())
     }

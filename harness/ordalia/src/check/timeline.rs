@@ -18,11 +18,11 @@ pub fn write(
     checker: &dyn LinearizabilityChecker,
     history: &History,
     numbering: &EventNumbering,
-    examination: &LinearizabilityAnalysis,
+    analysis: &LinearizabilityAnalysis,
     hints: &[String],
 ) -> anyhow::Result<()> {
-    let mut visualization = checker.visualize(history, examination);
-    if let Some(failed) = examination.first_failure(history)
+    let mut visualization = checker.visualize(history, analysis);
+    if let Some(failed) = analysis.first_failure(history)
         && let Some(shrunk) = checker.shrink(history, failed, &Budget::default())
     {
         visualization.mark(&shrunk);

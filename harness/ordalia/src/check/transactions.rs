@@ -93,11 +93,11 @@ pub fn judge(
         test.compare(check.level_name.is_none() && check.model.is_none(), &mut verdict, &mut source);
     }
 
-    let subject = CheckedHistoryKind::Transactions {
+    let kind = CheckedHistoryKind::Transactions {
         has_invocations: history.has_invocations,
         has_sessions: history.has_sessions,
     };
-    Ok(HistoryCheckResult { verdict, subject, source: source.recorded })
+    Ok(HistoryCheckResult { verdict, kind, source: source.recorded })
 }
 
 /// Reports that only a level without real time was analysed. If the user requested a level explicitly, the judgement

@@ -37,7 +37,7 @@ pub fn as_unknown(failure: Error) -> Result<HistoryCheckResult, Error> {
     let verdict = TestVerdict::compose([(IsolationChecker::NAME.to_owned(), judgement)].into());
     Ok(HistoryCheckResult {
         verdict,
-        subject: CheckedHistoryKind::Unsupported,
+        kind: CheckedHistoryKind::Unsupported,
         source: LoadedHistory::default(),
     })
 }

@@ -132,12 +132,12 @@ fn samples_faults(plan: &TestPlan, sides: &[Side], clusters: &[Cluster], notes: 
         return plan.randomize;
     }
     let target = sides[0].plan(plan).target;
-    let first = &clusters[0].subject;
-    let are_alike = sides.iter().zip(clusters).all(|(side, Cluster { subject, .. })| {
+    let first = &clusters[0].under_test;
+    let are_alike = sides.iter().zip(clusters).all(|(side, Cluster { under_test: cluster, .. })| {
         side.plan(plan).target == target
-            && subject.groups == first.groups
-            && subject.triggers == first.triggers
-            && subject.byzantine_nodes == first.byzantine_nodes
+            && cluster.groups == first.groups
+            && cluster.triggers == first.triggers
+            && cluster.byzantine_nodes == first.byzantine_nodes
     });
     if !are_alike {
         let note = "The sides have different targets or clusters, so they get the default faults of `run` instead \
@@ -238,7 +238,7 @@ fn caveats(plan: &TestPlan, clusters: &[Cluster]) -> Vec<String> {
                 .to_owned(),
         );
     }
-    let groups = Vec::from_iter(clusters.iter().map(|cluster| &cluster.subject.groups));
+    let groups = Vec::from_iter(clusters.iter().map(|cluster| &cluster.under_test.groups));
     if groups.iter().any(|own| *own != groups[0]) && groups.iter().any(|own| own.len() > 1) {
         notes.push(
             "The sides have different node groups, so the same fault may affect nodes with different \

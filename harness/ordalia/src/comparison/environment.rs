@@ -61,8 +61,8 @@ impl SimEnvironment {
                 .to_owned();
         };
         let range = |latency: Latency| {
-            let min_ms = latency.least_ns as f64 / 1e6;
-            let max_ms = (latency.least_ns + latency.spread_ns) as f64 / 1e6;
+            let min_ms = latency.min_ns as f64 / 1e6;
+            let max_ms = (latency.min_ns + latency.spread_ns) as f64 / 1e6;
             format!("{min_ms} to {max_ms} ms")
         };
         format!(

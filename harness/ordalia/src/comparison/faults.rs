@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_nemesis::{AllowedFaults, FaultKind, Profile, ProfileError, UnsupportedFaultError};
+use ordalia_nemesis::{AllowedFaults, FaultKind, FaultSelection, FaultSelectionError, UnsupportedFaultError};
 
 use crate::Error;
 use crate::run::wrong_faults;
@@ -22,8 +22,8 @@ impl SideFaults<'_> {
     /// Explains why the side does not support a fault even on request. Returns `None` if it does.
     fn refusal(&self, fault: &str) -> Option<String> {
         let side = self.name;
-        Some(match Profile::parse_for(fault, self.scope).err()? {
-            ProfileError::Scope(
+        Some(match FaultSelection::parse_for(fault, self.scope).err()? {
+            FaultSelectionError::Scope(
                 UnsupportedFaultError::Beyond { .. } | UnsupportedFaultError::TooMany { .. },
             ) => {
                 format!("{fault} (violates the assumptions of {side}; see --beyond-assumptions)")
@@ -62,7 +62,7 @@ pub(super) fn select(
     }
     let mut candidates = BTreeSet::new();
     for side in sides {
-        Profile::parse_for(&side.list, side.scope).map_err(|error| wrong_faults(&error))?;
+        FaultSelection::parse_for(&side.list, side.scope).map_err(|error| wrong_faults(&error))?;
         candidates.extend(expand(&side.list, side.scope));
     }
 
@@ -71,7 +71,7 @@ pub(super) fn select(
     for fault in candidates {
         if let Some(why) = sides.iter().find_map(|side| side.objection(&fault)) {
             omitted.push(why);
-        } else if Profile::parse_for(&fault, common).is_err() {
+        } else if FaultSelection::parse_for(&fault, common).is_err() {
             omitted.push(format!("{fault} (defined differently by the sides)"));
         } else {
             kept.insert(fault);
@@ -120,9 +120,11 @@ pub(super) fn limit_sampling(sides: &[SideFaults<'_>], common: &mut AllowedFault
 }
 
 /// Returns the kinds, variants and presets that a list stands for. An invalid list stands for none.
-fn expand(list: &str, scope: &AllowedFaults) -> BTreeSet<String> {
-    match Profile::parse_for(list, scope) {
-        Ok(profile) if !profile.is_none() => profile.to_string().split(',').map(str::to_owned).collect(),
+fn expand(list: &str, allowed: &AllowedFaults) -> BTreeSet<String> {
+    match FaultSelection::parse_for(list, allowed) {
+        Ok(selection) if !selection.is_none() => {
+            selection.to_string().split(',').map(str::to_owned).collect()
+        }
         _ => BTreeSet::new(),
     }
 }
@@ -133,7 +135,7 @@ fn check_supported(sides: &[SideFaults<'_>], common: &AllowedFaults) -> Result<(
     for fault in sides[0].list.split(',').map(str::trim).filter(|fault| !fault.is_empty()) {
         // A name that no side knows gets a better message when the list is parsed.
         let is_unknown = |side: &SideFaults<'_>| {
-            matches!(Profile::parse_for(fault, side.scope), Err(ProfileError::Unknown { .. }))
+            matches!(FaultSelection::parse_for(fault, side.scope), Err(FaultSelectionError::Unknown { .. }))
         };
         if !sides.iter().all(is_unknown) {
             refused.extend(sides.iter().find_map(|side| side.refusal(fault)));

@@ -14,7 +14,7 @@ pub(crate) struct Cluster {
     /// The supported faults.
     pub scope: AllowedFaults,
     /// The topology, with the election timeout and the number of Byzantine nodes that the target declares.
-    pub subject: ClusterUnderTest,
+    pub under_test: ClusterUnderTest,
     /// True if a target file describes the system, which may then have a leader that Ordalia cannot see.
     pub is_external: bool,
     /// True if a custom workload, model or checker sees the values.
@@ -29,7 +29,7 @@ impl Cluster {
         let scope = scope::real(target, default_nodes.max(nodes), plan);
         let info = target.info();
         let groups = target.layout().groups(nodes);
-        let subject = ClusterUnderTest {
+        let cluster = ClusterUnderTest {
             within_first: has_inner_links(target, &groups, nodes),
             groups,
             triggers: info.triggers(),
@@ -37,21 +37,27 @@ impl Cluster {
             byzantine_nodes: scope.byzantine_nodes(nodes),
         };
         let is_external = target.probes().is_some();
-        Self { scope, subject, is_external, has_programs: !info.programs.is_empty(), note: info.note }
+        Self {
+            scope,
+            under_test: cluster,
+            is_external,
+            has_programs: !info.programs.is_empty(),
+            note: info.note,
+        }
     }
 
     /// Describes `nodes` simulated nodes of a built-in target.
     pub fn simulated(entry: &TargetEntry, nodes: u16, plan: &TestPlan) -> Self {
         let scope = scope::simulated(entry, plan);
         let model = (entry.topology.fault_model)(&plan.options);
-        let subject = ClusterUnderTest {
+        let cluster = ClusterUnderTest {
             within_first: true,
             groups: (entry.topology.groups)(nodes, &plan.options),
             triggers: model.triggers.iter().map(|trigger| trigger.name.to_owned()).collect(),
             election_timeout: model.election_timeout,
             byzantine_nodes: scope.byzantine_nodes(nodes),
         };
-        Self { scope, subject, is_external: false, has_programs: false, note: None }
+        Self { scope, under_test: cluster, is_external: false, has_programs: false, note: None }
     }
 
     /// Returns what one or more clusters of `nodes` nodes have in common. If their groups differ, all nodes form one group.
@@ -61,18 +67,18 @@ impl Cluster {
             common.scope =
                 AllowedFaults::common(&Vec::from_iter(clusters.iter().map(|cluster| &cluster.scope)));
         }
-        let subject = &mut common.subject;
-        if clusters.iter().any(|cluster| cluster.subject.groups != subject.groups) {
+        let under_test = &mut common.under_test;
+        if clusters.iter().any(|cluster| cluster.under_test.groups != under_test.groups) {
             let have_leaders =
-                clusters.iter().all(|cluster| !NodeGroup::electing(&cluster.subject.groups).is_empty());
-            subject.groups =
+                clusters.iter().all(|cluster| !NodeGroup::electing(&cluster.under_test.groups).is_empty());
+            under_test.groups =
                 if have_leaders { NodeGroup::all_electing(nodes) } else { NodeGroup::all_leaderless(nodes) };
         }
         for other in &clusters[1..] {
-            subject.within_first |= other.subject.within_first;
-            subject.triggers.retain(|trigger| other.subject.triggers.contains(trigger));
-            subject.election_timeout = subject.election_timeout.max(other.subject.election_timeout);
-            subject.byzantine_nodes = subject.byzantine_nodes.min(other.subject.byzantine_nodes);
+            under_test.within_first |= other.under_test.within_first;
+            under_test.triggers.retain(|trigger| other.under_test.triggers.contains(trigger));
+            under_test.election_timeout = under_test.election_timeout.max(other.under_test.election_timeout);
+            under_test.byzantine_nodes = under_test.byzantine_nodes.min(other.under_test.byzantine_nodes);
             common.is_external |= other.is_external;
             common.has_programs |= other.has_programs;
         }

@@ -6,7 +6,9 @@ use std::ops::Range;
 use std::time::Duration;
 
 use ordalia_history::verdict::text::many;
-use ordalia_nemesis::{ClusterUnderTest, GuaranteedFaults, PossibleLeader, Profile, Schedule, needed_ms};
+use ordalia_nemesis::{
+    ClusterUnderTest, FaultSelection, GuaranteedFaults, PossibleLeader, Schedule, needed_ms,
+};
 use ordalia_node::NodeGroup;
 use ordalia_store::plan::{Mode, Rate, TestPlan, ValueSize, span};
 
@@ -74,59 +76,64 @@ pub(crate) fn is_replicated(groups: &[NodeGroup], is_external: bool) -> bool {
 }
 
 /// Gives a profile the times of a plan.
-pub(crate) fn timed_profile(profile: Profile, plan: &TestPlan) -> Profile {
-    let pace = plan.pace();
+pub(crate) fn timed_selection(selection: FaultSelection, plan: &TestPlan) -> FaultSelection {
+    let timing = plan.system_timing();
     // The tests of a search are short, and a quick built-in target has most of the full agenda by chance.
     let agenda = if plan.mode == Mode::Sim {
         GuaranteedFaults::Required
-    } else if plan.randomize || pace.is_none() {
+    } else if plan.randomize || timing.is_none() {
         GuaranteedFaults::Brief
     } else {
         GuaranteedFaults::Full
     };
-    Profile {
+    FaultSelection {
         interval_ms: span::in_ms(plan.real_fault_interval()),
         fixed_ms: plan.fault_duration.map(span::in_ms),
-        pace,
+        timing,
         agenda,
         is_randomized: plan.randomize,
-        ..profile
+        ..selection
     }
 }
 
 /// The time limit of the plan, or else the time that its faults need.
-pub(crate) fn time_limit(plan: &TestPlan, subject: &ClusterUnderTest, profile: &Profile) -> Duration {
-    let is_fitted = profile.pace.is_some() || profile.fixed_ms.is_some();
+pub(crate) fn time_limit(
+    plan: &TestPlan,
+    cluster: &ClusterUnderTest,
+    selection: &FaultSelection,
+) -> Duration {
+    let is_fitted = selection.timing.is_some() || selection.fixed_ms.is_some();
     if plan.time_limit.is_some() || !is_fitted {
         return plan.time_limit();
     }
     let shortest = if plan.randomize { RANDOMIZED_TIME_LIMIT } else { plan.time_limit() };
-    let pace = profile.pace.clone().unwrap_or_default();
-    let needed = needed_ms(subject, profile);
+    let timing = selection.timing.clone().unwrap_or_default();
+    let needed = needed_ms(cluster, selection);
     let mut needed_ms = needed.agenda_ms;
-    if pace.timeouts_ms.is_empty() && profile.fixed_ms.is_none() {
+    if timing.timeouts_ms.is_empty() && selection.fixed_ms.is_none() {
         let longest_ms = LONG_TEST_MS.max(needed.failover_ms.unwrap_or(u64::MAX).saturating_mul(4));
         needed_ms = needed_ms.min(longest_ms.max(needed.required_ms.saturating_mul(5) / 4));
     }
-    let has_room = profile.fixed_ms.is_none() && (profile.is_hurried() || needed_ms >= SPACIOUS_AGENDA_MS);
-    if profile.agenda == GuaranteedFaults::Brief && !has_room {
+    let has_room =
+        selection.fixed_ms.is_none() && (selection.is_hurried() || needed_ms >= SPACIOUS_AGENDA_MS);
+    if selection.agenda == GuaranteedFaults::Brief && !has_room {
         // A brief agenda may be empty, and it is followed by at least one random fault.
-        needed_ms += profile.fixed_ms.unwrap_or(pace.long_fault_ms() / 2) + pace.planned_recovery_ms();
+        needed_ms += selection.fixed_ms.unwrap_or(timing.long_fault_ms() / 2) + timing.planned_recovery_ms();
         needed_ms = needed_ms.saturating_mul(10) / 9;
     }
     let mut limit = shortest.max(Duration::from_secs(needed_ms.div_ceil(1_000)));
     if let Some(sustained) = plan.sustained_rate {
         limit = limit.max(Duration::from_secs(MIN_RESPONSES / sustained.max(2)));
     }
-    if !profile.presets.is_empty() {
+    if !selection.presets.is_empty() {
         limit =
-            limit.max(subject.election_timeout.unwrap_or_default().saturating_mul(PRESET_ELECTION_TIMEOUTS));
-        let bouts = subject
+            limit.max(cluster.election_timeout.unwrap_or_default().saturating_mul(PRESET_ELECTION_TIMEOUTS));
+        let bouts = cluster
             .election_timeout
             .unwrap_or_default()
             .saturating_mul(MIX_ELECTION_TIMEOUTS)
             .min(MAX_MIX_TIME);
-        limit = limit.max(whole_seconds(bouts.saturating_add(Duration::from_millis(pace.first_write_ms))));
+        limit = limit.max(whole_seconds(bouts.saturating_add(Duration::from_millis(timing.first_write_ms))));
     }
     limit
 }
@@ -137,12 +144,12 @@ pub(crate) fn time_limit(plan: &TestPlan, subject: &ClusterUnderTest, profile: &
 /// Fails with the time that is needed.
 pub(crate) fn check_time_limit(
     plan: &TestPlan,
-    subject: &ClusterUnderTest,
-    profile: &Profile,
+    cluster: &ClusterUnderTest,
+    selection: &FaultSelection,
 ) -> Result<(), Error> {
-    check_failover_time(plan, subject, profile)?;
+    check_failover_time(plan, cluster, selection)?;
     let (Some(limit), Some(first_write)) = (plan.time_limit, plan.first_write_time) else { return Ok(()) };
-    if first_write < limit || profile.all_kinds().is_empty() {
+    if first_write < limit || selection.all_kinds().is_empty() {
         return Ok(());
     }
     let why = format!(
@@ -150,30 +157,34 @@ pub(crate) fn check_time_limit(
          no fault could put data at risk; use --time-limit {} (the default)",
         span::text(limit),
         span::text(first_write),
-        span::text(time_limit(&TestPlan { time_limit: None, ..plan.clone() }, subject, profile)),
+        span::text(time_limit(&TestPlan { time_limit: None, ..plan.clone() }, cluster, selection)),
     );
     Err(Error::setting("time-limit", why))
 }
 
-fn check_failover_time(plan: &TestPlan, subject: &ClusterUnderTest, profile: &Profile) -> Result<(), Error> {
+fn check_failover_time(
+    plan: &TestPlan,
+    cluster: &ClusterUnderTest,
+    selection: &FaultSelection,
+) -> Result<(), Error> {
     let (Some(limit), Some(failover)) =
         (plan.time_limit, plan.failover_time.and_then(|failover| failover.time()))
     else {
         return Ok(());
     };
     // Without a known leader, a system that continues within a second is taken to have no failover to wait for.
-    let has_leader = subject.groups.iter().any(|group| group.elects);
+    let has_leader = cluster.groups.iter().any(|group| group.elects);
     if plan.fault_duration.is_some()
-        || profile.is_sampled
+        || selection.is_sampled
         || (!has_leader && failover <= Duration::from_secs(1))
     {
         return Ok(());
     }
-    let needed = needed_ms(subject, profile);
+    let needed = needed_ms(cluster, selection);
     let Some(failover_ms) = needed.failover_ms else { return Ok(()) };
 
     // Each further suspect takes at least one more failover time.
-    let suspects = PossibleLeader::all(&subject.groups, None).len() as u64;
+    let suspects = PossibleLeader::all(&cluster.groups, None).len() as u64;
     let minimum_ms =
         failover_ms.saturating_add(span::in_ms(failover).saturating_mul(suspects.saturating_sub(1)));
     if minimum_ms <= span::in_ms(limit) {
@@ -191,7 +202,7 @@ fn check_failover_time(plan: &TestPlan, subject: &ClusterUnderTest, profile: &Pr
         span::text(limit),
         span::text(failover),
         span::text(whole_seconds(Duration::from_millis(required_ms))),
-        span::text(time_limit(&TestPlan { time_limit: None, ..plan.clone() }, subject, profile)),
+        span::text(time_limit(&TestPlan { time_limit: None, ..plan.clone() }, cluster, selection)),
     );
     Err(Error::setting("time-limit", why))
 }
@@ -202,12 +213,12 @@ fn check_failover_time(plan: &TestPlan, subject: &ClusterUnderTest, profile: &Pr
 /// Fails if a fault is not possible in the cluster, or does not fit into the load.
 pub(crate) fn check_complete(
     plan: &TestPlan,
-    subject: &ClusterUnderTest,
-    profile: &Profile,
+    cluster: &ClusterUnderTest,
+    selection: &FaultSelection,
     schedule: &Schedule,
 ) -> Result<(), Error> {
     let missing = schedule.missing_faults();
-    if let Some(fault) = missing.iter().find(|fault| !profile.is_possible(fault.kind, subject)) {
+    if let Some(fault) = missing.iter().find(|fault| !selection.is_possible(fault.kind, cluster)) {
         let nodes = many(schedule.nodes, "node");
         return Err(Error::setting(
             "faults",
@@ -218,7 +229,7 @@ pub(crate) fn check_complete(
         return Ok(());
     }
     let names = Vec::from_iter(missing.iter().map(ToString::to_string)).join(", ");
-    let required = whole_seconds(Duration::from_millis(needed_ms(subject, profile).required_ms));
+    let required = whole_seconds(Duration::from_millis(needed_ms(cluster, selection).required_ms));
     let why = format!(
         "a load phase of {} is too short to fit all requested faults, and leaves no room for {names}; \
          use --time-limit {}, or fewer --faults",
@@ -233,21 +244,21 @@ pub(crate) fn check_complete(
 pub(crate) fn tail_ms(plan: &TestPlan, schedule: &Schedule) -> u64 {
     // The tests of a search are short, so a full tail would take a large share of its time.
     let tail_ms = if plan.randomize { TAIL_MS / 4 } else { TAIL_MS };
-    match plan.pace() {
-        Some(pace) if !schedule.faults.is_empty() => pace.planned_recovery_ms().saturating_add(tail_ms),
+    match plan.system_timing() {
+        Some(timing) if !schedule.faults.is_empty() => timing.planned_recovery_ms().saturating_add(tail_ms),
         _ => span::in_ms(plan.time_limit()).saturating_sub(schedule.end_ms()).max(1),
     }
 }
 
 /// Lets the load end soon after the last step of a script, and returns a time limit that no step can reach.
 pub(crate) fn fit_script(plan: &TestPlan, schedule: &mut Schedule) -> Duration {
-    let pace = plan.pace().unwrap_or_default();
-    let tail_ms = pace.planned_recovery_ms().saturating_add(TAIL_MS);
+    let timing = plan.system_timing().unwrap_or_default();
+    let tail_ms = timing.planned_recovery_ms().saturating_add(TAIL_MS);
     schedule.tail_ms = Some(tail_ms);
 
     // A step that restarts nodes ends only when they are ready, so each wait may take as long as a recovery.
     let waits = schedule.faults.iter().filter(|timed| timed.wait.is_some()).count() as u64;
-    let waits_ms = waits.saturating_mul(pace.wait_limit_ms());
+    let waits_ms = waits.saturating_mul(timing.wait_limit_ms());
     let limit_ms = schedule.end_ms().saturating_add(tail_ms).saturating_add(waits_ms);
     Duration::from_secs(limit_ms.div_ceil(1_000))
 }
@@ -283,9 +294,9 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
         let limit = rate_for_values(size.max, plan.time_limit());
         plan.rate = Some(Rate(Some(plan.real_rate().0.unwrap_or(f64::MAX).min(limit))));
     }
-    let Some(pace) = plan.pace() else { return };
-    let failover = Duration::from_millis(pace.failover_ms.unwrap_or(0));
-    let recovery = Duration::from_millis(pace.recovery_ms);
+    let Some(timing) = plan.system_timing() else { return };
+    let failover = Duration::from_millis(timing.failover_ms.unwrap_or(0));
+    let recovery = Duration::from_millis(timing.recovery_ms);
 
     if given.rate.is_none() {
         let mut rate = plan.real_rate().0.unwrap_or(f64::MAX);
@@ -308,8 +319,8 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
             plan.real_client_timeout().max(Duration::from_millis(shortest_ms.next_multiple_of(100)));
         plan.client_timeout = Some(timeout);
 
-        let longest_timeout_ms = pace.timeouts_ms.iter().copied().max().unwrap_or(0);
-        let longest_ms = pace.long_fault_ms().max(longest_timeout_ms.saturating_mul(2));
+        let longest_timeout_ms = timing.timeouts_ms.iter().copied().max().unwrap_or(0);
+        let longest_ms = timing.long_fault_ms().max(longest_timeout_ms.saturating_mul(2));
         let fault = plan.fault_duration.unwrap_or(Duration::from_millis(longest_ms));
         let patience =
             fault.saturating_add(recovery.saturating_mul(2)).saturating_add(timeout.saturating_mul(5));
@@ -317,7 +328,7 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
     }
 
     // A short load may end before the first write, and then the final phase has to wait for it.
-    let first_write = Duration::from_millis(pace.first_write_ms);
+    let first_write = Duration::from_millis(timing.first_write_ms);
     let outage = failover.saturating_add(recovery).saturating_mul(3).max(first_write.saturating_mul(2));
     let liveness = min_liveness(plan).max(outage);
     if plan.liveness.is_none() {
@@ -335,7 +346,7 @@ pub(crate) fn rate_for_values(size: u64, time_limit: Duration) -> f64 {
 fn deterministic_rate_limit(plan: &TestPlan) -> f64 {
     let highest = if plan.randomize { DETERMINISTIC_SEARCH_RATE } else { DETERMINISTIC_RATE };
     // A calibration has no timing yet, and ends long before its time limit. At a lower rate, it would overestimate all times.
-    if plan.pace().is_none() {
+    if plan.system_timing().is_none() {
         return highest;
     }
     let affordable = DETERMINISTIC_OPERATIONS / plan.time_limit().as_secs_f64();
@@ -395,8 +406,8 @@ mod tests {
     }
 
     fn check(plan: &TestPlan) -> Result<(), Error> {
-        let profile = Profile { needs_failover: true, ..Profile::default() };
-        check_time_limit(plan, &ClusterUnderTest::new(3), &timed_profile(profile, plan))
+        let selection = FaultSelection { needs_failover: true, ..FaultSelection::default() };
+        check_time_limit(plan, &ClusterUnderTest::new(3), &timed_selection(selection, plan))
     }
 
     #[test]
@@ -414,23 +425,24 @@ mod tests {
     #[test]
     fn a_very_slow_system_gets_the_time_for_enough_answers() {
         let plan = slow_system(&[("failover-time", "1s"), ("recovery-time", "1s"), ("sustained-rate", "3")]);
-        let limit = time_limit(&plan, &ClusterUnderTest::new(3), &timed_profile(Profile::default(), &plan));
+        let limit =
+            time_limit(&plan, &ClusterUnderTest::new(3), &timed_selection(FaultSelection::default(), &plan));
         assert_eq!(limit, Duration::from_secs(100));
     }
 
     #[test]
     fn a_long_agenda_gets_no_extra_time_for_random_faults() {
         let plan = TestPlan { randomize: true, ..slow_system(&[]) };
-        let profile = timed_profile(Profile::parse("kill,partition").unwrap(), &plan);
-        let subject = ClusterUnderTest::new(3);
-        let agenda = Duration::from_millis(needed_ms(&subject, &profile).agenda_ms);
-        assert_eq!(time_limit(&plan, &subject, &profile), whole_seconds(agenda));
+        let selection = timed_selection(FaultSelection::parse("kill,partition").unwrap(), &plan);
+        let cluster = ClusterUnderTest::new(3);
+        let agenda = Duration::from_millis(needed_ms(&cluster, &selection).agenda_ms);
+        assert_eq!(time_limit(&plan, &cluster, &selection), whole_seconds(agenda));
     }
 
     #[test]
     fn patient_clients_outlast_the_longest_fault_and_the_recovery() {
         let plan = fitted(&slow_system(&[]));
-        let longest_ms = plan.pace().unwrap().long_fault_ms();
+        let longest_ms = plan.system_timing().unwrap().long_fault_ms();
         assert!(plan.long_timeout.unwrap() > Duration::from_millis(longest_ms + 10_000));
     }
 

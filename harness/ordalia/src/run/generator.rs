@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use ordalia_nemesis::{ClusterUnderTest, FaultKind, Profile, ProfileError, Schedule};
+use ordalia_nemesis::{ClusterUnderTest, FaultKind, FaultSelection, FaultSelectionError, Schedule};
 use ordalia_node::NodeGroup;
 use ordalia_store::plan::{Concurrency, FailoverExpectation, Mode, TestPlan};
 
@@ -88,15 +88,15 @@ impl Generator<'_> {
     /// Fills in the faults and the time limit of a plan, and generates its schedule.
     fn fit_and_generate(&self, plan: &mut TestPlan) -> Result<Schedule, Error> {
         let seed = plan.seeds.get(0).unwrap_or_default();
-        let subject = self.subject(plan);
+        let cluster = self.under_test(plan);
         if plan.faults.is_none() {
             plan.faults = Some(self.default_faults(plan));
         }
-        let profile = self.profile(plan, &subject).map_err(|error| self.with_note(error))?;
-        fitting::check_time_limit(plan, &subject, &profile)?;
+        let selection = self.selection(plan, &cluster).map_err(|error| self.with_note(error))?;
+        fitting::check_time_limit(plan, &cluster, &selection)?;
 
         let has_explicit_limit = plan.time_limit.is_some();
-        plan.time_limit = Some(fitting::time_limit(plan, &subject, &profile));
+        plan.time_limit = Some(fitting::time_limit(plan, &cluster, &selection));
         let mut schedule = self.generate(plan, seed).map_err(|error| self.with_note(error))?;
         if !has_explicit_limit {
             schedule.tail_ms = Some(fitting::tail_ms(plan, &schedule));
@@ -106,35 +106,36 @@ impl Generator<'_> {
 
     /// Generates the schedule of a seed with the faults of a plan.
     pub fn generate(&self, plan: &TestPlan, seed: u64) -> Result<Schedule, Error> {
-        let subject = self.subject(plan);
-        let profile = self.profile(plan, &subject)?;
-        Ok(self.cluster.scope.fit(random_schedule(plan, seed, &subject, &profile)?))
+        let cluster = self.under_test(plan);
+        let selection = self.selection(plan, &cluster)?;
+        Ok(self.cluster.scope.fit(random_schedule(plan, seed, &cluster, &selection)?))
     }
 
     /// The faults of a test without `--faults`. Each is required, so those that are not possible in this cluster are left out.
     pub fn default_faults(&self, plan: &TestPlan) -> String {
-        let subject = &self.subject(plan);
+        let cluster = &self.under_test(plan);
         let mut scope = self.cluster.scope.clone();
         scope.claimed.retain(|kind| {
-            let alone = Profile::parse_for(kind.name(), &self.cluster.scope);
+            let alone = FaultSelection::parse_for(kind.name(), &self.cluster.scope);
             !(plan.direct && kind.is_of_links())
-                && alone.is_ok_and(|profile| profile.is_possible(*kind, subject))
+                && alone.is_ok_and(|selection| selection.is_possible(*kind, cluster))
         });
-        Profile::usual(&scope)
+        FaultSelection::usual(&scope)
     }
 
     /// Parses the faults of the plan, and checks that the target supports them.
-    fn profile(&self, plan: &TestPlan, subject: &ClusterUnderTest) -> Result<Profile, Error> {
-        let usage = |error: ProfileError| match error {
-            ProfileError::Scope(_) => {
+    fn selection(&self, plan: &TestPlan, cluster: &ClusterUnderTest) -> Result<FaultSelection, Error> {
+        let usage = |error: FaultSelectionError| match error {
+            FaultSelectionError::Scope(_) => {
                 let names: Vec<_> = self.cluster.scope.claimed.iter().map(|kind| kind.name()).collect();
                 Error::setting("faults", format!("{error}; {} supports: {}", plan.target, names.join(", ")))
             }
             _ => wrong_faults(&error),
         };
-        let mut profile = Profile::parse_for(plan.faults.as_deref().unwrap_or("none"), &self.cluster.scope)
-            .map_err(usage)?;
-        if let Some(scope) = &mut profile.mix_scope {
+        let mut selection =
+            FaultSelection::parse_for(plan.faults.as_deref().unwrap_or("none"), &self.cluster.scope)
+                .map_err(usage)?;
+        if let Some(scope) = &mut selection.mix_scope {
             scope.claimed.retain(|kind| !(plan.direct && kind.is_of_links()));
         }
 
@@ -143,17 +144,20 @@ impl Generator<'_> {
         let is_left_to_others = self.is_sampled
             && self.cluster.scope.claimed.contains(&FaultKind::Partition)
             && !plan.direct
-            && !profile.kinds.contains_key(&FaultKind::Partition);
-        let has_leader = !NodeGroup::electing(&subject.groups).is_empty();
+            && !selection.kinds.contains_key(&FaultKind::Partition);
+        let has_leader = !NodeGroup::electing(&cluster.groups).is_empty();
         let needs_failover = plan.failover_time != Some(FailoverExpectation::Never)
-            && fitting::is_replicated(&subject.groups, self.cluster.is_external)
+            && fitting::is_replicated(&cluster.groups, self.cluster.is_external)
             && (has_leader || !is_left_to_others);
-        Ok(fitting::timed_profile(Profile { is_sampled: self.is_sampled, needs_failover, ..profile }, plan))
+        Ok(fitting::timed_selection(
+            FaultSelection { is_sampled: self.is_sampled, needs_failover, ..selection },
+            plan,
+        ))
     }
 
     /// The cluster of a plan, as the generator of faults sees it.
-    fn subject(&self, plan: &TestPlan) -> ClusterUnderTest {
-        let declared = self.cluster.subject.clone();
+    fn under_test(&self, plan: &TestPlan) -> ClusterUnderTest {
+        let declared = self.cluster.under_test.clone();
         // Presets are checked before the calibration has measured the real timeout.
         let is_uncalibrated = self.cluster.is_external && plan.failover_time.is_none();
         let assumed_timeout = is_uncalibrated.then_some(ASSUMED_ELECTION_TIMEOUT);

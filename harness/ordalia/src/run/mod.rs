@@ -36,7 +36,7 @@ pub use keep::{StoredSimRun, keep, repeat_command};
 use ordalia_history::verdict::text::{bytes, many};
 #[cfg(feature = "real")]
 use ordalia_nemesis::{ClusterUnderTest, Schedule, generate_for};
-use ordalia_nemesis::{Profile, ProfileError};
+use ordalia_nemesis::{FaultSelection, FaultSelectionError};
 use ordalia_store::plan::{TestPlan, span, unknown};
 #[cfg(feature = "real")]
 pub use real::{RealTest, judge_run};
@@ -61,9 +61,9 @@ pub use stored::{INTERACTIVE, command_for_file, info_of, plan_of, read_info, rep
 use crate::Error;
 
 /// The error for a wrong list of faults.
-pub(crate) fn wrong_faults(error: &ProfileError) -> Error {
+pub(crate) fn wrong_faults(error: &FaultSelectionError) -> Error {
     let why = match error {
-        ProfileError::Unknown { name, known } => {
+        FaultSelectionError::Unknown { name, known } => {
             unknown("fault", name, ["none"].into_iter().chain(known.iter().map(String::as_str)))
         }
         _ => error.to_string(),
@@ -78,18 +78,18 @@ const MAX_SCHEDULE: u64 = 100_000_000;
 ///
 /// # Errors
 /// Fails if the schedule would be larger than 100 MB.
-pub(crate) fn check_length(plan: &TestPlan, nodes: usize, profile: &Profile) -> Result<(), Error> {
-    if profile.is_none() {
+pub(crate) fn check_length(plan: &TestPlan, nodes: usize, selection: &FaultSelection) -> Result<(), Error> {
+    if selection.is_none() {
         return Ok(());
     }
     // Presets have about five faults in a second. However short the interval is, faults last at least some ms.
-    let max_interval_ms = if profile.presets.is_empty() { u64::MAX } else { 200 };
+    let max_interval_ms = if selection.presets.is_empty() { u64::MAX } else { 200 };
     let interval_ms = span::in_ms(plan.real_fault_interval()).clamp(10, max_interval_ms);
     let faults = span::in_ms(plan.time_limit()) / interval_ms;
 
     // A fault takes about 100 bytes, and 12 for each link that it names: half of them on average.
     let names_links =
-        !profile.presets.is_empty() || profile.all_kinds().iter().any(|kind| kind.is_of_links());
+        !selection.presets.is_empty() || selection.all_kinds().iter().any(|kind| kind.is_of_links());
     let links = if names_links { (nodes * nodes / 2) as u64 } else { 0 };
     let size = faults.saturating_mul(100 + 12 * links);
     if size <= MAX_SCHEDULE {
@@ -114,53 +114,54 @@ pub(crate) fn check_length(plan: &TestPlan, nodes: usize, profile: &Profile) -> 
 fn random_schedule(
     plan: &TestPlan,
     seed: u64,
-    subject: &ClusterUnderTest,
-    profile: &Profile,
+    cluster: &ClusterUnderTest,
+    selection: &FaultSelection,
 ) -> Result<Schedule, Error> {
-    let plan = &TestPlan { time_limit: Some(fitting::time_limit(plan, subject, profile)), ..plan.clone() };
-    check_length(plan, subject.groups.iter().map(|group| group.nodes.len()).sum(), profile)?;
-    let schedule = generate_for(seed, subject, span::in_ms(plan.time_limit()), profile);
-    if schedule.faults.is_empty() && !profile.is_none() {
-        return Err(impossible_faults(plan, schedule.nodes, profile));
+    let plan = &TestPlan { time_limit: Some(fitting::time_limit(plan, cluster, selection)), ..plan.clone() };
+    check_length(plan, cluster.groups.iter().map(|group| group.nodes.len()).sum(), selection)?;
+    let schedule = generate_for(seed, cluster, span::in_ms(plan.time_limit()), selection);
+    if schedule.faults.is_empty() && !selection.is_none() {
+        return Err(impossible_faults(plan, schedule.nodes, selection));
     }
     // The other faults of a list would hide a mix that has none.
-    let is_combined = profile.presets.len() + profile.kinds.len() + profile.aims.len() > 1;
-    for &preset in profile.presets.iter().filter(|_| is_combined) {
-        if generate_for(seed, subject, span::in_ms(plan.time_limit()), &profile.only(preset))
+    let is_combined = selection.presets.len() + selection.kinds.len() + selection.aims.len() > 1;
+    for &preset in selection.presets.iter().filter(|_| is_combined) {
+        if generate_for(seed, cluster, span::in_ms(plan.time_limit()), &selection.only(preset))
             .faults
             .is_empty()
         {
-            return Err(impossible_mix(plan, schedule.nodes, &profile.only(preset)));
+            return Err(impossible_mix(plan, schedule.nodes, &selection.only(preset)));
         }
     }
-    fitting::check_complete(plan, subject, profile, &schedule)?;
+    fitting::check_complete(plan, cluster, selection, &schedule)?;
     Ok(schedule)
 }
 
 /// Returns the error for a requested mix that is not possible. The profile contains only that mix.
-fn impossible_mix(plan: &TestPlan, nodes: u16, mix: &Profile) -> Error {
+fn impossible_mix(plan: &TestPlan, nodes: u16, mix: &FaultSelection) -> Error {
     impossible_faults(&TestPlan { faults: None, ..plan.clone() }, nodes, mix)
 }
 
 /// Returns the error for a test in which none of the requested faults is possible.
-fn impossible_faults(plan: &TestPlan, nodes: u16, profile: &Profile) -> Error {
-    let faults = plan.faults.clone().unwrap_or_else(|| profile.to_string());
+fn impossible_faults(plan: &TestPlan, nodes: u16, selection: &FaultSelection) -> Error {
+    let faults = plan.faults.clone().unwrap_or_else(|| selection.to_string());
     let nodes = many(nodes, "node");
     let limit = span::text(plan.time_limit());
-    let hint = if profile.fixed_ms.is_some_and(|fixed_ms| fixed_ms + 1_000 > span::in_ms(plan.time_limit())) {
+    let hint = if selection.fixed_ms.is_some_and(|fixed_ms| fixed_ms + 1_000 > span::in_ms(plan.time_limit()))
+    {
         "; the load phase must be longer than --fault-duration"
-    } else if profile.kinds.contains_key(&ordalia_nemesis::FaultKind::Disk) {
+    } else if selection.kinds.contains_key(&ordalia_nemesis::FaultKind::Disk) {
         "; data is corrupted on at most a minority of nodes, unless the target file sets \
          `damaged_nodes` in [disk]"
-    } else if profile.kinds.values().any(|variants| variants.contains("leader")) {
+    } else if selection.kinds.values().any(|variants| variants.contains("leader")) {
         "; the leader variant requires a target that elects a leader, or a [leader] table in the \
          target file"
-    } else if profile.presets.contains(&ordalia_nemesis::Preset::Triggers) {
+    } else if selection.presets.contains(&ordalia_nemesis::Preset::Triggers) {
         "; the triggers preset requires a target that declares triggers, for example in its [triggers] \
          table"
-    } else if profile.presets.contains(&ordalia_nemesis::Preset::Rounds) {
+    } else if selection.presets.contains(&ordalia_nemesis::Preset::Rounds) {
         "; rounds require at least three nodes, and about five times the failover time"
-    } else if !profile.presets.is_empty() {
+    } else if !selection.presets.is_empty() {
         "; most presets require a target that elects a leader, and about ten times its failover time"
     } else {
         ""

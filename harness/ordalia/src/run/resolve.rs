@@ -217,10 +217,10 @@ fn read_schedule(path: &Path, plan: &TestPlan, cluster: Cluster<'_>) -> Result<S
 
     let script = Script::parse(&text, &name).map_err(|why| Error::setting_from("schedule", why))?;
     let (groups, custom) = cluster(plan.nodes.or(script.nodes))?;
-    let subject = ClusterUnderTest { groups, ..ClusterUnderTest::new(1) };
-    let pace = plan.pace().unwrap_or_default();
+    let under_test = ClusterUnderTest { groups, ..ClusterUnderTest::new(1) };
+    let timing = plan.system_timing().unwrap_or_default();
     let seed = plan.seeds.get(0).unwrap_or_default();
-    let schedule = Schedule::from_steps(&script.steps, &subject, &custom, &pace, seed);
+    let schedule = Schedule::from_steps(&script.steps, &under_test, &custom, &timing, seed);
     let mut schedule = schedule.map_err(|error| Error::setting_from("schedule", error))?;
     schedule.leader = script.leader;
     schedule.check().map_err(|error| Error::setting("schedule", format!("{name}: {error}")))?;

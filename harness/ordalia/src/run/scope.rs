@@ -73,8 +73,8 @@ pub(super) fn lacks_packet_queue(info: &TargetInfo, plan: &TestPlan) -> bool {
 ///
 /// # Errors
 /// Fails if a fault is not supported. The message names the first one.
-pub(crate) fn check_schedule(scope: &AllowedFaults, schedule: &Schedule) -> Result<(), Error> {
-    scope.check_schedule(schedule).map_err(|(timed, why)| {
+pub(crate) fn check_schedule(allowed: &AllowedFaults, schedule: &Schedule) -> Result<(), Error> {
+    allowed.check_schedule(schedule).map_err(|(timed, why)| {
         Error::setting("schedule", format!("{} is a {}: {why}", timed.name(), timed.fault.kind()))
     })
 }

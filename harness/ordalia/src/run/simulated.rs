@@ -10,7 +10,7 @@ use ordalia_generator::{ValueSizeSupport, Workload};
 use ordalia_judge::RunVerdict;
 #[cfg(feature = "real")]
 use ordalia_nemesis::AllowedFaults;
-use ordalia_nemesis::{FaultKind, Profile, Schedule, TimedFault};
+use ordalia_nemesis::{FaultKind, FaultSelection, Schedule, TimedFault};
 use ordalia_sim::{RecordingOptions, SimRun, SimSettings, SimStats, Swarm, first_difference};
 use ordalia_store::metrics::{Metrics, RunRecord, metrics};
 use ordalia_store::plan::{Mode, Rate, Seeds, TestPlan, unknown};
@@ -161,16 +161,16 @@ impl SimTest {
         self.with(&settings)
     }
 
-    /// Simulates the test without checking it. `watch` selects what is recorded in addition to the history.
+    /// Simulates the test without checking it. `recording` selects what is recorded in addition to the history.
     ///
     /// # Errors
     /// Fails if the [simulator](crate::catalog::Simulator) of the target fails. Ours never does.
-    pub fn run(&self, watch: RecordingOptions) -> Result<SimRun, Error> {
+    pub fn run(&self, recording: RecordingOptions) -> Result<SimRun, Error> {
         let simulated = self.target.simulator.simulate(
             &self.settings,
             &self.workload.name,
             self.workload().as_ref(),
-            watch,
+            recording,
         );
         let mut run = simulated.with_context(|| format!("seed {}", self.settings.seed))?;
         run.info.workload = self.workload.name.clone();
@@ -213,10 +213,10 @@ impl SimTest {
     /// Fails if the simulator recorded no history.
     pub(crate) fn judged(
         &self,
-        watch: RecordingOptions,
+        recording: RecordingOptions,
         budget: &Budget,
     ) -> Result<(RunVerdict, SimRun, History), Error> {
-        let mut run = self.run(watch)?;
+        let mut run = self.run(recording)?;
         let history = History::new(std::mem::take(&mut run.events))
             .map_err(|error| anyhow::anyhow!("the simulator recorded no history: {error}"))?;
         let verdict = run.judge_history(&history, &self.settings, self.workload().as_ref(), budget);
@@ -290,9 +290,10 @@ impl SimTests {
         }
 
         // The swarm derives each test's settings from its seed.
-        let profile = plan.faults.as_deref().map(|faults| Profile::parse_for(faults, &scope)).transpose();
+        let selection =
+            plan.faults.as_deref().map(|faults| FaultSelection::parse_for(faults, &scope)).transpose();
         let mut swarm = Swarm {
-            profile: profile.map_err(|error| wrong_faults(&error))?,
+            selection: selection.map_err(|error| wrong_faults(&error))?,
             schedule,
             sizes: sizes(&target, nodes, &plan.options)?,
             scope,
@@ -304,7 +305,7 @@ impl SimTests {
 
         // If the suggested faults are not possible, for example in a short test, drop them instead of refusing the test.
         if uses_default_faults && check_faults(&swarm).is_err() {
-            swarm.profile = None;
+            swarm.selection = None;
             swarm.plan.faults = None;
         }
         check_faults(&swarm)?;
@@ -367,15 +368,16 @@ impl SimTests {
         self
     }
 
-    /// Limits the faults to the kinds that `scope` allows, and keeps the target's options at their defaults.
+    /// Limits the faults to the kinds that `allowed` allows, and keeps the target's options at their defaults.
     #[cfg(feature = "real")]
-    pub(crate) fn within(mut self, scope: &AllowedFaults) -> Self {
+    pub(crate) fn within(mut self, allowed: &AllowedFaults) -> Self {
         let swarm = &mut self.swarm;
         swarm.options = &[];
-        swarm.scope.claimed.retain(|kind| scope.claimed.contains(kind));
+        swarm.scope.claimed.retain(|kind| allowed.claimed.contains(kind));
         // The faults that are suggested for a planted bug may be outside the scope.
-        let profile = swarm.plan.faults.as_deref().map(|faults| Profile::parse_for(faults, &swarm.scope));
-        swarm.profile = profile.and_then(Result::ok);
+        let selection =
+            swarm.plan.faults.as_deref().map(|faults| FaultSelection::parse_for(faults, &swarm.scope));
+        swarm.selection = selection.and_then(Result::ok);
         self
     }
 
@@ -458,32 +460,34 @@ fn check_faults(swarm: &Swarm) -> Result<(), Error> {
     // Estimate the schedule size for the largest cluster that a seed can generate.
     if swarm.schedule.is_none() {
         let nodes = swarm.plan.nodes.or(swarm.sizes.iter().copied().max()).unwrap_or(1);
-        let default_profile = if nodes > TestPlan::MAX_PROCESSES {
-            Profile::new([FaultKind::Kill])
+        let default_selection = if nodes > TestPlan::MAX_PROCESSES {
+            FaultSelection::new([FaultKind::Kill])
         } else {
-            Profile::default()
+            FaultSelection::default()
         };
-        check_length(&swarm.plan, nodes.into(), &swarm.profile.clone().unwrap_or(default_profile))?;
+        check_length(&swarm.plan, nodes.into(), &swarm.selection.clone().unwrap_or(default_selection))?;
     }
 
     // Setting the fault timing asks for faults, even if the seeds choose their kinds.
     let has_fault_timing = swarm.plan.fault_duration.is_some() || swarm.plan.fault_interval.is_some();
     let is_too_long = swarm.plan.fault_duration >= Some(swarm.plan.time_limit());
-    if swarm.profile.is_none() && has_fault_timing && (is_too_long || !has_faults(swarm)) {
+    if swarm.selection.is_none() && has_fault_timing && (is_too_long || !has_faults(swarm)) {
         return Err(Error::usage(
             "no fault fits in the load phase; use a longer --time-limit, a shorter --fault-duration or \
              --fault-interval, or --faults none",
         ));
     }
 
-    let Some(profile) = swarm.profile.as_ref().filter(|profile| !profile.is_none()) else { return Ok(()) };
+    let Some(selection) = swarm.selection.as_ref().filter(|selection| !selection.is_none()) else {
+        return Ok(());
+    };
     if !has_faults(swarm) {
-        return Err(impossible_faults(&swarm.plan, swarm.test(0).nodes(), profile));
+        return Err(impossible_faults(&swarm.plan, swarm.test(0).nodes(), selection));
     }
     // The other faults of a list would hide a mix that has none.
-    for &preset in &profile.presets {
-        let mix = profile.only(preset);
-        if !has_faults(&Swarm { profile: Some(mix.clone()), ..swarm.clone() }) {
+    for &preset in &selection.presets {
+        let mix = selection.only(preset);
+        if !has_faults(&Swarm { selection: Some(mix.clone()), ..swarm.clone() }) {
             return Err(impossible_mix(&swarm.plan, swarm.test(0).nodes(), &mix));
         }
     }

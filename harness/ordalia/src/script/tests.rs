@@ -1,12 +1,12 @@
-use ordalia_nemesis::{Profile, generate};
+use ordalia_nemesis::{FaultSelection, generate};
 
 use super::*;
 
 #[test]
 fn a_written_script_is_read_back() {
-    let profile = Profile::parse("all").unwrap();
+    let selection = FaultSelection::parse("all").unwrap();
     for seed in 0..20 {
-        let script = Script::from_schedule(&generate(seed, 5, 30_000, &profile), &[], &[]);
+        let script = Script::from_schedule(&generate(seed, 5, 30_000, &selection), &[], &[]);
         let mut again = Script::parse(&script.to_string(), "faults.toml").unwrap();
         for step in &mut again.steps {
             step.origin = None;

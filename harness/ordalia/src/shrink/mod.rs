@@ -174,7 +174,7 @@ impl<'a> RunShrinker<'a> {
         let plan = TestPlan { fail_fast: false, ..plan };
         let first = RealTest::new(catalog, &plan, Path::new(RESULTS))?;
         let schedule = trials::as_it_happened(run, &first.settings().schedule)?;
-        let pace = plan.pace().unwrap_or_default();
+        let timing = plan.system_timing().unwrap_or_default();
         let settings = first.settings().workload();
         let faults =
             schedule.faults.iter().map(|timed| Traced { origin: timed.id, timed: timed.clone() }).collect();
@@ -183,8 +183,8 @@ impl<'a> RunShrinker<'a> {
             leader: None,
             time_limit_ms: span::in_ms(plan.time_limit()),
             concurrency: settings.threads,
-            first_write_ms: pace.first_write_ms,
-            recovery_ms: pace.planned_recovery_ms(),
+            first_write_ms: timing.first_write_ms,
+            recovery_ms: timing.planned_recovery_ms(),
         };
         let verdict: TestVerdict = read_json(&run.verdict(), "a verdict")?;
         let main = verdict.checkers.get(&finding.checker).and_then(Judgement::main_finding);

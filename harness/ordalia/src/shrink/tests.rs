@@ -2,7 +2,7 @@
 
 use ordalia_history::verdict::Interval;
 use ordalia_nemesis::{
-    Crash, CrashPoint, CrashPointHit, Kill, Profile, SystemTiming, Targets, TimedFault, generate,
+    Crash, CrashPoint, CrashPointHit, FaultSelection, Kill, SystemTiming, Targets, TimedFault, generate,
 };
 use ordalia_node::NodeId;
 use ordalia_store::record::ReproductionCounts;
@@ -211,14 +211,18 @@ fn a_crash_is_tried_alone_at_the_operation_that_it_has_hit() {
 
 #[test]
 fn rounds_shrink_to_those_that_the_finding_needs_and_stay_one_series() {
-    let profile = Profile { pace: Some(SystemTiming::default()), ..Profile::parse("rounds").unwrap() };
-    let schedule = generate(1, 3, 30_000, &profile);
+    let selection =
+        FaultSelection { timing: Some(SystemTiming::default()), ..FaultSelection::parse("rounds").unwrap() };
+    let schedule = generate(1, 3, 30_000, &selection);
     let faults =
         schedule.faults.iter().map(|timed| Traced { origin: timed.id, timed: timed.clone() }).collect();
     // The finding needs the first and the last round of the first series.
     let needs_two_rounds: Rule = |test, _| {
-        let profile = Profile { pace: Some(SystemTiming::default()), ..Profile::parse("rounds").unwrap() };
-        let rounds = generate(1, 3, 30_000, &profile).series().remove(0).rounds;
+        let selection = FaultSelection {
+            timing: Some(SystemTiming::default()),
+            ..FaultSelection::parse("rounds").unwrap()
+        };
+        let rounds = generate(1, 3, 30_000, &selection).series().remove(0).rounds;
         [&rounds[0], &rounds[rounds.len() - 1]]
             .iter()
             .all(|round| origins(test).contains(&(round.partition as u64)))

@@ -40,7 +40,7 @@ impl SideRun {
     /// and would dwarf the load.
     pub(crate) fn new(
         name: String,
-        ink: ThemeColour,
+        colour: ThemeColour,
         history: &dyn OperationSource,
         load_ns: u64,
         width_ns: u64,
@@ -53,7 +53,8 @@ impl SideRun {
             completions.add(operation);
         });
         let windows = (load_ns / width_ns) as usize;
-        let mut side_run = Self { name, ink, latencies: latencies.quantiles(), rates: completions.rates() };
+        let mut side_run =
+            Self { name, ink: colour, latencies: latencies.quantiles(), rates: completions.rates() };
         side_run.latencies.truncate(windows);
         side_run.rates.truncate(windows);
         side_run

@@ -316,17 +316,17 @@ pub fn legend(entries: &[(String, ThemeColour, LegendSymbol)]) -> Markup {
 }
 
 /// The symbol of a legend entry, centred at a point.
-fn sign(mark: LegendSymbol, x: f64, y: f64, ink: ThemeColour) -> Markup {
-    let ink = ink.hex();
-    let stroke = |path: String| html! { path d=(path) stroke=(ink) stroke-width="1.6" fill="none" {} };
+fn sign(mark: LegendSymbol, x: f64, y: f64, colour: ThemeColour) -> Markup {
+    let colour = colour.hex();
+    let stroke = |path: String| html! { path d=(path) stroke=(colour) stroke-width="1.6" fill="none" {} };
     match mark {
         LegendSymbol::Block => {
-            html! { rect x=(px(x - 5.0)) y=(px(y - 5.0)) width="10" height="10" rx="2" fill=(ink) {} }
+            html! { rect x=(px(x - 5.0)) y=(px(y - 5.0)) width="10" height="10" rx="2" fill=(colour) {} }
         }
         LegendSymbol::Line => {
-            html! { path d=(format!("M{} {}h12", px(x - 6.0), px(y))) stroke=(ink) stroke-width="2.5" {} }
+            html! { path d=(format!("M{} {}h12", px(x - 6.0), px(y))) stroke=(colour) stroke-width="2.5" {} }
         }
-        LegendSymbol::Dot => html! { circle cx=(px(x)) cy=(px(y)) r="3.2" fill=(ink) {} },
+        LegendSymbol::Dot => html! { circle cx=(px(x)) cy=(px(y)) r="3.2" fill=(colour) {} },
         LegendSymbol::Cross => stroke(cross(x, y, 3.5)),
         LegendSymbol::Triangle => stroke(triangle(x, y, 4.5)),
     }

@@ -64,13 +64,17 @@ fn lines(chart: &mut Chart<'_>, windows: &[Option<Quantiles>], width: u64) -> Dr
 }
 
 /// Draws a line with a gap for each missing point.
-pub(super) fn broken_line(chart: &mut Chart<'_>, ink: ThemeColour, points: &[Option<(f64, f64)>]) -> Drawn {
+pub(super) fn broken_line(
+    chart: &mut Chart<'_>,
+    colour: ThemeColour,
+    points: &[Option<(f64, f64)>],
+) -> Drawn {
     for run in points.split(Option::is_none).filter(|run| !run.is_empty()) {
         let run: Vec<(f64, f64)> = run.iter().copied().flatten().collect();
         if let [alone] = run[..] {
-            chart.draw_series([Circle::new(alone, 2, ink.rgb().filled())])?;
+            chart.draw_series([Circle::new(alone, 2, colour.rgb().filled())])?;
         } else {
-            chart.draw_series(LineSeries::new(run, ink.rgb().stroke_width(2)))?;
+            chart.draw_series(LineSeries::new(run, colour.rgb().stroke_width(2)))?;
         }
     }
     Ok(())

@@ -118,25 +118,25 @@ fn above(names: &[String], dots: &[Dot]) -> Markup {
 }
 
 /// All points of a series in one path, which takes a tenth of the bytes of separate elements.
-fn series(dots: &[Dot], series: usize, ink: ThemeColour) -> Markup {
+fn series(dots: &[Dot], series: usize, colour: ThemeColour) -> Markup {
     let own = dots.iter().filter(|dot| dot.series == series);
     match OUTCOMES[series % OUTCOMES.len()] {
         Outcome::Ok => {
             let path: String = own.map(|dot| format!("M{} {}h0", px(dot.x), px(dot.y))).collect();
             html! { @if !path.is_empty() {
-                path d=(path) stroke=(ink.hex()) stroke-width="2.6" stroke-linecap="round"
+                path d=(path) stroke=(colour.hex()) stroke-width="2.6" stroke-linecap="round"
                     stroke-opacity="0.55" fill="none" {}
             } }
         }
-        Outcome::Fail => marks(&own.map(|dot| cross(dot.x, dot.y, 2.5)).collect::<String>(), ink),
-        Outcome::Info => marks(&own.map(|dot| triangle(dot.x, dot.y, 4.0)).collect::<String>(), ink),
+        Outcome::Fail => marks(&own.map(|dot| cross(dot.x, dot.y, 2.5)).collect::<String>(), colour),
+        Outcome::Info => marks(&own.map(|dot| triangle(dot.x, dot.y, 4.0)).collect::<String>(), colour),
     }
 }
 
 /// A path of crosses or triangles.
-fn marks(path: &str, ink: ThemeColour) -> Markup {
+fn marks(path: &str, colour: ThemeColour) -> Markup {
     html! { @if !path.is_empty() {
-        path d=(path) stroke=(ink.hex()) stroke-width="1.2" fill="none" {}
+        path d=(path) stroke=(colour.hex()) stroke-width="1.2" fill="none" {}
     } }
 }
 

@@ -19,7 +19,7 @@ use crate::{RunError, TestSettings};
 pub(super) fn is_modified(world: &World<'_>, schedule: &Schedule) -> bool {
     let replaces_members = schedule.faults.iter().any(|timed| matches!(timed.fault, Fault::Membership(_)));
     let clears_data = replaces_members && world.target.administrator().is_some();
-    clears_data || supervised::watched(schedule, world).is_some_and(|watched| watched.files)
+    clears_data || supervised::intercept_options(schedule, world).is_some_and(|intercept| intercept.files)
 }
 
 /// Checks that no data directory contains the target file, the run or another node's data.
@@ -104,8 +104,8 @@ pub(crate) async fn protect_existing(
 /// irreversibly, and a clock jump may make it expire.
 fn is_at_risk(world: &World<'_>, schedule: &Schedule) -> bool {
     let upgrades = super::has(schedule, |fault| matches!(fault, Fault::Upgrade(Upgrade { to: Some(_), .. })));
-    let watched = supervised::watched(schedule, world).unwrap_or_default();
-    upgrades || watched.steps || watched.clock || is_modified(world, schedule)
+    let intercept = supervised::intercept_options(schedule, world).unwrap_or_default();
+    upgrades || intercept.steps || intercept.clock || is_modified(world, schedule)
 }
 
 async fn use_working_copy(world: &World<'_>, node: NodeId) -> io::Result<()> {

@@ -125,7 +125,7 @@ impl FirstStart {
             return Err(NotTested::Shell);
         }
         world.join_network(node, &mut launch);
-        launch.watched = Some(InterceptOptions { steps: true, ..InterceptOptions::default() });
+        launch.intercept = Some(InterceptOptions { steps: true, ..InterceptOptions::default() });
         launch.log_file = directory.join("first-start").join("node.log");
         launch.assertion_directory = None;
         let retries = if world.info.has_watchdog { WATCHDOG_RETRIES } else { 0 };

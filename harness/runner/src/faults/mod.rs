@@ -76,21 +76,21 @@ pub(crate) async fn prepare(world: &mut World<'_>, settings: &TestSettings) -> R
     if has(schedule, |fault| matches!(fault, Fault::Upgrade(Upgrade { to: Some(_), .. }))) {
         upgrades::check(world).await?;
     }
-    let mut watched = supervised::watched(schedule, world);
+    let mut intercept = supervised::intercept_options(schedule, world);
     if settings.plan.capture && world.info.site.is_here() {
         // Watching the steps shows the writes, and never changes a file.
-        watched.get_or_insert_default().steps = true;
+        intercept.get_or_insert_default().steps = true;
     }
     if data::is_modified(world, schedule) {
         data::check_exclusive(world).await?;
     }
-    if watched.is_some() {
+    if intercept.is_some() {
         // A supervisor keeps unsynced files open.
         allow_many_files();
-        amendments.push(Box::new(move |_, launch| launch.watched = watched));
+        amendments.push(Box::new(move |_, launch| launch.intercept = intercept));
     }
     world.amendments = amendments;
-    world.is_supervised = watched.is_some();
+    world.is_supervised = intercept.is_some();
     Ok(())
 }
 

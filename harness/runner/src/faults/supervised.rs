@@ -33,10 +33,10 @@ const FOR_GOOD: Duration = Duration::from_secs(3600);
 
 /// What the faults of a schedule need to be watched; `None` if the nodes need no supervisor. A built-in node changes its
 /// clock itself.
-pub(super) fn watched(schedule: &Schedule, world: &World<'_>) -> Option<InterceptOptions> {
+pub(super) fn intercept_options(schedule: &Schedule, world: &World<'_>) -> Option<InterceptOptions> {
     let faults = || schedule.faults.iter().map(|timed| &timed.fault);
     let has = |effect| faults().any(|fault| fault.effects().contains(&effect));
-    let watched = InterceptOptions {
+    let intercept = InterceptOptions {
         files: has(FaultEffect::LosesUnsyncedData) || has(FaultEffect::DisturbsDisk),
         directories: faults().any(|fault| match fault {
             Fault::PowerLoss(loss) => loses_names(loss.directories, &world.info.data),
@@ -47,7 +47,7 @@ pub(super) fn watched(schedule: &Schedule, world: &World<'_>) -> Option<Intercep
         clock: world.is_external() && has(FaultEffect::MovesClock),
         stalls: has(FaultEffect::StallsThreads),
     };
-    (watched != InterceptOptions::default()).then_some(watched)
+    (intercept != InterceptOptions::default()).then_some(intercept)
 }
 
 /// Whether a power loss also takes the unsynced names in directories. `directories` is what the fault itself says.

@@ -20,9 +20,9 @@ impl Checker for Objects {
         "objects"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut judgement = Judgement::new(Verdict::Valid);
-        for one in seen.operations.iter().filter(|one| one.output == "wrong") {
+        for one in history.operations.iter().filter(|one| one.output == "wrong") {
             judgement.broken("wrong", format!("event {}", one.invoke_index));
         }
         judgement

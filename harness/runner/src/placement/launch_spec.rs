@@ -48,7 +48,7 @@ pub struct LaunchSpec {
     pub not_as_root: bool,
     /// What the supervisor, if any, intercepts. The value from a node's first launch applies to all its
     /// incarnations.
-    pub watched: Option<InterceptOptions>,
+    pub intercept: Option<InterceptOptions>,
 }
 
 impl LaunchSpec {

@@ -95,10 +95,10 @@ impl LocalPlacement {
         spec: &LaunchSpec,
     ) -> Result<Option<AttachHandle>, SupervisorError> {
         let mut supervisors = lock(&self.supervisors);
-        if let Some(watched) = spec.watched
+        if let Some(intercept) = spec.intercept
             && !supervisors.contains_key(&node)
         {
-            let supervisor = Supervisor::start(&spec.data_directory, watched)?;
+            let supervisor = Supervisor::start(&spec.data_directory, intercept)?;
             let capture = FileCapture::start(&supervisor);
             supervisors.insert(node, Arc::new(Supervised { supervisor, capture, damages: Mutex::default() }));
         }
@@ -171,7 +171,7 @@ impl Placement for LocalPlacement {
                 spec.piped.then(|| connect(&mut command)).transpose().map_err(PlacementError::Controller)?;
             let entrance =
                 self.entrance(node, spec).map_err(|source| PlacementError::Supervisor { node, source })?;
-            let not_started = |source| match spec.watched.and(AttachHandle::refusal(&source)) {
+            let not_started = |source| match spec.intercept.and(AttachHandle::refusal(&source)) {
                 Some(source) => PlacementError::Supervisor { node, source },
                 None => PlacementError::Spawn { node, program: spec.program.clone(), source },
             };

@@ -131,7 +131,7 @@ impl Test<'_> {
         stop: &watch::Receiver<bool>,
     ) -> io::Result<bool> {
         let plan = &self.settings.plan;
-        let recovery_limit = Duration::from_millis(plan.pace().unwrap_or_default().wait_limit_ms());
+        let recovery_limit = Duration::from_millis(plan.system_timing().unwrap_or_default().wait_limit_ms());
         let remaining = || self.load_limit().saturating_sub(Duration::from_millis(driver.now_ms()));
         let mut faults = self.added_faults(shortfall);
         for timed in &mut faults {

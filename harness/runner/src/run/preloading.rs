@@ -28,8 +28,11 @@ impl Test<'_> {
         let Some(PreloadSize(bytes @ 1..)) = plan.preload else { return Ok(Vec::new()) };
         self.observer.phase("loading data");
         // A calibrated system is known to serve in the end, and its calibration may have waited this long.
-        let warm_up =
-            if plan.pace().is_some() { WARM_UP_LIMIT } else { plan.recovery_time.unwrap_or_default() };
+        let warm_up = if plan.system_timing().is_some() {
+            WARM_UP_LIMIT
+        } else {
+            plan.recovery_time.unwrap_or_default()
+        };
         let preloader = Preloader::new(world, self.preload_timeout());
         let written = tokio::select! {
             biased;

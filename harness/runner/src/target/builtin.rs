@@ -59,8 +59,8 @@ impl BuiltInTarget {
     }
 
     /// The executable of a node. If there are two, the new one is the running one.
-    fn program(&self, place: &NodeEnvironment) -> PathBuf {
-        match (&place.host_directory, &self.new_executable, place.version) {
+    fn program(&self, environment: &NodeEnvironment) -> PathBuf {
+        match (&environment.host_directory, &self.new_executable, environment.version) {
             (Some(directory), Some(_), Version::Old) => directory.uploads().join(OTHER_BUILD),
             (Some(directory), ..) => directory.executable(),
             (None, Some(new), Version::New) => new.clone(),
@@ -69,23 +69,28 @@ impl BuiltInTarget {
     }
 
     /// Changes a launch so that it runs a test function.
-    fn in_test_function(&self, name: &str, place: &NodeEnvironment, mut launch: LaunchSpec) -> LaunchSpec {
+    fn in_test_function(
+        &self,
+        name: &str,
+        environment: &NodeEnvironment,
+        mut launch: LaunchSpec,
+    ) -> LaunchSpec {
         let TargetSettings { mut options, bugs, .. } = self.settings.clone();
-        if let Some(url) = &place.service_url {
+        if let Some(url) = &environment.service_url {
             options.entry(NodeConfig::API_URL.to_owned()).or_insert_with(|| url.clone());
         }
         let settings = HostSettings {
             config: NodeConfig {
-                id: place.node,
-                nodes: place.nodes.clone(),
+                id: environment.node,
+                nodes: environment.nodes.clone(),
                 options,
                 bugs: bugs.into_iter().collect(),
             },
-            listen: place.listen,
-            peers: place.peers.clone(),
-            data: place.data.clone(),
-            events: Some(place.events.clone()),
-            token: place.token.clone(),
+            listen: environment.listen,
+            peers: environment.peers.clone(),
+            data: environment.data.clone(),
+            events: Some(environment.events.clone()),
+            token: environment.token.clone(),
             seed: 0,
             reuse_port: true,
             exit_on_stdin_eof: true,
@@ -185,20 +190,20 @@ impl Target for BuiltInTarget {
         self
     }
 
-    fn launch_spec(&self, place: &NodeEnvironment) -> LaunchSpec {
+    fn launch_spec(&self, environment: &NodeEnvironment) -> LaunchSpec {
         let mut args = vec!["node".to_owned(), self.info.name.to_owned(), "--until-eof".to_owned()];
         let mut pair = |name: &str, value: String| args.extend([format!("--{name}"), value]);
-        pair("id", place.node.to_string());
-        pair("listen", place.listen.to_string());
-        for (peer, address) in &place.peers {
+        pair("id", environment.node.to_string());
+        pair("listen", environment.listen.to_string());
+        for (peer, address) in &environment.peers {
             pair("peer", format!("{peer}={address}"));
         }
-        if place.peers.len() + 1 < place.nodes.len() {
-            pair("cluster", place.nodes.len().to_string());
+        if environment.peers.len() + 1 < environment.nodes.len() {
+            pair("cluster", environment.nodes.len().to_string());
         }
-        pair("data", place.data.display().to_string());
-        pair("events", place.events.display().to_string());
-        if let Some(url) = &place.service_url {
+        pair("data", environment.data.display().to_string());
+        pair("events", environment.events.display().to_string());
+        if let Some(url) = &environment.service_url {
             pair("external-service", url.clone());
         }
         for bug in &self.settings.bugs {
@@ -207,17 +212,17 @@ impl Target for BuiltInTarget {
         for (name, value) in &self.settings.options {
             pair(name, value.clone());
         }
-        let env = [("RUST_BACKTRACE", "1".to_owned()), (HostSettings::TOKEN, place.token.clone())];
+        let env = [("RUST_BACKTRACE", "1".to_owned()), (HostSettings::TOKEN, environment.token.clone())];
         let launch = LaunchSpec {
-            program: self.program(place),
+            program: self.program(environment),
             args,
             env: env.map(|(name, value)| (name.to_owned(), value)).into(),
-            data_directory: place.data.clone(),
-            log_file: place.log.clone(),
+            data_directory: environment.data.clone(),
+            log_file: environment.log.clone(),
             ..LaunchSpec::default()
         };
         match &self.test_function {
-            Some(name) => self.in_test_function(name, place, launch),
+            Some(name) => self.in_test_function(name, environment, launch),
             None => launch,
         }
     }

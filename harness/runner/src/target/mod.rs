@@ -180,7 +180,7 @@ pub trait Target: Send + Sync {
     fn info(&self) -> TargetInfo;
 
     /// Returns the launch spec that starts a node, or restarts it with the same data.
-    fn launch_spec(&self, place: &NodeEnvironment) -> LaunchSpec;
+    fn launch_spec(&self, environment: &NodeEnvironment) -> LaunchSpec;
 
     /// Requests a node's status. The error is a user-facing message.
     fn status(

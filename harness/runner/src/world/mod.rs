@@ -353,8 +353,8 @@ impl<'t> World<'t> {
     }
 
     /// Changes all later launches of a node.
-    pub(crate) fn set_place(&self, place: NodeEnvironment) {
-        lock(&self.places).insert(place.node, place);
+    pub(crate) fn set_place(&self, environment: NodeEnvironment) {
+        lock(&self.places).insert(environment.node, environment);
     }
 
     /// Starts the next incarnation of a node of this world, and does not wait until it is ready.
@@ -435,10 +435,11 @@ impl<'t> World<'t> {
 
     /// Fails if a node on another host has recorded an event. The history has only times of the controller.
     pub(crate) fn check_clocks(&self) -> Result<(), RunError> {
-        let has_events = |place: &&NodeEnvironment| {
-            place.host_directory.is_some() && place.records.join(NodeEnvironment::EVENTS).exists()
+        let has_events = |environment: &&NodeEnvironment| {
+            environment.host_directory.is_some() && environment.records.join(NodeEnvironment::EVENTS).exists()
         };
-        let Some(node) = lock(&self.places).values().find(has_events).map(|place| place.node) else {
+        let Some(node) = lock(&self.places).values().find(has_events).map(|environment| environment.node)
+        else {
             return Ok(());
         };
         let why = "timestamps operations with its host's clock, so they cannot be ordered in the history; \

@@ -37,17 +37,17 @@ impl Target for Slow {
         TargetInfo { settings, faults: vec![FaultKind::Kill], ..TargetInfo::default() }
     }
 
-    fn launch_spec(&self, place: &NodeEnvironment) -> LaunchSpec {
-        let file = self.file(place.listen).display().to_string();
+    fn launch_spec(&self, environment: &NodeEnvironment) -> LaunchSpec {
+        let file = self.file(environment.listen).display().to_string();
         let script = format!("sleep 0.5; echo $$ > '{file}'; exec sleep 60");
         LaunchSpec {
             program: PathBuf::from("/bin/sh"),
             args: vec!["-c".to_owned(), script],
             env: BTreeMap::new(),
             working_directory: None,
-            data_directory: place.data.clone(),
+            data_directory: environment.data.clone(),
             files: BTreeMap::new(),
-            log_file: place.log.clone(),
+            log_file: environment.log.clone(),
             ..LaunchSpec::default()
         }
     }

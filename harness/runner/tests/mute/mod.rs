@@ -58,8 +58,8 @@ impl Target for Foreign {
         TargetInfo { wiring: Wiring::default(), ..self.0.info() }
     }
 
-    fn launch_spec(&self, place: &NodeEnvironment) -> LaunchSpec {
-        self.0.launch_spec(&NodeEnvironment { peers: [].into(), ..place.clone() })
+    fn launch_spec(&self, environment: &NodeEnvironment) -> LaunchSpec {
+        self.0.launch_spec(&NodeEnvironment { peers: [].into(), ..environment.clone() })
     }
 
     fn status(

@@ -12,8 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ordalia_nemesis::{
-    AllowedFaults, ClusterUnderTest, FaultKind, GuaranteedFaults, Preset, Profile, Schedule, TimedFault,
-    generate_for,
+    AllowedFaults, ClusterUnderTest, FaultKind, FaultSelection, GuaranteedFaults, Preset, Schedule,
+    TimedFault, generate_for,
 };
 use ordalia_node::{FaultModel, NodeGroup, OptionInfo, SystemAssumptions};
 use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan, span};
@@ -37,7 +37,7 @@ pub struct Swarm {
     /// The fixed settings. Target options that are not set here may be randomized.
     pub plan: TestPlan,
     /// The fault kinds that the plan specifies. If `None`, each seed samples its own.
-    pub profile: Option<Profile>,
+    pub selection: Option<FaultSelection>,
     /// The schedule that the plan specifies. If set, no faults are generated.
     pub schedule: Option<Schedule>,
     /// The cluster sizes to sample from, which must not be empty: [`Node::sizes`](ordalia_node::Node::sizes).
@@ -162,27 +162,28 @@ impl Swarm {
         scope.claimed.retain(|kind| !(nodes > TestPlan::MAX_PROCESSES && kind.is_of_links()));
         let kinds = draws.kinds.iter().copied().filter(|kind| scope.claimed.contains(kind));
         let presets = draws.preset.into_iter().filter(|preset| scope.claims(*preset)).collect();
-        let swept = Profile { presets, mix_scope: Some(scope.clone()), ..Profile::new(kinds) };
+        let swept = FaultSelection { presets, mix_scope: Some(scope.clone()), ..FaultSelection::new(kinds) };
         let interval_ms = plan.fault_interval.map_or(draws.interval_ms, span::in_ms);
         let fixed_ms = plan.fault_duration.map(span::in_ms);
-        let mut profile = Profile { interval_ms, fixed_ms, ..self.profile.clone().unwrap_or(swept) };
-        let subject = ClusterUnderTest {
+        let mut selection =
+            FaultSelection { interval_ms, fixed_ms, ..self.selection.clone().unwrap_or(swept) };
+        let cluster = ClusterUnderTest {
             groups: (self.groups)(nodes, options),
             within_first: true,
             triggers: triggers.iter().map(|trigger| trigger.name.to_owned()).collect(),
             election_timeout,
             byzantine_nodes: plan.byzantine_nodes.unwrap_or(scope.byzantine_nodes(nodes)),
         };
-        if self.profile.is_some() {
-            profile.agenda = GuaranteedFaults::Required;
-            profile.needs_failover = NodeGroup::has_spare_elector(&subject.groups);
+        if self.selection.is_some() {
+            selection.agenda = GuaranteedFaults::Required;
+            selection.needs_failover = NodeGroup::has_spare_elector(&cluster.groups);
         }
         // This preset constantly takes nodes down. With one more down permanently, a small cluster would hardly
         // ever respond.
-        let is_mixed = self.profile.is_none() && profile.presets.contains(&Preset::Mixed);
+        let is_mixed = self.selection.is_none() && selection.presets.contains(&Preset::Mixed);
         let needs_all_nodes = is_mixed && nodes < MIN_NODES_WITH_SPARE;
 
-        let mut drawn = self.sample_faults(seed, &subject, profile, &scope);
+        let mut drawn = self.sample_faults(seed, &cluster, selection, &scope);
         if needs_all_nodes {
             // A removed member may not return either, because its moves stop each leader before it can add the member.
             let first_change_ms = span::in_ms(plan.time_limit()) / 4;
@@ -203,29 +204,29 @@ impl Swarm {
     fn sample_faults(
         &self,
         seed: u64,
-        subject: &ClusterUnderTest,
-        mut profile: Profile,
-        scope: &AllowedFaults,
+        cluster: &ClusterUnderTest,
+        mut selection: FaultSelection,
+        allowed: &AllowedFaults,
     ) -> Schedule {
         const MANY: usize = 8;
         const SURE: [FaultKind; 3] = [FaultKind::Kill, FaultKind::Pause, FaultKind::Partition];
-        let sample = |profile: &Profile| {
-            scope.fit(generate_for(seed, subject, span::in_ms(self.plan.time_limit()), profile))
+        let sample = |selection: &FaultSelection| {
+            allowed.fit(generate_for(seed, cluster, span::in_ms(self.plan.time_limit()), selection))
         };
-        let schedule = sample(&profile);
+        let schedule = sample(&selection);
         let mut at_once = schedule.faults.iter().filter(|timed| timed.trigger.is_none());
         // A crash waits for effects of its node. So in a target whose nodes are mostly idle, even many crashes may all miss.
         let has_only_crashes = at_once.clone().all(|timed| timed.fault.kind() == FaultKind::Crash);
         let has_many = at_once.clone().count() >= MANY && !has_only_crashes;
         let is_enough = has_many || at_once.any(|timed| SURE.contains(&timed.fault.kind()));
-        if is_enough || self.profile.is_some() {
+        if is_enough || self.selection.is_some() {
             return schedule;
         }
-        if let Some(sure) = SURE.into_iter().find(|kind| scope.claimed.contains(kind)) {
-            profile.kinds.entry(sure).or_default();
+        if let Some(sure) = SURE.into_iter().find(|kind| allowed.claimed.contains(kind)) {
+            selection.kinds.entry(sure).or_default();
         }
-        profile.interval_ms = self.plan.fault_interval.map_or(SHORTEST_INTERVAL_MS, span::in_ms);
-        sample(&profile)
+        selection.interval_ms = self.plan.fault_interval.map_or(SHORTEST_INTERVAL_MS, span::in_ms);
+        sample(&selection)
     }
 
     /// Adjusts the number of clients per node and their timeout, because a run with few responses proves
@@ -239,7 +240,7 @@ impl Swarm {
     ) -> (usize, Duration) {
         const SECOND: Duration = Duration::from_secs(1);
         let timeout = timeout.min(SECOND.max(self.plan.time_limit() / 6));
-        let is_slow = environment.link.least_ns >= 1_000_000;
+        let is_slow = environment.link.min_ns >= 1_000_000;
         if is_slow { (clients.max(2), timeout.max(SECOND)) } else { (clients, timeout) }
     }
 
@@ -293,7 +294,7 @@ mod tests {
     pub(super) fn free() -> Swarm {
         Swarm {
             plan: TestPlan::default(),
-            profile: None,
+            selection: None,
             schedule: None,
             sizes: vec![3, 3, 5, 5, 5, 7],
             scope: AllowedFaults::everything(),

@@ -76,9 +76,9 @@ impl Swarm {
     }
 
     fn allows_profiles(&self, nodes: u16) -> bool {
-        let Self { plan, profile, schedule, .. } = self;
+        let Self { plan, selection, schedule, .. } = self;
         let has_free_times = plan.fault_interval.is_none() && plan.fault_duration.is_none();
-        let has_free_faults = profile.is_none() && schedule.is_none() && has_free_times;
+        let has_free_faults = selection.is_none() && schedule.is_none() && has_free_times;
         let has_timeout = (self.fault_model)(&plan.options).election_timeout.is_some();
         has_free_faults && plan.time_limit() >= SHORTEST_LOAD && has_timeout && (3..=9).contains(&nodes)
     }
@@ -98,8 +98,8 @@ impl Swarm {
 
 /// The same environment without slow links and disks. The faults add delays, and the cluster catches up in their calms.
 fn fast(drawn: Environment) -> Environment {
-    let at_most = |drawn: Latency, limit: Latency| match drawn.least_ns > limit.least_ns {
-        true => Latency { least_ns: limit.least_ns, spread_ns: limit.spread_ns, ..drawn },
+    let at_most = |drawn: Latency, limit: Latency| match drawn.min_ns > limit.min_ns {
+        true => Latency { min_ns: limit.min_ns, spread_ns: limit.spread_ns, ..drawn },
         false => drawn,
     };
     let link = at_most(drawn.link, Latency::micros(100, 1_000));
@@ -109,7 +109,7 @@ fn fast(drawn: Environment) -> Environment {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_nemesis::{AllowedFaults, FaultCapabilities, Profile};
+    use ordalia_nemesis::{AllowedFaults, FaultCapabilities, FaultSelection};
     use ordalia_node::{FaultModel, OptionInfo};
     use ordalia_store::plan::{Concurrency, Rate, TestPlan};
 
@@ -170,7 +170,7 @@ mod tests {
     fn given_faults_short_loads_and_targets_without_elections_have_no_profile() {
         let short = TestPlan { time_limit: Some(Duration::from_secs(10)), ..TestPlan::default() };
         let pair = TestPlan { nodes: Some(2), ..TestPlan::default() };
-        let given = Swarm { profile: Some(Profile::default()), ..electing(TestPlan::default()) };
+        let given = Swarm { selection: Some(FaultSelection::default()), ..electing(TestPlan::default()) };
         for swarm in [electing(short), electing(pair), given, free()] {
             assert!(tests(&swarm).iter().all(|test| !test.plan.rotate_leaders
                 && !test.plan.targeted_reads

@@ -63,7 +63,7 @@ impl Swarm {
         let given = &self.plan.options;
         let groups = |options| (self.groups)(nodes, options).into_iter().map(|group| group.nodes.len() > 1);
         let assumes = |options| (self.fault_model)(options).assumes;
-        let has_given_faults = self.profile.is_some() || self.schedule.is_some();
+        let has_given_faults = self.selection.is_some() || self.schedule.is_some();
         groups(options).eq(groups(given)) && (!has_given_faults || assumes(options) == assumes(given))
     }
 
@@ -126,7 +126,7 @@ fn value(draw: OptionDistribution, rng: &mut Rng) -> String {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_nemesis::{FaultKind, Profile};
+    use ordalia_nemesis::{FaultKind, FaultSelection};
     use ordalia_node::{FaultModel, SystemAssumptions, TimingModel};
     use ordalia_store::plan::{Rate, TestPlan};
 
@@ -200,7 +200,7 @@ mod tests {
             test.schedule.faults.iter().any(|fault| fault.fault.kind() == FaultKind::Clock)
         };
         assert_eq!((trusting.iter().filter(jump).count(), others.iter().any(|test| jump(&test))), (0, true));
-        let profile = Some(Profile::new([FaultKind::Clock]));
-        assert!(drawn(&Swarm { profile, ..clocks }, "clocks").iter().all(Option::is_none));
+        let selection = Some(FaultSelection::new([FaultKind::Clock]));
+        assert!(drawn(&Swarm { selection, ..clocks }, "clocks").iter().all(Option::is_none));
     }
 }

@@ -33,8 +33,8 @@ pub enum ObservedEvent<N: Node> {
     Reply {
         /// The node that replied.
         node: NodeId,
-        /// The ticket of the request.
-        ticket: RequestHandle,
+        /// The handle of the request.
+        handle: RequestHandle,
         /// The response or error.
         result: Result<N::Reply, ErrorReply>,
     },
@@ -232,8 +232,8 @@ impl<N: Node> TestCluster<N> {
     }
 
     /// Delivers a client's request to a node.
-    pub fn ask(&mut self, id: NodeId, ticket: RequestHandle, request: N::Request) {
-        self.input(id, Input::Request { ticket, request });
+    pub fn ask(&mut self, id: NodeId, handle: RequestHandle, request: N::Request) {
+        self.input(id, Input::Request { handle, request });
     }
 
     /// Sends a message. The sender need not be a node.
@@ -411,7 +411,7 @@ impl<N: Node> TestCluster<N> {
     fn execute(&mut self, node: NodeId, effect: Effect<N>) {
         let observed = match effect {
             Effect::Send { to, message } => return self.send_own(node, to, message),
-            Effect::Reply { ticket, result } => ObservedEvent::Reply { node, ticket, result },
+            Effect::Reply { handle, result } => ObservedEvent::Reply { node, handle, result },
             Effect::Trace { event, detail } => ObservedEvent::Trace { node, event, detail },
             Effect::NodeEvent(event) => ObservedEvent::NodeEvent(*event),
             _ => return,

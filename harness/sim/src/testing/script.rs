@@ -80,14 +80,14 @@ impl<N: Node> ScriptDialect for DefaultDialect<N> {
 pub struct ScriptedCluster<D: ScriptDialect + ?Sized> {
     /// The cluster, which is empty until the `cluster` command runs.
     pub cluster: TestCluster<D::Node>,
-    tickets: u64,
+    handles: u64,
 }
 
 impl<D: ScriptDialect> ScriptedCluster<D> {
     /// Sends a client's request to a node. Requests are numbered from 1.
     pub fn ask(&mut self, id: NodeId, request: <D::Node as Node>::Request) {
-        self.tickets += 1;
-        self.cluster.ask(id, RequestHandle(self.tickets), request);
+        self.handles += 1;
+        self.cluster.ask(id, RequestHandle(self.handles), request);
     }
 
     /// Executes a command that exists for every kind of node. False if it is none.
@@ -170,8 +170,8 @@ impl<D: ScriptDialect> ScriptedCluster<D> {
                     None if shows_hidden => format!("{from} -> {to} {message:?}"),
                     None => continue,
                 },
-                ObservedEvent::Reply { node, ticket, result } => {
-                    format!("{node} replies to request {}: {}", ticket.0, D::reply(&result))
+                ObservedEvent::Reply { node, handle, result } => {
+                    format!("{node} replies to request {}: {}", handle.0, D::reply(&result))
                 }
                 ObservedEvent::Trace { node, event, detail } => format!("{node} {event}: {detail}"),
                 ObservedEvent::NodeEvent(event) => {
@@ -214,7 +214,7 @@ fn node(word: &str) -> NodeId {
 /// # Panics
 /// Panics if a command is unknown or malformed.
 pub fn play<D: ScriptDialect>(script: &str) -> String {
-    let mut cluster = ScriptedCluster::<D> { cluster: TestCluster::new(0, &[]), tickets: 0 };
+    let mut cluster = ScriptedCluster::<D> { cluster: TestCluster::new(0, &[]), handles: 0 };
     transcript(script, |line| {
         let (command, texts) =
             line.split_once(" | ").map_or((line, None), |(command, texts)| (command, Some(texts)));

@@ -193,22 +193,22 @@ impl World<'_> {
         if self.nodes[id.index()].runs_incarnation(incarnation) {
             let request = self.program.read_request(&call.request);
             self.tracer.note(self.now_ns, || TraceEventKind::Heard { node: id, call: number });
-            self.deliver_request(id, ticket(thread, number), request);
+            self.deliver_request(id, handle(thread, number), request);
         }
     }
 
-    /// A node replies. A second reply to the same ticket, or a reply to a ticket of an earlier incarnation, is
+    /// A node replies. A second reply to the same handle, or a reply to a handle of an earlier incarnation, is
     /// ignored.
     pub(super) fn reply(
         &mut self,
         id: NodeId,
-        ticket: RequestHandle,
+        handle: RequestHandle,
         result: Result<process::Reply, ErrorReply>,
     ) {
-        if !self.node(id).running().is_some_and(|running| running.unanswered.remove(&ticket)) {
+        if !self.node(id).running().is_some_and(|running| running.unanswered.remove(&handle)) {
             return;
         }
-        let (thread, number) = split_ticket(ticket);
+        let (thread, number) = split_handle(handle);
         if thread == ADMINISTRATOR {
             return self.note_change_reply(number, result.is_ok());
         }
@@ -294,16 +294,16 @@ impl World<'_> {
     }
 }
 
-/// The low bits of a ticket hold the number of the thread.
+/// The low bits of a handle hold the number of the thread.
 const THREAD_BITS: u32 = 20;
 
-/// The thread in the tickets of the administrator, who changes the members. No client has such a high number.
+/// The thread in the handles of the administrator, who changes the members. No client has such a high number.
 pub(super) const ADMINISTRATOR: Thread = (1 << THREAD_BITS) - 1;
 
-pub(super) fn ticket(thread: Thread, call: u64) -> RequestHandle {
+pub(super) fn handle(thread: Thread, call: u64) -> RequestHandle {
     RequestHandle(call << THREAD_BITS | thread as u64)
 }
 
-fn split_ticket(ticket: RequestHandle) -> (Thread, u64) {
-    ((ticket.0 & ((1 << THREAD_BITS) - 1)) as Thread, ticket.0 >> THREAD_BITS)
+fn split_handle(handle: RequestHandle) -> (Thread, u64) {
+    ((handle.0 & ((1 << THREAD_BITS) - 1)) as Thread, handle.0 >> THREAD_BITS)
 }

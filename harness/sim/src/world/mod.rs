@@ -86,7 +86,7 @@ pub(crate) struct World<'a> {
     topology: Topology,
     settings: &'a SimSettings,
     workload: &'a dyn Workload,
-    watch: RecordingOptions,
+    recording: RecordingOptions,
     queue: Queue<WorldEvent>,
     now_ns: u64,
     load_start_ns: u64,
@@ -133,7 +133,7 @@ impl<'a> World<'a> {
         program: &'a dyn Program,
         settings: &'a SimSettings,
         workload: &'a dyn Workload,
-        watch: RecordingOptions,
+        recording: RecordingOptions,
     ) -> Self {
         let seed = settings.seed;
         let environment = &settings.environment;
@@ -159,7 +159,7 @@ impl<'a> World<'a> {
             topology,
             settings,
             workload,
-            watch,
+            recording,
             queue: Queue::default(),
             now_ns: 0,
             load_start_ns: 0,
@@ -180,7 +180,7 @@ impl<'a> World<'a> {
             status: Vec::new(),
             next_sample_ns: u64::MAX,
             deaths: Vec::new(),
-            tracer: Tracer::new(if settings.is_large() { RecordingOptions::default() } else { watch }),
+            tracer: Tracer::new(if settings.is_large() { RecordingOptions::default() } else { recording }),
             digest: Digest::default(),
             messages: 0,
             sent: NetworkMessageCounts::default(),
@@ -298,7 +298,7 @@ impl<'a> World<'a> {
         while self.next_sample_ns < end_ns {
             let time = self.next_sample_ns.saturating_sub(self.load_start_ns);
             for node in &self.nodes {
-                if self.watch.status {
+                if self.recording.status {
                     self.status.push(StatusSample { time, node: node.id, status: node.status(), pid: None });
                 } else if self.electing.binary_search(&node.id).is_ok() {
                     let status = node.responsive_process().map(Process::brief_status);
@@ -325,12 +325,12 @@ impl<'a> World<'a> {
     }
 
     /// Delivers a client's request to a node, if it runs. A request that the node cannot read is refused.
-    fn deliver_request(&mut self, node: NodeId, ticket: RequestHandle, request: Result<Request, ErrorReply>) {
+    fn deliver_request(&mut self, node: NodeId, handle: RequestHandle, request: Result<Request, ErrorReply>) {
         if let Some(running) = self.node(node).running() {
-            running.unanswered.insert(ticket);
+            running.unanswered.insert(handle);
             let arrival = match request {
-                Ok(request) => Arrival::Input(Input::Request { ticket, request }),
-                Err(refusal) => Arrival::Unreadable(ticket, refusal),
+                Ok(request) => Arrival::Input(Input::Request { handle, request }),
+                Err(refusal) => Arrival::Unreadable(handle, refusal),
             };
             running.inbox.push_back(arrival);
             self.run_batch(node);

@@ -187,7 +187,7 @@ impl World<'_> {
             }
             match effect {
                 Effect::Send { to, message } => self.send(id, to, message),
-                Effect::Reply { ticket, result } => self.reply(id, ticket, result),
+                Effect::Reply { handle, result } => self.reply(id, handle, result),
                 Effect::NodeEvent(event) => self.add_node_event(id, *event),
                 Effect::HttpCall { call, url, body, timeout } => {
                     self.call_service(id, call, &url, body, timeout)
@@ -322,8 +322,8 @@ impl SimNode {
                 Arrival::Input(input) => {
                     running.step(program, input, self.byzantine.as_mut(), disk, ready)?
                 }
-                Arrival::Unreadable(ticket, refusal) => {
-                    let refused = Effect::Reply { ticket, result: Err(refusal) };
+                Arrival::Unreadable(handle, refusal) => {
+                    let refused = Effect::Reply { handle, result: Err(refusal) };
                     outgoing(disk, &mut running.held, ready).push(refused);
                 }
             }

@@ -10,7 +10,7 @@ use ordalia_node::process::{Input, Payload, program};
 use ordalia_node::{Body, HttpCallError, Node, NodeId, RecoveredState, RequestHandle, Status};
 
 use super::World;
-use super::clients::ticket;
+use super::clients::handle;
 use super::node::State;
 use crate::rng::{Purpose, Rng};
 use crate::trace::TraceEventKind;
@@ -67,10 +67,10 @@ pub struct SimulatedCluster<'a, N: Node> {
 impl<'a, N: Node> SimulatedCluster<'a, N> {
     /// Creates a cluster with these settings, ignoring their faults. No processes are started.
     pub fn new(settings: &'a SimSettings) -> Self {
-        let watch = RecordingOptions { trace: true, ..RecordingOptions::default() };
+        let recording = RecordingOptions { trace: true, ..RecordingOptions::default() };
         let events = (0..settings.nodes()).map(|_| Vec::new()).collect();
         Self {
-            world: World::new(program::<N>(), settings, &Idle, watch),
+            world: World::new(program::<N>(), settings, &Idle, recording),
             read: 0,
             events,
             failing_write: None,
@@ -99,11 +99,11 @@ impl<'a, N: Node> SimulatedCluster<'a, N> {
 
     /// Delivers a request. `number` identifies it in [`Event::Replied`].
     pub fn request(&mut self, node: NodeId, number: u64, request: &Body) -> Option<RequestHandle> {
-        let ticket = ticket(0, number);
+        let handle = handle(0, number);
         let is_up = self.is_up(node);
-        self.world.deliver_request(node, ticket, self.world.program.read_request(request));
+        self.world.deliver_request(node, handle, self.world.program.read_request(request));
         self.read_trace();
-        is_up.then_some(ticket)
+        is_up.then_some(handle)
     }
 
     /// Delivers a peer message.

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use ordalia_nemesis::{Profile, Schedule, generate_for};
+use ordalia_nemesis::{FaultSelection, Schedule, generate_for};
 use ordalia_node::{
     Body, Effects, Env, Input, Node, NodeConfig, NodeId, NodeInfo, RecoveredState, StartError, Status,
 };
@@ -21,8 +21,9 @@ fn settings(schedule: Schedule) -> SimSettings {
 
 /// Faults of all kinds, some of them at triggers.
 fn hostile() -> SimSettings {
-    let profile = Profile { interval_ms: 300, ..Profile::parse("all,triggers").expect("a profile") };
-    settings(generate_for(7, &toy::subject(), 3_000, &profile))
+    let selection =
+        FaultSelection { interval_ms: 300, ..FaultSelection::parse("all,triggers").expect("a profile") };
+    settings(generate_for(7, &toy::cluster(), 3_000, &selection))
 }
 
 fn quiet(nodes: u16) -> SimSettings {

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use ordalia_history::verdict::{Budget, Verdict};
 use ordalia_nemesis::{
-    Clock, Crash, CutMode, Disk, DiskFault, Fault, Hold, Kill, Link, Partition, PartitionShape, Pause,
-    Profile, Replay, RestartAll, Role, Schedule, Targets, TimedFault, generate_for,
+    Clock, Crash, CutMode, Disk, DiskFault, Fault, FaultSelection, Hold, Kill, Link, Partition,
+    PartitionShape, Pause, Replay, RestartAll, Role, Schedule, Targets, TimedFault, generate_for,
 };
 use ordalia_node::NodeId;
 use ordalia_sim::{RecordingOptions, SimRun, SimSettings, TraceEventKind, simulate};
@@ -331,8 +331,8 @@ fn runs_with_every_kind_of_fault_are_deterministic() {
         "rounds",
     ];
     for kind in kinds {
-        let profile = Profile { interval_ms: 400, ..Profile::parse(kind).unwrap() };
-        let schedule = generate_for(7, &toy::subject(), 3_000, &profile);
+        let selection = FaultSelection { interval_ms: 400, ..FaultSelection::parse(kind).unwrap() };
+        let schedule = generate_for(7, &toy::cluster(), 3_000, &selection);
         let settings = SimSettings { schedule, ..settings(Vec::new()) };
         let first = play(&settings);
         let second = play(&settings);

@@ -9,7 +9,7 @@ use std::time::Duration;
 use ordalia_generator::Workload;
 use ordalia_history::verdict::{Budget, TestVerdict, Verdict};
 use ordalia_judge::{COVERAGE, judge_directory};
-use ordalia_nemesis::{Kill, Pause, Profile, Schedule, Targets, TimedFault, generate_for};
+use ordalia_nemesis::{FaultSelection, Kill, Pause, Schedule, Targets, TimedFault, generate_for};
 use ordalia_node::{
     Body, Effects, Env, FaultModel, Input, Node, NodeConfig, NodeId, NodeInfo, RecoveredState, StartError,
     Status,
@@ -59,11 +59,11 @@ impl Node for Defective {
 
     fn step(&mut self, input: Input<Self>, _: &mut Env, out: &mut Effects<Self>) {
         match input {
-            Input::Request { ticket, request } => {
+            Input::Request { handle, request } => {
                 self.requests += 1;
                 assert!(!self.shows("panic"), "request {} is one too many", self.requests);
                 if !self.shows("wedge") {
-                    out.reply(ticket, Ok(request));
+                    out.reply(handle, Ok(request));
                 }
             }
             Input::Timer(timer) if self.shows("livelock") => out.set_timer(timer, Duration::ZERO),
@@ -128,9 +128,9 @@ fn is_valid(verdict: &TestVerdict) -> bool {
 #[test]
 fn a_run_without_findings_is_valid() {
     assert!(is_valid(&verdict(&settings(&[]))));
-    let profile = Profile { interval_ms: 300, ..Profile::parse("all,triggers").unwrap() };
+    let selection = FaultSelection { interval_ms: 300, ..FaultSelection::parse("all,triggers").unwrap() };
     let hostile =
-        SimSettings { schedule: generate_for(7, &toy::subject(), 3_000, &profile), ..settings(&[]) };
+        SimSettings { schedule: generate_for(7, &toy::cluster(), 3_000, &selection), ..settings(&[]) };
     assert!(is_valid(&verdict(&hostile)));
 }
 
@@ -159,7 +159,7 @@ fn findings_of_the_run_are_in_the_verdict_from_its_directory() {
     let liveness = |kind| vec![("liveness", vec![kind])];
     let mut late = settings(&[]);
     late.plan.liveness = Some(Duration::from_millis(1));
-    late.environment.client.least_ns = 2_000_000;
+    late.environment.client.min_ns = 2_000_000;
     assert_eq!(findings(&verdict(&late)), liveness("late-response"));
     assert_eq!(findings(&verdict(&settings(&["no-agreement"]))), liveness("not-settled"));
     assert_eq!(findings(&verdict(&settings(&["livelock"]))), liveness("livelock"));

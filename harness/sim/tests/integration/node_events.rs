@@ -6,7 +6,7 @@ use std::time::Duration;
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::verdict::{Checker, History};
 use ordalia_history::{Operation, Outcome, Process};
-use ordalia_nemesis::{Profile, Schedule, generate};
+use ordalia_nemesis::{FaultSelection, Schedule, generate};
 use ordalia_node::{
     Body, Effects, Env, ExternalService, ExternalServiceReply, Input, Node, NodeConfig, NodeEvent,
     NodeEventKind, NodeGroup, NodeId, NodeInfo, RecoveredState, StartError, Status, Value,
@@ -51,7 +51,7 @@ impl Node for Sensor {
     fn step(&mut self, input: Input<Self>, _: &mut Env, out: &mut Effects<Self>) {
         match input {
             Input::Message { .. } => {}
-            Input::Request { ticket, request } => out.reply(ticket, Ok(request)),
+            Input::Request { handle, request } => out.reply(handle, Ok(request)),
             Input::Timer(_) if self.is_core => {}
             Input::Timer(_) => {
                 self.count += 1;
@@ -150,9 +150,12 @@ impl Workload for Writes {
 }
 
 fn settings(options: &[(&str, &str)], faults: &str) -> SimSettings {
-    let profile = Profile { interval_ms: 300, ..Profile::parse(faults).expect("a profile") };
-    let schedule =
-        if faults == "none" { Schedule::new(5, None, Vec::new()) } else { generate(7, 5, 10_000, &profile) };
+    let selection = FaultSelection { interval_ms: 300, ..FaultSelection::parse(faults).expect("a profile") };
+    let schedule = if faults == "none" {
+        Schedule::new(5, None, Vec::new())
+    } else {
+        generate(7, 5, 10_000, &selection)
+    };
     let options = options.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
     let mut settings = SimSettings { seed: 7, ..SimSettings::under(schedule) };
     settings.plan.options = options;

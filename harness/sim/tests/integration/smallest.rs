@@ -38,8 +38,8 @@ impl Node for Smallest {
     }
 
     fn step(&mut self, input: Input<Self>, _: &mut Env, out: &mut Effects<Self>) {
-        if let Input::Request { ticket, request } = input {
-            out.reply(ticket, Ok(request));
+        if let Input::Request { handle, request } = input {
+            out.reply(handle, Ok(request));
         }
     }
 }

@@ -28,7 +28,7 @@ use crate::{InterceptOptions, untraced};
 
 /// Starts tracing the caller's process and its future children, if that is possible. A process is traced until
 /// it exits or executes another program.
-pub(crate) fn enable(caller: Caller, watched: InterceptOptions) {
+pub(crate) fn enable(caller: Caller, intercept: InterceptOptions) {
     if !should_trace(caller) {
         return;
     }
@@ -37,7 +37,7 @@ pub(crate) fn enable(caller: Caller, watched: InterceptOptions) {
     let _ = thread::Builder::new().name("restarts".to_owned()).spawn(move || {
         let _ = attach(caller);
         let _ = attached.send(());
-        trace(&call::rules(watched));
+        trace(&call::rules(intercept));
     });
     let _ = wait.recv();
 }

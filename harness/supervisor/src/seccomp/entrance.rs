@@ -25,12 +25,12 @@ pub struct AttachHandle {
 }
 
 impl AttachHandle {
-    pub(crate) fn new(socket: UnixDatagram, watched: InterceptOptions) -> Result<Self, SupervisorError> {
+    pub(crate) fn new(socket: UnixDatagram, intercept: InterceptOptions) -> Result<Self, SupervisorError> {
         let needed = "an x86-64 or ARM64 processor";
         let architecture = filter::ARCHITECTURE.ok_or(SupervisorError::Processor { needed })?;
         Ok(Self {
             socket: Arc::new(socket),
-            filter: filter::compile(architecture, &call::rules(watched)).into(),
+            filter: filter::compile(architecture, &call::rules(intercept)).into(),
         })
     }
 

@@ -12,7 +12,7 @@ pub(super) const TICK: Duration = Duration::from_millis(2);
 /// The records of the run so far.
 pub(super) struct Log {
     pub(super) run: SimRun,
-    pub(super) watch: RecordingOptions,
+    pub(super) recording: RecordingOptions,
     digest: DefaultHasher,
     pub(super) has_load_begun: bool,
     /// The numbers of events and of statuses at the end of the history, once it is closed.
@@ -20,8 +20,8 @@ pub(super) struct Log {
 }
 
 impl Log {
-    pub(super) fn new(run: SimRun, watch: RecordingOptions) -> Self {
-        Self { run, watch, digest: DefaultHasher::new(), has_load_begun: false, closed_at: None }
+    pub(super) fn new(run: SimRun, recording: RecordingOptions) -> Self {
+        Self { run, recording, digest: DefaultHasher::new(), has_load_begun: false, closed_at: None }
     }
 
     /// Nanoseconds since the start of the simulation.
@@ -42,7 +42,7 @@ impl Log {
 
     /// Adds an event to the trace. It is created only if the trace is kept.
     pub(super) fn trace(&mut self, what: impl FnOnce() -> TraceEventKind) {
-        if self.watch.trace {
+        if self.recording.trace {
             self.run.trace.push(TraceEvent { at: self.now_ns(), what: what() });
         }
     }

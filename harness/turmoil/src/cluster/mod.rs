@@ -52,10 +52,10 @@ pub(crate) enum ClusterError {
 pub(crate) fn run<S: Service>(
     settings: &SimSettings,
     workload: Box<dyn Workload>,
-    watch: RecordingOptions,
+    recording: RecordingOptions,
 ) -> Result<SimRun> {
     // The process ends after the run. Dropping the hosts would only run more of the service's code.
-    ManuallyDrop::new(Cluster::new::<S>(settings, workload.as_ref(), watch)).run()
+    ManuallyDrop::new(Cluster::new::<S>(settings, workload.as_ref(), recording)).run()
 }
 
 /// The hosts of turmoil, with the clients and faults of a test.
@@ -78,7 +78,7 @@ impl<'a> Cluster<'a> {
     fn new<S: Service>(
         settings: &'a SimSettings,
         workload: &'a dyn Workload,
-        watch: RecordingOptions,
+        recording: RecordingOptions,
     ) -> Self {
         let mut sim = simulation(settings);
         let nodes = NodeId::all(settings.nodes());
@@ -104,7 +104,7 @@ impl<'a> Cluster<'a> {
             blame: Blame::default(),
             statuses,
             faults: Faults::new(&settings.schedule),
-            log: Log::new(run, watch),
+            log: Log::new(run, recording),
         }
     }
 
@@ -144,7 +144,7 @@ fn simulation(settings: &SimSettings) -> turmoil::Sim<'static> {
         // A connection that was never established keeps its port for the whole run.
         .ephemeral_ports(20_000..=u16::MAX);
     let sync = settings.environment.sync;
-    let min_latency = Duration::from_nanos(sync.least_ns);
+    let min_latency = Duration::from_nanos(sync.min_ns);
     let spread = Duration::from_nanos(sync.spread_ns);
     builder.fs().io_latency().min_latency(min_latency).max_latency(min_latency + spread);
     builder.build()

@@ -19,15 +19,15 @@ pub(super) struct Faults {
     nemesis: Nemesis,
     /// The faults that wait, by the end of their wait in nanoseconds since the start of the load.
     alarms: BTreeMap<u64, Vec<(FaultHandle, WakeReason)>>,
-    /// For each fault of links, the number of packets that were hindered on them before it.
-    hindered_before: BTreeMap<u64, u64>,
+    /// For each fault of links, the number of packets that were affected on them before it.
+    affected_before: BTreeMap<u64, u64>,
 }
 
 impl Faults {
     pub(super) fn new(schedule: &Schedule) -> Self {
         let nemesis =
             Nemesis::new(schedule, PollingConfig { interval_ns: nanos(TICK) * 5, triggers: Vec::new() });
-        Self { nemesis, alarms: BTreeMap::new(), hindered_before: BTreeMap::new() }
+        Self { nemesis, alarms: BTreeMap::new(), affected_before: BTreeMap::new() }
     }
 }
 
@@ -96,7 +96,7 @@ impl Cluster<'_> {
             Injection::Kill(nodes) => self.keep_down(fault, nodes, false),
             Injection::PowerLoss { nodes, .. } => self.keep_down(fault, nodes, true),
             Injection::Links { links, change: change @ (LinkChange::Cut(_) | LinkChange::Delay { .. }) } => {
-                self.faults.hindered_before.insert(fault, self.network.hindered(links));
+                self.faults.affected_before.insert(fault, self.network.affected(links));
                 self.network.change(links, fault, Some(*change));
                 // A cut is always effective. A delay must affect a packet.
                 Outcome {
@@ -119,11 +119,11 @@ impl Cluster<'_> {
                 Outcome::default()
             }
             Injection::Links { links, change } => {
-                let Some(before) = self.faults.hindered_before.get(&fault) else { return Outcome::default() };
-                let hindered = self.network.hindered(links).saturating_sub(*before);
+                let Some(before) = self.faults.affected_before.get(&fault) else { return Outcome::default() };
+                let affected = self.network.affected(links).saturating_sub(*before);
                 self.network.change(links, fault, None);
-                let effective = (hindered > 0 && !matches!(change, LinkChange::Cut(_))).then_some(true);
-                Outcome { effective, evidence: json!({ "messages_hindered": hindered }), error: None }
+                let effective = (affected > 0 && !matches!(change, LinkChange::Cut(_))).then_some(true);
+                Outcome { effective, evidence: json!({ "messages_affected": affected }), error: None }
             }
             _ => Outcome::default(),
         }

@@ -51,7 +51,7 @@ struct Path {
     changes: BTreeMap<u64, LinkChange>,
     state: LinkState,
     /// The number of packets that were sent during a fault.
-    hindered: u64,
+    affected: u64,
     totals: LinkTotals,
 }
 
@@ -100,8 +100,8 @@ impl Network {
     }
 
     /// The number of packets that were sent on these links during any fault so far.
-    pub(super) fn hindered(&self, links: &[Link]) -> u64 {
-        links.iter().filter_map(|link| self.paths.links.get(link)).map(|path| path.hindered).sum()
+    pub(super) fn affected(&self, links: &[Link]) -> u64 {
+        links.iter().filter_map(|link| self.paths.links.get(link)).map(|path| path.affected).sum()
     }
 
     pub(super) fn totals(&self) -> Vec<LinkTotals> {
@@ -167,7 +167,7 @@ impl Paths {
 
 impl Path {
     fn count(&mut self, packet: &Protocol) {
-        self.hindered += u64::from(!self.state.is_clear());
+        self.affected += u64::from(!self.state.is_clear());
         self.totals.connections += u64::from(matches!(packet, Protocol::Tcp(Segment::Syn(_))));
         if let Some(bytes) = payload(packet) {
             self.totals.messages += 1;

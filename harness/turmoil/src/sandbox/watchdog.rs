@@ -37,7 +37,7 @@ pub(super) fn watch_this_thread(limit: Duration) -> Result<(), String> {
         libc::pthread_self()
     };
     let parent = parent_id();
-    let watch = move || {
+    let recording = move || {
         let mut waited = Duration::ZERO;
         while waited < limit {
             thread::sleep(WAIT);
@@ -54,7 +54,7 @@ pub(super) fn watch_this_thread(limit: Duration) -> Result<(), String> {
         thread::sleep(RESPONSE_TIMEOUT);
         fail(format!("{BLOCKS}. {ADVICE}"))
     };
-    thread::Builder::new().spawn(watch).map(drop).map_err(|why| format!("cannot start a thread: {why}"))
+    thread::Builder::new().spawn(recording).map(drop).map_err(|why| format!("cannot start a thread: {why}"))
 }
 
 /// A backtrace allocates, which a handler should not do. But the interrupted code never runs again, and the watchdog ends the

@@ -18,11 +18,11 @@ const ATTEMPTS: u32 = 3;
 const MAX_BLOCKS: usize = 1_024;
 
 impl DataNode {
-    pub fn begin(&mut self, ticket: RequestHandle, request: KvRequest, env: &mut Env, out: &mut Out) {
+    pub fn begin(&mut self, handle: RequestHandle, request: KvRequest, env: &mut Env, out: &mut Out) {
         let (name, text) = match request {
             KvRequest::Read { key } => (key, String::new()),
             KvRequest::Write { key, value } => (key, value.to_string()),
-            _ => return out.refuse(ticket, ErrorCode::NotSupported, "files are read and written"),
+            _ => return out.refuse(handle, ErrorCode::NotSupported, "files are read and written"),
         };
         if text.len() > MAX_BLOCKS * self.block_size {
             let why = format!(
@@ -30,12 +30,12 @@ impl DataNode {
                 self.block_size,
                 text.len()
             );
-            return out.refuse(ticket, ErrorCode::MalformedRequest, why);
+            return out.refuse(handle, ErrorCode::MalformedRequest, why);
         }
         let content = (0..).zip(text.as_bytes().chunks(self.block_size).map(Data::new)).collect();
         self.attempt(
             Operation {
-                ticket,
+                handle,
                 name,
                 is_write: !text.is_empty(),
                 content,
@@ -50,8 +50,8 @@ impl DataNode {
 
     pub fn retry(&mut self, attempt: u64, env: &mut Env, out: &mut Out) {
         match self.operations.remove(&attempt) {
-            Some(Operation { ticket, attempts: ATTEMPTS, .. }) => {
-                out.refuse(ticket, ErrorCode::Timeout, "the name node or a block cannot be reached")
+            Some(Operation { handle, attempts: ATTEMPTS, .. }) => {
+                out.refuse(handle, ErrorCode::Timeout, "the name node or a block cannot be reached")
             }
             Some(operation) => self.attempt(operation, env, out),
             None => {}
@@ -134,7 +134,7 @@ impl DataNode {
     fn finish(&mut self, attempt: u64, result: Result<KvResponse, ErrorReply>, out: &mut Out) {
         if let Some(operation) = self.operations.remove(&attempt) {
             out.cancel_timer(Timer::Retry(attempt));
-            out.reply(operation.ticket, result);
+            out.reply(operation.handle, result);
         }
     }
 }

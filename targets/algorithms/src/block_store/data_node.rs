@@ -45,7 +45,7 @@ impl DataNode {
     pub fn step(&mut self, input: Input<BlockStore>, env: &mut Env, out: &mut Out) {
         self.deleted.clear();
         match input {
-            Input::Request { ticket, request } => self.begin(ticket, request, env, out),
+            Input::Request { handle, request } => self.begin(handle, request, env, out),
             Input::Message { from, message } => self.on_message(from, message, env, out),
             Input::Timer(Timer::Retry(attempt)) => self.retry(attempt, env, out),
             Input::Timer(Timer::Tick) => {

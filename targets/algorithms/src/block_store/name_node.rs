@@ -72,8 +72,8 @@ impl NameNode {
                 self.order_copies(out);
                 self.order_deletions(out);
             }
-            Input::Request { ticket, .. } => {
-                out.refuse(ticket, ErrorCode::NotSupported, "this is the name node; ask a data node")
+            Input::Request { handle, .. } => {
+                out.refuse(handle, ErrorCode::NotSupported, "this is the name node; ask a data node")
             }
             Input::HttpReply { .. } => {}
         }

@@ -8,7 +8,7 @@ use crate::block_store::{Data, File};
 
 #[derive(Debug)]
 pub(crate) struct Operation {
-    pub ticket: RequestHandle,
+    pub handle: RequestHandle,
     pub name: Key,
     pub is_write: bool,
     /// The blocks to write, or those that were read.

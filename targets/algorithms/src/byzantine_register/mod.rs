@@ -103,7 +103,7 @@ pub enum Record {
 
 #[derive(Debug)]
 struct Operation {
-    ticket: RequestHandle,
+    handle: RequestHandle,
     key: Key,
     /// The argument of a write.
     value: Option<Value>,
@@ -214,14 +214,14 @@ impl Node for ByzantineRegister {
 
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Out) {
         match input {
-            Input::Request { ticket, request: KvRequest::Read { key } } => {
-                self.begin(ticket, key, None, env, out)
+            Input::Request { handle, request: KvRequest::Read { key } } => {
+                self.begin(handle, key, None, env, out)
             }
-            Input::Request { ticket, request: KvRequest::Write { key, value } } => {
-                self.begin(ticket, key, Some(value), env, out)
+            Input::Request { handle, request: KvRequest::Write { key, value } } => {
+                self.begin(handle, key, Some(value), env, out)
             }
-            Input::Request { ticket, .. } => {
-                out.refuse(ticket, ErrorCode::NotSupported, "a register has read and write")
+            Input::Request { handle, .. } => {
+                out.refuse(handle, ErrorCode::NotSupported, "a register has read and write")
             }
             Input::Message { from, message } => self.on_message(from, message, env, out),
             Input::Timer(number) => self.retry(number, env, out),
@@ -292,11 +292,11 @@ impl ByzantineRegister {
         }
     }
 
-    fn begin(&mut self, ticket: RequestHandle, key: Key, value: Option<Value>, env: &mut Env, out: &mut Out) {
+    fn begin(&mut self, handle: RequestHandle, key: Key, value: Option<Value>, env: &mut Env, out: &mut Out) {
         let number = env.rng().random();
         self.operations.insert(
             number,
-            Operation { ticket, key, value, answers: BTreeMap::new(), storing: None, attempts: 1 },
+            Operation { handle, key, value, answers: BTreeMap::new(), storing: None, attempts: 1 },
         );
         self.ask(number, self.nodes.len(), env, out);
     }
@@ -308,7 +308,7 @@ impl ByzantineRegister {
             self.request_resends(number, env, out);
             return self.ask(number, self.nodes.len(), env, out);
         }
-        out.refuse(operation.ticket, ErrorCode::Timeout, "no quorum agreed");
+        out.refuse(operation.handle, ErrorCode::Timeout, "no quorum agreed");
         self.operations.remove(&number);
     }
 
@@ -450,7 +450,7 @@ impl ByzantineRegister {
     }
 
     fn finish(&mut self, number: u64, out: &mut Out) {
-        let Some(Operation { ticket, value, storing: Some((stamped, _)), .. }) =
+        let Some(Operation { handle, value, storing: Some((stamped, _)), .. }) =
             self.operations.remove(&number)
         else {
             return;
@@ -458,7 +458,7 @@ impl ByzantineRegister {
         out.cancel_timer(number);
         let answer =
             if value.is_some() { KvResponse::WriteOk } else { KvResponse::ReadOk { value: stamped.1 } };
-        out.reply(ticket, Ok(answer.with(self.promise)));
+        out.reply(handle, Ok(answer.with(self.promise)));
     }
 
     fn broadcast(&mut self, message: &Message, env: &mut Env, out: &mut Out) {

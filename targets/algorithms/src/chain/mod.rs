@@ -198,15 +198,15 @@ impl Node for Chain {
 
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Out) {
         match input {
-            Input::Request { ticket, request: LedgerRequest::Pay { coin, to } } => {
+            Input::Request { handle, request: LedgerRequest::Pay { coin, to } } => {
                 out.persist(Record::Paid((coin, to)));
                 self.ledger.offer((coin, to));
-                out.reply(ticket, Ok(LedgerResponse::PayOk));
+                out.reply(handle, Ok(LedgerResponse::PayOk));
             }
-            Input::Request { ticket, request: LedgerRequest::Ledger } => {
+            Input::Request { handle, request: LedgerRequest::Ledger } => {
                 let height = self.confirmed();
                 out.reply(
-                    ticket,
+                    handle,
                     Ok(LedgerResponse::LedgerOk { height, payments: self.ledger.payments(height) }),
                 );
             }

@@ -148,7 +148,7 @@ impl Node for Dht {
 
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>) {
         match input {
-            Input::Request { ticket, request } => self.begin(ticket, request, 1, out),
+            Input::Request { handle, request } => self.begin(handle, request, 1, out),
             Input::Message { from, message } => match message {
                 Message::Notify(predecessors) => self.on_notify(from, predecessors, env.now(), out),
                 Message::Neighbours(predecessor, successors) => {

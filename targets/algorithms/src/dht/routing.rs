@@ -113,7 +113,7 @@ impl Router {
 impl Dht {
     pub(crate) fn begin(
         &mut self,
-        ticket: RequestHandle,
+        handle: RequestHandle,
         request: LookupRequest,
         attempt: u32,
         out: &mut Effects<Self>,
@@ -122,17 +122,17 @@ impl Dht {
         self.router.last += 1;
         let number = self.router.last;
         let position = self.position_of(key);
-        self.router.open.insert(number, (ticket, request.clone(), attempt));
+        self.router.open.insert(number, (handle, request.clone(), attempt));
         out.set_timer(Timer::Retry(number), RETRY);
         self.find(Lookup { origin: self.id, position, hops: 0, task: Task::Client(number, request) }, out);
     }
 
     pub(crate) fn retry(&mut self, number: u64, out: &mut Effects<Self>) {
         match self.router.open.remove(&number) {
-            Some((ticket, _, ATTEMPTS)) => {
-                out.refuse(ticket, ErrorCode::Timeout, "the owner of the key did not answer")
+            Some((handle, _, ATTEMPTS)) => {
+                out.refuse(handle, ErrorCode::Timeout, "the owner of the key did not answer")
             }
-            Some((ticket, request, attempt)) => self.begin(ticket, request, attempt + 1, out),
+            Some((handle, request, attempt)) => self.begin(handle, request, attempt + 1, out),
             None => {}
         }
     }
@@ -154,9 +154,9 @@ impl Dht {
             RoutingMessage::Find(lookup) => self.find(lookup, out),
             RoutingMessage::Serve(lookup, visited) => self.serve(lookup, visited, out),
             RoutingMessage::Answer(number, located) => {
-                let Some((ticket, ..)) = self.router.open.remove(&number) else { return };
+                let Some((handle, ..)) = self.router.open.remove(&number) else { return };
                 out.cancel_timer(Timer::Retry(number));
-                out.reply(ticket, Ok(located));
+                out.reply(handle, Ok(located));
             }
             RoutingMessage::Finger(i, node) => {
                 let finger = self.router.fingers.entry(i).or_insert(node);

@@ -190,8 +190,8 @@ impl Node for Bully {
         match input {
             Input::Message { from, message } => self.on_message(from, message, env, out),
             Input::Timer(ElectionTimer) => self.on_alarm(out),
-            Input::Request { ticket, request: LeaderRequest::ClusterLeader } => {
-                out.reply(ticket, LeaderResponse::new(self.coordinator(), self.epoch()));
+            Input::Request { handle, request: LeaderRequest::ClusterLeader } => {
+                out.reply(handle, LeaderResponse::new(self.coordinator(), self.epoch()));
             }
             // It makes no HTTP calls.
             Input::HttpReply { .. } => {}

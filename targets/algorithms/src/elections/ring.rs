@@ -184,11 +184,11 @@ impl Node for Ring {
         match input {
             Input::Message { from, message } => self.on_message(from, message, out),
             Input::Timer(timer) => self.on_timer(timer, out),
-            Input::Request { ticket, request: LeaderRequest::ClusterLeader } => {
+            Input::Request { handle, request: LeaderRequest::ClusterLeader } => {
                 // Nodes forget their rounds, so the epoch includes the leader.
                 let index = self.leader.map_or(0, NodeId::index) as u64;
                 let epoch = self.round.saturating_mul(self.others.len() as u64 + 1).saturating_add(index);
-                out.reply(ticket, LeaderResponse::new(self.leader, epoch));
+                out.reply(handle, LeaderResponse::new(self.leader, epoch));
             }
             Input::HttpReply { .. } => {}
         }

@@ -184,13 +184,13 @@ impl Node for FailureDetector {
         let passed = env.now().since(std::mem::replace(&mut self.last_step, env.now()));
         self.now += if self.bugs.has(Bug::OwnPauseCounts) { passed } else { passed.min(TICK) };
         match input {
-            Input::Request { ticket, request: FailureDetectorRequest::Members { key } } if key.0 != NODES => {
-                out.refuse(ticket, ErrorCode::KeyDoesNotExist, format!("the only group is {NODES:?}"));
+            Input::Request { handle, request: FailureDetectorRequest::Members { key } } if key.0 != NODES => {
+                out.refuse(handle, ErrorCode::KeyDoesNotExist, format!("the only group is {NODES:?}"));
             }
-            Input::Request { ticket, .. } => {
+            Input::Request { handle, .. } => {
                 let within_ms = (self.detection_time() + GRACE + PERIOD).as_millis() as u64;
                 out.reply(
-                    ticket,
+                    handle,
                     Ok(FailureDetectorResponse {
                         nodes: self.trusted(),
                         within_ms,

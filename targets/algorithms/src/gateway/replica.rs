@@ -57,9 +57,9 @@ impl StateMachine for Store {
 pub(crate) struct Replica {
     pub raft: Raft<Store>,
     gateways: Vec<NodeId>,
-    /// The commands pending in Raft, keyed by ticket.
+    /// The commands pending in Raft, keyed by handle.
     writes: BTreeMap<RequestHandle, CommandId>,
-    tickets: u64,
+    handles: u64,
     reads: VecDeque<(CommandId, Key, u64)>,
 }
 
@@ -84,7 +84,7 @@ impl Replica {
             raft,
             gateways: gateways.to_vec(),
             writes: BTreeMap::new(),
-            tickets: 0,
+            handles: 0,
             reads: VecDeque::new(),
         };
         replica.embed(&mut effects, out);
@@ -98,9 +98,9 @@ impl Replica {
             }
             Input::Timer(Timer::Raft(timer)) => self.run(Event::Timer(timer), env, out),
             Input::Message { message: Message::WriteRequest(command), .. } if self.raft.is_leader() => {
-                self.tickets += 1;
-                self.writes.insert(RequestHandle(self.tickets), command.id);
-                self.run(Event::Request(RequestHandle(self.tickets), Op::Command(command)), env, out);
+                self.handles += 1;
+                self.writes.insert(RequestHandle(self.handles), command.id);
+                self.run(Event::Request(RequestHandle(self.handles), Op::Command(command)), env, out);
             }
             Input::Message { message: Message::ReadRequest(id, key, position), .. } => {
                 self.reads.push_front((id, key, position));
@@ -113,8 +113,8 @@ impl Replica {
                     &Message::LeaderInfo(self.raft.term(), self.raft.leader(), self.raft.machine().0.applied),
                 );
             }
-            Input::Request { ticket, .. } => {
-                out.refuse(ticket, ErrorCode::NotSupported, "this is a replica; ask a gateway")
+            Input::Request { handle, .. } => {
+                out.refuse(handle, ErrorCode::NotSupported, "this is a replica; ask a gateway")
             }
             Input::Message { .. } | Input::HttpReply { .. } => {}
         }
@@ -129,10 +129,10 @@ impl Replica {
 
     /// A write that Raft abandons receives no response, so the gateway retries it.
     fn embed(&mut self, effects: &mut Effects<Raft<Store>>, out: &mut Out) {
-        out.embed(effects, Message::Raft, identity, Timer::Raft, |out, ticket, result| {
+        out.embed(effects, Message::Raft, identity, Timer::Raft, |out, handle, result| {
             let Store(machine) = self.raft.machine();
             // A deposed leader may hear the result from the new one before it has the position.
-            let id = self.writes.remove(&ticket).filter(|id| machine.is_done(*id));
+            let id = self.writes.remove(&handle).filter(|id| machine.is_done(*id));
             if let (Some(id), Ok(Ordered::Response(Some(outcome)))) = (id, result) {
                 out.send(id.0, Message::Response(id, outcome, machine.applied));
             }

@@ -47,8 +47,8 @@ impl Router {
 
     pub fn step(&mut self, input: Input<Gateway>, env: &mut Env, out: &mut Out) {
         match input {
-            Input::Request { ticket, request } => {
-                let command = self.clients.open(ticket, request, env.now());
+            Input::Request { handle, request } => {
+                let command = self.clients.open(handle, request, env.now());
                 self.route(command, env, out);
             }
             Input::Message { from, message: Message::Response(id, outcome, position) } => {
@@ -74,9 +74,9 @@ impl Router {
         for mut command in self.clients.overdue(env.now(), out) {
             self.balancer.give_up(|id| id == command.id);
             if self.bugs.has(Bug::RetryDoubles)
-                && let Some(ticket) = self.clients.close(command.id)
+                && let Some(handle) = self.clients.close(command.id)
             {
-                command = self.clients.open(ticket, command.request, env.now());
+                command = self.clients.open(handle, command.request, env.now());
             }
             self.route(command, env, out);
         }
@@ -96,11 +96,11 @@ impl Router {
     }
 
     fn answer(&mut self, from: NodeId, (id, outcome): (CommandId, Outcome), position: u64, out: &mut Out) {
-        let Some(ticket) = self.clients.close(id) else { return };
+        let Some(handle) = self.clients.close(id) else { return };
         self.position = self.position.max(Some(position));
         let served_by = self.balancer.disconnect(id).then_some(from);
         out.reply(
-            ticket,
+            handle,
             outcome.map(|answer| ResponseWithGuarantee {
                 served_by,
                 ..answer.with(ConsistencyGuarantee::Monotonic)

@@ -148,7 +148,7 @@ impl Node for Broadcast {
 
     fn step(&mut self, input: Input<Self>, _: &mut Env, out: &mut Effects<Self>) {
         match input {
-            Input::Request { ticket, request } => self.on_request(ticket, request, out),
+            Input::Request { handle, request } => self.on_request(handle, request, out),
             Input::Message { from, message: Message::Gossip { messages } } => {
                 for message in &messages {
                     self.learn(message, Some(from), out);
@@ -182,7 +182,7 @@ impl Node for Broadcast {
 }
 
 impl Broadcast {
-    fn on_request(&mut self, ticket: RequestHandle, request: Request, out: &mut Effects<Self>) {
+    fn on_request(&mut self, handle: RequestHandle, request: Request, out: &mut Effects<Self>) {
         let reply = match request {
             Request::Topology { mut topology } => {
                 let neighbours = topology.remove(&self.id).unwrap_or_default();
@@ -197,7 +197,7 @@ impl Broadcast {
             }
             Request::Read => Reply::ReadOk { messages: self.messages.values().cloned().collect() },
         };
-        out.reply(ticket, Ok(reply));
+        out.reply(handle, Ok(reply));
     }
 
     /// Sets the neighbours; no message counts as acknowledged.

@@ -59,8 +59,8 @@ impl Node for Echo {
     }
 
     fn step(&mut self, input: Input<Self>, _: &mut Env, out: &mut Effects<Self>) {
-        if let Input::Request { ticket, request: Request::Echo { echo } } = input {
-            out.reply(ticket, Ok(Reply::EchoOk { echo }));
+        if let Input::Request { handle, request: Request::Echo { echo } } = input {
+            out.reply(handle, Ok(Reply::EchoOk { echo }));
         }
     }
 

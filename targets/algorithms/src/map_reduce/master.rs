@@ -27,7 +27,7 @@ struct Task {
 
 #[derive(Debug)]
 struct Job {
-    ticket: RequestHandle,
+    handle: RequestHandle,
     since: Time,
     texts: Vec<String>,
     maps: Vec<Task>,
@@ -74,10 +74,10 @@ impl Master {
     pub fn step(&mut self, input: Input<MapReduce>, env: &mut Env, out: &mut Out) {
         let now = env.now();
         match input {
-            Input::Request { ticket, request: CountWords { texts } } => {
+            Input::Request { handle, request: CountWords { texts } } => {
                 let maps = texts.iter().map(|_| Task::default()).collect();
                 self.jobs.push(Job {
-                    ticket,
+                    handle,
                     since: now,
                     texts,
                     maps,
@@ -104,7 +104,7 @@ impl Master {
         let live: Vec<NodeId> = self.workers.keys().copied().collect();
         self.redo_maps(|(_, worker)| !live.contains(worker));
         for job in self.jobs.extract_if(.., |job| now.since(job.since) > JOB_TIMEOUT) {
-            out.refuse(job.ticket, ErrorCode::Abort, "the workers did not finish the job");
+            out.refuse(job.handle, ErrorCode::Abort, "the workers did not finish the job");
         }
     }
 
@@ -122,7 +122,7 @@ impl Master {
             }
         }
         for job in self.jobs.extract_if(.., |job| job.reduces.iter().all(|task| task.is_done)) {
-            out.reply(job.ticket, Ok(Counts { counts: job.output }));
+            out.reply(job.handle, Ok(Counts { counts: job.output }));
         }
     }
 

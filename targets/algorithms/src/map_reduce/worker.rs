@@ -52,8 +52,8 @@ impl Worker {
                 out.send(MASTER, Message::Heartbeat);
                 self.runs.retain(|_, run| env.now().since(run.since) <= JOB_TIMEOUT);
             }
-            Input::Request { ticket, .. } => {
-                out.refuse(ticket, ErrorCode::NotSupported, format!("this is a worker; ask {MASTER}"))
+            Input::Request { handle, .. } => {
+                out.refuse(handle, ErrorCode::NotSupported, format!("this is a worker; ask {MASTER}"))
             }
             Input::HttpReply { .. } => {}
         }

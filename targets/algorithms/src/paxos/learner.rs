@@ -57,8 +57,8 @@ impl Paxos {
     }
 
     pub(crate) fn answer(&mut self, id: CommandId, outcome: Outcome, out: &mut Out) {
-        if let Some(ticket) = self.clients.close(id) {
-            out.reply(ticket, outcome);
+        if let Some(handle) = self.clients.close(id) {
+            out.reply(handle, outcome);
         }
     }
 

@@ -219,8 +219,8 @@ impl Node for Paxos {
 
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Out) {
         match input {
-            Input::Request { ticket, request } => {
-                let command = self.clients.open(ticket, request, env.now());
+            Input::Request { handle, request } => {
+                let command = self.clients.open(handle, request, env.now());
                 self.send(self.highest.1, Message::Forward(command), env, out);
             }
             Input::Message { from, message } => self.on_message(from, message, env, out),

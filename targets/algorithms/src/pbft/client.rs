@@ -8,8 +8,8 @@ use crate::pbft::{Message, Out, Pbft};
 use crate::state_machine::{CommandId, Outcome};
 
 impl Pbft {
-    pub(crate) fn invoke(&mut self, ticket: RequestHandle, request: KvRequest, now: Time, out: &mut Out) {
-        let request = self.keys.request(self.clients.open(ticket, request, now));
+    pub(crate) fn invoke(&mut self, handle: RequestHandle, request: KvRequest, now: Time, out: &mut Out) {
+        let request = self.keys.request(self.clients.open(handle, request, now));
         match self.primary(self.views.begun()) {
             primary if primary == self.id => self.on_request(self.id, request, out),
             primary => out.send(primary, Message::Request(request)),
@@ -34,9 +34,9 @@ impl Pbft {
         let replies = self.replies.entry(id).or_default();
         replies.insert(from, outcome.clone());
         if replies.values().filter(|other| **other == outcome).count() > self.f()
-            && let Some(ticket) = self.clients.close(id)
+            && let Some(handle) = self.clients.close(id)
         {
-            out.reply(ticket, outcome);
+            out.reply(handle, outcome);
         }
     }
 }

@@ -202,7 +202,7 @@ impl Node for Pbft {
 
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Out) {
         match input {
-            Input::Request { ticket, request } => self.invoke(ticket, request, env.now(), out),
+            Input::Request { handle, request } => self.invoke(handle, request, env.now(), out),
             Input::Message { from, message } => self.on_message(from, message, out),
             Input::Timer(Timer::View) => self.leave_for(self.views.current + 1, out),
             Input::Timer(Timer::Tick) => {

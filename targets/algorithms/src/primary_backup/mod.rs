@@ -182,8 +182,8 @@ impl Node for PrimaryBackup {
                 service.on_report(from, position, synced, env.now(), out)
             }
             (Role::Service(service), Input::Timer(Tick)) => service.on_tick(env.now(), out),
-            (Role::Service(_), Input::Request { ticket, .. }) => {
-                out.refuse(ticket, ErrorCode::NotSupported, "the view service has no data")
+            (Role::Service(_), Input::Request { handle, .. }) => {
+                out.refuse(handle, ErrorCode::NotSupported, "the view service has no data")
             }
             (Role::Service(_), _) => {}
         }

@@ -82,8 +82,8 @@ impl Replica {
 
     pub fn step(&mut self, input: Input<PrimaryBackup>, now: Time, out: &mut Out) {
         match input {
-            Input::Request { ticket, request } => {
-                let command = self.clients.open(ticket, request, now);
+            Input::Request { handle, request } => {
+                let command = self.clients.open(handle, request, now);
                 self.submit(command, out);
             }
             Input::Message { from, message } => self.on_message(from, message, out),
@@ -194,10 +194,10 @@ impl Replica {
     pub fn answer(&mut self, (id, outcome): (CommandId, Outcome), is_synchronous: bool, out: &mut Out) {
         if id.0 != self.id {
             out.send(id.0, Message::Result(id, outcome, is_synchronous));
-        } else if let Some(ticket) = self.clients.close(id) {
+        } else if let Some(handle) = self.clients.close(id) {
             let guarantee =
                 if is_synchronous { ConsistencyGuarantee::Atomic } else { ConsistencyGuarantee::Authentic };
-            out.reply(ticket, outcome.map(|answer| answer.with(guarantee)));
+            out.reply(handle, outcome.map(|answer| answer.with(guarantee)));
         }
     }
 }

@@ -17,7 +17,7 @@ const NUMBERS: u64 = 1_000_000_000_000;
 
 #[derive(Debug)]
 struct Open {
-    ticket: RequestHandle,
+    handle: RequestHandle,
     command: Command,
     since: Time,
     sent: Time,
@@ -42,12 +42,12 @@ impl Clients {
         self.last.1 / NUMBERS
     }
 
-    /// Turns a client's request into a command, and remembers its ticket.
-    pub fn open(&mut self, ticket: RequestHandle, request: KvRequest, now: Time) -> Command {
+    /// Turns a client's request into a command, and remembers its handle.
+    pub fn open(&mut self, handle: RequestHandle, request: KvRequest, now: Time) -> Command {
         self.last.1 += 1;
         let oldest = self.open.keys().next().unwrap_or(&self.last).1;
         let command = Command { id: self.last, oldest, request };
-        self.open.insert(self.last, Open { ticket, command: command.clone(), since: now, sent: now });
+        self.open.insert(self.last, Open { handle, command: command.clone(), since: now, sent: now });
         command
     }
 
@@ -56,17 +56,17 @@ impl Clients {
         self.open.get(&id).map(|open| &open.command)
     }
 
-    /// Completes a command. Returns its ticket only on the first call, and only if the command originated on
+    /// Completes a command. Returns its handle only on the first call, and only if the command originated on
     /// this node.
     pub fn close(&mut self, id: CommandId) -> Option<RequestHandle> {
-        self.open.remove(&id).map(|open| open.ticket)
+        self.open.remove(&id).map(|open| open.handle)
     }
 
     /// Times out the oldest commands and returns the ones that must be retried.
     pub fn overdue<E: EffectTypes>(&mut self, now: Time, out: &mut Effects<E>) -> Vec<Command> {
         while let Some(oldest) = self.open.first_entry().filter(|open| now.since(open.get().since) >= TIMEOUT)
         {
-            out.refuse(oldest.remove().ticket, ErrorCode::Timeout, "the replicas did not answer");
+            out.refuse(oldest.remove().handle, ErrorCode::Timeout, "the replicas did not answer");
         }
         let again = |open: &mut Open| {
             open.sent = now;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ordalia_algorithms::maelstrom::{Broadcast, Echo};
 use ordalia_checker::{Budget, TestVerdict, Verdict};
-use ordalia_nemesis::{Profile, generate};
+use ordalia_nemesis::{FaultSelection, generate};
 use ordalia_node::Node;
 use ordalia_sim::{RecordingOptions, SimSettings, simulate};
 use ordalia_store::plan::{Concurrency, Rate};
@@ -13,8 +13,9 @@ const NODES: u16 = 5;
 
 /// One test of ten virtual seconds, with the workload of the target's name.
 fn test<N: Node>(seed: u64, faults: &str, bug: Option<&str>) -> TestVerdict {
-    let profile = Profile { interval_ms: 2_000, ..Profile::parse(faults).expect("a profile") };
-    let mut settings = SimSettings { seed, ..SimSettings::under(generate(seed, NODES, 10_000, &profile)) };
+    let selection =
+        FaultSelection { interval_ms: 2_000, ..FaultSelection::parse(faults).expect("a profile") };
+    let mut settings = SimSettings { seed, ..SimSettings::under(generate(seed, NODES, 10_000, &selection)) };
     settings.plan.target = N::INFO.name.to_owned();
     settings.plan.bugs = bug.map(str::to_owned).into_iter().collect();
     settings.plan.concurrency = Some(Concurrency::Total(5));

@@ -43,7 +43,7 @@ const MAX_PENDING: usize = 10_000;
 
 /// The interval at which an agent confirms that it is in the group of the nodes.
 const REJOIN: Duration = Duration::from_millis(500);
-/// The ticket for the agent's own requests. No client holds it, so the responses are dropped.
+/// The handle for the agent's own requests. No client holds it, so the responses are dropped.
 const OWN: RequestHandle = RequestHandle(u64::MAX);
 
 /// The timers of an agent.
@@ -60,7 +60,7 @@ pub enum Timer {
 /// A relayed client request that is awaiting a response.
 #[derive(Debug)]
 struct Pending {
-    ticket: RequestHandle,
+    handle: RequestHandle,
     request: Request,
     since: Time,
     sent: Time,
@@ -119,7 +119,7 @@ impl Agent {
         match message {
             Message::Relayed { id, result } => {
                 if let Some(pending) = self.pending.remove(&id) {
-                    out.reply(pending.ticket, result);
+                    out.reply(pending.handle, result);
                 }
             }
             Message::Incarnation { id, incarnation } => self.on_incarnation(from, id, incarnation, out),
@@ -151,7 +151,7 @@ impl Agent {
             Some(meant) if meant == incarnation => {}
             Some(_) => {
                 let why = "the member has restarted, and may have executed the request before";
-                return out.reply(pending.ticket, Err(ErrorReply::new(ErrorCode::Crash, why)));
+                return out.reply(pending.handle, Err(ErrorReply::new(ErrorCode::Crash, why)));
             }
         }
         self.pending.insert(id, pending);
@@ -160,14 +160,14 @@ impl Agent {
     /// Handles a client's request.
     pub fn on_request(
         &mut self,
-        ticket: RequestHandle,
+        handle: RequestHandle,
         request: Request,
         env: &mut Env,
         out: &mut Effects<Coordination>,
     ) {
         if self.pending.len() + self.owners.counts().0 >= MAX_PENDING {
             let refusal = ErrorReply::new(ErrorCode::TemporarilyUnavailable, "too many requests are waiting");
-            return out.reply(ticket, Err(refusal));
+            return out.reply(handle, Err(refusal));
         }
         let request = match request {
             Request::Recipe(request) => {
@@ -175,7 +175,7 @@ impl Agent {
                 {
                     self.join_nodes(env, out);
                 }
-                self.owners.on_request(ticket, request, env, out);
+                self.owners.on_request(handle, request, env, out);
                 return self.wake_for_owners(out);
             }
             request => request,
@@ -185,7 +185,7 @@ impl Agent {
         let now = env.now();
         let to = self.preferred;
         let incarnation = if request.is_read_only() { None } else { self.incarnation };
-        let pending = Pending { ticket, request, since: now, sent: now, to, incarnation };
+        let pending = Pending { handle, request, since: now, sent: now, to, incarnation };
         self.send(id, &pending, out);
         self.pending.insert(id, pending);
         self.set_tick(out);
@@ -251,7 +251,7 @@ impl Agent {
         }
         for pending in expired.iter().filter_map(|id| self.pending.remove(id)) {
             let refusal = ErrorReply::new(ErrorCode::Timeout, "no member of the ensemble answered");
-            out.reply(pending.ticket, Err(refusal));
+            out.reply(pending.handle, Err(refusal));
         }
         self.set_tick(out);
     }

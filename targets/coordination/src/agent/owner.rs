@@ -60,7 +60,7 @@ struct Addition {
 
 #[derive(Debug)]
 struct PendingTask {
-    ticket: RequestHandle,
+    handle: RequestHandle,
     until: Time,
     task: Task,
 }
@@ -124,7 +124,7 @@ impl Owner {
     /// Submits a request from this owner, or one that has no owner.
     pub fn ask(
         &mut self,
-        ticket: RequestHandle,
+        handle: RequestHandle,
         request: RecipeRequest,
         now: Time,
         replies: &mut Vec<ClientReply>,
@@ -132,31 +132,31 @@ impl Owner {
         self.last_request = now;
         let session = &mut self.session;
         let task = match request {
-            RecipeRequest::Acquire { key, .. } => return self.acquire(Kind::Lock, key, ticket, now, replies),
+            RecipeRequest::Acquire { key, .. } => return self.acquire(Kind::Lock, key, handle, now, replies),
             RecipeRequest::Campaign { key, .. } => {
-                return self.acquire(Kind::Leadership, key, ticket, now, replies);
+                return self.acquire(Kind::Leadership, key, handle, now, replies);
             }
-            RecipeRequest::Hold { key, .. } => return self.acquire(Kind::Hold, key, ticket, now, replies),
-            RecipeRequest::Join { key, .. } => return self.acquire(Kind::Member, key, ticket, now, replies),
+            RecipeRequest::Hold { key, .. } => return self.acquire(Kind::Hold, key, handle, now, replies),
+            RecipeRequest::Join { key, .. } => return self.acquire(Kind::Member, key, handle, now, replies),
             RecipeRequest::Release { key, token, .. } => {
                 let held = self.resources.get(&(Kind::Lock, key.clone()));
                 let found = held.and_then(|lock| lock.acquired(0));
                 if found != Some(RecipeResponse::Acquired { token }) {
                     let refusal =
                         refuse(ErrorCode::PreconditionFailed, "the lock is not held with this token");
-                    return replies.push((ticket, refusal));
+                    return replies.push((handle, refusal));
                 }
-                return self.release(Kind::Lock, key, ticket, now, replies);
+                return self.release(Kind::Lock, key, handle, now, replies);
             }
-            RecipeRequest::Resign { key, .. } => return self.resign(key, ticket, now, replies),
-            RecipeRequest::Leave { key, .. } => return self.leave(key, ticket, now, replies),
-            RecipeRequest::WatchLog { key, .. } => return self.watch(key, ticket, now, replies),
+            RecipeRequest::Resign { key, .. } => return self.resign(key, handle, now, replies),
+            RecipeRequest::Leave { key, .. } => return self.leave(key, handle, now, replies),
+            RecipeRequest::WatchLog { key, .. } => return self.watch(key, handle, now, replies),
             RecipeRequest::Leader { key } => Task::Read(Reading::leader(&key, session)),
             RecipeRequest::Holders { key } => Task::Read(Reading::names(Kind::Hold, &key, session)),
             RecipeRequest::Members { key } => Task::Read(Reading::names(Kind::Member, &key, session)),
             RecipeRequest::Total { key } => Task::Read(Reading::total(&key, session)),
             RecipeRequest::Add { key, delta } => {
-                self.wait(ticket, Task::Add(key.clone(), delta), now);
+                self.wait(handle, Task::Add(key.clone(), delta), now);
                 return self.add(&key);
             }
             RecipeRequest::Enqueue { key, value } => {
@@ -164,11 +164,11 @@ impl Owner {
             }
             RecipeRequest::Dequeue { key } => Task::Dequeue(Dequeue::new(queue(&key), session)),
         };
-        self.wait(ticket, task, now);
+        self.wait(handle, task, now);
     }
 
-    fn wait(&mut self, ticket: RequestHandle, task: Task, now: Time) {
-        self.tasks.push(PendingTask { ticket, until: now + REQUEST_TIMEOUT, task });
+    fn wait(&mut self, handle: RequestHandle, task: Task, now: Time) {
+        self.tasks.push(PendingTask { handle, until: now + REQUEST_TIMEOUT, task });
     }
 
     /// An owner that requests a lock or leadership again may have missed the first response. It releases the
@@ -177,7 +177,7 @@ impl Owner {
         &mut self,
         kind: Kind,
         key: Key,
-        ticket: RequestHandle,
+        handle: RequestHandle,
         now: Time,
         replies: &mut Vec<ClientReply>,
     ) {
@@ -191,7 +191,7 @@ impl Owner {
                 self.resources.insert(id.clone(), resource);
             }
         }
-        self.wait(ticket, Task::Acquire(id.0, id.1), now);
+        self.wait(handle, Task::Acquire(id.0, id.1), now);
         self.reply_acquired(replies);
     }
 
@@ -199,13 +199,13 @@ impl Owner {
         &mut self,
         kind: Kind,
         key: Key,
-        ticket: RequestHandle,
+        handle: RequestHandle,
         now: Time,
         replies: &mut Vec<ClientReply>,
     ) {
         let id = (kind, key);
         let Some(resource) = self.resources.get_mut(&id) else {
-            return replies.push((ticket, Ok(Resource::released(kind))));
+            return replies.push((handle, Ok(Resource::released(kind))));
         };
         if !resource.is_releasing {
             resource.release(&mut self.session);
@@ -216,30 +216,30 @@ impl Owner {
             }
             _ => None,
         });
-        self.wait(ticket, Task::Release(id.0, id.1), now);
+        self.wait(handle, Task::Release(id.0, id.1), now);
     }
 
     /// An owner that did not join through this agent may have joined through another one; only the ensemble knows.
-    fn leave(&mut self, key: Key, ticket: RequestHandle, now: Time, replies: &mut Vec<ClientReply>) {
+    fn leave(&mut self, key: Key, handle: RequestHandle, now: Time, replies: &mut Vec<ClientReply>) {
         let id = (Kind::Member, key);
         if !self.resources.contains_key(&id) {
             let leaving = Resource::leave_by_name(&id.1, &self.name, &mut self.session);
             self.resources.insert(id.clone(), leaving);
         }
-        self.release(id.0, id.1, ticket, now, replies);
+        self.release(id.0, id.1, handle, now, replies);
     }
 
     /// Only the leader can resign. A candidate withdraws, and gets an error.
-    fn resign(&mut self, key: Key, ticket: RequestHandle, now: Time, replies: &mut Vec<ClientReply>) {
+    fn resign(&mut self, key: Key, handle: RequestHandle, now: Time, replies: &mut Vec<ClientReply>) {
         let id = (Kind::Leadership, key);
         let leadership = self.resources.get(&id);
         if leadership.is_some_and(|leadership| leadership.acquired(0).is_some()) {
-            return self.release(id.0, id.1, ticket, now, replies);
+            return self.release(id.0, id.1, handle, now, replies);
         }
         if leadership.is_some_and(|leadership| !leadership.is_releasing) {
             self.drop_resource(&id, "it was released meanwhile", replies);
         }
-        replies.push((ticket, refuse(ErrorCode::PreconditionFailed, "this owner is not the leader")));
+        replies.push((handle, refuse(ErrorCode::PreconditionFailed, "this owner is not the leader")));
     }
 
     /// Starts the waiting additions to a counter, unless an earlier batch is unfinished. All additions of a batch have
@@ -258,7 +258,7 @@ impl Owner {
                 && let Some(new_sum) = sum.checked_add(*delta)
             {
                 sum = new_sum;
-                parts.push((pending.ticket, *delta));
+                parts.push((pending.handle, *delta));
             }
         }
         if !parts.is_empty() {
@@ -283,11 +283,11 @@ impl Owner {
         });
     }
 
-    fn watch(&mut self, key: Key, ticket: RequestHandle, now: Time, replies: &mut Vec<ClientReply>) {
+    fn watch(&mut self, key: Key, handle: RequestHandle, now: Time, replies: &mut Vec<ClientReply>) {
         match self.logs.get(&key) {
             Some(log) if log.call.is_none() => {
                 let versions = log.versions.clone();
-                return replies.push((ticket, Ok(RecipeResponse::Seen { versions })));
+                return replies.push((handle, Ok(RecipeResponse::Seen { versions })));
             }
             Some(_) => {}
             None => {
@@ -298,7 +298,7 @@ impl Owner {
                 self.logs.insert(key.clone(), VersionLog { path, call, versions: Vec::new() });
             }
         }
-        self.wait(ticket, Task::Watch(key), now);
+        self.wait(handle, Task::Watch(key), now);
     }
 
     /// Processes a session event. No events follow the end of the session.
@@ -387,7 +387,7 @@ impl Owner {
         for (key, outcome) in done {
             let Some(addition) = self.additions.remove(&key) else { continue };
             let mut so_far = 0i64;
-            for (ticket, delta) in addition.parts {
+            for (handle, delta) in addition.parts {
                 so_far = so_far.wrapping_add(delta);
                 let result = match &outcome {
                     CounterOutcome::Added { value, .. } => {
@@ -396,7 +396,7 @@ impl Owner {
                     }
                     CounterOutcome::Failed(refusal) => Err(refusal.clone()),
                 };
-                self.reply_added(ticket, result, replies);
+                self.reply_added(handle, result, replies);
             }
             self.add(&key);
         }
@@ -405,17 +405,17 @@ impl Owner {
     /// Replies to the client of an addition, unless its request has failed already.
     fn reply_added(
         &mut self,
-        ticket: RequestHandle,
+        handle: RequestHandle,
         result: Result<RecipeResponse, ErrorReply>,
         replies: &mut Vec<ClientReply>,
     ) {
         let index = self
             .tasks
             .iter()
-            .position(|pending| pending.ticket == ticket && matches!(pending.task, Task::Add(..)));
+            .position(|pending| pending.handle == handle && matches!(pending.task, Task::Add(..)));
         if let Some(index) = index {
             self.tasks.remove(index);
-            replies.push((ticket, result));
+            replies.push((handle, result));
         }
     }
 
@@ -437,7 +437,7 @@ impl Owner {
             };
             match result {
                 Some(result) => {
-                    replies.push((pending.ticket, result));
+                    replies.push((pending.handle, result));
                     false
                 }
                 None => true,
@@ -469,7 +469,7 @@ impl Owner {
             std::mem::take(&mut self.tasks).into_iter().partition(|pending| pending.until <= now);
         self.tasks = tasks;
         for pending in done {
-            replies.push((pending.ticket, Err(pending.task.timeout_error())));
+            replies.push((pending.handle, Err(pending.task.timeout_error())));
             if let Task::Acquire(kind @ (Kind::Lock | Kind::Leadership), key) | Task::Release(kind, key) =
                 pending.task
             {
@@ -485,7 +485,7 @@ impl Owner {
     ) {
         self.tasks.retain(|pending| match result(&pending.task) {
             Some(result) => {
-                replies.push((pending.ticket, result));
+                replies.push((pending.handle, result));
                 false
             }
             None => true,

@@ -75,7 +75,7 @@ impl Owners {
 
     pub fn on_request(
         &mut self,
-        ticket: RequestHandle,
+        handle: RequestHandle,
         request: RecipeRequest,
         env: &mut Env,
         out: &mut Effects<Coordination>,
@@ -84,12 +84,12 @@ impl Owners {
         let name = match name(&request) {
             Ok(Some(name)) => name.to_owned(),
             Ok(None) => self.shared_for(&request),
-            Err(refusal) => return out.reply(ticket, Err(refusal)),
+            Err(refusal) => return out.reply(handle, Err(refusal)),
         };
         if !self.owners.contains_key(&name) {
             if self.owners.len() + self.closing.len() >= MAX_OWNERS {
                 let refusal = ErrorReply::new(ErrorCode::TemporarilyUnavailable, "there are too many owners");
-                return out.reply(ticket, Err(refusal));
+                return out.reply(handle, Err(refusal));
             }
             let owner = self.begin(name.clone(), env);
             self.owners.insert(name.clone(), owner);
@@ -97,7 +97,7 @@ impl Owners {
         let Some(owner) = self.owners.get_mut(&name) else { return };
         let mut replies = Vec::new();
         owner.session.on_tick(env.now());
-        owner.ask(ticket, request, self.clock.now(), &mut replies);
+        owner.ask(handle, request, self.clock.now(), &mut replies);
         send_replies(replies, out);
         self.settle(env.now(), out);
     }
@@ -258,8 +258,8 @@ fn record(owner: &Owner, event: &SessionEvent, out: &mut Effects<Coordination>) 
 }
 
 fn send_replies(replies: Vec<ClientReply>, out: &mut Effects<Coordination>) {
-    for (ticket, result) in replies {
-        out.reply(ticket, result.map(ServiceResponse::Recipe));
+    for (handle, result) in replies {
+        out.reply(handle, result.map(ServiceResponse::Recipe));
     }
 }
 

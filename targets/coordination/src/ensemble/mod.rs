@@ -96,7 +96,7 @@ pub struct Ensemble {
     bugs: Bugs,
     /// The requests awaiting a response from the core.
     pending: BTreeMap<RequestHandle, (Requester, Form)>,
-    last_ticket: u64,
+    last_handle: u64,
     tracker: SessionTracker,
     push_targets: BTreeMap<SessionNumber, PushTarget>,
     duplicates: Duplicates,
@@ -129,7 +129,7 @@ impl Ensemble {
             core,
             bugs: settings.bugs,
             pending: BTreeMap::new(),
-            last_ticket: 0,
+            last_handle: 0,
             tracker,
             push_targets: BTreeMap::new(),
             duplicates: Duplicates::default(),
@@ -205,12 +205,12 @@ impl Ensemble {
     /// Handles a client's request.
     pub fn on_request(
         &mut self,
-        ticket: RequestHandle,
+        handle: RequestHandle,
         request: Request,
         env: &mut Env,
         out: &mut Effects<Self>,
     ) {
-        self.take(Requester::Client(ticket), request, env, out);
+        self.take(Requester::Client(handle), request, env, out);
     }
 
     /// Handles a timer that has fired.
@@ -241,10 +241,10 @@ impl Ensemble {
             Err(refusal) => return answer(requester, Err(refusal), out),
         };
         let (op, form) = self.number(op, form);
-        self.last_ticket += 1;
-        let ticket = RequestHandle(self.last_ticket);
-        self.pending.insert(ticket, (requester, form));
-        self.step(RaftEvent::Request(ticket, op), env, out);
+        self.last_handle += 1;
+        let handle = RequestHandle(self.last_handle);
+        self.pending.insert(handle, (requester, form));
+        self.step(RaftEvent::Request(handle, op), env, out);
     }
 
     /// Returns a response that bypasses the leader, which happens only with a planted bug.
@@ -302,8 +302,8 @@ impl Ensemble {
             }
         }
         let mut core = std::mem::take(&mut self.core);
-        out.embed(&mut core, Message::Raft, identity, Timer::Raft, |out, ticket, result| {
-            self.on_outcome(ticket, result, env, out);
+        out.embed(&mut core, Message::Raft, identity, Timer::Raft, |out, handle, result| {
+            self.on_outcome(handle, result, env, out);
         });
         self.on_changes(env, out);
         self.set_tick(out);
@@ -332,13 +332,13 @@ impl Ensemble {
 
     fn on_outcome(
         &mut self,
-        ticket: RequestHandle,
+        handle: RequestHandle,
         result: Result<Outcome<Reply>, ErrorReply>,
         env: &mut Env,
         out: &mut Effects<Self>,
     ) {
         let now = env.now();
-        let Some((requester, form)) = self.pending.remove(&ticket) else { return };
+        let Some((requester, form)) = self.pending.remove(&handle) else { return };
         let reply = match result {
             Ok(Outcome::Response(reply)) => reply,
             Ok(Outcome::Transferring) => {
@@ -510,7 +510,7 @@ fn answer_all(done: Vec<Done>, out: &mut Effects<Ensemble>) {
 
 fn answer(requester: Requester, result: Result<ServiceResponse, ErrorReply>, out: &mut Effects<Ensemble>) {
     match requester {
-        Requester::Client(ticket) => out.reply(ticket, result),
+        Requester::Client(handle) => out.reply(handle, result),
         Requester::Relay(node, id) => out.send(node, Message::Relayed { id, result }),
         Requester::Node(node, id) => {
             let result = result.and_then(|answer| match answer {

@@ -65,10 +65,10 @@ impl Trial {
 
     fn ask(&mut self, index: usize, request: Ask) {
         self.last += 1;
-        let ticket = RequestHandle(self.last);
+        let handle = RequestHandle(self.last);
         let agent = NodeId::new(MEMBERS + 1 + u16::try_from(index % 2).unwrap());
-        self.clients[index].open = Some((ticket, request.clone(), self.network.now()));
-        self.network.ask(agent, ticket, Request::Recipe(request));
+        self.clients[index].open = Some((handle, request.clone(), self.network.now()));
+        self.network.ask(agent, handle, Request::Recipe(request));
     }
 
     /// A client sends its next request, unless it waits for an answer.
@@ -127,7 +127,7 @@ impl Trial {
         self.network.run(Duration::from_millis(20));
         for (at, observation) in self.network.take_observed() {
             match observation {
-                Observation::Reply { ticket, result, .. } => self.on_reply(at, ticket, result),
+                Observation::Reply { handle, result, .. } => self.on_reply(at, handle, result),
                 Observation::NodeEvent(event) if event.f == "session" => {
                     let state = event.value["state"].as_str().unwrap_or_default().to_owned();
                     *self.outcomes.sessions.entry(state).or_default() += 1;
@@ -142,9 +142,9 @@ impl Trial {
         }
     }
 
-    fn on_reply(&mut self, at: Time, ticket: RequestHandle, result: Result<ServiceResponse, ErrorReply>) {
+    fn on_reply(&mut self, at: Time, handle: RequestHandle, result: Result<ServiceResponse, ErrorReply>) {
         let index =
-            self.clients.iter().position(|client| client.open.as_ref().is_some_and(|(of, ..)| *of == ticket));
+            self.clients.iter().position(|client| client.open.as_ref().is_some_and(|(of, ..)| *of == handle));
         let client = &mut self.clients[index.unwrap()];
         let (_, request, since) = client.open.take().unwrap();
         assert!(at.since(since) < MAX_WAIT, "{request:?}");
@@ -191,12 +191,12 @@ impl Trial {
     /// Sends a request and waits for the answer.
     fn call(&mut self, index: usize, request: &Ask) -> Result<RecipeResponse, ErrorReply> {
         self.ask(index, request.clone());
-        let ticket = RequestHandle(self.last);
+        let handle = RequestHandle(self.last);
         loop {
             self.network.run(Duration::from_millis(5));
             for (_, observation) in self.network.take_observed() {
-                if let Observation::Reply { ticket: of, result, .. } = observation
-                    && of == ticket
+                if let Observation::Reply { handle: of, result, .. } = observation
+                    && of == handle
                 {
                     self.clients[index].open = None;
                     return result.map(|answer| match answer {
@@ -387,12 +387,12 @@ fn isolated_after(
     let _ = trial.call(0, earlier);
     trial.network.run(Duration::from_millis(500));
     trial.ask(0, request.clone());
-    let ticket = RequestHandle(trial.last);
+    let handle = RequestHandle(trial.last);
     trial.network.run(Duration::from_millis(ms));
     trial.network.isolate(NodeId::new(MEMBERS + 1));
     let reply = |trial: &Trial| {
         trial.network.observed().iter().find_map(|(_, observation)| match observation {
-            Observation::Reply { ticket: of, result, .. } if *of == ticket => Some(result.clone()),
+            Observation::Reply { handle: of, result, .. } if *of == handle => Some(result.clone()),
             _ => None,
         })
     };

@@ -18,7 +18,7 @@ struct Victim {
     env: Env,
     out: Effects<Coordination>,
     now: Time,
-    tickets: u64,
+    handles: u64,
 }
 
 impl Victim {
@@ -32,7 +32,7 @@ impl Victim {
             bugs: [].into(),
         };
         let node = Coordination::start(&config, RecoveredState::default(), &mut env, &mut out).unwrap();
-        let mut victim = Self { node, env, out, now: Time::ZERO, tickets: 0 };
+        let mut victim = Self { node, env, out, now: Time::ZERO, handles: 0 };
         victim.out.drain();
         for _ in 0..2 {
             victim.wait(Duration::from_secs(1));
@@ -59,11 +59,11 @@ impl Victim {
     /// Sends a client's request; returns the answer if it comes at once. Invalid JSON requests are ignored.
     fn ask(&mut self, body: &Value) -> Option<Result<ServiceResponse, ErrorReply>> {
         let request = serde_json::from_str::<Request>(&body.to_string()).ok()?;
-        self.tickets += 1;
-        let ticket = RequestHandle(self.tickets);
-        let effects = self.step(Input::Request { ticket, request });
+        self.handles += 1;
+        let handle = RequestHandle(self.handles);
+        let effects = self.step(Input::Request { handle, request });
         effects.into_iter().find_map(|effect| match effect {
-            Effect::Reply { ticket: to, result } if to == ticket => Some(result),
+            Effect::Reply { handle: to, result } if to == handle => Some(result),
             _ => None,
         })
     }

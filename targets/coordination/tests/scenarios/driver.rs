@@ -121,7 +121,7 @@ impl TestDriver {
 
     fn ask(&mut self, id: NodeId, what: &[&str]) {
         self.last += 1;
-        let ticket = RequestHandle(self.last);
+        let handle = RequestHandle(self.last);
         let path = what.get(1).map(|path| (*path).to_owned());
         let request = match (what, path) {
             (["GET", _], Some(path)) => Ask::SimpleGet { path },
@@ -133,7 +133,7 @@ impl TestDriver {
             _ => panic!("unknown request {what:?}"),
         };
         self.requests.insert(self.last, what.join(" "));
-        self.network.ask(id, ticket, Request::Coordination(request));
+        self.network.ask(id, handle, Request::Coordination(request));
     }
 
     fn request(&mut self, name: NodeId, what: &[&str], at: NodeId) {
@@ -234,8 +234,8 @@ impl TestDriver {
                     self.clients.get_mut(&to).unwrap().inbox.push((from, message));
                 }
                 Observation::Message { from, to, message } => self.receive(to, from, message),
-                Observation::Reply { node, ticket, result } => {
-                    let about = self.requests.get(&ticket.0).cloned().unwrap_or_default();
+                Observation::Reply { node, handle, result } => {
+                    let about = self.requests.get(&handle.0).cloned().unwrap_or_default();
                     if !about.is_empty() {
                         self.print(&format!("{time} {node} answers {about}: {}", show::result(&result)));
                     }

@@ -149,7 +149,7 @@ impl Victim {
             Some(_) => {
                 let request = KvRequest::Write { key: Key::new("x"), value: json!(1) };
                 self.step(Input::Request {
-                    ticket: RequestHandle(self.now.as_nanos()),
+                    handle: RequestHandle(self.now.as_nanos()),
                     request: Request::Kv(request),
                 });
             }

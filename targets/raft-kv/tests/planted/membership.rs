@@ -3,8 +3,8 @@
 
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_nemesis::{
-    ClusterUnderTest, Disk, DiskFault, Fault, FaultKind, Membership, Pause, Profile, Schedule, Targets,
-    TimedFault, generate_for,
+    ClusterUnderTest, Disk, DiskFault, Fault, FaultKind, FaultSelection, Membership, Pause, Schedule,
+    Targets, TimedFault, generate_for,
 };
 use ordalia_node::{FaultModel, Node, NodeId};
 use ordalia_raft_kv::RaftKv;
@@ -20,19 +20,19 @@ enum Checked {
 }
 
 fn run(seed: u64, faults: &str, bugs: &[&str], checked: Checked) -> (SimRun, TestVerdict) {
-    let profile = Profile { interval_ms: 500, ..Profile::parse(faults).unwrap() };
+    let selection = FaultSelection { interval_ms: 500, ..FaultSelection::parse(faults).unwrap() };
     let rules = if checked == Checked::Rules { "on" } else { "off" };
     let reads = if seed.is_multiple_of(2) { "read-index" } else { "lease" };
     let options =
         [("election-timeout-ms", "100"), ("snapshot-every", "40"), ("reads", reads), ("rules", rules)];
     let options = options.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
     let FaultModel { triggers, election_timeout, .. } = RaftKv::fault_model(&options);
-    let subject = ClusterUnderTest {
+    let cluster = ClusterUnderTest {
         triggers: triggers.iter().map(|trigger| trigger.name.to_owned()).collect(),
         election_timeout,
         ..ClusterUnderTest::new(5)
     };
-    let schedule = generate_for(seed, &subject, 3_000, &profile);
+    let schedule = generate_for(seed, &cluster, 3_000, &selection);
     let invariants = checked != Checked::HistoryOnly;
     let mut settings = SimSettings { seed, ..SimSettings::under(schedule) };
     settings.plan.no_invariants = !invariants;

@@ -8,7 +8,7 @@ mod targeted_reads;
 
 use ordalia_checker::{Budget, Verdict};
 use ordalia_generator::Workload;
-use ordalia_nemesis::{ClusterUnderTest, Profile, generate_for};
+use ordalia_nemesis::{ClusterUnderTest, FaultSelection, generate_for};
 use ordalia_node::{FaultModel, Node};
 use ordalia_raft_kv::RaftKv;
 use ordalia_sim::{RecordingOptions, SimRun, SimSettings, simulate};
@@ -22,18 +22,18 @@ fn run(
     bugs: &[&str],
 ) -> (SimRun, SimSettings, Box<dyn Workload>) {
     let faults = "kill,partition,loss,duplicate,reorder,crash-points,triggers";
-    let profile = Profile { interval_ms: 300, ..Profile::parse(faults).unwrap() };
+    let selection = FaultSelection { interval_ms: 300, ..FaultSelection::parse(faults).unwrap() };
     let options =
         [("election-timeout-ms", "100"), ("snapshot-every", "40"), ("reads", reads), ("rules", rules)];
     let options = options.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
     let FaultModel { triggers, election_timeout, .. } = RaftKv::fault_model(&options);
-    let subject = ClusterUnderTest {
+    let cluster = ClusterUnderTest {
         triggers: triggers.iter().map(|trigger| trigger.name.to_owned()).collect(),
         election_timeout,
         ..ClusterUnderTest::new(5)
     };
     let mut settings =
-        SimSettings { seed, ..SimSettings::under(generate_for(seed, &subject, 3_000, &profile)) };
+        SimSettings { seed, ..SimSettings::under(generate_for(seed, &cluster, 3_000, &selection)) };
     settings.plan.options = options;
     settings.plan.bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
     let workload = (ordalia_workloads::find(workload).unwrap().make)(&settings.workload());

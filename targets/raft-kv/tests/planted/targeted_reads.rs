@@ -1,16 +1,17 @@
 //! Aimed reads show a stale read that a light load misses.
 
 use ordalia_checker::{Budget, Verdict};
-use ordalia_nemesis::{ClusterUnderTest, Profile, generate_for};
+use ordalia_nemesis::{ClusterUnderTest, FaultSelection, generate_for};
 use ordalia_raft_kv::RaftKv;
 use ordalia_sim::{RecordingOptions, SimSettings, simulate};
 use ordalia_store::plan::{Concurrency, Rate};
 
 /// How many of ten tests with cuts of the leader are invalid by their histories alone.
 fn invalid(bugs: &[&str], targeted_reads: bool) -> usize {
-    let profile = Profile { interval_ms: 3_000, ..Profile::parse("partition:leader").unwrap() };
+    let selection =
+        FaultSelection { interval_ms: 3_000, ..FaultSelection::parse("partition:leader").unwrap() };
     let is_invalid = |seed: &u64| {
-        let usual = SimSettings::under(generate_for(*seed, &ClusterUnderTest::new(3), 10_000, &profile));
+        let usual = SimSettings::under(generate_for(*seed, &ClusterUnderTest::new(3), 10_000, &selection));
         let mut settings = SimSettings { seed: *seed, ..usual };
         settings.plan.targeted_reads = targeted_reads;
         settings.plan.concurrency = Some(Concurrency::Total(9));

@@ -128,14 +128,14 @@ impl Node for Wrapping {
             }
             Input::Timer(Timer::Raft(timer)) => Event::Timer(timer),
             Input::Timer(Timer::Own) => Event::Own(Key::new("own")),
-            Input::Request { ticket, request: KvRequest::Read { key } } => {
-                Event::Request(ticket, Op::Query(key))
+            Input::Request { handle, request: KvRequest::Read { key } } => {
+                Event::Request(handle, Op::Query(key))
             }
-            Input::Request { ticket, request: KvRequest::Write { key, .. } } => {
-                Event::Request(ticket, Op::Command(key))
+            Input::Request { handle, request: KvRequest::Write { key, .. } } => {
+                Event::Request(handle, Op::Command(key))
             }
-            Input::Request { ticket, request: KvRequest::Transfer { to } } => {
-                Event::Request(ticket, Op::Transfer(to))
+            Input::Request { handle, request: KvRequest::Transfer { to } } => {
+                Event::Request(handle, Op::Transfer(to))
             }
             Input::Request { .. } | Input::HttpReply { .. } => return,
         };
@@ -147,12 +147,12 @@ impl Node for Wrapping {
     }
 }
 
-fn reply(out: &mut Effects<Wrapping>, ticket: RequestHandle, result: Result<Outcome<u64>, ErrorReply>) {
+fn reply(out: &mut Effects<Wrapping>, handle: RequestHandle, result: Result<Outcome<u64>, ErrorReply>) {
     let result = result.and_then(|outcome| match outcome {
         Outcome::Response(count) => Ok(KvResponse::ReadOk { value: count.into() }),
         Outcome::Reconfigured => unreachable!("this node requests no membership change"),
         Outcome::Transferring => Ok(KvResponse::TransferOk),
         Outcome::Refused(refusal) => Err(refusal),
     });
-    out.reply(ticket, result);
+    out.reply(handle, result);
 }

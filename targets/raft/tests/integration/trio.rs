@@ -10,7 +10,7 @@ use crate::node::{Timer, Wrapping};
 
 pub struct Trio {
     cluster: TestCluster<Wrapping>,
-    tickets: u64,
+    handles: u64,
     /// The values of all reads, in order.
     pub answers: Vec<Value>,
 }
@@ -19,7 +19,7 @@ impl Trio {
     /// The first node is the leader.
     pub fn new(reads: &str) -> Self {
         let cluster = TestCluster::new(3, &[("reads", reads)]);
-        let mut trio = Self { cluster, tickets: 0, answers: Vec::new() };
+        let mut trio = Self { cluster, handles: 0, answers: Vec::new() };
         trio.campaign(0);
         trio
     }
@@ -77,8 +77,8 @@ impl Trio {
     }
 
     fn request(&mut self, node: usize, request: KvRequest) {
-        self.tickets += 1;
-        self.cluster.ask(id(node), RequestHandle(self.tickets), request);
+        self.handles += 1;
+        self.cluster.ask(id(node), RequestHandle(self.handles), request);
         self.settle();
     }
 

@@ -58,11 +58,11 @@ impl Checker for Leadership {
         "leadership"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["stale", "vacated", "too-early", "another"]);
         let mut readings = 0usize;
         let mut proved = 0usize;
-        for of in by_key(&seen.operations) {
+        for of in by_key(&history.operations) {
             let record = Record::new(&of);
             proved += record.terms.iter().filter(|term| term.resigned.is_some()).count();
             for reading in ok(&of, "leader") {

@@ -73,13 +73,13 @@ impl Checker for Events {
         "events"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings =
             FindingCollector::new(&["renumbered", "out-of-order", "skipped", "lost", "unwatched"]);
-        let writes = writes(&seen.operations);
+        let writes = writes(&history.operations);
         let mut sessions: BTreeMap<u64, Session<'_>> = BTreeMap::new();
         let mut judged = 0;
-        for operation in seen.operations.iter() {
+        for operation in history.operations.iter() {
             let events = events(operation, &mut findings);
             for event in &events {
                 compare(operation, event, &writes, &mut findings);

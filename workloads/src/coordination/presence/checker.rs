@@ -190,13 +190,13 @@ impl Checker for Presence {
         CheckerScope::Everyone
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["missing", "lingering", "made-up"]);
-        let faults = fault_windows(seen.events);
-        let sessions = Sessions::new(&seen.operations, self.enter, &faults);
+        let faults = fault_windows(history.events);
+        let sessions = Sessions::new(&history.operations, self.enter, &faults);
         let mut lists = 0;
         let mut judged = 0;
-        for of in by_key(&seen.operations) {
+        for of in by_key(&history.operations) {
             let mut moves: BTreeMap<&str, Moves<'_>> = BTreeMap::new();
             for operation in &of.operations {
                 if operation.outcome == Outcome::Fail {

@@ -33,12 +33,12 @@ impl Checker for Synced {
         "synced"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["stale"]);
-        let faults = fault_windows(seen.events);
-        let before = before(&seen.operations);
+        let faults = fault_windows(history.events);
+        let before = before(&history.operations);
         let mut judged = 0_u64;
-        for of in by_key(&seen.operations) {
+        for of in by_key(&history.operations) {
             let written = written(&of.operations);
             for read in &of.operations {
                 if read.f != "read" || read.outcome != Outcome::Ok {

@@ -61,18 +61,18 @@ impl Checker for Watch {
         CheckerScope::Everyone
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["out-of-order", "rewritten", "lost"]);
-        let faults = fault_windows(seen.events);
+        let faults = fault_windows(history.events);
         let mut sessions = Sessions::new();
-        for operation in seen.operations.iter().filter(|operation| operation.f == "session") {
+        for operation in history.operations.iter().filter(|operation| operation.f == "session") {
             if let Some(who) = text(operation, "owner") {
                 sessions.entry(who).or_default().push((operation.node.as_deref(), operation.invoked_ns));
             }
         }
         let mut logs = 0;
         let mut judged = 0;
-        for of in by_key(&seen.operations) {
+        for of in by_key(&history.operations) {
             let key_logs = logs_of(&of, &mut findings);
             logs += key_logs.len();
             judged += self.check_key(&of, &key_logs, &sessions, &faults, &mut findings);

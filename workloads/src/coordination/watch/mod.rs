@@ -69,9 +69,9 @@ impl Checker for AnySessionsKept {
         self.0.scope()
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
-        if seen.operations.iter().any(|operation| operation.f == "session") {
-            return self.0.judge(seen, budget);
+    fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement {
+        if history.operations.iter().any(|operation| operation.f == "session") {
+            return self.0.judge(history, budget);
         }
         let mut findings = FindingCollector::new(&[]);
         findings.detail("sessions", 0_usize);

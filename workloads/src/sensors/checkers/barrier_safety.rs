@@ -46,9 +46,9 @@ impl Checker for BarrierSafety {
         CheckerScope::Everyone
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["early-pass", "early-start", "unpassed", "left-out"]);
-        let node_events = NodeEvents::new(&seen.operations);
+        let node_events = NodeEvents::new(&history.operations);
         check_passes(&node_events, &mut findings);
         check_starts(&node_events, &mut findings);
         check_own_passes(&node_events, &mut findings);

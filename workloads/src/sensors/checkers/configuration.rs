@@ -137,13 +137,13 @@ impl Checker for Configuration {
         CheckerScope::Everyone
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["late", "malformed", "other-value", "went-back"]);
-        let node_events = NodeEvents::new(&seen.operations);
-        let known = Configurations::new(&seen.operations);
+        let node_events = NodeEvents::new(&history.operations);
+        let known = Configurations::new(&history.operations);
         check_in_force(&node_events, &known, &mut findings);
-        let faults = fault_windows(seen.events);
-        let end = end_ns(&seen.operations);
+        let faults = fault_windows(history.events);
+        let end = end_ns(&history.operations);
         let mut judged: u64 = 0;
         for configure in known.ok.values() {
             judged += self.check_arrival(configure, &node_events, &known, &faults, end, &mut findings);

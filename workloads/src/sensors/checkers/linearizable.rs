@@ -39,9 +39,9 @@ impl Checker for LinearizableCounter {
         CheckerInputs { budget: true, ..CheckerInputs::default() }
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement {
         let mut operations = Vec::new();
-        for operation in seen.operations.iter() {
+        for operation in history.operations.iter() {
             match operation.f.as_str() {
                 "counter_read" => operations.push(renamed(operation, "read")),
                 "increment" => operations.push(increment(operation)),
@@ -50,7 +50,7 @@ impl Checker for LinearizableCounter {
         }
         // The sensors have counted before the history begins. `passes-counted` judges the initial value.
         let initial = operations.iter().filter_map(value_before).min().unwrap_or(0);
-        let view = HistoryView { events: seen.events, operations: operations.into() };
+        let view = HistoryView { events: history.events, operations: operations.into() };
         Counter::new(initial).checker().judge(&view, budget)
     }
 }
@@ -92,9 +92,9 @@ impl Checker for LinearizableConfiguration {
         CheckerInputs { budget: true, ..CheckerInputs::default() }
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement {
         let mut settings: BTreeMap<&str, Vec<Operation>> = BTreeMap::new();
-        for operation in seen.operations.iter() {
+        for operation in history.operations.iter() {
             let f = match operation.f.as_str() {
                 "configure" => "write",
                 "configuration_read" => "read",
@@ -113,7 +113,7 @@ impl Checker for LinearizableConfiguration {
         // Each setting has its own initial value, so each needs its own model.
         for operations in settings.into_values() {
             let checker = VersionedRegister { initial: initial_value(&operations) }.checker();
-            let view = HistoryView { events: seen.events, operations: operations.into() };
+            let view = HistoryView { events: history.events, operations: operations.into() };
             for finding in checker.judge(&view, budget).findings {
                 judgement.add(finding);
             }

@@ -50,7 +50,7 @@ impl Checker for MeansChecker {
         CheckerScope::Everyone
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&[
             "wrong-mean",
             "wrong-value",
@@ -59,7 +59,7 @@ impl Checker for MeansChecker {
             "unposted",
             "post-skipped",
         ]);
-        let node_events = NodeEvents::new(&seen.operations);
+        let node_events = NodeEvents::new(&history.operations);
 
         // Index the measurements that may have written a value.
         let mut measured = Measured::new();
@@ -70,7 +70,7 @@ impl Checker for MeansChecker {
         }
 
         // Check the mean of each post against its own values, and group the posts by round.
-        let named = |f: &'static str| seen.operations.iter().filter(move |operation| operation.f == f);
+        let named = |f: &'static str| history.operations.iter().filter(move |operation| operation.f == f);
         let mut posts: BTreeMap<u64, Vec<&Operation>> = BTreeMap::new();
         for post in named("post") {
             check_post(post, &mut findings);

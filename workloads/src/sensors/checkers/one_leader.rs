@@ -38,13 +38,13 @@ impl Checker for SingleLeaderChecker {
         CheckerScope::Everyone
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["shared-epoch", "stale-release", "stale-post"]);
-        let node_events = NodeEvents::new(&seen.operations);
+        let node_events = NodeEvents::new(&history.operations);
 
         // The first event of an epoch determines its leader. All later events must come from the same sensor.
         let mut leaders: BTreeMap<u64, &Operation> = BTreeMap::new();
-        for operation in seen.operations.iter() {
+        for operation in history.operations.iter() {
             if !matches!(operation.f.as_str(), "lead" | "post" | "release" | "posted") {
                 continue;
             }
@@ -67,12 +67,12 @@ impl Checker for SingleLeaderChecker {
         }
 
         // No leader may act after a leader of a higher epoch has released a round.
-        let releases = ReleaseLog::new(&seen.operations);
-        releases.check_releases(&seen.operations, &mut findings);
+        let releases = ReleaseLog::new(&history.operations);
+        releases.check_releases(&history.operations, &mut findings);
         let has_clock_faults =
-            fault_windows(seen.events).iter().any(|fault| fault.has(FaultEffect::MovesClock));
+            fault_windows(history.events).iter().any(|fault| fault.has(FaultEffect::MovesClock));
         if !has_clock_faults {
-            releases.check_posts(&seen.operations, &mut findings);
+            releases.check_posts(&history.operations, &mut findings);
         }
         if releases.ends.is_empty() {
             findings.unknown("too-few", || "no release succeeded, so no leader was observed".to_owned());

@@ -73,19 +73,19 @@ impl Checker for PassCountChecker {
         CheckerInputs { initial: self.initial.map(Into::into), ..CheckerInputs::default() }
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["miscounted", "same-total", "counted-twice", "uncounted"]);
-        let node_events = NodeEvents::new(&seen.operations);
+        let node_events = NodeEvents::new(&history.operations);
         let passes = passes(&node_events, &mut findings);
-        let increments: Vec<&Operation> = seen
+        let increments: Vec<&Operation> = history
             .operations
             .iter()
             .filter(|operation| operation.f == "increment" && operation.outcome != Outcome::Fail)
             .collect();
-        let observations = observations(&seen.operations, &passes);
+        let observations = observations(&history.operations, &passes);
         self.check_observations(&node_events, &observations, &mut findings);
         check_distinct(&increments, &mut findings);
-        check_counted(&node_events, &fault_windows(seen.events), &mut findings);
+        check_counted(&node_events, &fault_windows(history.events), &mut findings);
         let ok = increments.iter().filter(|operation| operation.outcome == Outcome::Ok).count();
         let was_read = observations.iter().any(|observation| observation.operation.f == "counter_read");
         if ok == 0 {

@@ -64,14 +64,14 @@ impl Checker for Progress {
         CheckerScope::Everyone
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["stuck"]);
-        let reached = reached(&seen.operations);
+        let reached = reached(&history.operations);
 
         // Progress is required only after the last heal, or from the first event if there were no faults.
-        let faults = fault_windows(seen.events);
+        let faults = fault_windows(history.events);
         let unhealed = faults.iter().find(|fault| fault.end_ns.is_none());
-        let begin = seen.operations.first().map_or(0, |first| first.invoked_ns);
+        let begin = history.operations.first().map_or(0, |first| first.invoked_ns);
         let healed = faults.iter().filter_map(|fault| fault.end_ns).max().unwrap_or(begin).max(begin);
         if reached.len() < self.min_rounds {
             let count = reached.len();
@@ -82,8 +82,8 @@ impl Checker for Progress {
             findings
                 .unknown("unhealed", || format!("the {} fault {} was never healed", fault.kind, fault.label));
         } else {
-            let node_events = NodeEvents::new(&seen.operations);
-            self.check_gaps(&node_events, &reached, healed, end_ns(&seen.operations), &mut findings);
+            let node_events = NodeEvents::new(&history.operations);
+            self.check_gaps(&node_events, &reached, healed, end_ns(&history.operations), &mut findings);
             check_attendance(&node_events, &reached, healed, &mut findings);
         }
         findings.detail("rounds", reached.len());

@@ -54,15 +54,15 @@ impl Checker for SessionExpiryChecker {
         CheckerScope::Everyone
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["lost", "early"]);
-        let faults = fault_windows(seen.events);
+        let faults = fault_windows(history.events);
         let timeout = nanos(self.timeout);
         let sessions =
-            || seen.operations.iter().filter(|event| event.f == "session" && event.outcome == Outcome::Ok);
+            || history.operations.iter().filter(|event| event.f == "session" && event.outcome == Outcome::Ok);
         let has_state = |event: &Operation, name: &str| text(event, "state") == Some(name);
         let has_clock_faults = faults.iter().any(|fault| fault.has(FaultEffect::MovesClock));
-        let node_events = NodeEvents::new(&seen.operations);
+        let node_events = NodeEvents::new(&history.operations);
         let expired: Vec<&Operation> = sessions().filter(|event| has_state(event, "expired")).collect();
         for event in &expired {
             let from = event.invoked_ns.saturating_sub(timeout.saturating_mul(2));
@@ -87,7 +87,7 @@ impl Checker for SessionExpiryChecker {
         let opened =
             sessions().filter(|event| has_state(event, "opened")).map(|event| event.invoked_ns).min();
         let quiet_end = opened.and_then(|opened| quiet_until(&faults, opened, timeout.saturating_mul(3)));
-        let end = end_ns(&seen.operations);
+        let end = end_ns(&history.operations);
         if opened.is_none() {
             findings.unknown("nothing", || "no session was opened".to_owned());
         } else if quiet_end.is_none_or(|quiet_end| quiet_end > end) {

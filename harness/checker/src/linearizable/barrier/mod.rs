@@ -158,8 +158,8 @@ impl Checker for BarrierModel {
         "linearizable"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
-        self.examine_all(&seen.operations, budget, &Arc::default()).judgement
+    fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement {
+        self.examine_all(&history.operations, budget, &Arc::default()).judgement
     }
 
     fn check_with_evidence(&self, history: &History, budget: &Budget) -> (Judgement, Vec<EvidenceFile>) {

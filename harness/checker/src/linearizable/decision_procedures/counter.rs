@@ -35,18 +35,18 @@ impl DecisionProcedure<Counter> for CounterDecisionProcedure {
     fn decide(
         &self,
         _: &Counter,
-        task: &ObjectHistory<Counter>,
+        history: &ObjectHistory<Counter>,
         tracker: &BudgetTracker,
     ) -> Result<DecisionProcedureResult, BudgetLimit> {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
-        reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
-        let decision = match Positions::new(task) {
+        reservation.charge(history.calls.len().saturating_mul(BYTES_PER_CALL))?;
+        let decision = match Positions::new(history) {
             Ok(positions) => positions.judge().unwrap_or_else(|decision| decision),
             Err(decision) => decision,
         };
         if !matches!(decision, DecisionProcedureResult::Abstain(_)) {
-            tracker.advance(task.completed() as u64);
+            tracker.advance(history.completed() as u64);
         }
         Ok(decision)
     }
@@ -78,7 +78,7 @@ struct Loose {
 
 /// The fixed positions, and the increments between them.
 struct Positions<'a> {
-    task: &'a ObjectHistory<Counter>,
+    history: &'a ObjectHistory<Counter>,
     /// The calls with a fixed position, sorted by position.
     fixed: Vec<Fixed>,
     /// The increments without a result, sorted by invocation.
@@ -97,31 +97,31 @@ fn delta(op: &CounterOp) -> i128 {
 
 /// The size of a step: the size of all increments if it is the same, and otherwise 1 with their sign. The
 /// latter needs a result for each increment.
-fn step_size(task: &ObjectHistory<Counter>) -> Result<i128, DecisionProcedureResult> {
-    let mut deltas = task.calls.iter().map(|call| delta(&call.op)).filter(|delta| *delta != 0);
+fn step_size(history: &ObjectHistory<Counter>) -> Result<i128, DecisionProcedureResult> {
+    let mut deltas = history.calls.iter().map(|call| delta(&call.op)).filter(|delta| *delta != 0);
     let Some(first) = deltas.next() else { return Ok(1) };
     if deltas.all(|delta| delta == first) {
         return Ok(first);
     }
     let same_sign = |op: &CounterOp| delta(op).signum() * first.signum() >= 0;
-    if !task.calls.iter().all(|call| same_sign(&call.op)) {
+    if !history.calls.iter().all(|call| same_sign(&call.op)) {
         return Err(DecisionProcedureResult::Abstain("the counter both increases and decreases"));
     }
-    if task.calls.iter().any(|call| matches!(call.op, CounterOp::Add(delta) if delta != 0)) {
+    if history.calls.iter().any(|call| matches!(call.op, CounterOp::Add(delta) if delta != 0)) {
         return Err(DecisionProcedureResult::Abstain("some increments of different sizes have no result"));
     }
     Ok(first.signum())
 }
 
 impl<'a> Positions<'a> {
-    /// Computes the positions of the calls of a task.
+    /// Computes the positions of the calls of a history.
     ///
     /// # Errors
     /// Fails if the algorithm cannot decide the history, or if a value is impossible.
-    fn new(task: &'a ObjectHistory<Counter>) -> Result<Self, DecisionProcedureResult> {
-        let step = step_size(task)?;
-        let mut positions = Self { task, fixed: Vec::new(), loose: Vec::new(), idle: Vec::new() };
-        for (at, call) in task.calls.iter().enumerate() {
+    fn new(history: &'a ObjectHistory<Counter>) -> Result<Self, DecisionProcedureResult> {
+        let step = step_size(history)?;
+        let mut positions = Self { history, fixed: Vec::new(), loose: Vec::new(), idle: Vec::new() };
+        for (at, call) in history.calls.iter().enumerate() {
             let complete = call.complete.unwrap_or(NEVER);
             match call.op {
                 CounterOp::Add(0) => positions.idle.extend(call.complete.map(|_| at)),
@@ -149,7 +149,7 @@ impl<'a> Positions<'a> {
         value: i128,
         step: i128,
     ) -> Result<(i128, i128), DecisionProcedureResult> {
-        let end = value.checked_sub(self.task.init).and_then(|value| {
+        let end = value.checked_sub(self.history.init).and_then(|value| {
             let start = value.checked_sub(delta)?;
             Some((start, value))
         });
@@ -204,14 +204,14 @@ impl<'a> Positions<'a> {
     /// The verdict that these calls are impossible, together with all increments: a value is the sum of them
     /// all.
     fn illegal(&self, calls: &[usize]) -> DecisionProcedureResult {
-        let belongs = |at: &usize| delta(&self.task.calls[*at].op) != 0 || calls.contains(at);
-        DecisionProcedureResult::Illegal { core: (0..self.task.calls.len()).filter(belongs).collect() }
+        let belongs = |at: &usize| delta(&self.history.calls[*at].op) != 0 || calls.contains(at);
+        DecisionProcedureResult::Illegal { core: (0..self.history.calls.len()).filter(belongs).collect() }
     }
 
     /// The verdict that too many increments completed before that call was invoked. If they are too many for
     /// the call itself, the proof needs no other observation.
     fn too_many(&self, begun: Option<usize>) -> DecisionProcedureResult {
-        let calls = &self.task.calls;
+        let calls = &self.history.calls;
         if let Some(fixed) = self.fixed.iter().find(|fixed| Some(fixed.call) == begun) {
             let ahead = calls.iter().filter(|call| delta(&call.op) != 0);
             let ahead = ahead.filter(|call| call.complete.is_some_and(|complete| complete < fixed.invoke));
@@ -231,7 +231,7 @@ impl<'a> Positions<'a> {
         let mut time = 0;
         for (invoke, call) in order {
             time = time.max(*invoke);
-            while let Some(at) = idle.next_if(|at| self.task.calls[*at].invoke < time) {
+            while let Some(at) = idle.next_if(|at| self.history.calls[*at].invoke < time) {
                 merged.push(at);
             }
             merged.push(*call);

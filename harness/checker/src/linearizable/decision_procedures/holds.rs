@@ -60,17 +60,17 @@ impl DecisionProcedure<FencedLock> for FencedLockDecisionProcedure {
     fn decide(
         &self,
         model: &FencedLock,
-        task: &ObjectHistory<FencedLock>,
+        history: &ObjectHistory<FencedLock>,
         tracker: &BudgetTracker,
     ) -> Result<DecisionProcedureResult, BudgetLimit> {
         let mut reservation = tracker.reservation();
-        match arrange(task, tracker, &mut reservation) {
+        match arrange(history, tracker, &mut reservation) {
             Ok(order) => {
-                tracker.advance(task.completed() as u64);
+                tracker.advance(history.completed() as u64);
                 Ok(DecisionProcedureResult::Legal { order })
             }
             Err(Stop::Illegal(calls)) => Ok(DecisionProcedureResult::Illegal {
-                core: core(model, &task.calls, &calls, &mut reservation)?,
+                core: core(model, &history.calls, &calls, &mut reservation)?,
             }),
             Err(Stop::Abstain(why)) => Ok(DecisionProcedureResult::Abstain(why)),
             Err(Stop::Limit(limit)) => Err(limit),
@@ -78,17 +78,17 @@ impl DecisionProcedure<FencedLock> for FencedLockDecisionProcedure {
     }
 }
 
-/// Puts the holds in the order of their tokens, and returns the positions of their calls in `task.calls`, in that order.
+/// Puts the holds in the order of their tokens, and returns the positions of their calls in `history.calls`, in that order.
 ///
 /// # Errors
 /// Fails if the history is illegal, if this procedure cannot decide it, or if the time or the memory runs out.
 fn arrange(
-    task: &ObjectHistory<FencedLock>,
+    history: &ObjectHistory<FencedLock>,
     tracker: &BudgetTracker,
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Vec<usize>, Stop> {
-    let calls = &task.calls;
-    if task.init != FencedLockState::default() {
+    let calls = &history.calls;
+    if history.init != FencedLockState::default() {
         return Err(Stop::Abstain("the lock is not in its initial state"));
     }
     if calls.len() >= NONE as usize {

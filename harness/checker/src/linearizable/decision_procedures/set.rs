@@ -25,20 +25,20 @@ impl DecisionProcedure<Set> for SetDecisionProcedure {
     fn decide(
         &self,
         _: &Set,
-        task: &ObjectHistory<Set>,
+        history: &ObjectHistory<Set>,
         tracker: &BudgetTracker,
     ) -> Result<DecisionProcedureResult, BudgetLimit> {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
-        let numbers = numbers(task);
+        let numbers = numbers(history);
         let bytes = numbers.saturating_mul(size_of::<Element>());
-        reservation.charge(bytes.saturating_add(task.calls.len().saturating_mul(BYTES_PER_CALL)))?;
-        let decision = match Arrangement::new(task, numbers) {
+        reservation.charge(bytes.saturating_add(history.calls.len().saturating_mul(BYTES_PER_CALL)))?;
+        let decision = match Arrangement::new(history, numbers) {
             Ok(arrangement) => arrangement.judge(),
             Err(decision) => decision,
         };
         if !matches!(decision, DecisionProcedureResult::Abstain(_)) {
-            tracker.advance(task.completed() as u64);
+            tracker.advance(history.completed() as u64);
         }
         Ok(decision)
     }
@@ -48,12 +48,12 @@ impl DecisionProcedure<Set> for SetDecisionProcedure {
 const BYTES_PER_CALL: usize = size_of::<(u64, u64, usize)>() + size_of::<usize>();
 
 /// One more than the largest number of an element.
-fn numbers(task: &ObjectHistory<Set>) -> usize {
+fn numbers(history: &ObjectHistory<Set>) -> usize {
     let highest_element = |op: &SetOp| match op {
         SetOp::Add(element) | SetOp::Remove(element) | SetOp::Contains(element, _) => Some(*element),
         SetOp::Read(elements) => elements.list().last().copied(),
     };
-    let named = task.calls.iter().filter_map(|call| highest_element(&call.op)).chain(task.init.iter());
+    let named = history.calls.iter().filter_map(|call| highest_element(&call.op)).chain(history.init.iter());
     named.max().map_or(0, |highest| highest.number() as usize + 1)
 }
 
@@ -76,7 +76,7 @@ struct Element {
 }
 
 struct Arrangement<'a> {
-    task: &'a ObjectHistory<Set>,
+    history: &'a ObjectHistory<Set>,
     elements: Vec<Element>,
     /// One read for each distinct result, sorted by size.
     kinds: Vec<(&'a SetElements, usize)>,
@@ -87,24 +87,24 @@ struct Arrangement<'a> {
 }
 
 impl<'a> Arrangement<'a> {
-    /// Arranges the reads and elements of a task.
+    /// Arranges the reads and elements of a history.
     ///
     /// # Errors
     /// Fails if no legal arrangement exists.
-    fn new(task: &'a ObjectHistory<Set>, numbers: usize) -> Result<Self, DecisionProcedureResult> {
-        let reads = reads(task);
+    fn new(history: &'a ObjectHistory<Set>, numbers: usize) -> Result<Self, DecisionProcedureResult> {
+        let reads = reads(history);
         let none = Element { initial: false, add: None, found: false, level: usize::MAX, missed: (0, None) };
         let mut arrangement = Self {
-            task,
+            history,
             elements: vec![none; numbers],
             kinds: Vec::new(),
             ahead: Vec::new(),
             shown: Vec::new(),
         };
-        for element in task.init.iter() {
+        for element in history.init.iter() {
             arrangement.elements[element.number() as usize].initial = true;
         }
-        for (at, call) in task.calls.iter().enumerate() {
+        for (at, call) in history.calls.iter().enumerate() {
             arrangement.note(at, call)?;
         }
         arrangement.sort_kinds(&reads)?;
@@ -169,12 +169,12 @@ impl<'a> Arrangement<'a> {
             entry.level = entry.level.min(level);
         }
         // Each read must contain the initial elements. It is enough to count them.
-        if initial < self.task.init.len() { Err(self.illegal(&[call])) } else { Ok(()) }
+        if initial < self.history.init.len() { Err(self.illegal(&[call])) } else { Ok(()) }
     }
 
     /// Fails if a `contains` found an element that was never added, or did not find an initial one.
     fn found_without_add(&self) -> Result<(), DecisionProcedureResult> {
-        for (at, call) in self.task.calls.iter().enumerate() {
+        for (at, call) in self.history.calls.iter().enumerate() {
             let SetOp::Contains(element, held) = &call.op else { continue };
             let entry = self.get(*element);
             let impossible = if *held { !entry.initial && entry.add.is_none() } else { entry.initial };
@@ -194,7 +194,7 @@ impl<'a> Arrangement<'a> {
     fn bound(&mut self, reads: &[(&SetElements, usize)]) {
         let levels = self.kinds.len();
         let mut adds: Vec<Bound> = vec![(0, None); levels];
-        for (at, call) in self.task.calls.iter().enumerate() {
+        for (at, call) in self.history.calls.iter().enumerate() {
             let SetOp::Add(element) = &call.op else { continue };
             let element = self.get(*element);
             if self.brings_in(at, element) && element.level < levels {
@@ -209,7 +209,7 @@ impl<'a> Arrangement<'a> {
             reached = reached.max(adds[level]);
             self.shown.push(reached);
             while let Some((_, at)) = next_read.next_if(|(elements, _)| *elements == kind.0) {
-                reached = reached.max((self.task.calls[*at].invoke, Some(*at)));
+                reached = reached.max((self.history.calls[*at].invoke, Some(*at)));
             }
         }
         self.ahead.push(reached);
@@ -218,7 +218,7 @@ impl<'a> Arrangement<'a> {
     /// The bound of a call, and its rank among calls with the same bound. `None` for a crashed call that can
     /// be left out.
     fn position(&self, at: usize) -> Option<(Bound, usize)> {
-        let call = &self.task.calls[at];
+        let call = &self.history.calls[at];
         let own = (call.invoke, Some(at));
         match &call.op {
             SetOp::Add(element) => {
@@ -249,8 +249,8 @@ impl<'a> Arrangement<'a> {
     }
 
     fn judge(&self) -> DecisionProcedureResult {
-        let mut placed: Vec<(u64, usize, usize)> = Vec::with_capacity(self.task.calls.len());
-        for (at, call) in self.task.calls.iter().enumerate() {
+        let mut placed: Vec<(u64, usize, usize)> = Vec::with_capacity(self.history.calls.len());
+        for (at, call) in self.history.calls.iter().enumerate() {
             let Some((bound, rank)) = self.position(at) else { continue };
             if call.complete.is_some_and(|complete| complete < bound.0) {
                 return self.too_late(at, bound);
@@ -265,7 +265,7 @@ impl<'a> Arrangement<'a> {
     /// The verdict if a call completed before another that must come first.
     fn too_late(&self, at: usize, bound: Bound) -> DecisionProcedureResult {
         let mut observers: Vec<usize> = bound.1.into_iter().chain([at]).collect();
-        let element = match &self.task.calls[at].op {
+        let element = match &self.history.calls[at].op {
             SetOp::Add(element) | SetOp::Contains(element, _) => Some(self.get(*element)),
             _ => None,
         };
@@ -282,7 +282,7 @@ impl<'a> Arrangement<'a> {
     /// The verdict that these observations are impossible. The proof includes the adds of the named elements,
     /// or all adds if there is a read of the whole set.
     fn illegal(&self, observers: &[usize]) -> DecisionProcedureResult {
-        let calls = &self.task.calls;
+        let calls = &self.history.calls;
         let global = observers.iter().any(|at| matches!(calls[*at].op, SetOp::Read(_)));
         let named = |at: &usize| match &calls[*at].op {
             SetOp::Add(element) | SetOp::Contains(element, _) => Some(*element),
@@ -298,14 +298,14 @@ impl<'a> Arrangement<'a> {
 }
 
 /// The completed reads of the whole set, sorted by size. In a legal history equal reads are adjacent.
-fn reads(task: &ObjectHistory<Set>) -> Vec<(&SetElements, usize)> {
-    let completed = task.calls.iter().enumerate().filter(|(_, call)| call.complete.is_some());
+fn reads(history: &ObjectHistory<Set>) -> Vec<(&SetElements, usize)> {
+    let completed = history.calls.iter().enumerate().filter(|(_, call)| call.complete.is_some());
     let read = |(at, call): (usize, &'_ Call<SetOp>)| match call.op {
         SetOp::Read(_) => Some(at),
         _ => None,
     };
     let positions: Vec<usize> = completed.filter_map(read).collect();
-    let elements = |at: usize| match &task.calls[at].op {
+    let elements = |at: usize| match &history.calls[at].op {
         SetOp::Read(elements) => Some((elements, at)),
         _ => None,
     };

@@ -9,7 +9,7 @@ use crate::linearizable::{BudgetLimit, BudgetTracker};
 /// A class of identical crashed calls.
 #[derive(Debug)]
 struct Class<'a> {
-    /// The positions of the calls of this class in the task, in order of invocation.
+    /// The positions of the calls of this class in the history, in order of invocation.
     members: BudgetedVec<'a, u32>,
     /// The number of members that are invoked.
     invoked: u32,
@@ -39,7 +39,7 @@ pub(super) struct Crashes<'a, K> {
 }
 
 impl<'a, K: Mask> Crashes<'a, K> {
-    /// Sorts the crashed calls of a task into classes. They must be the first classes in `objects`.
+    /// Sorts the crashed calls of a history into classes. They must be the first classes in `objects`.
     ///
     /// # Errors
     /// Fails if the memory budget runs out.

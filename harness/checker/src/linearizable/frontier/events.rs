@@ -1,4 +1,4 @@
-//! The events of a task, in order.
+//! The events of a history, in order.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -6,7 +6,7 @@ use std::collections::BinaryHeap;
 /// The next event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Event {
-    /// The call at this position of the task is invoked.
+    /// The call at this position of the history is invoked.
     Invoke(usize),
     /// The operation in this slot completes.
     Complete(usize),

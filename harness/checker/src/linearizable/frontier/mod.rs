@@ -89,10 +89,10 @@ impl<M: Model> Algorithm<M> for FrontierSearch {
     fn search(
         &self,
         model: &M,
-        task: &ObjectHistory<M>,
+        history: &ObjectHistory<M>,
         tracker: &BudgetTracker,
     ) -> LinearizationResult<M::State> {
-        Self::within(model, task, &StepCounter::new(tracker, StepBudget::UNLIMITED))
+        Self::within(model, history, &StepCounter::new(tracker, StepBudget::UNLIMITED))
     }
 }
 
@@ -100,10 +100,10 @@ impl FrontierSearch {
     /// Searches until the steps run out.
     pub(super) fn within<M: Model>(
         model: &M,
-        task: &ObjectHistory<M>,
-        effort: &StepCounter<'_>,
+        history: &ObjectHistory<M>,
+        steps: &StepCounter<'_>,
     ) -> LinearizationResult<M::State> {
-        if task.calls.len() >= u32::MAX as usize / 2 {
+        if history.calls.len() >= u32::MAX as usize / 2 {
             let limit = BudgetLimit::NotApplicable("there are more than 2³¹ operations");
             return LinearizationResult::Exhausted { limit, placed: 0, at: None };
         }
@@ -118,8 +118,8 @@ impl FrontierSearch {
                 let limit = BudgetLimit::NotApplicable("more than 4096 operations are concurrent");
                 return LinearizationResult::Exhausted { limit, placed: 0, at: None };
             };
-            let mut numbers = Numbers::new(model, task, effort.tracker());
-            let (found, (placed, at)) = pass(&mut numbers, effort, WIDTHS[width_index]);
+            let mut numbers = Numbers::new(model, history, steps.tracker());
+            let (found, (placed, at)) = pass(&mut numbers, steps, WIDTHS[width_index]);
             match found.and_then(|outcome| Ok(numbers.finding(outcome)?)) {
                 Ok(finding) => return finding,
                 Err(Stop::Exhausted(limit)) => return LinearizationResult::Exhausted { limit, placed, at },
@@ -133,10 +133,10 @@ impl FrontierSearch {
 /// Runs one pass. Returns its result and its progress: the number of completed calls that were placed, and the event reached.
 fn pass<K: Mask>(
     history: &mut dyn Numbered,
-    effort: &StepCounter<'_>,
+    steps: &StepCounter<'_>,
     width: usize,
 ) -> (Result<Outcome, Stop>, (usize, Option<SearchStopPosition>)) {
-    let mut search = match Search::<K>::begin(history, effort, width) {
+    let mut search = match Search::<K>::begin(history, steps, width) {
         Ok(search) => search,
         Err(limit) => return (Err(limit.into()), (0, None)),
     };

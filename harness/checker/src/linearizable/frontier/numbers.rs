@@ -13,10 +13,10 @@ use crate::linearizable::{
     BudgetLimit, BudgetTracker, Counterexample, LinearizationResult, Model, ObjectHistory,
 };
 
-/// A task with the states that were reached and the classes of identical operations, both numbered.
+/// A history with the states that were reached and the classes of identical operations, both numbered.
 pub(super) struct Numbers<'a, M: Model> {
     model: &'a M,
-    task: &'a ObjectHistory<M>,
+    history: &'a ObjectHistory<M>,
     tracker: &'a BudgetTracker,
     states: BudgetedVec<'a, M::State>,
     state_index: Index<'a>,
@@ -27,10 +27,10 @@ pub(super) struct Numbers<'a, M: Model> {
 
 impl<'a, M: Model> Numbers<'a, M> {
     /// Creates a numbering without any states or classes.
-    pub(super) fn new(model: &'a M, task: &'a ObjectHistory<M>, tracker: &'a BudgetTracker) -> Self {
+    pub(super) fn new(model: &'a M, history: &'a ObjectHistory<M>, tracker: &'a BudgetTracker) -> Self {
         Self {
             model,
-            task,
+            history,
             tracker,
             states: BudgetedVec::new(tracker),
             state_index: Index::new(tracker),
@@ -59,18 +59,18 @@ impl<'a, M: Model> Numbers<'a, M> {
     /// # Errors
     /// Fails if the memory budget runs out.
     pub(super) fn finding(&self, outcome: Outcome) -> Result<LinearizationResult<M::State>, BudgetLimit> {
-        let Self { model, task, tracker, .. } = *self;
+        let Self { model, history, tracker, .. } = *self;
         match outcome {
             Outcome::Legal { mutators } => {
-                let order = Replay { model, task, mutators }.order(tracker, &|_| true)?;
+                let order = Replay { model, history, mutators }.order(tracker, &|_| true)?;
                 Ok(LinearizationResult::Linearizable { order })
             }
             Outcome::Illegal { mutators, observations, stuck, states } => {
-                let end = task.calls[stuck].complete.map(|end| end.max(task.calls[stuck].invoke));
+                let end = history.calls[stuck].complete.map(|end| end.max(history.calls[stuck].invoke));
                 let before =
-                    |call: usize| task.calls[call].complete.is_some_and(|complete| Some(complete) < end);
+                    |call: usize| history.calls[call].complete.is_some_and(|complete| Some(complete) < end);
                 let observed = |call: usize| before(call) || observations.contains(&(call as u32));
-                let prefix = Replay { model, task, mutators }.order(tracker, &observed)?;
+                let prefix = Replay { model, history, mutators }.order(tracker, &observed)?;
                 let states = states.into_iter().map(|state| self.states[state as usize].clone()).collect();
                 Ok(LinearizationResult::NotLinearizable(Counterexample {
                     prefix,
@@ -85,13 +85,13 @@ impl<'a, M: Model> Numbers<'a, M> {
 
 impl<M: Model> Numbered for Numbers<'_, M> {
     fn call(&self, at: usize) -> Option<Interval> {
-        let call = self.task.calls.get(at)?;
+        let call = self.history.calls.get(at)?;
         let observes = self.model.is_observation(&call.op);
         Some(Interval { invoke: call.invoke, complete: call.complete, observes })
     }
 
     fn class_of(&mut self, call: usize) -> Result<u32, BudgetLimit> {
-        let calls = &self.task.calls;
+        let calls = &self.history.calls;
         let classes = &self.classes;
         let op = &calls[call].op;
         let hash = hash_of(op);
@@ -108,11 +108,11 @@ impl<M: Model> Numbered for Numbers<'_, M> {
     }
 
     fn init(&mut self) -> Result<u32, BudgetLimit> {
-        self.number(self.task.init.clone())
+        self.number(self.history.init.clone())
     }
 
     fn step(&mut self, state: u32, class: u32) -> Result<u32, BudgetLimit> {
-        let op = &self.task.calls[self.classes[class as usize] as usize].op;
+        let op = &self.history.calls[self.classes[class as usize] as usize].op;
         match self.model.step(&self.states[state as usize], op) {
             Some(after) => self.number(after),
             None => Ok(NONE),
@@ -144,7 +144,7 @@ impl<M: Model> Numbered for Numbers<'_, M> {
     }
 
     fn again(&self, states: &[u32]) -> Result<(Box<dyn Numbered + '_>, Vec<u32>), BudgetLimit> {
-        let mut new = Numbers::new(self.model, self.task, self.tracker);
+        let mut new = Numbers::new(self.model, self.history, self.tracker);
         let number = |state: &u32| new.number(self.states[*state as usize].clone());
         let numbers = states.iter().map(number).collect::<Result<_, _>>()?;
         Ok((Box::new(new), numbers))

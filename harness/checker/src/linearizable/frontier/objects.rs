@@ -17,7 +17,7 @@ pub(super) struct Interval {
 ///
 /// This is all that the search knows about a model. So the search is compiled once, and not for each model.
 pub(super) trait Numbered {
-    /// The call at this position of the task.
+    /// The call at this position of the history.
     fn call(&self, at: usize) -> Option<Interval>;
 
     /// The class of a call.

@@ -9,7 +9,7 @@ use crate::linearizable::{BudgetLimit, BudgetTracker};
 /// A pending operation.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Slot<K> {
-    /// The position of the call in the task.
+    /// The position of the call in the history.
     pub(super) call: u32,
     /// The class of identical operations that the call belongs to.
     pub(super) class: u32,

@@ -36,13 +36,13 @@ pub(super) fn states(objects: &mut Objects<'_>) -> Result<Option<Vec<u32>>, Budg
 /// before the call `start`. False if this is not known.
 pub(super) fn refutes<K: Mask>(
     objects: &Objects<'_>,
-    effort: &StepCounter<'_>,
+    steps: &StepCounter<'_>,
     states: &[u32],
     start: usize,
     stuck: usize,
 ) -> Result<bool, Stop> {
     let (mut history, states) = objects.again(states)?;
-    let mut search = Search::<K>::begin(history.as_mut(), effort, usize::MAX)?;
+    let mut search = Search::<K>::begin(history.as_mut(), steps, usize::MAX)?;
     let Some(first) = objects.call(start) else { return Ok(false) };
 
     // Invoke the earlier calls that are still pending when the call `start` is invoked. A crashed call is pending forever.

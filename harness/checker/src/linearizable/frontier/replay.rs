@@ -17,7 +17,7 @@ const OUT: u32 = u32::MAX;
 /// later observations. `observed` says which completed observations are in the order.
 pub(super) struct Replay<'a, M: Model> {
     pub(super) model: &'a M,
-    pub(super) task: &'a ObjectHistory<M>,
+    pub(super) history: &'a ObjectHistory<M>,
     pub(super) mutators: Vec<u32>,
 }
 
@@ -31,7 +31,7 @@ impl<M: Model> Replay<'_, M> {
         tracker: &BudgetTracker,
         observed: &dyn Fn(usize) -> bool,
     ) -> Result<Vec<usize>, BudgetLimit> {
-        let calls = &self.task.calls;
+        let calls = &self.history.calls;
         let mut positions = BudgetedVec::new(tracker);
         positions.resize(calls.len(), OUT)?;
         for (position, call) in (1u32..).zip(&self.mutators) {
@@ -63,11 +63,11 @@ impl<M: Model> Replay<'_, M> {
 
     /// Sets for each observation the number of mutators before it.
     fn place_observations(&self, positions: &mut [u32], observed: &dyn Fn(usize) -> bool) {
-        let calls = &self.task.calls;
+        let calls = &self.history.calls;
         let mut due: BinaryHeap<Reverse<(u64, u32)>> = BinaryHeap::new();
         // The states after 0, 1, 2, … mutators, from the first position that is still possible.
         let mut first = 0;
-        let mut states = VecDeque::from([self.task.init.clone()]);
+        let mut states = VecDeque::from([self.history.init.clone()]);
         for (at, call) in calls.iter().enumerate() {
             while let Some(Reverse((complete, position))) = due.peek().copied()
                 && complete < call.invoke
@@ -91,7 +91,7 @@ impl<M: Model> Replay<'_, M> {
     /// Computes the state after one more mutator, if there is one.
     fn extend(&self, first: u32, states: &mut VecDeque<M::State>) -> bool {
         let Some(call) = self.mutators.get(first as usize + states.len() - 1) else { return false };
-        let op = &self.task.calls[*call as usize].op;
+        let op = &self.history.calls[*call as usize].op;
         let after = states.back().and_then(|state| self.model.step(state, op));
         after.map(|after| states.push_back(after)).is_some()
     }
@@ -103,7 +103,7 @@ impl<M: Model> Replay<'_, M> {
             if skip == states.len() && !self.extend(first, states) {
                 return None;
             }
-            if self.model.step(&states[skip], &self.task.calls[call].op).is_some() {
+            if self.model.step(&states[skip], &self.history.calls[call].op).is_some() {
                 return Some(first + skip as u32);
             }
             skip += 1;

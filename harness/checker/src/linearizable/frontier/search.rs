@@ -25,7 +25,7 @@ pub(super) enum Stop {
     Cut,
 }
 
-/// The result of a pass. Calls are named by their position in the task, and states by their number.
+/// The result of a pass. Calls are named by their position in the history, and states by their number.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
     /// These mutators, with all observations between them, are a legal order.
@@ -70,7 +70,7 @@ const MAX_REFUTATIONS: u32 = 64;
 /// One pass over a history.
 pub(super) struct Search<'a, K> {
     tracker: &'a BudgetTracker,
-    effort: &'a StepCounter<'a>,
+    steps: &'a StepCounter<'a>,
     pub(super) events: Events,
     pub(super) objects: Objects<'a>,
     pub(super) pending: Pending<'a, K>,
@@ -105,10 +105,10 @@ impl<'a, K: Mask> Search<'a, K> {
     /// Starts before the first event, with the given beam width.
     pub(super) fn begin(
         history: &'a mut dyn Numbered,
-        effort: &'a StepCounter<'a>,
+        steps: &'a StepCounter<'a>,
         width: usize,
     ) -> Result<Self, BudgetLimit> {
-        let tracker = effort.tracker();
+        let tracker = steps.tracker();
         tracker.check_time()?;
         let mut objects = Objects::new(history, tracker);
         let crashes = Crashes::new(&mut objects, tracker)?;
@@ -116,7 +116,7 @@ impl<'a, K: Mask> Search<'a, K> {
         frontier.push(Configuration::new(K::EMPTY, objects.init()?))?;
         Ok(Self {
             tracker,
-            effort,
+            steps,
             events: Events::default(),
             objects,
             pending: Pending::new(tracker),
@@ -169,7 +169,7 @@ impl<'a, K: Mask> Search<'a, K> {
     /// Counts a completion, and sets a checkpoint when it is time.
     fn note_completion(&mut self) -> Result<(), BudgetLimit> {
         self.passed += 1;
-        self.effort.reach(self.passed as usize);
+        self.steps.reach(self.passed as usize);
 
         // A pass with an unlimited beam drops nothing, so it never goes back and needs no checkpoints.
         if self.width == usize::MAX {
@@ -215,8 +215,8 @@ impl<'a, K: Mask> Search<'a, K> {
         // On level 1 the refutation starts at the invocation of the stuck call. On higher levels it starts further back.
         let back = ((self.events.invoked() - stuck) << self.level).max(8 << (2 * self.level));
         let start = if self.level == 1 { stuck } else { stuck.saturating_sub(back) };
-        self.effort.spend(stuck)?;
-        match refutes::<K>(&self.objects, self.effort, &states, start, stuck) {
+        self.steps.spend(stuck)?;
+        match refutes::<K>(&self.objects, self.steps, &states, start, stuck) {
             // The refutation is optional, so its lack of memory does not end the pass.
             Err(Stop::Exhausted(BudgetLimit::Memory(_))) => Ok(false),
             other => other,
@@ -240,10 +240,10 @@ impl<'a, K: Mask> Search<'a, K> {
     fn spend(&mut self) -> Result<(), BudgetLimit> {
         let object_steps = std::mem::take(&mut self.objects.work);
         let layer_steps = std::mem::take(&mut self.layer.work);
-        self.effort.spend(4 + object_steps + layer_steps)
+        self.steps.spend(4 + object_steps + layer_steps)
     }
 
-    /// Handles the invocation of the call at position `at` in the task.
+    /// Handles the invocation of the call at position `at` in the history.
     pub(super) fn invoke(&mut self, at: usize) -> Result<(), Stop> {
         let Some(call) = self.objects.call(at) else { return Ok(()) };
 

@@ -68,32 +68,35 @@ fn history(rng: &mut ChaCha8Rng, clients: usize, count: usize, flips: usize) -> 
 }
 
 /// The verdict of one pass with that beam width; `None` if it dropped too much.
-fn verdict<K: Mask>(task: &ObjectHistory<Register>, width: usize, stuck: Option<usize>) -> Option<bool> {
+fn verdict<K: Mask>(history: &ObjectHistory<Register>, width: usize, stuck: Option<usize>) -> Option<bool> {
     let model = Register::with_cas(Value::Null);
     let tracker = tracker();
-    let mut numbers = Numbers::new(&model, task, &tracker);
-    let effort = StepCounter::new(&tracker, StepBudget::UNLIMITED);
-    let found = Search::<K>::begin(&mut numbers, &effort, width).unwrap().run();
-    confirm(&model, task, found.map(|outcome| numbers.finding(outcome).unwrap()), stuck)
+    let mut numbers = Numbers::new(&model, history, &tracker);
+    let steps = StepCounter::new(&tracker, StepBudget::UNLIMITED);
+    let found = Search::<K>::begin(&mut numbers, &steps, width).unwrap().run();
+    confirm(&model, history, found.map(|outcome| numbers.finding(outcome).unwrap()), stuck)
 }
 
 /// Checks the proof; `stuck` is the call at which the history fails. Returns the verdict; `None` if the pass
 /// dropped too much.
 fn confirm(
     model: &Register,
-    task: &ObjectHistory<Register>,
+    history: &ObjectHistory<Register>,
     found: Result<LinearizationResult<ValueId>, Stop>,
     stuck: Option<usize>,
 ) -> Option<bool> {
     match found {
         Ok(LinearizationResult::Linearizable { order }) => {
-            let step = |state: ValueId, call: &usize| model.step(&state, &task.calls[*call].op);
-            assert!(order.iter().try_fold(task.init, step).is_some());
-            assert!((0..task.calls.len()).all(|at| task.calls[at].complete.is_none() || order.contains(&at)));
+            let step = |state: ValueId, call: &usize| model.step(&state, &history.calls[*call].op);
+            assert!(order.iter().try_fold(history.init, step).is_some());
+            assert!(
+                (0..history.calls.len())
+                    .all(|at| history.calls[at].complete.is_none() || order.contains(&at))
+            );
             Some(true)
         }
         Ok(LinearizationResult::NotLinearizable(counterexample)) => {
-            assert_eq!(Some(counterexample.stuck), stuck, "{:#?}", task.calls);
+            assert_eq!(Some(counterexample.stuck), stuck, "{:#?}", history.calls);
             Some(false)
         }
         Err(Stop::Cut) => None,
@@ -108,19 +111,24 @@ fn every_beam_width_agrees_with_the_depth_first_search() {
     let mut verdicts = [0; 2];
     let mut cut = [0; 2];
     for round in 0..400 {
-        let task = history(&mut rng, 2 + round % 6, 30 + round % 50, round % 5);
-        let stuck = match Wgl.search(&model, &task, &tracker()) {
+        let object_history = history(&mut rng, 2 + round % 6, 30 + round % 50, round % 5);
+        let stuck = match Wgl.search(&model, &object_history, &tracker()) {
             LinearizationResult::Linearizable { .. } => None,
             LinearizationResult::NotLinearizable(counterexample) => Some(counterexample.stuck),
             LinearizationResult::Exhausted { limit, .. } => panic!("{limit}"),
         };
         let legal = stuck.is_none();
         verdicts[usize::from(legal)] += 1;
-        assert_eq!(verdict::<u64>(&task, usize::MAX, stuck), Some(legal), "{:#?}", task.calls);
-        assert_eq!(verdict::<Wide<4>>(&task, usize::MAX, stuck), Some(legal));
+        assert_eq!(
+            verdict::<u64>(&object_history, usize::MAX, stuck),
+            Some(legal),
+            "{:#?}",
+            object_history.calls
+        );
+        assert_eq!(verdict::<Wide<4>>(&object_history, usize::MAX, stuck), Some(legal));
         for width in [1, 3] {
-            let found = verdict::<u128>(&task, width, stuck);
-            assert!(found.is_none_or(|found| found == legal), "{width}: {:#?}", task.calls);
+            let found = verdict::<u128>(&object_history, width, stuck);
+            assert!(found.is_none_or(|found| found == legal), "{width}: {:#?}", object_history.calls);
             cut[usize::from(legal)] += usize::from(found.is_none());
         }
     }
@@ -131,14 +139,14 @@ fn every_beam_width_agrees_with_the_depth_first_search() {
 #[test]
 fn a_wider_mask_is_used_if_there_are_too_few_slots() {
     let read = |at| Call { op: RegisterOp::Read(ValueId::NIL), invoke: at, complete: Some(1_000 + at) };
-    let task = ObjectHistory { init: ValueId::NIL, calls: (0..65).map(read).collect() };
+    let history = ObjectHistory { init: ValueId::NIL, calls: (0..65).map(read).collect() };
     let model = Register::new(Value::Null);
     let tracker = tracker();
-    let mut numbers = Numbers::new(&model, &task, &tracker);
-    let effort = StepCounter::new(&tracker, StepBudget::UNLIMITED);
-    let mut narrow = Search::<u64>::begin(&mut numbers, &effort, 1).unwrap();
+    let mut numbers = Numbers::new(&model, &history, &tracker);
+    let steps = StepCounter::new(&tracker, StepBudget::UNLIMITED);
+    let mut narrow = Search::<u64>::begin(&mut numbers, &steps, 1).unwrap();
     assert_eq!(narrow.run(), Err(Stop::TooNarrow));
-    let found = super::FrontierSearch.search(&model, &task, &tracker);
+    let found = super::FrontierSearch.search(&model, &history, &tracker);
     assert_eq!(found, LinearizationResult::Linearizable { order: (0..65).collect() });
 }
 
@@ -150,21 +158,22 @@ fn a_pass_that_goes_back_still_decides_correctly() {
     let mut refutations_tried = 0;
     let mut decided = [0; 2];
     for round in 0..60 {
-        let mut task = history(&mut rng, 4 + round % 7, 400, 0);
+        let mut object_history = history(&mut rng, 4 + round % 7, 400, 0);
         let is_read = |call: &Call<RegisterOp>| matches!(call.op, RegisterOp::Read(_));
-        let late = task.calls.iter().rposition(is_read).filter(|_| round % 2 == 1);
+        let late = object_history.calls.iter().rposition(is_read).filter(|_| round % 2 == 1);
         if let Some(late) = late {
-            task.calls[late].op = RegisterOp::Read(ValueId::new(9));
+            object_history.calls[late].op = RegisterOp::Read(ValueId::new(9));
         }
-        let mut numbers = Numbers::new(&model, &task, &tracker);
-        let effort = StepCounter::new(&tracker, StepBudget::UNLIMITED);
-        let mut search = Search::<u64>::begin(&mut numbers, &effort, 1).unwrap();
+        let mut numbers = Numbers::new(&model, &object_history, &tracker);
+        let steps = StepCounter::new(&tracker, StepBudget::UNLIMITED);
+        let mut search = Search::<u64>::begin(&mut numbers, &steps, 1).unwrap();
         let found = search.run();
         let worst = search.worst;
         refutations_tried += search.refutations_tried;
         drop(search);
-        let found = confirm(&model, &task, found.map(|outcome| numbers.finding(outcome).unwrap()), late);
-        assert!(found.is_none_or(|found| found == late.is_none()), "{:#?}", task.calls);
+        let found =
+            confirm(&model, &object_history, found.map(|outcome| numbers.finding(outcome).unwrap()), late);
+        assert!(found.is_none_or(|found| found == late.is_none()), "{:#?}", object_history.calls);
         decided[usize::from(late.is_none())] += usize::from(found.is_some() && worst > 0);
     }
     assert!(
@@ -180,15 +189,15 @@ fn only_completions_that_cannot_be_passed_are_refuted() {
     let tracker = tracker();
     let mut refuted = 0;
     for round in 0..200 {
-        let task = history(&mut rng, 2 + round % 5, 24, round % 3);
-        let stuck = match Wgl.search(&model, &task, &tracker) {
+        let object_history = history(&mut rng, 2 + round % 5, 24, round % 3);
+        let stuck = match Wgl.search(&model, &object_history, &tracker) {
             LinearizationResult::NotLinearizable(counterexample) => Some(counterexample.stuck),
             _ => None,
         };
-        let mut numbers = Numbers::new(&model, &task, &tracker);
+        let mut numbers = Numbers::new(&model, &object_history, &tracker);
         let states: Vec<u32> = (0..5).map(|value| numbers.number(ValueId::new(value)).unwrap()).collect();
         let objects = Objects::new(&mut numbers, &tracker);
-        let calls = &task.calls;
+        let calls = &object_history.calls;
         // Events after the failure do not matter.
         let before = |at: &usize| stuck.is_none_or(|stuck| calls[*at].complete <= calls[stuck].complete);
         for at in (0..24).filter(|at| calls[*at].complete.is_some()).filter(before) {
@@ -218,7 +227,7 @@ fn dropped_configurations_do_not_make_a_history_illegal() {
     let write = call(RegisterOp::Write(one), 0, 9);
     let cas = call(RegisterOp::Cas(nil, one), 1, 8);
     let read = call(RegisterOp::Read(one), 2, 3);
-    let task = ObjectHistory { init: nil, calls: vec![write, cas, read] };
-    assert_eq!(verdict::<u64>(&task, 1, None), None);
-    assert_eq!(verdict::<u64>(&task, 2, None), Some(true));
+    let history = ObjectHistory { init: nil, calls: vec![write, cas, read] };
+    assert_eq!(verdict::<u64>(&history, 1, None), None);
+    assert_eq!(verdict::<u64>(&history, 2, None), Some(true));
 }

@@ -13,11 +13,11 @@ const MAX_FLOORS: usize = 64;
 
 /// The guide for a counter. It has only conditions.
 pub(crate) fn counter_guide(
-    task: &ObjectHistory<Counter>,
+    history: &ObjectHistory<Counter>,
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
-    reserve(task.calls.len(), reservation)?;
-    Ok(Box::new(Bounds { initial: task.init, calls: task.calls.clone() }))
+    reserve(history.calls.len(), reservation)?;
+    Ok(Box::new(Bounds { initial: history.init, calls: history.calls.clone() }))
 }
 
 struct Bounds {

@@ -35,7 +35,7 @@ pub trait SearchHeuristic {
     /// # Errors
     /// Fails if the step limit is reached or the budget runs out. Returns [`BudgetLimit::NotApplicable`] if the
     /// search gives up.
-    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit>;
+    fn search(&self, steps: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit>;
 }
 
 /// The result of a [`SearchHeuristic`]'s search.

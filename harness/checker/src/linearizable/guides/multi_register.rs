@@ -26,25 +26,27 @@ struct Uses {
 
 /// The history without the crashed transactions that cannot matter.
 struct Settled {
-    task: ObjectHistory<MultiRegister>,
+    history: ObjectHistory<MultiRegister>,
     /// For each of its calls, the position in the whole history.
     positions: Vec<usize>,
 }
 
 /// The guide for several registers. It has only a search.
 pub(crate) fn multi_register_guide(
-    task: &ObjectHistory<MultiRegister>,
+    history: &ObjectHistory<MultiRegister>,
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
-    reserve(task.calls.iter().map(|call| call.op.len()).sum(), reservation)?;
-    let uses = uses(task);
-    let mut settled =
-        Settled { task: ObjectHistory { init: task.init.clone(), calls: Vec::new() }, positions: Vec::new() };
-    for (position, call) in task.calls.iter().enumerate() {
+    reserve(history.calls.iter().map(|call| call.op.len()).sum(), reservation)?;
+    let uses = uses(history);
+    let mut settled = Settled {
+        history: ObjectHistory { init: history.init.clone(), calls: Vec::new() },
+        positions: Vec::new(),
+    };
+    for (position, call) in history.calls.iter().enumerate() {
         let is_read = call.op.iter().any(|step| step.writes && uses[&step.pair].is_read);
         if call.complete.is_some() || is_read {
-            let complete = call.complete.or_else(|| deadline(task, call, &uses));
-            settled.task.calls.push(Call { complete, ..call.clone() });
+            let complete = call.complete.or_else(|| deadline(history, call, &uses));
+            settled.history.calls.push(Call { complete, ..call.clone() });
             settled.positions.push(position);
         }
     }
@@ -52,9 +54,9 @@ pub(crate) fn multi_register_guide(
 }
 
 /// The uses of each pair of a register and a value.
-fn uses(task: &ObjectHistory<MultiRegister>) -> HashMap<ValueId, Uses> {
+fn uses(history: &ObjectHistory<MultiRegister>) -> HashMap<ValueId, Uses> {
     let mut uses_by_pair: HashMap<ValueId, Uses> = HashMap::default();
-    for call in &task.calls {
+    for call in &history.calls {
         for step in call.op.iter() {
             let uses = uses_by_pair.entry(step.pair).or_default();
             if step.writes {
@@ -70,13 +72,13 @@ fn uses(task: &ObjectHistory<MultiRegister>) -> HashMap<ValueId, Uses> {
 
 /// The event by which a crashed transaction must have taken effect, if a read shows that.
 fn deadline(
-    task: &ObjectHistory<MultiRegister>,
+    history: &ObjectHistory<MultiRegister>,
     call: &Call<MultiRegisterTxn>,
     uses: &HashMap<ValueId, Uses>,
 ) -> Option<u64> {
     let mut deadline = None;
     for step in call.op.iter().filter(|step| step.writes) {
-        let is_initial = step.value == ValueId::NIL || task.init.contains(&(step.register, step.value));
+        let is_initial = step.value == ValueId::NIL || history.init.contains(&(step.register, step.value));
         let uses = &uses[&step.pair];
         if uses.writes == 1 && !is_initial {
             deadline = deadline.into_iter().chain(uses.first_read).min();
@@ -91,14 +93,14 @@ impl SearchHeuristic for Settled {
         Ok(None)
     }
 
-    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit> {
+    fn search(&self, steps: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit> {
         // A step does not depend on the initial values of the model.
-        match Wgl::within(&MultiRegister::default(), &self.task, effort) {
+        match Wgl::within(&MultiRegister::default(), &self.history, steps) {
             LinearizationResult::Linearizable { order } => Ok(HeuristicResult::Legal {
                 order: order.into_iter().map(|call| self.positions[call]).collect(),
             }),
             LinearizationResult::NotLinearizable(found) => Ok(HeuristicResult::Illegal {
-                near: self.task.calls[found.stuck].complete.unwrap_or(u64::MAX),
+                near: self.history.calls[found.stuck].complete.unwrap_or(u64::MAX),
             }),
             LinearizationResult::Exhausted { limit, .. } => Err(limit),
         }

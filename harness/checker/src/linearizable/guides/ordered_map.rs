@@ -21,9 +21,9 @@ struct Numbers<'a> {
 }
 
 impl<'a> Numbers<'a> {
-    fn new(task: &'a ObjectHistory<OrderedMap>) -> Self {
-        let mut keys: Vec<&Arc<str>> = task.init.iter().map(|(key, _)| key).collect();
-        for call in &task.calls {
+    fn new(history: &'a ObjectHistory<OrderedMap>) -> Self {
+        let mut keys: Vec<&Arc<str>> = history.init.iter().map(|(key, _)| key).collect();
+        for call in &history.calls {
             match &call.op {
                 MapOp::Put((key, _)) | MapOp::Get((key, _)) => keys.push(key),
                 MapOp::Scan(scan) => keys.extend(scan.rows.iter().map(|(key, _)| key)),
@@ -48,13 +48,13 @@ impl<'a> Numbers<'a> {
 
 /// The guide for an ordered map. It has only a search.
 pub(crate) fn ordered_map_guide(
-    task: &ObjectHistory<OrderedMap>,
+    history: &ObjectHistory<OrderedMap>,
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
-    let mut numbers = Numbers::new(task);
+    let mut numbers = Numbers::new(history);
     let index = KeyIndex::new(numbers.keys.iter().map(|key| (Arc::clone(key), *key)));
     let mut calls = Vec::new();
-    for call in &task.calls {
+    for call in &history.calls {
         let mut steps = Vec::new();
         match &call.op {
             MapOp::Put((key, value)) => steps.push(numbers.step(true, key, *value)),
@@ -71,6 +71,6 @@ pub(crate) fn ordered_map_guide(
 
     // The entries are sorted by their keys, so the registers are sorted by their numbers.
     let register = |(key, value): &MapEntry| (numbers.register(key), *value);
-    let init = task.init.iter().map(register).collect();
+    let init = history.init.iter().map(register).collect();
     multi_register_guide(&ObjectHistory::<MultiRegister> { init, calls }, reservation)
 }

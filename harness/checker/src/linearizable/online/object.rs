@@ -106,23 +106,23 @@ impl<'a, M: Model> Object<'a> for InState<'a, M> {
     fn search(&self, operations: &[(&Operation, Option<u64>)], tracker: &BudgetTracker) -> Found {
         let mut values = ValueInterner::from_list(&self.values);
         let mut sources = Vec::new();
-        let mut task =
+        let mut history =
             ObjectHistory { init: self.state.clone(), calls: Vec::with_capacity(operations.len()) };
         for (source, &(operation, complete)) in operations.iter().enumerate() {
             match self.model.parse(operation, &mut values) {
                 Ok(ParsedOp::Required(op) | ParsedOp::Optional(op)) => {
-                    task.calls.push(Call { op, invoke: operation.invoke_index, complete });
+                    history.calls.push(Call { op, invoke: operation.invoke_index, complete });
                     sources.push(source);
                 }
                 Ok(ParsedOp::Ignored) => {}
                 Err(_) => return Found::Unsupported,
             }
         }
-        let step = |state, call: &usize| self.model.step(&state, &task.calls[*call].op);
-        match self.algorithm.decide(self.model, &task, tracker).0 {
+        let step = |state, call: &usize| self.model.step(&state, &history.calls[*call].op);
+        match self.algorithm.decide(self.model, &history, tracker).0 {
             // A decision procedure of a user may assume that every history begins in the initial state of the model.
             LinearizationResult::Linearizable { order }
-                if order.iter().try_fold(task.init.clone(), step).is_none() =>
+                if order.iter().try_fold(history.init.clone(), step).is_none() =>
             {
                 Found::Exhausted
             }

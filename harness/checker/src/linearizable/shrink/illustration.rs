@@ -18,7 +18,8 @@ const MAX_SHRUNK: usize = 400;
 
 /// A few pieces of a proof that fail alone; `None` if none are found.
 pub(super) fn illustrate<M: Model>(trial: &Trial<'_, M>, proof: &[usize]) -> Option<Vec<usize>> {
-    let LinearizationResult::NotLinearizable(counterexample) = trial.search(&trial.pieces.task(proof)) else {
+    let LinearizationResult::NotLinearizable(counterexample) = trial.search(&trial.pieces.history(proof))
+    else {
         return None;
     };
     let order: Vec<usize> =

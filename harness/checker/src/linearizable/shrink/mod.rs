@@ -80,7 +80,7 @@ fn unexplained<M: Model>(
     tracker: &BudgetTracker,
 ) -> Option<FailingSubhistory> {
     let all_pieces: Vec<usize> = (0..pieces.pieces.len()).collect();
-    let piece = &pieces.pieces[unreachable(model, &pieces.task(&all_pieces), tracker).ok()??];
+    let piece = &pieces.pieces[unreachable(model, &pieces.history(&all_pieces), tracker).ok()??];
     Some(FailingSubhistory {
         key: found.key.clone(),
         operations: vec![piece.source],

@@ -87,7 +87,7 @@ impl<M: Model> Pieces<M> {
     }
 
     /// A history of some of the pieces.
-    pub(super) fn task(&self, kept: &[usize]) -> ObjectHistory<M> {
+    pub(super) fn history(&self, kept: &[usize]) -> ObjectHistory<M> {
         let calls = kept.iter().map(|at| self.pieces[*at].call.clone()).collect();
         ObjectHistory { init: self.init.clone(), calls }
     }

@@ -38,29 +38,30 @@ impl<'a, M: Model> Trial<'a, M> {
     /// Fails if the time is up.
     pub(super) fn fails(&self, kept: &[usize]) -> Result<bool, BudgetLimit> {
         self.tracker.check_time()?;
-        let task = self.pieces.task(kept);
+        let history = self.pieces.history(kept);
         let slice = self.slice();
         for procedure in self.model.decision_procedures() {
-            match procedure.decide(self.model, &task, &slice) {
+            match procedure.decide(self.model, &history, &slice) {
                 Ok(DecisionProcedureResult::Legal { .. }) => return Ok(false),
                 Ok(DecisionProcedureResult::Illegal { .. }) => return Ok(true),
                 Ok(DecisionProcedureResult::Abstain(_)) | Err(_) => {}
             }
         }
-        Ok(matches!(self.search(&task), LinearizationResult::NotLinearizable(_)))
+        Ok(matches!(self.search(&history), LinearizationResult::NotLinearizable(_)))
     }
 
     /// The result of a search.
-    pub(super) fn search(&self, task: &ObjectHistory<M>) -> LinearizationResult<M::State> {
-        AutoAlgorithm.search(self.model, task, &self.slice())
+    pub(super) fn search(&self, history: &ObjectHistory<M>) -> LinearizationResult<M::State> {
+        AutoAlgorithm.search(self.model, history, &self.slice())
     }
 
     /// The calls that a polynomial algorithm names as the reason, as positions in `kept`.
     pub(super) fn suspects(&self, kept: &[usize]) -> Vec<usize> {
-        let task = self.pieces.task(kept);
+        let history = self.pieces.history(kept);
         let slice = self.slice();
         for procedure in self.model.decision_procedures() {
-            if let Ok(DecisionProcedureResult::Illegal { core }) = procedure.decide(self.model, &task, &slice)
+            if let Ok(DecisionProcedureResult::Illegal { core }) =
+                procedure.decide(self.model, &history, &slice)
             {
                 return core.into_iter().filter_map(|call| kept.get(call).copied()).collect();
             }

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use crate::linearizable::Call;
 
-/// The crashed calls of a task. Identical calls can replace each other. So only the first unused call of each
+/// The crashed calls of a history. Identical calls can replace each other. So only the first unused call of each
 /// class is tried, and a count says which calls of a class are used.
 #[derive(Debug)]
 pub(super) struct Crashed {
@@ -28,7 +28,7 @@ struct Class {
 /// One crashed call.
 #[derive(Clone, Copy, Debug)]
 struct Member {
-    /// The position of the call in the task.
+    /// The position of the call in the history.
     call: usize,
     /// The number of the call among the crashed calls.
     number: usize,
@@ -42,7 +42,7 @@ impl Crashed {
 
     /// Sorts the crashed calls into classes.
     ///
-    /// Each call comes with its position in the task. `opened` has the last entry of the timeline before each invocation.
+    /// Each call comes with its position in the history. `opened` has the last entry of the timeline before each invocation.
     /// With a horizon, identical calls cannot replace each other, so each call gets its own class.
     pub(super) fn new<Op: Eq + Hash>(
         calls: &[(usize, &Call<Op>)],

@@ -53,10 +53,10 @@ impl<M: Model> Algorithm<M> for Wgl {
     fn search(
         &self,
         model: &M,
-        task: &ObjectHistory<M>,
+        history: &ObjectHistory<M>,
         tracker: &BudgetTracker,
     ) -> LinearizationResult<M::State> {
-        Self::within(model, task, &StepCounter::new(tracker, StepBudget::UNLIMITED))
+        Self::within(model, history, &StepCounter::new(tracker, StepBudget::UNLIMITED))
     }
 }
 
@@ -64,10 +64,10 @@ impl Wgl {
     /// Searches until the steps run out.
     pub(super) fn within<M: Model>(
         model: &M,
-        task: &ObjectHistory<M>,
-        effort: &StepCounter<'_>,
+        history: &ObjectHistory<M>,
+        steps: &StepCounter<'_>,
     ) -> LinearizationResult<M::State> {
-        Self::with_horizon(model, task, effort, None)
+        Self::with_horizon(model, history, steps, None)
     }
 
     /// Searches for an order in which each crashed call takes effect within `horizon` events of its invocation, or never.
@@ -75,11 +75,11 @@ impl Wgl {
     /// With a horizon, [`LinearizationResult::NotLinearizable`] does not prove that the history is illegal.
     pub(super) fn with_horizon<M: Model>(
         model: &M,
-        task: &ObjectHistory<M>,
-        effort: &StepCounter<'_>,
+        history: &ObjectHistory<M>,
+        steps: &StepCounter<'_>,
         horizon: Option<u32>,
     ) -> LinearizationResult<M::State> {
-        let mut search = match Search::begin(model, task, effort, horizon) {
+        let mut search = match Search::begin(model, history, steps, horizon) {
             Ok(search) => search,
             Err(limit) => return LinearizationResult::Exhausted { limit, placed: 0, at: None },
         };
@@ -98,7 +98,7 @@ const STEPS_PER_CHOICE: usize = 16;
 /// A call that may be placed next.
 struct Choice<S> {
     kind: Kind,
-    /// The position of the call in the task.
+    /// The position of the call in the history.
     call: usize,
     /// The state after the call.
     after: S,
@@ -151,11 +151,11 @@ struct Deepest<S> {
 /// The state of one depth-first search. The *rank* of a completed call is its position among the completed calls.
 struct Search<'a, M: Model> {
     model: &'a M,
-    task: &'a ObjectHistory<M>,
-    effort: &'a StepCounter<'a>,
-    /// The position in the task of each completed call, by rank.
+    history: &'a ObjectHistory<M>,
+    steps: &'a StepCounter<'a>,
+    /// The position in the history of each completed call, by rank.
     completed: Vec<usize>,
-    /// Equal numbers for identical operations, by position in the task.
+    /// Equal numbers for identical operations, by position in the history.
     identity: Vec<u32>,
     timeline: Timeline,
     crashed: Crashed,
@@ -177,19 +177,19 @@ impl<'a, M: Model> Search<'a, M> {
     /// Prepares a search in which no call is placed yet.
     fn begin(
         model: &'a M,
-        task: &'a ObjectHistory<M>,
-        effort: &'a StepCounter<'a>,
+        history: &'a ObjectHistory<M>,
+        steps: &'a StepCounter<'a>,
         horizon: Option<u32>,
     ) -> Result<Self, BudgetLimit> {
-        effort.tracker().check_time()?;
+        steps.tracker().check_time()?;
 
         // Reserve the memory that grows with the number of calls, before any of it is allocated.
-        let mut seen = Seen::new(effort.tracker());
+        let mut seen = Seen::new(steps.tracker());
         let per_call = size_of::<Frame<M::State>>() + 2 * size_of::<M::Op>() + 64;
         let per_call = per_call + Timeline::BYTES_PER_CALL.max(Crashed::BYTES_PER_CALL);
-        // An entry number has 32 bits: each call has two entries, and one bit is for the kind. A task with too many calls
+        // An entry number has 32 bits: each call has two entries, and one bit is for the kind. A history with too many calls
         // for that is charged an amount of memory that no machine has.
-        let calls = if task.calls.len() < 1 << 29 { task.calls.len() } else { usize::MAX / per_call };
+        let calls = if history.calls.len() < 1 << 29 { history.calls.len() } else { usize::MAX / per_call };
         seen.reservation().charge(calls * per_call)?;
 
         // Completed calls go into the timeline. Crashed calls have no completion, so they are kept apart.
@@ -197,7 +197,7 @@ impl<'a, M: Model> Search<'a, M> {
         let mut completed_calls = Vec::new();
         let mut crashed_calls = Vec::new();
         let mut crashed_invocations = Vec::new();
-        for (position, call) in task.calls.iter().enumerate() {
+        for (position, call) in history.calls.iter().enumerate() {
             if call.complete.is_some() {
                 completed.push(position);
                 completed_calls.push(call);
@@ -210,17 +210,17 @@ impl<'a, M: Model> Search<'a, M> {
 
         Ok(Self {
             model,
-            task,
-            effort,
-            identity: identities(task),
+            history,
+            steps,
+            identity: identities(history),
             timeline,
             crashed: Crashed::new(&crashed_calls, &opened, horizon),
             placed: Placed::new(completed.len()),
             completed,
-            state: task.init.clone(),
+            state: history.init.clone(),
             unobserved: None,
             frontier: ENDS,
-            order: Vec::with_capacity(task.calls.len()),
+            order: Vec::with_capacity(history.calls.len()),
             deepest: Deepest {
                 depth: (0, 0),
                 prefix: Vec::new(),
@@ -240,7 +240,7 @@ impl<'a, M: Model> Search<'a, M> {
 
             // Place the calls that need no choice. Crashed calls are optional, so only the completed calls must all be placed.
             self.place_observations();
-            self.effort.reach(self.placed.count());
+            self.steps.reach(self.placed.count());
             if self.placed.is_full() {
                 let order = self.order.iter().map(|frame| frame.call).collect();
                 return Ok(LinearizationResult::Linearizable { order });
@@ -268,7 +268,7 @@ impl<'a, M: Model> Search<'a, M> {
 
     /// Charges the steps for one choice. They grow with the number of calls that the choice looks at.
     fn spend(&self) -> Result<(), BudgetLimit> {
-        self.effort.spend(STEPS_PER_CHOICE + self.concurrent + self.crashed.classes(self.frontier).len() / 4)
+        self.steps.spend(STEPS_PER_CHOICE + self.concurrent + self.crashed.classes(self.frontier).len() / 4)
     }
 
     /// Places all observations that are legal now, and finds the frontier.
@@ -277,7 +277,7 @@ impl<'a, M: Model> Search<'a, M> {
         let mut at = self.timeline.after(ENDS);
         while let Some(rank) = self.timeline.invoked(at) {
             let call = self.completed[rank];
-            let op = &self.task.calls[call].op;
+            let op = &self.history.calls[call].op;
             if !self.model.is_observation(op) || self.model.step(&self.state, op).is_none() {
                 at = self.timeline.after(at);
                 continue;
@@ -348,7 +348,7 @@ impl<'a, M: Model> Search<'a, M> {
 
     /// The state after a call, if the call is legal and shows the effect of the last crashed call.
     fn affected_step(&self, call: usize) -> Option<M::State> {
-        let op = &self.task.calls[call].op;
+        let op = &self.history.calls[call].op;
         self.model.step(&self.state, op).filter(|after| !self.is_unaffected(op, after))
     }
 
@@ -486,11 +486,11 @@ impl<'a, M: Model> Search<'a, M> {
     }
 }
 
-/// Returns a number for each call of the task. Calls with identical operations get the same number.
-fn identities<M: Model>(task: &ObjectHistory<M>) -> Vec<u32> {
+/// Returns a number for each call of the history. Calls with identical operations get the same number.
+fn identities<M: Model>(history: &ObjectHistory<M>) -> Vec<u32> {
     let mut known: HashMap<&M::Op, u32> = HashMap::new();
-    let mut numbers = Vec::with_capacity(task.calls.len());
-    for call in &task.calls {
+    let mut numbers = Vec::with_capacity(history.calls.len());
+    for call in &history.calls {
         let next = known.len() as u32;
         numbers.push(*known.entry(&call.op).or_insert(next));
     }

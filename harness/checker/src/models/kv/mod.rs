@@ -250,14 +250,14 @@ impl Model for Kv {
 
     fn guide(
         &self,
-        task: &ObjectHistory<Self>,
+        history: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
     ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
-        guides::kv_guide(task, reservation)
+        guides::kv_guide(history, reservation)
     }
 
-    fn reduced(&self, task: &ObjectHistory<Self>) -> Option<Self> {
-        let observed = Some(Arc::new(guides::observed_strings(task)?));
+    fn reduced(&self, history: &ObjectHistory<Self>) -> Option<Self> {
+        let observed = Some(Arc::new(guides::observed_strings(history)?));
         Some(Self { initial: self.initial.clone(), observed })
     }
 

@@ -197,10 +197,10 @@ impl Model for OrderedMap {
 
     fn guide(
         &self,
-        task: &ObjectHistory<Self>,
+        history: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
     ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
-        guides::ordered_map_guide(task, reservation)
+        guides::ordered_map_guide(history, reservation)
     }
 
     fn renumber(&self, state: &MapEntries, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<MapEntries> {

@@ -188,10 +188,10 @@ impl Model for Register {
 
     fn guide(
         &self,
-        task: &ObjectHistory<Self>,
+        history: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
     ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
-        guides::register_guide(task, reservation)
+        guides::register_guide(history, reservation)
     }
 
     fn observes(&self, op: &RegisterOp) -> Option<ValueId> {

@@ -65,10 +65,10 @@ impl Checker for Kafka {
         finding.kind == "lost-write"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, view: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(KINDS);
         // An operation that cannot be read may have sent or polled anything, so no other finding would be certain.
-        let history = match Transactions::read(&seen.operations) {
+        let history = match Transactions::read(&view.operations) {
             Ok(history) => history,
             Err(why) => {
                 findings.unknown("unsupported", || why);

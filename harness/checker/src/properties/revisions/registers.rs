@@ -63,9 +63,9 @@ impl Checker for RevisionOrderChecker {
         true
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["stale-revision"]);
-        let accesses = accesses(&seen.operations, &mut findings);
+        let accesses = accesses(&history.operations, &mut findings);
         let mut shown = Vec::new();
         let mut of_keys: HashMap<&Option<Value>, BTreeSet<u64>> = HashMap::default();
         for (operation, access) in &accesses {

@@ -53,11 +53,11 @@ impl<M: Model> Sequential<M> {
     }
 
     /// The first violation of a session guarantee, if any.
-    fn broken_session(&self, seen: &HistoryView<'_>, budget: &Budget) -> Option<Message> {
+    fn broken_session(&self, history: &HistoryView<'_>, budget: &Budget) -> Option<Message> {
         let initial = self.sessions_of.as_ref()?;
         SessionGuaranteeKind::ALL.into_iter().find_map(|guarantee| {
             let checker = SessionGuarantee::new(guarantee).beginning_with(initial.clone());
-            let judgement = checker.judge(seen, budget);
+            let judgement = checker.judge(history, budget);
             let reason =
                 judgement.main_finding().filter(|found| found.valid == Verdict::Invalid)?.to_message();
             Some(message!(
@@ -69,10 +69,10 @@ impl<M: Model> Sequential<M> {
     }
 
     /// Whether the history is of registers, and is shown to be linearizable within half of the time.
-    fn is_linearizable(&self, seen: &HistoryView<'_>, budget: &Budget) -> bool {
+    fn is_linearizable(&self, history: &HistoryView<'_>, budget: &Budget) -> bool {
         let Some(initial) = &self.sessions_of else { return false };
         let half = Budget { time: budget.time / 2, ..*budget };
-        Register::with_cas(initial.clone()).checker().judge(seen, &half).valid == Verdict::Valid
+        Register::with_cas(initial.clone()).checker().judge(history, &half).valid == Verdict::Valid
     }
 
     fn explain(&self, program: &Program<'_, M>, search: &Search<'_, M>, values: &ValueInterner) -> Message {
@@ -103,11 +103,11 @@ impl<M: Model> Checker for Sequential<M> {
         CheckerInputs { initial: self.sessions_of.clone(), budget: true, sessions: true }
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement {
         let mut judgement = Judgement::new(Verdict::Valid);
         judgement.set(&CheckedModel { model: self.model.name().to_owned(), object: None });
         let mut values = ValueInterner::default();
-        let program = match Program::read(&self.model, &seen.operations, &mut values) {
+        let program = match Program::read(&self.model, &history.operations, &mut values) {
             Ok(program) => program,
             Err(unsupported) => {
                 judgement.add(unsupported.finding());
@@ -119,7 +119,7 @@ impl<M: Model> Checker for Sequential<M> {
 
         // If no operation shows a state, a legal order would prove nothing.
         if program.observed == 0 {
-            let completed = seen.operations.iter().filter(|operation| is_completed(operation)).count();
+            let completed = history.operations.iter().filter(|operation| is_completed(operation)).count();
             let reason = format!(
                 "nothing was observed: none of the {completed} completed operations reveals the state \
                  of an object"
@@ -129,14 +129,14 @@ impl<M: Model> Checker for Sequential<M> {
         }
 
         // A broken session already decides the verdict, so the search is not needed then.
-        if let Some(reason) = self.broken_session(seen, budget) {
+        if let Some(reason) = self.broken_session(history, budget) {
             judgement.broken("session-order", reason);
             return judgement;
         }
         let tracker = BudgetTracker::new(budget);
 
         // The search takes all keys together, so it gives up on long histories that are easy to linearize.
-        if self.is_linearizable(seen, budget) {
+        if self.is_linearizable(history, budget) {
             judgement.detail("placed", program.required);
             return judgement;
         }

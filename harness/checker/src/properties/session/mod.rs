@@ -77,9 +77,9 @@ impl Checker for SessionGuarantee {
         CheckerInputs { initial: Some(self.initial.clone()), budget: true, sessions: true }
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["broken"]);
-        let traces = Traces::read(&seen.operations, &self.initial, &mut findings);
+        let traces = Traces::read(&history.operations, &self.initial, &mut findings);
         let tracker = BudgetTracker::new(budget);
         match constraints(self.guarantee, &traces, &tracker) {
             Ok(constraints) => judge(&traces, &constraints, &mut findings),

@@ -59,9 +59,9 @@ impl Checker for Watch {
         "watch"
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut violations = Violations(FindingCollector::new(KINDS));
-        match Input::read(&seen.operations) {
+        match Input::read(&history.operations) {
             Ok(input) => check(&input, &mut violations),
             Err(why) => violations.0.unknown("unsupported", || why),
         }

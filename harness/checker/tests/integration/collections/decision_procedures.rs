@@ -34,38 +34,42 @@ impl Tally {
 }
 
 /// Compares the polynomial algorithms of a model with brute force.
-fn confirm<M: Model>(model: &M, task: &ObjectHistory<M>, tally: &mut Tally) {
+fn confirm<M: Model>(model: &M, history: &ObjectHistory<M>, tally: &mut Tally) {
     for procedure in model.decision_procedures() {
-        let decision = procedure.decide(model, task, &BudgetTracker::new(&Budget::default())).unwrap();
+        let decision = procedure.decide(model, history, &BudgetTracker::new(&Budget::default())).unwrap();
         match decision {
             DecisionProcedureResult::Abstain(_) => tally.abstained += 1,
             DecisionProcedureResult::Legal { order } => {
                 tally.legal += 1;
-                assert!(oracle(model, task), "wrongly legal: {:#?}", task.calls);
-                replay(model, task, &order);
+                assert!(oracle(model, history), "wrongly legal: {:#?}", history.calls);
+                replay(model, history, &order);
                 let placed: HashSet<usize> = order.iter().copied().collect();
-                let missing = (0..task.calls.len()).filter(|call| !placed.contains(call));
+                let missing = (0..history.calls.len()).filter(|call| !placed.contains(call));
                 for call in missing {
-                    assert!(task.calls[call].complete.is_none(), "{call} is missing: {:#?}", task.calls);
+                    assert!(
+                        history.calls[call].complete.is_none(),
+                        "{call} is missing: {:#?}",
+                        history.calls
+                    );
                 }
             }
             DecisionProcedureResult::Illegal { core } => {
                 tally.illegal += 1;
-                assert!(!oracle(model, task), "wrongly illegal by {core:?}: {:#?}", task.calls);
-                confirm_core(model, task, &core);
+                assert!(!oracle(model, history), "wrongly illegal by {core:?}: {:#?}", history.calls);
+                confirm_core(model, history, &core);
             }
         }
     }
 }
 
 /// A core is illegal alone, and all other calls can be left out.
-fn confirm_core<M: Model>(model: &M, task: &ObjectHistory<M>, core: &[usize]) {
-    let calls = core.iter().map(|call| task.calls[*call].clone()).collect();
-    let alone = ObjectHistory { init: task.init.clone(), calls };
-    assert!(!oracle(model, &alone), "a legal core {core:?}: {:#?}", task.calls);
+fn confirm_core<M: Model>(model: &M, history: &ObjectHistory<M>, core: &[usize]) {
+    let calls = core.iter().map(|call| history.calls[*call].clone()).collect();
+    let alone = ObjectHistory { init: history.init.clone(), calls };
+    assert!(!oracle(model, &alone), "a legal core {core:?}: {:#?}", history.calls);
     assert!(core.is_sorted_by(|a, b| a < b), "{core:?}");
-    let left_out = |call: &usize| !core.contains(call) && !model.is_observation(&task.calls[*call].op);
-    let dependency = |call: usize| model.dependency(&task.calls[call].op);
+    let left_out = |call: &usize| !core.contains(call) && !model.is_observation(&history.calls[*call].op);
+    let dependency = |call: usize| model.dependency(&history.calls[call].op);
     let mut kept: HashSet<ValueId> = HashSet::new();
     let mut tied = false;
     for call in core {
@@ -75,12 +79,12 @@ fn confirm_core<M: Model>(model: &M, task: &ObjectHistory<M>, core: &[usize]) {
             OperationDependency::AllValues | OperationDependency::All => tied = true,
         }
     }
-    for call in (0..task.calls.len()).filter(left_out) {
-        assert!(!tied, "{call} may not be left out of {core:?}: {:#?}", task.calls);
+    for call in (0..history.calls.len()).filter(left_out) {
+        assert!(!tied, "{call} may not be left out of {core:?}: {:#?}", history.calls);
         let OperationDependency::Values(values) = dependency(call) else {
-            panic!("{call} is tied to all: {:#?}", task.calls)
+            panic!("{call} is tied to all: {:#?}", history.calls)
         };
-        assert!(values.iter().all(|value| !kept.contains(value)), "{call} {core:?}: {:#?}", task.calls);
+        assert!(values.iter().all(|value| !kept.contains(value)), "{call} {core:?}: {:#?}", history.calls);
     }
 }
 
@@ -89,11 +93,11 @@ fn random<W: World>(seed: u64, count: usize, shape: impl Fn(usize) -> Shape) -> 
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let mut tally = Tally::default();
     for round in 0..count {
-        let mut task: ObjectHistory<W> = simulate(&mut rng, shape(round));
+        let mut history: ObjectHistory<W> = simulate(&mut rng, shape(round));
         for _ in 0..round % 3 {
-            mutate(&mut rng, &mut task);
+            mutate(&mut rng, &mut history);
         }
-        confirm(&W::model(), &task, &mut tally);
+        confirm(&W::model(), &history, &mut tally);
     }
     tally
 }
@@ -302,8 +306,8 @@ fn scattered<D: QueueDiscipline>() {
         let empties = round / 4 % 3;
         let initial = if round % 5 == 0 { 1 + round % 2 } else { 0 };
         let model = QueueOrStack::<D>::new((0..initial).map(|value| json!(value)).collect());
-        let task = scatter::<D>(&mut rng, count, empties, initial);
-        confirm(&model, &task, &mut tally);
+        let history = scatter::<D>(&mut rng, count, empties, initial);
+        confirm(&model, &history, &mut tally);
     }
     assert!(tally.abstained == 0 && tally.legal > 150 && tally.illegal > 150, "{tally:?}");
 }

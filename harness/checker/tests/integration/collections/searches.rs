@@ -37,11 +37,11 @@ impl Tests for RandomOnes {
                 domain: round % 5,
                 crashes: if round % 2 == 0 { 0.0 } else { 0.25 },
             };
-            let mut task: ObjectHistory<W> = simulate(&mut rng, shape);
+            let mut history: ObjectHistory<W> = simulate(&mut rng, shape);
             for _ in 0..round % 3 {
-                mutate(&mut rng, &mut task);
+                mutate(&mut rng, &mut history);
             }
-            verdicts[usize::from(compare(&W::model(), &task))] += 1;
+            verdicts[usize::from(compare(&W::model(), &history))] += 1;
         }
         assert!(verdicts.iter().all(|count| *count > 100), "{}: {verdicts:?}", name::<W>());
     }
@@ -53,16 +53,16 @@ fn random_histories_with_crashes_and_duplicates() {
 }
 
 /// The verdict of brute force if each crashed dequeue took one fixed value, for all choices of these values.
-fn by_choice(task: &ObjectHistory<UnorderedQueue>, at: usize) -> bool {
+fn by_choice(history: &ObjectHistory<UnorderedQueue>, at: usize) -> bool {
     let model = UnorderedQueue::model();
     let unknown = |call: &Call<QueueOrStackOp>| call.op == QueueOrStackOp::TakeUnknown;
-    let Some(next) = (at..task.calls.len()).find(|call| unknown(&task.calls[*call])) else {
-        return oracle(&model, task);
+    let Some(next) = (at..history.calls.len()).find(|call| unknown(&history.calls[*call])) else {
+        return oracle(&model, history);
     };
-    values(task.calls.len()).into_iter().any(|value| {
-        let mut task = task.clone();
-        task.calls[next].op = QueueOrStackOp::Take(value);
-        by_choice(&task, next + 1)
+    values(history.calls.len()).into_iter().any(|value| {
+        let mut history = history.clone();
+        history.calls[next].op = QueueOrStackOp::Take(value);
+        by_choice(&history, next + 1)
     })
 }
 
@@ -73,19 +73,19 @@ fn unknown_removals_agree_with_trying_every_value() {
     let mut unknowns = 0;
     for round in 0..1_000 {
         let shape = Shape { clients: 3, count: 4 + round % 3, domain: round % 3, crashes: 0.4 };
-        let mut task: ObjectHistory<UnorderedQueue> = simulate(&mut rng, shape);
+        let mut history: ObjectHistory<UnorderedQueue> = simulate(&mut rng, shape);
         if rng.random_bool(0.7) {
-            mutate(&mut rng, &mut task);
+            mutate(&mut rng, &mut history);
         }
         // Crashed dequeues only matter for dequeues that find the queue empty.
-        for call in &mut task.calls {
+        for call in &mut history.calls {
             if matches!(call.op, QueueOrStackOp::Take(_)) && rng.random_bool(0.4) {
                 call.op = QueueOrStackOp::Empty;
             }
         }
-        unknowns += task.calls.iter().filter(|call| call.op == QueueOrStackOp::TakeUnknown).count();
-        let expected = oracle(&UnorderedQueue::model(), &task);
-        assert_eq!(by_choice(&task, 0), expected, "{:#?}", task.calls);
+        unknowns += history.calls.iter().filter(|call| call.op == QueueOrStackOp::TakeUnknown).count();
+        let expected = oracle(&UnorderedQueue::model(), &history);
+        assert_eq!(by_choice(&history, 0), expected, "{:#?}", history.calls);
         verdicts[usize::from(expected)] += 1;
     }
     assert!(verdicts.iter().all(|count| *count > 120) && unknowns > 300, "{verdicts:?} {unknowns}");
@@ -99,9 +99,9 @@ impl Tests for LongOnes {
         let mut rng = ChaCha8Rng::seed_from_u64(13);
         for round in 0..20 {
             let shape = Shape { clients: 1 + round % 4, count: 60, domain: round % 5, crashes: 0.0 };
-            let task: ObjectHistory<W> = simulate(&mut rng, shape);
+            let history: ObjectHistory<W> = simulate(&mut rng, shape);
             for algorithm in crate::support::searches::<W>() {
-                crate::support::confirm(algorithm.as_ref(), &W::model(), &task, true);
+                crate::support::confirm(algorithm.as_ref(), &W::model(), &history, true);
             }
         }
     }

@@ -268,15 +268,15 @@ pub fn simulate<W: World>(rng: &mut ChaCha8Rng, shape: Shape) -> ObjectHistory<W
 }
 
 /// Changes the result of one completed operation.
-pub fn mutate<W: World>(rng: &mut ChaCha8Rng, task: &mut ObjectHistory<W>) {
+pub fn mutate<W: World>(rng: &mut ChaCha8Rng, history: &mut ObjectHistory<W>) {
     let completed: Vec<usize> =
-        (0..task.calls.len()).filter(|call| task.calls[*call].complete.is_some()).collect();
+        (0..history.calls.len()).filter(|call| history.calls[*call].complete.is_some()).collect();
     if completed.is_empty() {
         return;
     }
     let at = any(rng, &completed);
-    let values = values(task.calls.len());
-    task.calls[at].op = W::mutated(rng, &task.calls[at].op, &values);
+    let values = values(history.calls.len());
+    history.calls[at].op = W::mutated(rng, &history.calls[at].op, &values);
 }
 
 /// The name of a model, for messages.

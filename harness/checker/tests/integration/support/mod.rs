@@ -14,7 +14,7 @@ use ordalia_checker::linearizable::{
 };
 
 /// Whether real time and the model allow some order of all completed calls and some crashed ones.
-pub fn oracle<M: Model>(model: &M, task: &ObjectHistory<M>) -> bool {
+pub fn oracle<M: Model>(model: &M, history: &ObjectHistory<M>) -> bool {
     fn extend<M: Model>(model: &M, calls: &[Call<M::Op>], placed: &mut Vec<bool>, state: &M::State) -> bool {
         if calls.iter().zip(&*placed).all(|(call, placed)| *placed || call.complete.is_none()) {
             return true;
@@ -32,14 +32,14 @@ pub fn oracle<M: Model>(model: &M, task: &ObjectHistory<M>) -> bool {
             found
         })
     }
-    extend(model, &task.calls, &mut vec![false; task.calls.len()], &task.init)
+    extend(model, &history.calls, &mut vec![false; history.calls.len()], &history.init)
 }
 
 /// Replays an order. Each call must be legal and placed once, and must not come before a call that completed
 /// before its invocation. Returns the state after it.
-pub fn replay<M: Model>(model: &M, task: &ObjectHistory<M>, order: &[usize]) -> M::State {
-    let calls = &task.calls;
-    let mut state = task.init.clone();
+pub fn replay<M: Model>(model: &M, history: &ObjectHistory<M>, order: &[usize]) -> M::State {
+    let calls = &history.calls;
+    let mut state = history.init.clone();
     let mut last_begun = 0;
     let mut placed = vec![false; calls.len()];
     for call in order {
@@ -57,10 +57,10 @@ pub fn replay<M: Model>(model: &M, task: &ObjectHistory<M>, order: &[usize]) -> 
 pub fn search<M: Model>(
     algorithm: &dyn Algorithm<M>,
     model: &M,
-    task: &ObjectHistory<M>,
+    history: &ObjectHistory<M>,
 ) -> LinearizationResult<M::State> {
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 28 });
-    algorithm.search(model, task, &tracker)
+    algorithm.search(model, history, &tracker)
 }
 
 /// The searches that decide all histories of all models.
@@ -69,22 +69,27 @@ pub fn searches<M: Model>() -> Vec<Box<dyn Algorithm<M>>> {
 }
 
 /// Compares all searches with brute force, and checks their proofs. Returns the verdict.
-pub fn compare<M: Model>(model: &M, task: &ObjectHistory<M>) -> bool {
-    let expected = oracle(model, task);
+pub fn compare<M: Model>(model: &M, history: &ObjectHistory<M>) -> bool {
+    let expected = oracle(model, history);
     for algorithm in searches() {
-        confirm(algorithm.as_ref(), model, task, expected);
+        confirm(algorithm.as_ref(), model, history, expected);
     }
     expected
 }
 
 /// Compares one algorithm with the correct verdict, and checks its proof.
-pub fn confirm<M: Model>(algorithm: &dyn Algorithm<M>, model: &M, task: &ObjectHistory<M>, expected: bool) {
-    let calls = &task.calls;
+pub fn confirm<M: Model>(
+    algorithm: &dyn Algorithm<M>,
+    model: &M,
+    history: &ObjectHistory<M>,
+    expected: bool,
+) {
+    let calls = &history.calls;
     let name = algorithm.name();
-    match search(algorithm, model, task) {
+    match search(algorithm, model, history) {
         LinearizationResult::Linearizable { order } => {
             assert!(expected, "{name}: wrongly legal: {calls:#?}");
-            replay(model, task, &order);
+            replay(model, history, &order);
             let missing = (0..calls.len()).filter(|call| !order.contains(call));
             assert!(missing.into_iter().all(|call| calls[call].complete.is_none()), "{name}: {calls:#?}");
         }
@@ -136,8 +141,8 @@ pub fn compare_all<M: Model>(model: &M, init: &M::State, alphabet: &[M::Op], cou
             let op = |at: usize| alphabet[choice / alphabet.len().pow(at as u32) % alphabet.len()].clone();
             let calls = spans.iter().enumerate();
             let calls = calls.map(|(at, span)| Call { op: op(at), invoke: span.0, complete: span.1 });
-            let task = ObjectHistory { init: init.clone(), calls: calls.collect() };
-            verdicts[usize::from(compare(model, &task))] += 1;
+            let history = ObjectHistory { init: init.clone(), calls: calls.collect() };
+            verdicts[usize::from(compare(model, &history))] += 1;
         }
     });
     verdicts

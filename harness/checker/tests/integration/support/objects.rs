@@ -405,7 +405,7 @@ pub fn flip(rng: &mut ChaCha8Rng, operations: &mut [Operation], make: Maker, dom
 }
 
 /// The history, parsed by the model.
-pub fn task<M: Model>(model: &M, operations: &[Operation]) -> ObjectHistory<M> {
+pub fn history<M: Model>(model: &M, operations: &[Operation]) -> ObjectHistory<M> {
     let mut values = ValueInterner::default();
     let init = model.init(&mut values);
     let mut calls = Vec::new();

@@ -69,7 +69,7 @@ pub fn check(catalog: &Catalog, args: CheckArgs) -> Outcome {
 
     let checked = check.run(catalog)?;
     let json = args.display.json;
-    match checked.subject {
+    match checked.kind {
         CheckedHistoryKind::Objects(outcomes) => print_objects(&check, &checked, outcomes, json)?,
         CheckedHistoryKind::Transactions { .. } => transactions::print(&check, &checked, json)?,
         CheckedHistoryKind::Unsupported if json => {

@@ -35,7 +35,7 @@ pub fn print(check: &Check, checked: &HistoryCheckResult, json: bool) -> anyhow:
         output::print(&others, check)?;
         write!(stdout(), "\n{}: ", IsolationChecker::NAME)?;
     }
-    print_isolation(&isolation, &details, &levels, checked.subject)?;
+    print_isolation(&isolation, &details, &levels, checked.kind)?;
     account::print(&checked.source)
 }
 
@@ -56,17 +56,17 @@ fn to_json(
 
 /// The undecided levels below `checked` that a check with `--level` may decide. If not even the weakest level holds, the reason
 /// applies to all.
-fn decidable(levels: &ConsistencyLevelVerdicts, checked: &str, subject: CheckedHistoryKind) -> Vec<String> {
+fn decidable(levels: &ConsistencyLevelVerdicts, checked: &str, kind: CheckedHistoryKind) -> Vec<String> {
     let checked = checked.parse().unwrap_or(Level::STRICT);
     if levels.holds.is_empty() {
         return Vec::new();
     }
     let can_judge = |level: Level| match level.1 {
         OrderConstraint::RealTime => {
-            matches!(subject, CheckedHistoryKind::Transactions { has_invocations: true, .. })
+            matches!(kind, CheckedHistoryKind::Transactions { has_invocations: true, .. })
         }
         OrderConstraint::Session => {
-            matches!(subject, CheckedHistoryKind::Transactions { has_sessions: true, .. })
+            matches!(kind, CheckedHistoryKind::Transactions { has_sessions: true, .. })
         }
         OrderConstraint::Any => true,
     };
@@ -78,7 +78,7 @@ fn print_isolation(
     judgement: &Judgement,
     details: &IsolationDetails,
     levels: &ConsistencyLevelVerdicts,
-    subject: CheckedHistoryKind,
+    kind: CheckedHistoryKind,
 ) -> anyhow::Result<()> {
     let mut out = stdout();
     let IsolationDetails { level, model, anomalies, .. } = details;
@@ -98,7 +98,7 @@ fn print_isolation(
     for (head, list, tail) in [
         ("holds", &levels.strongest, ", and all weaker levels"),
         ("violated", &levels.weakest, ", and all stronger levels"),
-        ("undecided", &decidable(levels, level, subject), "; use --level to check one of them"),
+        ("undecided", &decidable(levels, level, kind), "; use --level to check one of them"),
         ("anomalies", &anomalies.keys().cloned().collect(), ""),
     ] {
         if !list.is_empty() {

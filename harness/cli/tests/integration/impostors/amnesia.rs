@@ -43,7 +43,7 @@ pub fn ask_new_cluster<N: Node>(
     }
     cluster.run();
     let asked = NodeGroup::for_clients(&N::groups(size, &like.options))[0];
-    cluster.inputs.push_back((asked, Input::Request { ticket: RequestHandle(1), request }));
+    cluster.inputs.push_back((asked, Input::Request { handle: RequestHandle(1), request }));
     cluster.run();
     cluster.reply
 }

@@ -26,11 +26,11 @@ fn offsets(request: &Value) -> BTreeMap<String, u64> {
     serde_json::from_value(request["offsets"].clone()).unwrap()
 }
 
-fn reply(ticket: RequestHandle, answer: Value, out: &mut Effects<Central>) {
+fn reply(handle: RequestHandle, answer: Value, out: &mut Effects<Central>) {
     if answer["type"] == "error" {
-        out.refuse(ticket, ErrorCode::KeyDoesNotExist, "the lease has ended");
+        out.refuse(handle, ErrorCode::KeyDoesNotExist, "the lease has ended");
     } else {
-        out.reply(ticket, Ok(answer));
+        out.reply(handle, Ok(answer));
     }
 }
 
@@ -143,16 +143,16 @@ impl Node for Central {
 
     fn step(&mut self, input: Input<Self>, _: &mut Env, out: &mut Effects<Self>) {
         match input {
-            Input::Request { ticket, request } if self.has_data => {
+            Input::Request { handle, request } if self.has_data => {
                 let answer = self.serve(request, out);
-                reply(ticket, answer, out);
+                reply(handle, answer, out);
             }
-            Input::Request { ticket, request } => out.send(NodeId::new(1), (ticket.0, request)),
-            Input::Message { from, message: (ticket, request) } if self.has_data => {
+            Input::Request { handle, request } => out.send(NodeId::new(1), (handle.0, request)),
+            Input::Message { from, message: (handle, request) } if self.has_data => {
                 let answer = self.serve(request, out);
-                out.send(from, (ticket, answer));
+                out.send(from, (handle, answer));
             }
-            Input::Message { message: (ticket, answer), .. } => reply(RequestHandle(ticket), answer, out),
+            Input::Message { message: (handle, answer), .. } => reply(RequestHandle(handle), answer, out),
             Input::Timer(lease) => drop(self.serve(json!({"type": "expire", "lease": lease}), out)),
             Input::HttpReply { .. } => {}
         }

@@ -74,7 +74,7 @@ impl<N: Node> Impostor<N> {
     /// Handles a request in the way of the defect. Returns it if the correct node is to handle it.
     fn cheat(
         &mut self,
-        ticket: RequestHandle,
+        handle: RequestHandle,
         mut request: Value,
         out: &mut Effects<Self>,
     ) -> Option<N::Request> {
@@ -84,22 +84,22 @@ impl<N: Node> Impostor<N> {
             || self.defect == Defect::ReadOnlyAfterRestart && self.has_restarted;
         match self.defect {
             _ if is_read_only && is_write(&request) => {
-                out.refuse(ticket, ErrorCode::TxnConflict, "try again")
+                out.refuse(handle, ErrorCode::TxnConflict, "try again")
             }
             Defect::StoresNothing => {
-                out.reply(ticket, ask_new_cluster::<N>(&self.config, typed)?.map(|reply| json!(reply)))
+                out.reply(handle, ask_new_cluster::<N>(&self.config, typed)?.map(|reply| json!(reply)))
             }
             Defect::Constant if self.first_answers.contains_key(&kind) => {
-                out.reply(ticket, Ok(self.first_answers[&kind].clone()));
+                out.reply(handle, Ok(self.first_answers[&kind].clone()));
             }
             Defect::Echoes => {
                 request["type"] = format!("{kind}_ok").into();
-                out.reply(ticket, Ok(request));
+                out.reply(handle, Ok(request));
             }
             Defect::Hangs if self.is_last_for_clients() => {}
             Defect::HangsAfterRestart if self.has_restarted => {}
             _ => {
-                self.asked.insert(ticket, kind);
+                self.asked.insert(handle, kind);
                 return Some(typed);
             }
         }
@@ -109,12 +109,12 @@ impl<N: Node> Impostor<N> {
     fn pass_on(&mut self, effects: &mut Effects<N>, out: &mut Effects<Self>) {
         let replaces_records =
             effects.as_slice().iter().any(|effect| matches!(effect, Effect::Snapshot { .. }));
-        out.embed(effects, identity, Some, identity, |out, ticket, result| {
+        out.embed(effects, identity, Some, identity, |out, handle, result| {
             let result = result.map(|reply| json!(reply));
-            if let (Some(kind), Ok(answer)) = (self.asked.remove(&ticket), &result) {
+            if let (Some(kind), Ok(answer)) = (self.asked.remove(&handle), &result) {
                 self.first_answers.entry(kind).or_insert_with(|| answer.clone());
             }
-            out.reply(ticket, result);
+            out.reply(handle, result);
         });
         if replaces_records {
             out.persist(None);
@@ -155,8 +155,8 @@ impl<N: Node> Node for Impostor<N> {
 
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>) {
         let input = match input {
-            Input::Request { ticket, request } => match self.cheat(ticket, request, out) {
-                Some(request) => Input::Request { ticket, request },
+            Input::Request { handle, request } => match self.cheat(handle, request, out) {
+                Some(request) => Input::Request { handle, request },
                 None => return,
             },
             Input::Message { from, message } => Input::Message { from, message },

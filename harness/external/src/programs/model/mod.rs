@@ -140,8 +140,8 @@ impl Checker for CustomModelChecker {
         self.search.inputs()
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
-        self.examine_operations(Operations::Listed(&seen.operations), budget, &Arc::default()).judgement
+    fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement {
+        self.examine_operations(Operations::Listed(&history.operations), budget, &Arc::default()).judgement
     }
 
     fn check_with_evidence(&self, history: &History, budget: &Budget) -> (Judgement, Vec<EvidenceFile>) {
@@ -192,9 +192,9 @@ impl LinearizabilityChecker for CustomModelChecker {
     fn visualize(
         &self,
         history: &History,
-        examination: &LinearizabilityAnalysis,
+        analysis: &LinearizabilityAnalysis,
     ) -> LinearizabilityVisualization {
-        self.search.visualize(history, examination)
+        self.search.visualize(history, analysis)
     }
 }
 

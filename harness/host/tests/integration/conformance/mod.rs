@@ -16,7 +16,7 @@
 //!   wait.
 //! - A host treats a flipped bit in the last record of a log as a torn write, and removes the record. The simulator
 //!   detects all damage.
-//! - A host may reuse the numbers of tickets after a restart. The simulator never does. A node that keeps tickets over
+//! - A host may reuse the numbers of handles after a restart. The simulator never does. A node that keeps handles over
 //!   a restart breaks its contract, and may answer the wrong request in a host.
 
 mod driver;

@@ -97,8 +97,8 @@ fn play<S: TestDriver>(on_start: &Script, steps: &[Step]) -> Vec<String> {
     for step in steps {
         match step {
             Step::Request(script) => {
-                let ticket: Option<RequestHandle> = driver.request(N1, script.clone());
-                lines.push(format!("accepted: {}", ticket.is_some()));
+                let handle: Option<RequestHandle> = driver.request(N1, script.clone());
+                lines.push(format!("accepted: {}", handle.is_some()));
             }
             Step::Message(script) => driver.deliver(N2, N1, 1, script.clone()),
             Step::Advance(micros) => driver.advance(Duration::from_micros(*micros)),

@@ -28,7 +28,7 @@ pub enum Action {
     Reply,
     /// Refuses the request that contains this script.
     Refuse,
-    /// Answers any ticket, valid or not.
+    /// Answers any handle, valid or not.
     ReplyTo(u64),
     /// Sets a timer with a delay in microseconds, and the script to carry out when it fires.
     SetTimer(char, u64, Script),
@@ -99,7 +99,7 @@ impl ScriptedNode {
     /// The URL of its HTTP calls, on which nobody listens.
     pub const URL: &str = "http://nowhere/";
 
-    fn carry_out(&mut self, script: Script, ticket: Option<RequestHandle>, out: &mut Effects<Self>) {
+    fn carry_out(&mut self, script: Script, handle: Option<RequestHandle>, out: &mut Effects<Self>) {
         for action in script {
             match action {
                 Action::Persist(record) => out.persist(record),
@@ -107,17 +107,17 @@ impl ScriptedNode {
                 Action::Snapshot(state, records) => out.snapshot(state.to_string().into_bytes(), records),
                 Action::Send(to, number) => out.send(to, ScriptMessage { number, script: Script::new() }),
                 Action::Reply => {
-                    if let Some(ticket) = ticket {
-                        out.reply(ticket, Ok(Reply::PlayOk));
+                    if let Some(handle) = handle {
+                        out.reply(handle, Ok(Reply::PlayOk));
                     }
                 }
                 Action::Refuse => {
                     let refusal = || ErrorReply::new(ErrorCode::Abort, "as scripted");
-                    if let Some(ticket) = ticket {
-                        out.reply(ticket, Err(refusal()));
+                    if let Some(handle) = handle {
+                        out.reply(handle, Err(refusal()));
                     }
                 }
-                Action::ReplyTo(ticket) => out.reply(RequestHandle(ticket), Ok(Reply::PlayOk)),
+                Action::ReplyTo(handle) => out.reply(RequestHandle(handle), Ok(Reply::PlayOk)),
                 Action::SetTimer(timer, after_us, then) => {
                     self.timer_scripts.insert(timer, then);
                     out.set_timer(timer, Duration::from_micros(after_us));
@@ -171,9 +171,9 @@ impl Node for ScriptedNode {
                 self.seen.push(format!("{number} from {from}"));
                 self.carry_out(script, None, out);
             }
-            Input::Request { ticket, request: Request::Play { name, script } } => {
+            Input::Request { handle, request: Request::Play { name, script } } => {
                 self.seen.push(format!("request {name}"));
-                self.carry_out(script, Some(ticket), out);
+                self.carry_out(script, Some(handle), out);
             }
             Input::Timer(timer) => {
                 let at_us = env.now().since(self.started).as_micros();

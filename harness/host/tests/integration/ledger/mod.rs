@@ -93,7 +93,7 @@ impl Node for Ledger {
             Input::Message { from, message: Update::Wrote { key, value } } => {
                 self.received.insert(format!("{from}:{key}"), value);
             }
-            Input::Request { ticket, request } => self.handle(ticket, request, out),
+            Input::Request { handle, request } => self.handle(handle, request, out),
             Input::Timer(Tick) => self.ticks += 1,
             Input::HttpReply { .. } => {}
         }
@@ -113,32 +113,32 @@ impl Ledger {
         }
     }
 
-    fn handle(&mut self, ticket: RequestHandle, request: Request, out: &mut Effects<Self>) {
+    fn handle(&mut self, handle: RequestHandle, request: Request, out: &mut Effects<Self>) {
         match request {
             Request::Read { key: Key(key) } => {
                 let absent = ErrorReply::new(ErrorCode::KeyDoesNotExist, &key);
                 let value = self.map.get(&key).cloned();
-                out.reply(ticket, value.map(|value| Reply::ReadOk { value }).ok_or(absent));
+                out.reply(handle, value.map(|value| Reply::ReadOk { value }).ok_or(absent));
             }
-            Request::Write { key: Key(key), value } => self.write(ticket, &key, &value, out),
+            Request::Write { key: Key(key), value } => self.write(handle, &key, &value, out),
             Request::Delete { key: Key(key) } => {
                 if key == "tick" {
                     out.cancel_timer(Tick);
                 }
                 self.apply(Entry::Unset(key.clone()));
                 out.write_behind(Entry::Unset(key));
-                out.reply(ticket, Ok(Reply::DeleteOk));
+                out.reply(handle, Ok(Reply::DeleteOk));
             }
             Request::Compact => {
                 let state = serde_json::to_vec(&self.map).expect("a map with string keys can be serialized");
                 out.snapshot(state, Vec::new());
-                out.reply(ticket, Ok(Reply::CompactOk));
+                out.reply(handle, Ok(Reply::CompactOk));
             }
             Request::Ignore => {}
         }
     }
 
-    fn write(&mut self, ticket: RequestHandle, key: &str, value: &Value, out: &mut Effects<Self>) {
+    fn write(&mut self, handle: RequestHandle, key: &str, value: &Value, out: &mut Effects<Self>) {
         assert!(key != "panic", "the request asks for a panic");
         if key == "tick" {
             out.set_timer(Tick, Duration::from_millis(value.as_u64().unwrap_or(0)));
@@ -146,7 +146,7 @@ impl Ledger {
         let entry = Entry::Set(key.to_owned(), value.clone());
         self.apply(entry.clone());
         out.persist(entry);
-        out.reply(ticket, Ok(Reply::WriteOk));
+        out.reply(handle, Ok(Reply::WriteOk));
         for peer in &self.peers {
             out.send(*peer, Update::Wrote { key: key.to_owned(), value: value.clone() });
         }

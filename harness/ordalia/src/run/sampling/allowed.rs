@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_nemesis::{CustomKind, FaultKind, Injector, Profile};
+use ordalia_nemesis::{CustomKind, FaultKind, FaultSelection, Injector};
 use ordalia_runner::check_rotate_leaders;
 use ordalia_runner::target::Target;
 use ordalia_store::plan::TestPlan;
@@ -34,7 +34,8 @@ impl<'a> Allowed<'a> {
         let unrestricted = cluster.clone();
         let scope = &mut cluster.scope;
         scope.claimed.retain(|kind| !(plan.direct && kind.is_of_links()));
-        let all_kinds = Profile::parse_for("all", scope).map(|profile| profile.kinds).unwrap_or_default();
+        let all_kinds =
+            FaultSelection::parse_for("all", scope).map(|selection| selection.kinds).unwrap_or_default();
         scope.claimed.retain(|kind| all_kinds.contains_key(kind));
         let kinds = all_kinds.into_keys().collect();
         Self { target, plan, cluster, nodes, kinds, unrestricted }
@@ -110,8 +111,9 @@ impl<'a> Allowed<'a> {
     }
 
     fn custom_faults(&self) -> impl Iterator<Item = CustomKind> {
-        let all =
-            Profile::parse_for("all", &self.cluster.scope).map(|profile| profile.custom).unwrap_or_default();
+        let all = FaultSelection::parse_for("all", &self.cluster.scope)
+            .map(|selection| selection.custom)
+            .unwrap_or_default();
         all.into_iter().filter(|custom| self.has(&custom.name))
     }
 
@@ -146,7 +148,8 @@ impl<'a> Allowed<'a> {
     pub fn has_room(&self, needs: &[String], plan: &TestPlan, seed: u64) -> bool {
         let faults =
             self.generator().generate(plan, seed).map(|schedule| schedule.faults).unwrap_or_default();
-        let needed = needs.iter().filter_map(|name| Profile::parse_for(name, &self.cluster.scope).ok());
+        let needed =
+            needs.iter().filter_map(|name| FaultSelection::parse_for(name, &self.cluster.scope).ok());
         let mut kinds = needed.flat_map(|needed| needed.kinds.into_keys());
         kinds.all(|kind| faults.iter().any(|timed| timed.fault.kind() == kind))
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ordalia_history::FaultEffect;
-use ordalia_nemesis::{AllowedFaults, FaultKind, Preset, Profile};
+use ordalia_nemesis::{AllowedFaults, FaultKind, FaultSelection, Preset};
 use ordalia_store::plan::{Concurrency, DEFAULT_LOAD, HOT_LOAD, LoadProfile, TestPlan, ValueSize, span};
 
 use super::allowed::Allowed;
@@ -60,24 +60,25 @@ const CONTENTION_LOAD: LoadProfile = LoadProfile { rates: &[1_000], ..HOT_LOAD }
 /// Chooses the load for the faults of a plan.
 pub(super) fn load_for(
     plan: &TestPlan,
-    scope: &AllowedFaults,
+    allowed: &AllowedFaults,
     draws: SettingSampler,
 ) -> &'static LoadProfile {
     let names = plan.faults.as_deref();
-    let choices: &[&LoadProfile] = match names.and_then(|names| Profile::parse_for(names, scope).ok()) {
-        None => &[&DEFAULT_LOAD, &HOT_LOAD, &CROWD_LOAD],
-        Some(profile) if profile.is_none() || names == Some(STALLS) => &[&CONTENTION_LOAD],
-        Some(profile) => match profile.presets.first() {
-            Some(Preset::Rounds) => &[&ROUNDS_LOAD],
-            Some(Preset::Churn) => &[&CROWD_LOAD],
-            Some(Preset::Blackouts) => &[&BLACKOUT_LOAD],
-            Some(Preset::CrashPoints | Preset::Triggers) => &[&STORAGE_LOAD],
-            Some(_) => &[&HOT_LOAD],
-            // A hot load would overwrite lost data before anyone reads it.
-            None if profile.all_kinds().into_iter().any(ends_process) => &[&DEFAULT_LOAD],
-            None => &[&HOT_LOAD],
-        },
-    };
+    let choices: &[&LoadProfile] =
+        match names.and_then(|names| FaultSelection::parse_for(names, allowed).ok()) {
+            None => &[&DEFAULT_LOAD, &HOT_LOAD, &CROWD_LOAD],
+            Some(profile) if profile.is_none() || names == Some(STALLS) => &[&CONTENTION_LOAD],
+            Some(profile) => match profile.presets.first() {
+                Some(Preset::Rounds) => &[&ROUNDS_LOAD],
+                Some(Preset::Churn) => &[&CROWD_LOAD],
+                Some(Preset::Blackouts) => &[&BLACKOUT_LOAD],
+                Some(Preset::CrashPoints | Preset::Triggers) => &[&STORAGE_LOAD],
+                Some(_) => &[&HOT_LOAD],
+                // A hot load would overwrite lost data before anyone reads it.
+                None if profile.all_kinds().into_iter().any(ends_process) => &[&DEFAULT_LOAD],
+                None => &[&HOT_LOAD],
+            },
+        };
     choices[draws.index("load", choices.len())]
 }
 

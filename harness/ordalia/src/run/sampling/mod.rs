@@ -203,7 +203,7 @@ fn sample_faults(plan: &mut TestPlan, allowed: &Allowed<'_>, seed: u64) {
     let draws = SettingSampler(seed);
     if plan.schedule.is_none() {
         // Long intervals give a new leader time to settle. A quick system has done so when it has recovered.
-        let is_quick = plan.pace().is_some_and(|pace| pace.is_quick());
+        let is_quick = plan.system_timing().is_some_and(|timing| timing.is_quick());
         let intervals = if is_quick { &FAULT_INTERVALS_MS[..1] } else { FAULT_INTERVALS_MS };
         plan.fault_interval = plan.fault_interval.or(draws.millis("fault-interval", intervals));
     }

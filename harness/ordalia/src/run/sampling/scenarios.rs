@@ -151,7 +151,7 @@ fn add_companions(scenarios: &mut [Scenario], companions: &[String]) {
 fn dense(allowed: &Allowed<'_>, slowest: Option<Duration>) -> Vec<Scenario> {
     let is_slow = slowest > Some(MAX_DENSE_TIME);
     let fails_over = allowed.plan.failover_time != Some(FailoverExpectation::Never)
-        && is_replicated(&allowed.cluster.subject.groups, allowed.cluster.is_external);
+        && is_replicated(&allowed.cluster.under_test.groups, allowed.cluster.is_external);
     let is_quick = slowest <= Some(MAX_QUICK_TIME);
     let mut weight = if is_quick { 2 } else { 1 };
     // A cluster without failover has about half of the presets, so each gets twice the tests.
@@ -237,7 +237,7 @@ fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
 
     // Long outages are optional, so they come last. But roles depend on each other in ways that no other scenario tests, and
     // the wait for a stuck one can take minutes.
-    if allowed.cluster.subject.groups.len() > 1 {
+    if allowed.cluster.under_test.groups.len() > 1 {
         scenarios.splice(..0, outages(allowed));
     } else {
         scenarios.extend(outages(allowed).map(|scenario| Scenario { can_wait: true, ..scenario }));
@@ -310,7 +310,7 @@ fn outages(allowed: &Allowed<'_>) -> Option<Scenario> {
         return None;
     }
     // The nodes of one role depend on another role as a whole. Replicas depend on each other, and most of all on their leader.
-    let groups = &allowed.cluster.subject.groups;
+    let groups = &allowed.cluster.under_test.groups;
     let names: Vec<String> = if groups.len() > 1 {
         groups
             .iter()

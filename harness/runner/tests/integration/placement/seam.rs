@@ -107,8 +107,8 @@ impl Target for Elsewhere {
         self.0.info()
     }
 
-    fn launch_spec(&self, place: &NodeEnvironment) -> LaunchSpec {
-        self.0.launch_spec(place)
+    fn launch_spec(&self, environment: &NodeEnvironment) -> LaunchSpec {
+        self.0.launch_spec(environment)
     }
 
     fn status(

@@ -46,7 +46,7 @@ impl World<'_> {
         }
         let is_cut = matches!(change, LinkChange::Cut(_));
         let effective = (affected > 0 && !is_cut).then_some(true);
-        let mut evidence = json!({ "messages_hindered": affected });
+        let mut evidence = json!({ "messages_affected": affected });
         if !held.is_empty() {
             evidence["held_types"] = json!(held);
         }

@@ -10,7 +10,7 @@ use ordalia_nemesis::Outcome;
 use ordalia_node::{Body, NodeId, ReconfigureRequest};
 
 use super::injectors::OpenChange;
-use crate::world::clients::{ADMINISTRATOR, ticket};
+use crate::world::clients::{ADMINISTRATOR, handle};
 use crate::world::{World, WorldEvent};
 
 /// The time from a fault to its first request. Faults that begin or end together make one change.
@@ -86,7 +86,7 @@ impl World<'_> {
         let request = self.program.read_request(&open.request);
         let call = self.clients.next_number();
         self.digest.add([11, self.now_ns, u64::from(node.number()), number]);
-        self.deliver_request(node, ticket(ADMINISTRATOR, call), request);
+        self.deliver_request(node, handle(ADMINISTRATOR, call), request);
     }
 
     /// Records that a node has served or rejected the administrator's request with this number.

@@ -31,7 +31,7 @@ pub const TRIGGERS: &[FaultTrigger] = &[
 ];
 
 /// A cluster of three test nodes, for a schedule.
-pub fn subject() -> ClusterUnderTest {
+pub fn cluster() -> ClusterUnderTest {
     ClusterUnderTest {
         triggers: TRIGGERS.iter().map(|trigger| trigger.name.to_owned()).collect(),
         ..ClusterUnderTest::new(3)
@@ -78,7 +78,7 @@ impl Node for Toy {
         match input {
             Input::Message { .. } | Input::HttpReply { .. } => {}
             Input::Timer(_) => self.ping(out),
-            Input::Request { ticket, request } => {
+            Input::Request { handle, request } => {
                 let record = self.records.last().map_or(1, |last| last + 1);
                 self.records.push(record);
                 if self.records.len() >= RECORDS {
@@ -92,7 +92,7 @@ impl Node for Toy {
                 for peer in &self.peers {
                     out.send(*peer, Message::Written);
                 }
-                out.reply(ticket, Ok(request));
+                out.reply(handle, Ok(request));
             }
         }
     }

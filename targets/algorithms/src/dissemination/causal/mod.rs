@@ -165,9 +165,9 @@ impl Node for CausalBroadcast {
 
     fn step(&mut self, input: Input<Self>, _: &mut Env, out: &mut Effects<Self>) {
         match input {
-            Input::Request { ticket, request } => {
+            Input::Request { handle, request } => {
                 let answer = self.on_request(request, out);
-                out.reply(ticket, Ok(answer));
+                out.reply(handle, Ok(answer));
             }
             Input::Message { message: Message::Cast(message), .. } => self.receive([message], out),
             Input::Message { message: Message::Again(messages), .. } => self.receive(messages, out),

@@ -166,9 +166,9 @@ impl Node for Gossip {
 
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>) {
         match input {
-            Input::Request { ticket, request } => {
+            Input::Request { handle, request } => {
                 let answer = self.on_request(request, env, out);
-                out.reply(ticket, Ok(answer));
+                out.reply(handle, Ok(answer));
             }
             Input::Message { from, message } => self.on_message(from, message, env, out),
             Input::Timer(Round) => self.round(env, out),

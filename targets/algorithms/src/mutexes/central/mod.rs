@@ -110,7 +110,7 @@ pub enum Timer {
 #[derive(Debug)]
 struct Waiting {
     key: Key,
-    ticket: RequestHandle,
+    handle: RequestHandle,
     /// The epoch in which the request was made.
     epoch: u64,
 }
@@ -182,11 +182,11 @@ impl Node for CentralMutex {
 
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>) {
         match input {
-            Input::Request { ticket, request: LockRequest::Acquire { key, .. } } => {
-                self.request(ticket, key, env, out)
+            Input::Request { handle, request: LockRequest::Acquire { key, .. } } => {
+                self.request(handle, key, env, out)
             }
-            Input::Request { ticket, request: LockRequest::Release { key, token, .. } } => {
-                self.release(ticket, &(key, token), env, out)
+            Input::Request { handle, request: LockRequest::Release { key, token, .. } } => {
+                self.release(handle, &(key, token), env, out)
             }
             Input::Message { from, message } => self.on_message(from, message, env, out),
             Input::Timer(Timer::Election(alarm)) => self.elect(Input::Timer(alarm), env, out),
@@ -230,37 +230,37 @@ fn embed(effects: &mut Effects<Bully>, out: &mut Effects<CentralMutex>) {
 }
 
 impl CentralMutex {
-    fn request(&mut self, ticket: RequestHandle, key: Key, env: &mut Env, out: &mut Effects<Self>) {
+    fn request(&mut self, handle: RequestHandle, key: Key, env: &mut Env, out: &mut Effects<Self>) {
         self.requests += 1;
-        self.waiting.insert(self.requests, Waiting { key: key.clone(), ticket, epoch: self.epoch });
+        self.waiting.insert(self.requests, Waiting { key: key.clone(), handle, epoch: self.epoch });
         out.set_timer(Timer::Expire(self.requests), REQUEST_TIMEOUT);
         self.call(CoordinatorRequest::Request(self.requests, key), env, out);
     }
 
     fn on_grant(&mut self, number: u64, token: u64, out: &mut Effects<Self>) {
-        let Some(Waiting { key, ticket, .. }) = self.waiting.remove(&number) else { return };
+        let Some(Waiting { key, handle, .. }) = self.waiting.remove(&number) else { return };
         self.held.insert(number, (key, token));
         out.set_timer(Timer::Expire(number), LEASE);
-        out.reply(ticket, Ok(LockResponse::Acquired { token }));
+        out.reply(handle, Ok(LockResponse::Acquired { token }));
     }
 
-    fn release(&mut self, ticket: RequestHandle, hold: &(Key, u64), env: &mut Env, out: &mut Effects<Self>) {
+    fn release(&mut self, handle: RequestHandle, hold: &(Key, u64), env: &mut Env, out: &mut Effects<Self>) {
         let is_fenced = !self.bugs.has(Bug::LeaseWithoutFencing);
         let found = self.held.iter().find(|(_, held)| held.0 == hold.0 && (held.1 == hold.1 || !is_fenced));
         let Some((&number, _)) = found else {
-            return out.refuse(ticket, ErrorCode::PreconditionFailed, "the token has no lease at this node");
+            return out.refuse(handle, ErrorCode::PreconditionFailed, "the token has no lease at this node");
         };
         self.held.remove(&number);
         out.cancel_timer(Timer::Expire(number));
-        out.reply(ticket, Ok(LockResponse::Released));
+        out.reply(handle, Ok(LockResponse::Released));
         self.call(CoordinatorRequest::Release(number, hold.0.clone()), env, out);
     }
 
     /// The end of a lease needs no message.
     fn expire(&mut self, number: u64, env: &mut Env, out: &mut Effects<Self>) {
         self.held.remove(&number);
-        if let Some(Waiting { key, ticket, .. }) = self.waiting.remove(&number) {
-            out.refuse(ticket, ErrorCode::Abort, "the request waited too long, and was withdrawn");
+        if let Some(Waiting { key, handle, .. }) = self.waiting.remove(&number) {
+            out.refuse(handle, ErrorCode::Abort, "the request waited too long, and was withdrawn");
             self.call(CoordinatorRequest::Release(number, key), env, out);
         }
     }

@@ -83,8 +83,8 @@ impl RicartAgrawala {
     }
 
     fn abort(&mut self, victim: RequestTimestamp, out: &mut Effects<Self>) {
-        if let Some(ticket) = self.own.get(&victim).and_then(|own| own.waiting) {
-            out.refuse(ticket, ErrorCode::TxnConflict, "the request is the victim of a deadlock");
+        if let Some(handle) = self.own.get(&victim).and_then(|own| own.waiting) {
+            out.refuse(handle, ErrorCode::TxnConflict, "the request is the victim of a deadlock");
         }
         self.victim = Some(victim);
         self.leave(victim, out);

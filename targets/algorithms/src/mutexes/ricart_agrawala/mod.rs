@@ -174,11 +174,11 @@ impl Node for RicartAgrawala {
 
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>) {
         match input {
-            Input::Request { ticket, request: LockRequest::Acquire { key, owner } } => {
-                self.request(ticket, key, owner, out)
+            Input::Request { handle, request: LockRequest::Acquire { key, owner } } => {
+                self.request(handle, key, owner, out)
             }
-            Input::Request { ticket, request: LockRequest::Release { key, owner, token } } => {
-                self.release(ticket, (&key, &owner, token), out)
+            Input::Request { handle, request: LockRequest::Release { key, owner, token } } => {
+                self.release(handle, (&key, &owner, token), out)
             }
             Input::Message { from, message: Message::Request { key, clock } } => {
                 self.on_request(RequestTimestamp(clock, from), &key, out)
@@ -232,7 +232,7 @@ impl Node for RicartAgrawala {
 }
 
 impl RicartAgrawala {
-    fn request(&mut self, ticket: RequestHandle, key: Key, owner: String, out: &mut Effects<Self>) {
+    fn request(&mut self, handle: RequestHandle, key: Key, owner: String, out: &mut Effects<Self>) {
         self.clock = self.clock.saturating_add(1);
         let stamp = RequestTimestamp(self.clock, self.id);
         out.send_all(&self.peers, &Message::Request { key: key.clone(), clock: self.clock });
@@ -246,7 +246,7 @@ impl RicartAgrawala {
         }
         self.own.insert(
             stamp,
-            Own { key, owner, waiting: Some(ticket), missing: self.peers.iter().copied().collect() },
+            Own { key, owner, waiting: Some(handle), missing: self.peers.iter().copied().collect() },
         );
     }
 
@@ -290,19 +290,19 @@ impl RicartAgrawala {
 
     fn enter(&mut self, stamp: RequestTimestamp, out: &mut Effects<Self>) {
         let Some(own) = self.own.get_mut(&stamp) else { return };
-        let Some(ticket) = own.waiting.take() else { return };
+        let Some(handle) = own.waiting.take() else { return };
         self.holders.insert(own.key.clone(), own.owner.clone());
-        out.reply(ticket, Ok(LockResponse::Acquired { token: stamp.token() }));
+        out.reply(handle, Ok(LockResponse::Acquired { token: stamp.token() }));
         out.set_timer(Timer::Expire(stamp), HOLD_TIMEOUT);
     }
 
-    fn release(&mut self, ticket: RequestHandle, hold: (&Key, &String, u64), out: &mut Effects<Self>) {
+    fn release(&mut self, handle: RequestHandle, hold: (&Key, &String, u64), out: &mut Effects<Self>) {
         let is_held = |(stamp, own): &(&RequestTimestamp, &Own)| {
             own.waiting.is_none() && (&own.key, &own.owner, stamp.token()) == hold
         };
         let Some((&stamp, _)) = self.own.iter().find(is_held) else {
             return out.refuse(
-                ticket,
+                handle,
                 ErrorCode::PreconditionFailed,
                 "the client does not hold the lock at this node",
             );
@@ -310,17 +310,17 @@ impl RicartAgrawala {
         if self.bugs.has(Bug::DeferredDropped) {
             self.deferred.retain(|_, key| key != hold.0);
         }
-        out.reply(ticket, Ok(LockResponse::Released));
+        out.reply(handle, Ok(LockResponse::Released));
         self.leave(stamp, out);
     }
 
     fn expire(&mut self, stamp: RequestTimestamp, env: &mut Env, out: &mut Effects<Self>) {
-        if let Some(ticket) = self.own.get(&stamp).and_then(|own| own.waiting) {
+        if let Some(handle) = self.own.get(&stamp).and_then(|own| own.waiting) {
             if self.bugs.has(Bug::TimeoutIsPermission) {
                 return self.enter(stamp, out);
             }
             env.reachable("a request was withdrawn");
-            out.refuse(ticket, ErrorCode::Abort, "the request waited too long, and was withdrawn");
+            out.refuse(handle, ErrorCode::Abort, "the request waited too long, and was withdrawn");
         }
         self.leave(stamp, out);
     }

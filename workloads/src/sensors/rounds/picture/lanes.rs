@@ -71,12 +71,12 @@ pub(super) fn render(
     // If the lanes are lower than the font, only some of them get a label, so that the labels do not overlap.
     let label_step = (SMALL / layout.lane).ceil().max(1.0) as usize;
     let layer = |class: &str,
-                 ink: ThemeColour,
+                 colour: ThemeColour,
                  opacity: &str,
                  activity: Activity,
                  wanted: &dyn Fn(Ending) -> bool| {
         html! {
-            g class=(class) fill=(ink.hex()) fill-opacity=(opacity) {
+            g class=(class) fill=(colour.hex()) fill-opacity=(opacity) {
                 @for (lane, track) in tracks() { (bars(frame, lane, &track, activity, wanted, titled)) }
             }
         }
@@ -260,13 +260,13 @@ fn numbers(frame: &Frame, lane: &Lane<'_>, track: &Track) -> Markup {
         at = waiting.unwrap_or(at);
         taken = x + 2.0;
     }
-    let y = |ink: ThemeColour| match ink == palette::TEXT && track.height >= 22.0 {
+    let y = |colour: ThemeColour| match colour == palette::TEXT && track.height >= 22.0 {
         true => track.bar + 9.5,
         false => track.middle() + 3.5,
     };
     html! {
-        @for (x, ink, number) in placed {
-            text x=(px(x)) y=(px(y(ink))) fill=(ink.hex()) { (number) }
+        @for (x, colour, number) in placed {
+            text x=(px(x)) y=(px(y(colour))) fill=(colour.hex()) { (number) }
         }
     }
 }

@@ -26,21 +26,21 @@ impl DecisionProcedure<UnorderedQueue> for UnorderedQueueDecisionProcedure {
     fn decide(
         &self,
         _: &UnorderedQueue,
-        task: &ObjectHistory<UnorderedQueue>,
+        history: &ObjectHistory<UnorderedQueue>,
         tracker: &BudgetTracker,
     ) -> Result<DecisionProcedureResult, BudgetLimit> {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
-        reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
-        let Some(initial) = task.init.certain() else {
+        reservation.charge(history.calls.len().saturating_mul(BYTES_PER_CALL))?;
+        let Some(initial) = history.init.certain() else {
             return Ok(DecisionProcedureResult::Abstain(
                 "unknown values were removed from the initial state",
             ));
         };
         let initial: Vec<ValueId> = initial.iter().collect();
-        let decision = judge(&BufferHistory { initial: &initial, calls: &task.calls });
+        let decision = judge(&BufferHistory { initial: &initial, calls: &history.calls });
         if !matches!(decision, DecisionProcedureResult::Abstain(_)) {
-            tracker.advance(task.completed() as u64);
+            tracker.advance(history.completed() as u64);
         }
         Ok(decision)
     }

@@ -35,16 +35,16 @@ impl DecisionProcedure<FifoQueue> for QueueDecisionProcedure {
     fn decide(
         &self,
         _: &FifoQueue,
-        task: &ObjectHistory<FifoQueue>,
+        history: &ObjectHistory<FifoQueue>,
         tracker: &BudgetTracker,
     ) -> Result<DecisionProcedureResult, BudgetLimit> {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
-        reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
-        let initial = task.init.to_vec();
-        let decision = judge(&BufferHistory { initial: &initial, calls: &task.calls });
+        reservation.charge(history.calls.len().saturating_mul(BYTES_PER_CALL))?;
+        let initial = history.init.to_vec();
+        let decision = judge(&BufferHistory { initial: &initial, calls: &history.calls });
         if !matches!(decision, DecisionProcedureResult::Abstain(_)) {
-            tracker.advance(task.completed() as u64);
+            tracker.advance(history.completed() as u64);
         }
         Ok(decision)
     }

@@ -27,18 +27,18 @@ fn illegal(calls: usize) -> DecisionProcedureResult {
 /// greedy pass finds none.
 fn follow<M: Model>(
     model: &M,
-    task: &ObjectHistory<M>,
+    history: &ObjectHistory<M>,
     updates: &[usize],
     is_needed: fn(&M::Op) -> bool,
     tracker: &BudgetTracker,
 ) -> Result<Option<Vec<usize>>, BudgetLimit> {
     let mut reservation = tracker.reservation();
-    reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
-    let ends = task.calls.iter().map(|call| if is_needed(&call.op) { call.complete } else { None });
-    let state = task.init.clone();
+    reservation.charge(history.calls.len().saturating_mul(BYTES_PER_CALL))?;
+    let ends = history.calls.iter().map(|call| if is_needed(&call.op) { call.complete } else { None });
+    let state = history.init.clone();
     let schedule = Schedule::new(ends.collect(), updates);
     let mut pass =
-        Pass { model, task, state, schedule, invoked: 0, waiting: Vec::new(), crashed: Vec::new() };
+        Pass { model, history, state, schedule, invoked: 0, waiting: Vec::new(), crashed: Vec::new() };
     for (at, update) in updates.iter().map(|update| Some(*update)).chain([None]).enumerate() {
         if at % UPDATES_PER_CLOCK_CHECK == 0 {
             tracker.check_time()?;
@@ -86,7 +86,7 @@ impl Schedule {
 
 struct Pass<'a, M: Model> {
     model: &'a M,
-    task: &'a ObjectHistory<M>,
+    history: &'a ObjectHistory<M>,
     state: M::State,
     schedule: Schedule,
     /// The number of calls that real time has allowed so far.
@@ -112,14 +112,14 @@ impl<M: Model> Pass<'_, M> {
 
     /// Places the waiting calls that leave the state as it is, and those that they allow in turn.
     fn observe(&mut self) {
-        let Self { model, task, state, schedule, invoked, waiting, crashed } = self;
-        let is_idle = |call: usize| model.step(state, &task.calls[call].op).as_ref() == Some(&*state);
+        let Self { model, history, state, schedule, invoked, waiting, crashed } = self;
+        let is_idle = |call: usize| model.step(state, &history.calls[call].op).as_ref() == Some(&*state);
         waiting.retain(|call| !schedule.is_placed[*call]);
         for call in waiting.extract_if(.., |call| is_idle(*call)) {
             schedule.place(call);
         }
         while let Some(call) =
-            task.calls.get(*invoked).filter(|call| schedule.due().is_none_or(|(end, _)| call.invoke < end))
+            history.calls.get(*invoked).filter(|call| schedule.due().is_none_or(|(end, _)| call.invoke < end))
         {
             match call.complete {
                 None => crashed.push(*invoked),
@@ -133,7 +133,7 @@ impl<M: Model> Pass<'_, M> {
 
     /// Places a call, after a crashed one if it needs one. A crashed call that also fits the next update is preferred.
     fn force(&mut self, call: usize, next: Option<usize>) -> Option<()> {
-        let step = |state: &M::State, call: usize| self.model.step(state, &self.task.calls[call].op);
+        let step = |state: &M::State, call: usize| self.model.step(state, &self.history.calls[call].op);
         if let Some(after) = step(&self.state, call) {
             self.state = after;
             self.schedule.place(call);

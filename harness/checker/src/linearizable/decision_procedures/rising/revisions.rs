@@ -39,23 +39,23 @@ impl DecisionProcedure<RevisionRegister> for RevisionRegisterDecisionProcedure {
     fn decide(
         &self,
         model: &RevisionRegister,
-        task: &ObjectHistory<RevisionRegister>,
+        history: &ObjectHistory<RevisionRegister>,
         tracker: &BudgetTracker,
     ) -> Result<DecisionProcedureResult, BudgetLimit> {
-        let calls = &task.calls;
-        let marks = marks(&task.calls);
+        let calls = &history.calls;
+        let marks = marks(&history.calls);
         if contradict(&marks, calls) {
             return Ok(illegal(calls.len()));
         }
-        if let Some(order) = follow(model, task, &updates(&marks), |_| true, tracker)? {
-            tracker.advance(task.completed() as u64);
+        if let Some(order) = follow(model, history, &updates(&marks), |_| true, tracker)? {
+            tracker.advance(history.completed() as u64);
             return Ok(DecisionProcedureResult::Legal { order });
         }
         let is_certain = |call: &Call<RevisionOp>| match call.op {
             RevisionOp::Write(_, returned) | RevisionOp::Cas(_, _, returned) => {
                 call.complete.and(returned).is_some()
             }
-            RevisionOp::Refused(_) => task.init.is_none(),
+            RevisionOp::Refused(_) => history.init.is_none(),
             RevisionOp::Read(_) => true,
         };
         Ok(if calls.iter().all(is_certain) {

@@ -23,27 +23,27 @@ impl DecisionProcedure<Lease> for LeaseDecisionProcedure {
     fn decide(
         &self,
         model: &Lease,
-        task: &ObjectHistory<Lease>,
+        history: &ObjectHistory<Lease>,
         tracker: &BudgetTracker,
     ) -> Result<DecisionProcedureResult, BudgetLimit> {
-        let calls = &task.calls;
+        let calls = &history.calls;
         let updates = match updates(calls) {
-            Some(updates) if task.init == LeaseState::default() => updates,
+            Some(updates) if history.init == LeaseState::default() => updates,
             _ => {
                 return Ok(DecisionProcedureResult::Abstain(
                     "an operation uses a lease whose acquire did not complete",
                 ));
             }
         };
-        if let Some(order) = follow(model, task, &updates, |_| true, tracker)? {
-            tracker.advance(task.completed() as u64);
+        if let Some(order) = follow(model, history, &updates, |_| true, tracker)? {
+            tracker.advance(history.completed() as u64);
             return Ok(DecisionProcedureResult::Legal { order });
         }
         // In a history that is cut off, an acquire may have a token and no completion. Then it does not fit everywhere.
         let is_cut = calls
             .iter()
             .any(|call| call.complete.is_none() && matches!(call.op, LeaseOp::Acquire(_, Some(_))));
-        if is_cut && follow(model, task, &updates, |op| *op != LeaseOp::Held, tracker)?.is_some() {
+        if is_cut && follow(model, history, &updates, |op| *op != LeaseOp::Held, tracker)?.is_some() {
             return Ok(DecisionProcedureResult::Abstain("an acquire without a completion has a token"));
         }
         if has_early_refusal(calls) {

@@ -47,26 +47,26 @@ impl DecisionProcedure<VersionedRegister> for VersionedRegisterDecisionProcedure
     fn decide(
         &self,
         _: &VersionedRegister,
-        task: &ObjectHistory<VersionedRegister>,
+        history: &ObjectHistory<VersionedRegister>,
         tracker: &BudgetTracker,
     ) -> Result<DecisionProcedureResult, BudgetLimit> {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
-        reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
-        let decision = match arrange(task) {
+        reservation.charge(history.calls.len().saturating_mul(BYTES_PER_CALL))?;
+        let decision = match arrange(history) {
             Ok(order) => DecisionProcedureResult::Legal { order },
             Err(Stop::Illegal(observations)) => {
-                DecisionProcedureResult::Illegal { core: core(task, &observations) }
+                DecisionProcedureResult::Illegal { core: core(history, &observations) }
             }
             Err(Stop::Abstain(why)) => return Ok(DecisionProcedureResult::Abstain(why)),
         };
-        tracker.advance(task.completed() as u64);
+        tracker.advance(history.completed() as u64);
         Ok(decision)
     }
 }
 
-fn arrange(task: &ObjectHistory<VersionedRegister>) -> Result<Vec<usize>, Stop> {
-    let mut levels = Levels::new(task.init, &task.calls)?;
+fn arrange(history: &ObjectHistory<VersionedRegister>) -> Result<Vec<usize>, Stop> {
+    let mut levels = Levels::new(history.init, &history.calls)?;
     let bounds = Bounds::new(&mut levels)?;
     let writers = fill::fill(&levels, &bounds)?;
     Ok(order(&levels, &bounds, &writers))
@@ -97,8 +97,8 @@ fn order(levels: &Levels, bounds: &Bounds, writers: &[usize]) -> Vec<usize> {
 }
 
 /// The observations and all writes: without a write, the later versions would be different.
-fn core(task: &ObjectHistory<VersionedRegister>, observations: &[usize]) -> Vec<usize> {
-    let writes = task.calls.iter().enumerate().filter_map(|(at, call)| {
+fn core(history: &ObjectHistory<VersionedRegister>, observations: &[usize]) -> Vec<usize> {
+    let writes = history.calls.iter().enumerate().filter_map(|(at, call)| {
         matches!(call.op, VersionedOp::Write(..) | VersionedOp::Cas(..)).then_some(at)
     });
     let mut core: Vec<usize> = writes.chain(observations.iter().copied()).collect();

@@ -52,30 +52,32 @@ impl DecisionProcedure<Register> for RegisterDecisionProcedure {
     fn decide(
         &self,
         _: &Register,
-        task: &ObjectHistory<Register>,
+        history: &ObjectHistory<Register>,
         tracker: &BudgetTracker,
     ) -> Result<DecisionProcedureResult, BudgetLimit> {
-        let Some(clock) = Clock::new(&task.calls) else {
+        let Some(clock) = Clock::new(&history.calls) else {
             return Ok(DecisionProcedureResult::Abstain("there are too many events"));
         };
         let mut reservation = tracker.reservation();
-        let mut clusters = match Clusters::gather(task.init, &task.calls, clock, tracker, &mut reservation) {
-            Ok(clusters) => clusters,
-            Err(GatherError::Abstain(why)) => return Ok(DecisionProcedureResult::Abstain(why)),
-            Err(GatherError::Limit(limit)) => return Err(limit),
-        };
+        let mut clusters =
+            match Clusters::gather(history.init, &history.calls, clock, tracker, &mut reservation) {
+                Ok(clusters) => clusters,
+                Err(GatherError::Abstain(why)) => return Ok(DecisionProcedureResult::Abstain(why)),
+                Err(GatherError::Limit(limit)) => return Err(limit),
+            };
         let links = clusters.links(&mut reservation)?;
         let placed = match arrange(&mut clusters, &links, &mut reservation)? {
             Ok(placed) => placed,
             Err(failure) => {
-                let core = failure::core(&task.calls, clock, &clusters, &links, &failure, &mut reservation)?;
+                let core =
+                    failure::core(&history.calls, clock, &clusters, &links, &failure, &mut reservation)?;
                 return Ok(DecisionProcedureResult::Illegal { core });
             }
         };
         tracker.check_time()?;
         let mut order = clusters.order(placed as usize, &mut reservation)?;
         if clusters.refused > 0 {
-            match refused::insert(&task.calls, clock, &clusters, &order, &mut reservation)? {
+            match refused::insert(&history.calls, clock, &clusters, &order, &mut reservation)? {
                 Some(full_order) => order = full_order,
                 None => {
                     return Ok(DecisionProcedureResult::Abstain(
@@ -84,7 +86,7 @@ impl DecisionProcedure<Register> for RegisterDecisionProcedure {
                 }
             }
         }
-        tracker.advance(task.completed() as u64);
+        tracker.advance(history.completed() as u64);
         Ok(DecisionProcedureResult::Legal { order })
     }
 }

@@ -134,11 +134,11 @@ pub(super) fn unique_values(cells: &Cells, tracker: &BudgetTracker) -> Result<Op
             Access::ReadAll(_) | Access::Differs(_) => return None,
         }))
     });
-    let task = ObjectHistory { init: ValueId::new(initial), calls: relaxed.collect() };
+    let history = ObjectHistory { init: ValueId::new(initial), calls: relaxed.collect() };
     let silent = tracker.slice(Duration::MAX, tracker.budget().memory_bytes / 2);
-    Ok(match RegisterDecisionProcedure.decide(&Register::default(), &task, &silent)? {
+    Ok(match RegisterDecisionProcedure.decide(&Register::default(), &history, &silent)? {
         DecisionProcedureResult::Illegal { core } => {
-            core.into_iter().filter_map(|at| task.calls[at].complete).max()
+            core.into_iter().filter_map(|at| history.calls[at].complete).max()
         }
         DecisionProcedureResult::Legal { .. } | DecisionProcedureResult::Abstain(_) => None,
     })

@@ -57,7 +57,7 @@ impl Access {
     }
 }
 
-/// A history of cells. Calls have the same indices as in the task.
+/// A history of cells. Calls have the same indices as in the history.
 pub(super) struct Cells {
     calls: Vec<Call<Access>>,
     /// The first value of each cell.
@@ -95,7 +95,7 @@ pub(super) fn order_with_appends(
     calls: Vec<Call<Access>>,
     (initial, width): (u32, u32),
     ways: impl Iterator<Item = (u32, u32, u32)>,
-    effort: &StepCounter<'_>,
+    steps: &StepCounter<'_>,
 ) -> Result<HeuristicResult, BudgetLimit> {
     let mut cells = Cells::with_sources(calls, vec![initial], width);
     cells.completed = cells.by_completion();
@@ -108,16 +108,16 @@ pub(super) fn order_with_appends(
         appends.results.insert((before, piece), after);
         appends.last_piece[after as usize] = Some((before, piece));
     }
-    Ok(HeuristicResult::Legal { order: search::order(&cells, Some(&appends), effort)? })
+    Ok(HeuristicResult::Legal { order: search::order(&cells, Some(&appends), steps)? })
 }
 
 /// The guide for a register.
 pub(crate) fn register_guide(
-    task: &ObjectHistory<Register>,
+    history: &ObjectHistory<Register>,
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
-    reserve(task.calls.len(), reservation)?;
-    let mut largest = task.init;
+    reserve(history.calls.len(), reservation)?;
+    let mut largest = history.init;
     let mut number = |value| {
         largest = largest.max(value);
         value.number()
@@ -128,8 +128,8 @@ pub(crate) fn register_guide(
         RegisterOp::Cas(from, to) => Access::cas(number(from), number(to)),
         RegisterOp::Refused(from, _) => Access::Differs(number(from)),
     };
-    let calls = task.calls.iter().map(|call| call.with(access(call.op))).collect();
-    Ok(Box::new(Cells::new(calls, vec![task.init.number()], largest.number() + 1)))
+    let calls = history.calls.iter().map(|call| call.with(access(call.op))).collect();
+    Ok(Box::new(Cells::new(calls, vec![history.init.number()], largest.number() + 1)))
 }
 
 impl Cells {
@@ -201,7 +201,7 @@ impl SearchHeuristic for Cells {
         }
     }
 
-    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit> {
-        Ok(HeuristicResult::Legal { order: search::order(self, None, effort)? })
+    fn search(&self, steps: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit> {
+        Ok(HeuristicResult::Legal { order: search::order(self, None, steps)? })
     }
 }

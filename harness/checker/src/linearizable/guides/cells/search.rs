@@ -51,12 +51,12 @@ pub(super) struct Search<'a> {
 pub(super) fn order(
     cells: &Cells,
     appends: Option<&Appends>,
-    effort: &StepCounter<'_>,
+    steps: &StepCounter<'_>,
 ) -> Result<Vec<usize>, BudgetLimit> {
     let mut search = Search::new(cells, appends);
     while let Some(&first) = search.order.pending().first() {
-        effort.reach(cells.completed.partition_point(|call| cells.deadline(*call) < cells.deadline(first)));
-        effort.spend(4 + std::mem::take(&mut search.order.steps))?;
+        steps.reach(cells.completed.partition_point(|call| cells.deadline(*call) < cells.deadline(first)));
+        steps.spend(4 + std::mem::take(&mut search.order.steps))?;
         search.advance(first);
         if search.restarts > MAX_RESTARTS {
             return Err(BudgetLimit::NotApplicable("the greedy search found no order"));

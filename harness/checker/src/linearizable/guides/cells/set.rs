@@ -15,13 +15,13 @@ fn value(element: ValueId, is_present: bool) -> u32 {
 
 /// The guide for a set.
 pub(crate) fn set_guide(
-    task: &ObjectHistory<Set>,
+    history: &ObjectHistory<Set>,
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
-    reserve(task.calls.len(), reservation)?;
-    let mut elements = Elements::from_task(task);
-    let mut calls = Vec::with_capacity(task.calls.len());
-    for call in &task.calls {
+    reserve(history.calls.len(), reservation)?;
+    let mut elements = Elements::from_task(history);
+    let mut calls = Vec::with_capacity(history.calls.len());
+    for call in &history.calls {
         calls.push(call.with(match &call.op {
             SetOp::Add(element) => Access::Write(value(*element, true)),
             SetOp::Remove(element) => Access::Write(value(*element, false)),
@@ -34,7 +34,7 @@ pub(crate) fn set_guide(
         }));
     }
     let mut initial = Vec::from_iter((0..elements.lifetimes.len() as u32).map(|element| 2 * element));
-    for element in task.init.iter() {
+    for element in history.init.iter() {
         initial[element.number() as usize] = value(element, true);
     }
     Ok(Box::new(Cells::new(calls, initial, 2)))
@@ -61,20 +61,20 @@ struct Elements {
 }
 
 impl Elements {
-    fn from_task(task: &ObjectHistory<Set>) -> Self {
+    fn from_task(history: &ObjectHistory<Set>) -> Self {
         let largest = |call: &Call<SetOp>| match &call.op {
             SetOp::Add(element) | SetOp::Remove(element) | SetOp::Contains(element, _) => Some(*element),
             SetOp::Read(elements) => elements.list().last().copied(),
         };
         let largest =
-            task.calls.iter().filter_map(largest).chain(task.init.iter()).max().unwrap_or(ValueId::NIL);
+            history.calls.iter().filter_map(largest).chain(history.init.iter()).max().unwrap_or(ValueId::NIL);
         let mut lifetimes =
             vec![Lifetime { first: None, added: 0, gone: u64::MAX }; largest.number() as usize + 1];
-        let mut coming = Vec::from_iter(task.init.iter());
+        let mut coming = Vec::from_iter(history.init.iter());
         for element in &coming {
             lifetimes[element.number() as usize].first = Some(0);
         }
-        for call in &task.calls {
+        for call in &history.calls {
             let (SetOp::Add(element) | SetOp::Remove(element)) = call.op else { continue };
             let lifetime = &mut lifetimes[element.number() as usize];
             let end = call.complete.unwrap_or(u64::MAX);

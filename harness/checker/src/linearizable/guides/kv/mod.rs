@@ -18,12 +18,12 @@ use crate::models::{Kv, PersistentString};
 
 /// The guide for one key.
 pub(crate) fn kv_guide(
-    task: &ObjectHistory<Kv>,
+    history: &ObjectHistory<Kv>,
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
-    reserve(task.calls.len(), reservation)?;
+    reserve(history.calls.len(), reservation)?;
     let strings =
-        Strings::new(task).ok_or(BudgetLimit::NotApplicable("the appends are indistinguishable"))?;
+        Strings::new(history).ok_or(BudgetLimit::NotApplicable("the appends are indistinguishable"))?;
     reserve(strings.states.len(), reservation)?;
     let Some(appends) = appends_as_accesses(&strings) else { return Ok(Box::new(Pieces::new(strings))) };
     let access = |call: &Call<Step>| match &call.op {
@@ -36,8 +36,8 @@ pub(crate) fn kv_guide(
 
 /// The strings that a call observes, and those from which appends lead to them. No call can tell other strings apart.
 /// `None` if the history has no appends, or if these strings are not known.
-pub(crate) fn observed_strings(task: &ObjectHistory<Kv>) -> Option<HashSet<PersistentString>> {
-    Strings::new(task).filter(|strings| !strings.pieces.is_empty()).map(|strings| strings.observed())
+pub(crate) fn observed_strings(history: &ObjectHistory<Kv>) -> Option<HashSet<PersistentString>> {
+    Strings::new(history).filter(|strings| !strings.pieces.is_empty()).map(|strings| strings.observed())
 }
 
 /// What the appends of each piece do, if that is certain. All strings that nobody sees are one more value.

@@ -105,7 +105,7 @@ impl SearchHeuristic for Pieces {
     /// Treats the key as one cell with appends, and runs the greedy search for cells on it.
     ///
     /// That search can only prove that the history is legal. If it finds no order, it fails with a `BudgetLimit`.
-    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit> {
+    fn search(&self, steps: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit> {
         let Strings { calls, initial, states, pieces, .. } = &self.strings;
         // Pieces are numbered after states.
         let number = |piece: u32| states.len() as u32 + piece;
@@ -122,7 +122,7 @@ impl SearchHeuristic for Pieces {
             calls.iter().map(access).collect(),
             (*initial, number(pieces.len() as u32) + 1),
             ways,
-            effort,
+            steps,
         )
     }
 }

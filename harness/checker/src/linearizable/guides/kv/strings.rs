@@ -96,10 +96,10 @@ pub(super) struct Strings {
 
 impl Strings {
     /// `None` if an append may be illegal or without effect, or if there are too many ways to split the strings.
-    pub(super) fn new(task: &ObjectHistory<Kv>) -> Option<Self> {
+    pub(super) fn new(history: &ObjectHistory<Kv>) -> Option<Self> {
         let mut strings = Self::default();
-        strings.initial = strings.written(&task.init);
-        strings.calls = task.calls.iter().map(|call| call.with(strings.step(&call.op))).collect();
+        strings.initial = strings.written(&history.init);
+        strings.calls = history.calls.iter().map(|call| call.with(strings.step(&call.op))).collect();
         let lengths: BTreeSet<usize> = strings.piece_numbers.keys().map(Vec::len).collect();
         let is_no_string =
             |state: &State| state.is_written && matches!(state.name, Name::Other(id) if id != ValueId::NIL);

@@ -41,7 +41,7 @@ struct Candidate {
 
 struct Pass<'a> {
     queue: &'a Queue,
-    effort: &'a StepCounter<'a>,
+    steps: &'a StepCounter<'a>,
     successors: Successors<'a>,
     width: usize,
     /// The candidates for the next two layers: a pair has one or two completed calls.
@@ -56,19 +56,19 @@ struct Pass<'a> {
     layer_bytes: usize,
 }
 
-pub(super) fn search(queue: &Queue, effort: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit> {
+pub(super) fn search(queue: &Queue, steps: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit> {
     let mut width = 1;
     loop {
         let mut pass = Pass {
             queue,
-            effort,
+            steps,
             successors: Successors::new(queue),
             width,
             layers: VecDeque::from([Vec::new(), Vec::new()]),
             log: Vec::new(),
             has_dropped: false,
             furthest: 0,
-            reservation: effort.tracker().reservation(),
+            reservation: steps.tracker().reservation(),
             layer_bytes: 0,
         };
         match pass.run()? {
@@ -85,7 +85,7 @@ impl Pass<'_> {
         let first = Node { cost: (0, 0), prefix: Prefix::first(self.queue, &mut |_| {}), last: None };
         let mut beam = vec![Rc::new(first)];
         for paired in 0.. {
-            self.effort.reach(paired);
+            self.steps.reach(paired);
             for node in beam {
                 self.furthest = self.furthest.max(node.prefix.deadline(self.queue));
                 if self.furthest == NEVER {
@@ -119,7 +119,7 @@ impl Pass<'_> {
 
     /// The best candidates. One is left out if another has the same completed calls, and no more crashed ones of any class.
     fn select(&mut self, mut candidates: Vec<Candidate>) -> Result<Vec<Rc<Node>>, BudgetLimit> {
-        self.effort.spend(4 * candidates.len())?;
+        self.steps.spend(4 * candidates.len())?;
         candidates.sort_by_key(|candidate| candidate.cost);
         let mut seen: HashMap<(Unpaired, Unpaired), Vec<Rc<[u32]>>> = HashMap::default();
         let mut beam = Vec::new();
@@ -131,7 +131,7 @@ impl Pass<'_> {
             }
             let prefix = parent.prefix.then(pair, self.queue, &mut |_| {});
             let known = seen.entry((prefix.puts.clone(), prefix.takes.clone())).or_default();
-            self.effort.spend(32 + prefix.size() + known.len() * (1 + prefix.used.len() / 8))?;
+            self.steps.spend(32 + prefix.size() + known.len() * (1 + prefix.used.len() / 8))?;
             if known.iter().any(|used| used.iter().zip(&*prefix.used).all(|(known, new)| known <= new)) {
                 continue;
             }

@@ -21,7 +21,7 @@ struct Span {
     from: u64,
     /// The completion; [`NEVER`] for a crashed call.
     by: u64,
-    /// The position of the call in the task.
+    /// The position of the call in the history.
     call: Option<u32>,
     /// The position of a completed call among the puts or among the takes, in order of completion.
     rank: u32,
@@ -55,16 +55,16 @@ struct Queue {
 
 /// The guide for a FIFO queue.
 pub(crate) fn queue_guide(
-    task: &ObjectHistory<FifoQueue>,
+    history: &ObjectHistory<FifoQueue>,
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
-    let initial = task.init.to_vec();
-    reserve(task.calls.len() + initial.len(), reservation)?;
+    let initial = history.init.to_vec();
+    reserve(history.calls.len() + initial.len(), reservation)?;
     let mut queue = Queue { shift: initial.len() as u64, ..Queue::default() };
     for (time, value) in (0..).zip(initial) {
         queue.add(Span { op: QueueOrStackOp::Put(value), from: time, by: time, call: None, rank: 0 })?;
     }
-    for (at, call) in (0..).zip(&task.calls) {
+    for (at, call) in (0..).zip(&history.calls) {
         let time = |event: u64| event.saturating_add(queue.shift).min(NEVER - 1);
         let by = call.complete.map_or(NEVER, |end| time(end.max(call.invoke)));
         queue.add(Span { op: call.op, from: time(call.invoke), by, call: Some(at), rank: 0 })?;
@@ -110,7 +110,7 @@ impl SearchHeuristic for Queue {
         Ok(counting::contradiction(self).map(|time| self.event(time)))
     }
 
-    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit> {
-        beam::search(self, effort)
+    fn search(&self, steps: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit> {
+        beam::search(self, steps)
     }
 }

@@ -48,11 +48,11 @@ impl Checker for EtcdRobustnessChecker {
         CheckerInputs { budget: true, ..CheckerInputs::default() }
     }
 
-    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement {
         let mut findings =
             FindingCollector::new(&["stale-revision", "wrong-response", "unexplained-revision"]);
         // A request that cannot be read may have changed anything, so no other finding would be certain.
-        let requests = match Requests::read(&seen.operations) {
+        let requests = match Requests::read(&history.operations) {
             Ok(requests) => requests,
             Err(why) => {
                 findings.unknown("unsupported", || why);

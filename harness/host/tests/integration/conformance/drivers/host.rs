@@ -130,9 +130,9 @@ impl TestDriver for HostDriver {
     fn request(&mut self, node: NodeId, script: Script) -> Option<RequestHandle> {
         let request = self.requests;
         self.requests += 1;
-        let ticket = self.at(node).host.request(request, Body::new(&Request::Play { name: request, script }));
+        let handle = self.at(node).host.request(request, Body::new(&Request::Play { name: request, script }));
         self.run(node);
-        ticket
+        handle
     }
 
     fn deliver(&mut self, from: NodeId, to: NodeId, number: u64, script: Script) {

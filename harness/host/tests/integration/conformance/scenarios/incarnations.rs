@@ -8,7 +8,7 @@ pub(super) fn scenarios<S: TestDriver>() -> Vec<Entry> {
     vec![
         (
             "a-restart",
-            "a restart discards timers, tickets and waiting inputs, and keeps the durable state",
+            "a restart discards timers, handles and waiting inputs, and keeps the durable state",
             a_restart::<S>,
         ),
         ("not-running", "a node that does not run accepts no inputs and has no effects", not_running::<S>),
@@ -35,7 +35,7 @@ pub(super) fn scenarios<S: TestDriver>() -> Vec<Entry> {
 fn a_restart<S: TestDriver>() {
     let mut driver = three::<S>();
     let timer = SetTimer('a', 5_000, vec![Send(N2, 1)]);
-    // After a restart a host may reuse the first tickets, so use a later one.
+    // After a restart a host may reuse the first handles, so use a later one.
     driver.request(N1, vec![Persist(1), timer]);
     driver.request(N1, vec![WriteBehind(2)]);
     let old = driver.request(N1, vec![]).expect("n1 runs");

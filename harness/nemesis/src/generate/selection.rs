@@ -12,7 +12,7 @@ use crate::{
 
 /// Which faults happen, how often, and how long they last.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Profile {
+pub struct FaultSelection {
     /// The fault kinds, excluding any used by presets. Each maps to its requested variants, or to an empty
     /// set for all variants.
     pub kinds: BTreeMap<FaultKind, BTreeSet<&'static str>>,
@@ -33,7 +33,7 @@ pub struct Profile {
     pub fixed_ms: Option<u64>,
     /// The system's timing. If set, fault durations scale with its failover time, and most faults wait for it
     /// to recover.
-    pub pace: Option<SystemTiming>,
+    pub timing: Option<SystemTiming>,
     /// The faults that the schedule must have.
     pub agenda: crate::GuaranteedFaults,
     /// Whether the seed chose the kinds, so that a schedule need not contain each of them.
@@ -51,7 +51,7 @@ pub struct Profile {
 
 /// Why a profile is invalid.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
-pub enum ProfileError {
+pub enum FaultSelectionError {
     /// An unknown name.
     #[error("unknown fault {name:?}; expected none, or one or more of: {}", known.join(", "))]
     Unknown {
@@ -71,14 +71,14 @@ pub enum ProfileError {
     Empty,
 }
 
-impl Default for Profile {
+impl Default for FaultSelection {
     /// Kills and partitions of every variant, one per 1.5 s.
     fn default() -> Self {
         Self { is_swept: false, ..Self::new([FaultKind::Kill, FaultKind::Partition]) }
     }
 }
 
-impl Profile {
+impl FaultSelection {
     /// Returns a profile for the same target that contains only `preset`, to check whether that preset is
     /// possible.
     pub fn only(&self, preset: Preset) -> Self {
@@ -94,33 +94,35 @@ impl Profile {
     /// Whether this is one of many short tests of a system that fails over quickly, or never. The number of recoveries then
     /// matters more than the length of each outage.
     pub fn is_hurried(&self) -> bool {
-        self.is_randomized && self.pace.as_ref().is_some_and(SystemTiming::is_quick)
+        self.is_randomized && self.timing.as_ref().is_some_and(SystemTiming::is_quick)
     }
 
     /// The default mean time between faults, in milliseconds.
     pub const DEFAULT_INTERVAL_MS: u64 = 1500;
 
-    /// Returns a test's default faults, in [`Profile::parse`] syntax: the faults in [`Profile::default`] that
+    /// Returns a test's default faults, in [`FaultSelection::parse`] syntax: the faults in [`FaultSelection::default`] that
     /// the target tolerates, or pauses and delays if there are none. Byzantine faults are added if tolerated,
     /// along with any kinds that the target [declares](crate::FaultCapabilities::declared). A target that declares power
     /// losses also gets crash points.
-    pub fn usual(scope: &AllowedFaults) -> String {
-        let claimed =
-            |kinds: [FaultKind; 2]| Self::new(kinds.into_iter().filter(|kind| scope.claimed.contains(kind)));
-        let mut profile = claimed([FaultKind::Kill, FaultKind::Partition]);
-        if scope.tolerates_byzantine() {
-            profile.kinds.insert(FaultKind::Byzantine, BTreeSet::new());
+    pub fn usual(allowed: &AllowedFaults) -> String {
+        let claimed = |kinds: [FaultKind; 2]| {
+            Self::new(kinds.into_iter().filter(|kind| allowed.claimed.contains(kind)))
+        };
+        let mut selection = claimed([FaultKind::Kill, FaultKind::Partition]);
+        if allowed.tolerates_byzantine() {
+            selection.kinds.insert(FaultKind::Byzantine, BTreeSet::new());
         }
-        let declared = scope.support.declared.iter().filter(|kind| scope.claimed.contains(kind));
-        profile.kinds.extend(declared.map(|kind| (*kind, BTreeSet::new())));
+        let declared = allowed.support.declared.iter().filter(|kind| allowed.claimed.contains(kind));
+        selection.kinds.extend(declared.map(|kind| (*kind, BTreeSet::new())));
         // A kill rarely falls between two file operations, which is where recovery bugs hide.
-        if profile.kinds.contains_key(&FaultKind::PowerLoss) && scope.claimed.contains(&FaultKind::Crash) {
-            profile.kinds.insert(FaultKind::Crash, BTreeSet::new());
+        if selection.kinds.contains_key(&FaultKind::PowerLoss) && allowed.claimed.contains(&FaultKind::Crash)
+        {
+            selection.kinds.insert(FaultKind::Crash, BTreeSet::new());
         }
-        if profile.is_none() {
-            profile = claimed([FaultKind::Pause, FaultKind::Delay]);
+        if selection.is_none() {
+            selection = claimed([FaultKind::Pause, FaultKind::Delay]);
         }
-        profile.to_string()
+        selection.to_string()
     }
 
     /// Creates a profile without faults.
@@ -139,7 +141,7 @@ impl Profile {
             mix_scope: None,
             interval_ms: Self::DEFAULT_INTERVAL_MS,
             fixed_ms: None,
-            pace: None,
+            timing: None,
             agenda: crate::GuaranteedFaults::Empty,
             is_sampled: false,
             is_randomized: false,
@@ -163,65 +165,65 @@ impl Profile {
     ///
     /// # Errors
     /// Fails if a name is unknown (the error lists the known names), `none` is combined with others, or the list is empty.
-    pub fn parse(text: &str) -> Result<Self, ProfileError> {
+    pub fn parse(text: &str) -> Result<Self, FaultSelectionError> {
         Self::parse_for(text, &AllowedFaults::everything())
     }
 
-    /// Parses a list like [`Profile::parse`], for a target that supports these faults. `all` means those under which
+    /// Parses a list like [`FaultSelection::parse`], for a target that supports these faults. `all` means those under which
     /// its guarantees hold.
     ///
     /// # Errors
-    /// Fails like [`Profile::parse`], or if the target does not support a named fault or assumes that it does not happen.
-    pub fn parse_for(text: &str, scope: &AllowedFaults) -> Result<Self, ProfileError> {
+    /// Fails like [`FaultSelection::parse`], or if the target does not support a named fault or assumes that it does not happen.
+    pub fn parse_for(text: &str, allowed: &AllowedFaults) -> Result<Self, FaultSelectionError> {
         let names: Vec<&str> = text.split(',').map(str::trim).filter(|name| !name.is_empty()).collect();
         match names[..] {
-            [] => return Err(ProfileError::Empty),
+            [] => return Err(FaultSelectionError::Empty),
             ["none"] => return Ok(Self::none()),
-            _ if names.contains(&"none") => return Err(ProfileError::NoneAndOthers(text.to_owned())),
+            _ if names.contains(&"none") => return Err(FaultSelectionError::NoneAndOthers(text.to_owned())),
             _ => {}
         }
-        let mut profile = Self { damaged_nodes: scope.support.damaged_nodes, ..Self::none() };
+        let mut selection = Self { damaged_nodes: allowed.support.damaged_nodes, ..Self::none() };
         for name in &names {
-            if !profile.add(name, scope) {
-                let custom = scope.support.custom.iter().map(|custom| custom.name.clone());
+            if !selection.add(name, allowed) {
+                let custom = allowed.support.custom.iter().map(|custom| custom.name.clone());
                 let mut known: Vec<String> = Self::known().into_iter().chain(custom).collect();
                 let kind = FaultKind::ALL.iter().find(|kind| name.split(':').next() == Some(kind.name()));
-                if scope.groups.len() > 1
+                if allowed.groups.len() > 1
                     && let Some(kind) = kind
                 {
-                    known.extend(GroupFault::known(*kind, &scope.groups));
+                    known.extend(GroupFault::known(*kind, &allowed.groups));
                 }
-                return Err(ProfileError::Unknown { name: (*name).to_owned(), known });
+                return Err(FaultSelectionError::Unknown { name: (*name).to_owned(), known });
             }
         }
-        profile.add_defaults(|kind| names.contains(&kind.name()) || names.contains(&"all"), scope);
+        selection.add_defaults(|kind| names.contains(&kind.name()) || names.contains(&"all"), allowed);
         // The order of the names must not affect the schedule.
-        profile.aims.sort_by_cached_key(GroupFault::to_string);
-        profile.custom.sort_by(|left, right| left.name.cmp(&right.name));
-        for kind in profile.all_kinds() {
-            scope.check(kind)?;
+        selection.aims.sort_by_cached_key(GroupFault::to_string);
+        selection.custom.sort_by(|left, right| left.name.cmp(&right.name));
+        for kind in selection.all_kinds() {
+            allowed.check(kind)?;
         }
-        for (kind, variants) in &profile.kinds {
+        for (kind, variants) in &selection.kinds {
             for variant in variants {
-                scope.check_variant(*kind, variant)?;
+                allowed.check_variant(*kind, variant)?;
             }
         }
-        for aim in &profile.aims {
-            aim.check(&scope.groups)?;
+        for aim in &selection.aims {
+            aim.check(&allowed.groups)?;
         }
-        if profile.includes(FaultKind::Upgrade, "up") {
-            scope.check_versions(UpgradeSupport::Up)?;
+        if selection.includes(FaultKind::Upgrade, "up") {
+            allowed.check_versions(UpgradeSupport::Up)?;
         }
-        Ok(profile)
+        Ok(selection)
     }
 
     /// Adds what the kinds that are listed alone mean for a target.
-    fn add_defaults(&mut self, is_alone: impl Fn(FaultKind) -> bool, scope: &AllowedFaults) {
+    fn add_defaults(&mut self, is_alone: impl Fn(FaultKind) -> bool, allowed: &AllowedFaults) {
         for (kind, variants) in self.kinds.iter_mut().filter(|(kind, _)| is_alone(**kind)) {
-            match scope.support.default_variants.get(kind) {
+            match allowed.support.default_variants.get(kind) {
                 Some(usual) => variants.extend(usual),
-                None if *kind == FaultKind::Custom => self.custom.clone_from(&scope.support.custom),
-                None if *kind == FaultKind::Upgrade && scope.support.versions == UpgradeSupport::Up => {
+                None if *kind == FaultKind::Custom => self.custom.clone_from(&allowed.support.custom),
+                None if *kind == FaultKind::Upgrade && allowed.support.versions == UpgradeSupport::Up => {
                     variants.insert("up");
                 }
                 None if variants.is_empty() => {}
@@ -230,7 +232,7 @@ impl Profile {
         }
     }
 
-    /// Returns every name that [`Profile::parse`] accepts, except `none`.
+    /// Returns every name that [`FaultSelection::parse`] accepts, except `none`.
     pub fn known() -> Vec<String> {
         let kinds = FaultKind::ALL.iter().map(|kind| kind.name().to_owned());
         let variants = FaultKind::ALL
@@ -241,20 +243,20 @@ impl Profile {
     }
 
     /// Adds one name. False if it is unknown.
-    fn add(&mut self, name: &str, scope: &AllowedFaults) -> bool {
+    fn add(&mut self, name: &str, allowed: &AllowedFaults) -> bool {
         if name == "all" {
             self.has_all = true;
-            for kind in scope.claimed.iter().filter(|kind| scope.is_in_all(**kind)) {
+            for kind in allowed.claimed.iter().filter(|kind| allowed.is_in_all(**kind)) {
                 self.kinds.entry(*kind).or_default();
             }
             return true;
         }
         if let Some(preset) = Preset::named(name) {
             self.presets.insert(preset);
-            self.mix_scope = Some(scope.clone());
+            self.mix_scope = Some(allowed.clone());
             return true;
         }
-        if let Some(custom) = scope.support.custom.iter().find(|custom| custom.name == name) {
+        if let Some(custom) = allowed.support.custom.iter().find(|custom| custom.name == name) {
             self.kinds.entry(FaultKind::Custom).or_default();
             if !self.custom.contains(custom) {
                 self.custom.push(custom.clone());
@@ -272,7 +274,7 @@ impl Profile {
             self.kinds.entry(*kind).or_default().insert(known);
             return true;
         }
-        let Some(aim) = GroupFault::parse(name, &scope.groups) else { return false };
+        let Some(aim) = GroupFault::parse(name, &allowed.groups) else { return false };
         if !self.aims.contains(&aim) {
             self.aims.push(aim);
         }
@@ -288,8 +290,8 @@ impl Profile {
 
     /// Returns true if this fault kind can be generated for a cluster. Some kinds require a leader or a
     /// minimum number of nodes.
-    pub fn is_possible(&self, kind: FaultKind, subject: &ClusterUnderTest) -> bool {
-        let table = FaultTable::new(self, subject.size(), subject.has_leader(), &subject.groups);
+    pub fn is_possible(&self, kind: FaultKind, cluster: &ClusterUnderTest) -> bool {
+        let table = FaultTable::new(self, cluster.size(), cluster.has_leader(), &cluster.groups);
         !table.rows_of(kind).is_empty()
     }
 
@@ -304,8 +306,8 @@ impl Profile {
     }
 }
 
-/// Writes the profile in the format that [`Profile::parse`] reads.
-impl fmt::Display for Profile {
+/// Writes the profile in the format that [`FaultSelection::parse`] reads.
+impl fmt::Display for FaultSelection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut names: Vec<String> = Vec::new();
         for (kind, named) in &self.kinds {
@@ -329,33 +331,33 @@ mod tests {
 
     #[test]
     fn every_name_is_parsed_and_printed_again() {
-        for name in Profile::known().iter().filter(|name| *name != "all") {
-            assert_eq!(Profile::parse(name).unwrap().to_string(), *name);
+        for name in FaultSelection::known().iter().filter(|name| *name != "all") {
+            assert_eq!(FaultSelection::parse(name).unwrap().to_string(), *name);
         }
-        assert_eq!(Profile::parse("none").unwrap(), Profile::none());
+        assert_eq!(FaultSelection::parse("none").unwrap(), FaultSelection::none());
 
-        assert_eq!(Profile::parse("partition, kill").unwrap(), Profile::default());
+        assert_eq!(FaultSelection::parse("partition, kill").unwrap(), FaultSelection::default());
         assert_eq!(
-            Profile::parse("all").unwrap().kinds.len(),
+            FaultSelection::parse("all").unwrap().kinds.len(),
             FaultKind::ALL.len() - 5,
             "no Byzantine faults or cuts of clients"
         );
-        assert_eq!(Profile::default().to_string(), "kill,partition");
+        assert_eq!(FaultSelection::default().to_string(), "kill,partition");
     }
 
     #[test]
     fn a_kind_alone_means_its_usual_variants() {
-        let some = Profile::parse("kill:leader,kill:all,partition:one-way").unwrap();
+        let some = FaultSelection::parse("kill:leader,kill:all,partition:one-way").unwrap();
         assert_eq!(some.kinds[&FaultKind::Kill], BTreeSet::from(["all", "leader"]));
         assert_eq!(some.kinds[&FaultKind::Partition], BTreeSet::from(["one-way"]));
-        let both = Profile::parse("clock:far,clock").unwrap();
+        let both = FaultSelection::parse("clock:far,clock").unwrap();
         assert_eq!(both.kinds[&FaultKind::Clock], BTreeSet::from(["drift", "far"]));
     }
 
     #[test]
     fn unknown_names_list_the_known_ones() {
         for wrong in ["kil", "kill:halves", "partition:all", "loss:one", "kill:"] {
-            let error = Profile::parse(&format!("pause,{wrong}")).unwrap_err().to_string();
+            let error = FaultSelection::parse(&format!("pause,{wrong}")).unwrap_err().to_string();
             assert!(
                 error.starts_with(&format!(
                     "unknown fault {wrong:?}; expected none, or one or more of: kill,"
@@ -363,7 +365,7 @@ mod tests {
             );
             assert!(error.contains("partition:majorities-ring") && error.contains("figure-8"), "{error}");
         }
-        assert_eq!(Profile::parse(" , "), Err(ProfileError::Empty));
-        assert!(matches!(Profile::parse("kill,none"), Err(ProfileError::NoneAndOthers(_))));
+        assert_eq!(FaultSelection::parse(" , "), Err(FaultSelectionError::Empty));
+        assert!(matches!(FaultSelection::parse("kill,none"), Err(FaultSelectionError::NoneAndOthers(_))));
     }
 }

@@ -144,8 +144,8 @@ mod tests {
 
     #[test]
     fn a_stretched_duration_stays_on_its_side_of_the_failover_time() {
-        let pace = failing_over_in(20_000);
-        let stretched = [200, 450, 600, 1_500, 3_000].map(|table_ms| pace.stretched_ms(table_ms));
+        let timing = failing_over_in(20_000);
+        let stretched = [200, 450, 600, 1_500, 3_000].map(|table_ms| timing.stretched_ms(table_ms));
         assert_eq!(stretched, [200, 10_150, 20_000, 28_175, 41_800]);
     }
 }

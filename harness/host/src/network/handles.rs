@@ -16,40 +16,40 @@ pub(crate) struct PendingRequest {
     pub(crate) msg_id: u64,
 }
 
-/// The tickets of a connection. The upper half of a ticket is the number of the connection.
+/// The handles of a connection. The upper half of a handle is the number of the connection.
 #[derive(Debug)]
-pub(crate) struct Tickets {
+pub(crate) struct PendingRequests {
     connection: u32,
     next: Cell<u32>,
     unanswered: RefCell<HashMap<u32, PendingRequest>>,
 }
 
-impl Tickets {
-    /// Creates the empty set of tickets of a connection.
+impl PendingRequests {
+    /// Creates the empty set of handles of a connection.
     pub(crate) fn new(connection: u32) -> Self {
         Self { connection, next: Cell::new(0), unanswered: RefCell::default() }
     }
 
-    /// Issues a ticket for a request, or returns `None` if too many requests are pending.
+    /// Issues a handle for a request, or returns `None` if too many requests are pending.
     pub(crate) fn issue(&self, pending: PendingRequest) -> Option<RequestHandle> {
         let mut unanswered = self.unanswered.borrow_mut();
         if unanswered.len() >= MAX_UNANSWERED {
             return None;
         }
-        let ticket = self.next.get();
-        self.next.set(ticket.wrapping_add(1));
-        unanswered.insert(ticket, pending);
-        Some(RequestHandle(u64::from(self.connection) << 32 | u64::from(ticket)))
+        let handle = self.next.get();
+        self.next.set(handle.wrapping_add(1));
+        unanswered.insert(handle, pending);
+        Some(RequestHandle(u64::from(self.connection) << 32 | u64::from(handle)))
     }
 
-    /// The number of the connection of a ticket.
-    pub(crate) fn connection_of(ticket: RequestHandle) -> u32 {
-        (ticket.0 >> 32) as u32
+    /// The number of the connection of a handle.
+    pub(crate) fn connection_of(handle: RequestHandle) -> u32 {
+        (handle.0 >> 32) as u32
     }
 
-    /// Removes a ticket's request, or returns `None` if it has already received a response.
-    pub(crate) fn redeem(&self, ticket: RequestHandle) -> Option<PendingRequest> {
-        self.unanswered.borrow_mut().remove(&(ticket.0 as u32))
+    /// Removes a handle's request, or returns `None` if it has already received a response.
+    pub(crate) fn redeem(&self, handle: RequestHandle) -> Option<PendingRequest> {
+        self.unanswered.borrow_mut().remove(&(handle.0 as u32))
     }
 
     /// Whether no requests are pending.

@@ -14,7 +14,7 @@ impl TestPlan {
     }
 
     /// Returns the system's timing, or `None` if its failover time was neither measured nor declared.
-    pub fn pace(&self) -> Option<SystemTiming> {
+    pub fn system_timing(&self) -> Option<SystemTiming> {
         let failover = self.failover_time?.time();
         Some(SystemTiming {
             first_write_ms: self.first_write_time.map_or(0, span::in_ms),
@@ -33,6 +33,6 @@ mod tests {
     fn a_declared_failover_time_also_stands_for_the_recovery() {
         let mut plan = TestPlan::default();
         plan.set("failover-time", "20s").unwrap();
-        assert_eq!(plan.pace().map(|pace| pace.recovery_ms), Some(20_000));
+        assert_eq!(plan.system_timing().map(|timing| timing.recovery_ms), Some(20_000));
     }
 }
