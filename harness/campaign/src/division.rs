@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::shard::Shard;
 use crate::{Cell, Job, Plan};
-use ordalia_store::plan::{Mode, Seeds, TestPlan, ValueError};
+use ordalia_store::plan::{Seeds, TestPlan, ValueError};
 
 /// Assigns each job in a plan to a shard.
 #[derive(Clone, Debug)]
@@ -32,7 +32,7 @@ impl ShardAllocation {
     /// Like [`ShardAllocation::for_campaign`], but keeps all of a cell's real runs in one shard, so that the shard
     /// can detect a regression in their metrics and rerun them on the same machine.
     pub fn for_gate(plan: &Plan) -> Self {
-        Self::new(plan, |cell| cell.plan.mode == Mode::Real)
+        Self::new(plan, |cell| !cell.plan.is_simulated())
     }
 
     fn new(plan: &Plan, is_whole: fn(&Cell) -> bool) -> Self {
@@ -110,16 +110,19 @@ impl CampaignSettings {
 
 #[cfg(test)]
 mod tests {
+    use ordalia_store::plan::Engine;
+
     use super::*;
 
     fn plan() -> Plan {
-        let cell = |mode, seeds: Range<u64>| Cell {
+        let cell = |engine, seeds: Range<u64>| Cell {
             name: format!("{seeds:?}"),
-            plan: TestPlan { mode, seeds: seeds.into(), ..TestPlan::default() },
+            plan: TestPlan { engine: Some(engine), seeds: seeds.into(), ..TestPlan::default() },
             expect: None,
         };
-        let cells = [(Mode::Real, 0..4), (Mode::Sim, 5..7), (Mode::Real, 1..3), (Mode::Sim, 10..17)];
-        Plan::new("p", cells.map(|(mode, seeds)| cell(mode, seeds)).into())
+        let cells =
+            [(Engine::Native, 0..4), (Engine::Sim, 5..7), (Engine::Native, 1..3), (Engine::Sim, 10..17)];
+        Plan::new("p", cells.map(|(engine, seeds)| cell(engine, seeds)).into())
     }
 
     /// The cells of the jobs of each of three shards.

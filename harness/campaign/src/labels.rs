@@ -72,11 +72,12 @@ fn describe(plan: &TestPlan) -> Vec<Part> {
         target.push(format!("--hosts {}", plan.hosts.join(",")));
     }
 
-    let mut parts = vec![Part::Setting(plan.mode.to_string())];
+    let mut parts = vec![Part::Setting(plan.engine().to_string())];
     parts.extend(target.into_iter().map(Part::Target));
     for setting in SETTINGS {
         let Some(value) = setting.get(plan) else { continue };
         parts.push(Part::Setting(match setting.spec.name {
+            "engine" => continue,
             "faults" if value == "none" => "no faults".to_owned(),
             "workload" | "faults" => value,
             switch if setting.spec.value_name.is_none() => switch.to_owned(),

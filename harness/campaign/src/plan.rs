@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::cell::as_written;
 use crate::{CampaignOutcome, Cell, Job, SchedulerSettings};
-use ordalia_store::plan::{Mode, ValueError};
+use ordalia_store::plan::ValueError;
 use ordalia_store::record::Fingerprint;
 
 /// The estimated time of a real test beyond its load: start, heal, final phase.
@@ -131,13 +131,14 @@ impl Plan {
         portable.checksum()
     }
 
-    /// Returns all jobs in start order. Simulated jobs come first because they are fast. Within each mode,
+    /// Returns all jobs in start order. Simulated jobs come first because they are fast. Within the simulated and the real jobs,
     /// every cell's first seed precedes any second seed, so that early results cover all cells. An open-ended
     /// range contributes only its first seed.
     pub fn jobs_in_order(&self) -> Vec<Job> {
         let mut jobs = Vec::new();
-        for mode in [Mode::Sim, Mode::Real] {
-            let cells = self.cells.iter().enumerate().filter(|(_, cell)| cell.plan.mode == mode);
+        for is_simulated in [true, false] {
+            let cells =
+                self.cells.iter().enumerate().filter(|(_, cell)| cell.plan.is_simulated() == is_simulated);
             let cells = Vec::from_iter(cells.map(|(at, cell)| (at, cell.planned_seeds())));
             let max_seeds = cells.iter().map(|(_, seeds)| seeds.len()).max().unwrap_or(0);
             for turn in 0..max_seeds {
@@ -153,9 +154,9 @@ impl Plan {
     /// time for every real test.
     pub fn reserve(&self, budget: Duration) -> Duration {
         let is_open = |cell: &Cell| cell.plan.seeds.open_start().is_some();
-        let is_endless = self.cells.iter().any(|cell| cell.plan.mode == Mode::Sim && is_open(cell));
+        let is_endless = self.cells.iter().any(|cell| cell.plan.is_simulated() && is_open(cell));
         let mut reserve = Duration::ZERO;
-        for cell in self.cells.iter().filter(|cell| cell.plan.mode == Mode::Real) {
+        for cell in self.cells.iter().filter(|cell| !cell.plan.is_simulated()) {
             if is_endless && is_open(cell) {
                 return budget / 2;
             }

@@ -13,7 +13,6 @@ use serde::{Deserialize, Deserializer, Serialize};
 use crate::shard::TestResult;
 use crate::{CampaignOutcome, CheckerVerdict, Job, JobResult, Plan};
 use ordalia_store::metrics::Metrics;
-use ordalia_store::plan::Mode;
 
 /// Reads one metric of a run, if it is known.
 type Take = fn(&Metrics) -> Option<f64>;
@@ -90,7 +89,7 @@ impl JobSummary {
             findings.extend(result.not_valid.iter().map(|found| (job.cell, &found.checker, found.verdict)));
             // The summary quotes only the first run with a finding. Unless that is a simulated violation, another attempt at
             // the shard may replace it, and then a later run is the first.
-            let is_simulated = plan.cell(*job).is_some_and(|cell| cell.plan.mode == Mode::Sim);
+            let is_simulated = plan.cell(*job).is_some_and(|cell| cell.plan.is_simulated());
             let may_be_quoted = match result.verdict {
                 Verdict::Valid => false,
                 Verdict::Unknown => true,
@@ -216,6 +215,8 @@ impl UnreachedCoveragePoints {
 
 #[cfg(test)]
 mod tests {
+    use ordalia_store::plan::Engine;
+
     use super::*;
     use crate::{CampaignStopReason, Cell, PlanRecord, Results, Summary};
     use ordalia_store::plan::TestPlan;
@@ -239,8 +240,11 @@ mod tests {
 
     #[test]
     fn a_large_campaign_keeps_only_the_text_that_its_summary_quotes() {
-        let tests =
-            TestPlan { mode: Mode::Sim, seeds: (0..Plan::MAX_LISTED + 1).into(), ..TestPlan::default() };
+        let tests = TestPlan {
+            engine: Some(Engine::Sim),
+            seeds: (0..Plan::MAX_LISTED + 1).into(),
+            ..TestPlan::default()
+        };
         let plan = Plan::new("large", vec![Cell::new("cell", tests)]);
         let invalid = |(seed, checker): (u64, &str)| {
             let mut found = CheckerVerdict::new(checker, Verdict::Invalid, format!("why {seed}"));

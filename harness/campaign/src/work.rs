@@ -14,7 +14,6 @@ use serde::{Deserialize, Serialize};
 use crate::journal::{Journal, JournalEntry, JournalState};
 use crate::pool::{self, JobSource};
 use crate::{CampaignError, Cell, FailFast, Job, JobExecutor, JobOutcome, JobResult, Plan};
-use ordalia_store::plan::Mode;
 
 /// Receives the progress of a campaign.
 pub trait CampaignObserver: Sync {
@@ -53,9 +52,9 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// Whether no more tests of this mode may begin.
-    fn is_over(&self, mode: Mode) -> bool {
-        let reserve = if mode == Mode::Sim { self.reserve } else { Duration::ZERO };
+    /// Whether no more simulated tests, or no more real ones, may begin.
+    fn is_over(&self, is_simulated: bool) -> bool {
+        let reserve = if is_simulated { self.reserve } else { Duration::ZERO };
         self.deadline.is_some_and(|deadline| Instant::now() + reserve >= deadline)
     }
 }
@@ -103,8 +102,8 @@ struct Queue<'a> {
     journal: &'a Mutex<Journal>,
     /// The jobs that have not begun. The simulated ones come first.
     waiting: VecDeque<Job>,
-    /// The mode whose jobs are running now.
-    mode: Mode,
+    /// True while the simulated jobs run, and false once the real ones do.
+    is_simulating: bool,
     done: BTreeMap<Job, JobResult>,
     /// Why no more jobs are started. `None` while the campaign is running.
     ended: Option<CampaignStopReason>,
@@ -136,7 +135,7 @@ impl CampaignRunner<'_> {
 
         let done_before = self.done_before(past);
         let mut waiting = Vec::from_iter(jobs.iter().filter_map(|job| self.first_undone(*job, &done_before)));
-        waiting.sort_by_key(|job| self.cell(*job).plan.mode);
+        waiting.sort_by_key(|job| !self.cell(*job).plan.is_simulated());
         let left: Vec<&Cell> = waiting.iter().map(|job| self.cell(*job)).collect();
         self.watcher.starts(jobs.len(), &left, limits);
 
@@ -145,7 +144,7 @@ impl CampaignRunner<'_> {
             limits,
             journal: &journal,
             waiting: waiting.into(),
-            mode: Mode::Sim,
+            is_simulating: true,
             done: BTreeMap::new(),
             ended: None,
             is_out_of_time: false,
@@ -155,8 +154,8 @@ impl CampaignRunner<'_> {
         for (job, result) in done_before {
             queue.add_result(job, result);
         }
-        for (mode, threads) in [(Mode::Sim, limits.jobs), (Mode::Real, limits.real_jobs)] {
-            queue.mode = mode;
+        for (is_simulating, threads) in [(true, limits.jobs), (false, limits.real_jobs)] {
+            queue.is_simulating = is_simulating;
             pool::run(&mut queue, threads, |job| self.execute(*job, &journal))?;
         }
         Ok(queue.conclude(jobs))
@@ -237,7 +236,7 @@ impl JobSource for Queue<'_> {
     fn next_job(&mut self) -> Result<Option<Job>, CampaignError> {
         let Some(&job) = self.waiting.front() else { return Ok(None) };
         let cell = self.work.cell(job);
-        if self.ended.is_some() || cell.plan.mode != self.mode {
+        if self.ended.is_some() || cell.plan.is_simulated() != self.is_simulating {
             return Ok(None);
         }
         if (self.work.stop)() {
@@ -245,9 +244,9 @@ impl JobSource for Queue<'_> {
             return Ok(None);
         }
         // The time for simulated tests ends earlier than that for real tests, which may still begin.
-        if self.limits.is_over(self.mode) {
+        if self.limits.is_over(self.is_simulating) {
             self.is_out_of_time = true;
-            self.waiting.retain(|job| self.work.cell(*job).plan.mode != self.mode);
+            self.waiting.retain(|job| self.work.cell(*job).plan.is_simulated() != self.is_simulating);
             return Ok(None);
         }
 
@@ -286,7 +285,7 @@ impl JobSource for Queue<'_> {
 }
 
 impl Queue<'_> {
-    /// Queues the next seed of a range without an end, after the other jobs of its mode. So closed ranges finish first.
+    /// Queues the next seed of a range without an end, after the other jobs of this phase, so that closed ranges finish first.
     fn continue_open_range(&mut self, begun: Job) {
         if self.work.cell(begun).plan.seeds.open_start().is_none() || self.done.len() as u64 >= Plan::MAX_JOBS
         {
@@ -294,7 +293,9 @@ impl Queue<'_> {
         }
         let next = Job { seed: begun.seed.saturating_add(1), ..begun };
         if let Some(next) = self.work.first_undone(next, &self.done) {
-            let position = self.waiting.partition_point(|job| self.work.cell(*job).plan.mode <= self.mode);
+            let position = self
+                .waiting
+                .partition_point(|job| self.work.cell(*job).plan.is_simulated() == self.is_simulating);
             self.waiting.insert(position, next);
         }
     }

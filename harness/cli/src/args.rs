@@ -129,7 +129,7 @@ pub enum Command {
     /// Filter a node's packets on a host or in a container (used internally by `run`)
     #[command(hide = true)]
     Filter,
-    /// Start the deterministic engine (used internally by `run --deterministic`)
+    /// Start the deterministic engine (used internally by `run --engine deterministic`)
     #[command(hide = true, name = ordalia::deterministic::ENGINE_COMMAND)]
     Engine,
     /// Run a test inside the deterministic engine (used internally by the engine)

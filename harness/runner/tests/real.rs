@@ -20,7 +20,7 @@ use ordalia_node::{
 };
 use ordalia_runner::target::Target;
 use ordalia_runner::{BuiltInTarget, NoopObserver, PANICKED, RunError, TestSettings, run_test};
-use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan};
+use ordalia_store::plan::{Concurrency, Rate, TestPlan};
 use ordalia_store::record::{LinkTotals, NodeEventsInfo, RunDirectory, RunInfo, TargetSettings, read_json};
 use tokio::sync::watch;
 
@@ -208,7 +208,6 @@ fn be_node<N: Node + 'static>(arguments: &[String]) -> ExitCode {
 fn settings(results: &std::path::Path) -> TestSettings {
     let kill = Kill { targets: Targets::Nodes(vec![NodeId::new(4)]) };
     let plan = TestPlan {
-        mode: Mode::Real,
         concurrency: Some(Concurrency::Total(2)),
         rate: Some(Rate(None)),
         time_limit: Some(Duration::from_millis(1_500)),

@@ -6,7 +6,7 @@ use std::time::Duration;
 use ordalia_generator::{Bursts, LoadShape, WorkloadSettings};
 use ordalia_nemesis::Schedule;
 use ordalia_node::SystemAssumptions;
-use ordalia_store::plan::{Concurrency, Mode, PlanError, TestPlan};
+use ordalia_store::plan::{Concurrency, Engine, PlanError, TestPlan};
 use ordalia_store::record::{RunInfo, TargetSettings};
 use serde::{Deserialize, Serialize};
 
@@ -114,7 +114,7 @@ impl SimSettings {
         let time_limit = Some(Duration::from_secs(3));
         Self {
             seed: 1,
-            plan: TestPlan { mode: Mode::Sim, time_limit, ..TestPlan::default() },
+            plan: TestPlan { engine: Some(Engine::Sim), time_limit, ..TestPlan::default() },
             schedule,
             environment: Environment::default(),
             bursts: None,
@@ -161,8 +161,11 @@ impl SimSettings {
     /// # Errors
     /// Fails at the first invalid value. The message states what was expected.
     pub fn check(&self) -> Result<(), PlanError> {
-        if self.plan.mode != Mode::Sim {
-            return Err(PlanError::new("mode", "mode: expected sim, found real"));
+        if !self.plan.is_simulated() {
+            return Err(PlanError::new(
+                "engine",
+                format!("engine: expected sim, found {}", self.plan.engine()),
+            ));
         }
         self.run_plan().check()?;
         self.environment.check()?;

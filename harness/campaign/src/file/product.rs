@@ -6,7 +6,7 @@ use super::error::{FileError, Source};
 use super::setting::{CellValue, Choice, Key, Reader};
 use crate::Cell;
 use crate::cell::as_written;
-use ordalia_store::plan::{Mode, PlanError, SETTINGS, Seeds, TestPlan};
+use ordalia_store::plan::{Engine, PlanError, SETTINGS, Seeds, TestPlan};
 
 /// The maximum number of cells and of jobs. A larger number is probably a mistake.
 const MAX_CELLS: usize = 20_000;
@@ -67,7 +67,7 @@ fn make(
     // A default gives way to a setting of the cell that excludes it.
     merged.retain(|default, _| !given.keys().any(|key| conflict(*key, *default)));
     merged.extend(given.clone());
-    let mut plan = TestPlan::default();
+    let mut plan = TestPlan { engine: Some(Engine::Sim), ..TestPlan::default() };
     let mut expect = None;
     for choice in merged.values() {
         choice.value.clone().apply(&mut plan, &mut expect);
@@ -92,7 +92,7 @@ fn make(
     plan.workload = plan.workload.or(of_target.workload);
     plan.time_limit = plan.time_limit.or(of_target.time_limit);
     // The default length of a real test depends on its system's timing, which is not known yet.
-    if plan.mode == Mode::Sim {
+    if plan.is_simulated() {
         plan.time_limit = Some(plan.time_limit());
     }
     let name = name(&as_written(&plan, reader.source.path), given);
@@ -109,14 +109,14 @@ fn conflict(first: Key, second: Key) -> bool {
 
 /// The name of the cell: its main settings, and all others that are not defaults.
 fn name(plan: &TestPlan, given: &Combination) -> String {
-    let mut parts = vec![format!("{} {}", plan.mode, plan.target_words())];
+    let mut parts = vec![format!("{} {}", plan.engine(), plan.target_words())];
     parts.extend(plan.workload.clone());
     parts.extend(plan.faults.clone());
     parts.extend(plan.nodes.map(|nodes| format!("n{nodes}")));
     // Baselines refer to cells by their names, so the order must not change.
     for (position, setting) in SETTINGS.iter().enumerate() {
         let name = setting.spec.name;
-        let is_named_above = ["workload", "faults", "nodes"].contains(&name);
+        let is_named_above = ["engine", "workload", "faults", "nodes"].contains(&name);
         if is_named_above || !given.contains_key(&Key::Setting(position)) {
             continue;
         }
@@ -179,7 +179,6 @@ impl ParsedCell {
             CellValue::Options(options) => {
                 options.iter().all(|(name, value)| plan.options.get(name) == Some(value))
             }
-            CellValue::Mode(mode) => plan.mode == *mode,
             CellValue::Setting(position, other) => {
                 SETTINGS[*position].get(plan) == SETTINGS[*position].get(other)
             }

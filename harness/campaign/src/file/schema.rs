@@ -1,6 +1,6 @@
 //! The JSON Schema of a campaign file, from the lists of keys that the parser uses.
 
-use ordalia_store::plan::{Mode, SETTINGS, schema};
+use ordalia_store::plan::{SETTINGS, schema};
 use serde_json::{Map, Value, json};
 
 use super::scheduled::{KUBERNETES_KEYS, SLURM_KEYS, WORKER_KEYS};
@@ -84,10 +84,6 @@ fn cell_table(is_matrix: bool) -> Value {
 fn cell_value(key: Key) -> Value {
     let text = json!({"type": "string"});
     match key {
-        Key::Mode => described(
-            "Whether to use the simulator or real processes",
-            json!({"enum": Mode::ALL.map(Mode::name)}),
-        ),
         Key::Target => described("A target with its options, as on the command line", text),
         Key::Options => described("Additional target options", json!({"type": "object"})),
         Key::Setting(position) => schema::setting(&SETTINGS[position]),

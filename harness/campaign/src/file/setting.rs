@@ -8,7 +8,7 @@ use toml::de::{DeArray, DeInteger, DeTable, DeValue};
 
 use super::error::{FileError, Source};
 use crate::{Expectation, PlanCatalog};
-use ordalia_store::plan::{Mode, SETTINGS, Seeds, TestPlan, unknown};
+use ordalia_store::plan::{SETTINGS, Seeds, TestPlan};
 use ordalia_store::record::read_text;
 
 /// The maximum number of seeds of a cell. A larger number is probably a mistake.
@@ -17,7 +17,6 @@ const MAX_SEEDS: u64 = 1_000_000;
 /// A cell key, in matrix order: the last key varies fastest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Key {
-    Mode,
     Target,
     Options,
     /// The setting at this position of [`SETTINGS`].
@@ -32,7 +31,7 @@ impl Key {
     pub fn all() -> impl Iterator<Item = Self> {
         let settings = (0..SETTINGS.len()).map(Self::Setting);
         let last = [Self::Expect, Self::ExpectChecker, Self::ExpectRate, Self::Seeds];
-        [Self::Mode, Self::Target, Self::Options].into_iter().chain(settings).chain(last)
+        [Self::Target, Self::Options].into_iter().chain(settings).chain(last)
     }
 
     /// Looks up a key. As for all settings, an underscore counts as a hyphen.
@@ -43,7 +42,6 @@ impl Key {
 
     pub fn name(self) -> &'static str {
         match self {
-            Self::Mode => "mode",
             Self::Target => "target",
             Self::Options => "options",
             Self::Setting(position) => SETTINGS[position].spec.name,
@@ -58,7 +56,6 @@ impl Key {
 /// A value of a key.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum CellValue {
-    Mode(Mode),
     /// A plan with only a target.
     Target(Box<TestPlan>),
     Options(BTreeMap<String, String>),
@@ -75,7 +72,6 @@ impl CellValue {
     /// Sets the value in the plan or the expectation of a cell. Options must be set after their target.
     pub fn apply(self, plan: &mut TestPlan, expect: &mut Option<Expectation>) {
         match self {
-            Self::Mode(mode) => plan.mode = mode,
             Self::Target(other) => {
                 let TestPlan { target, options, bugs, executable, hosts, .. } = *other;
                 *plan = TestPlan { target, options, bugs, executable, hosts, ..std::mem::take(plan) };
@@ -144,7 +140,6 @@ impl Reader<'_> {
 
     fn choice(&self, key: Key, value: &Value<'_>) -> Result<Choice, FileError> {
         let parsed = match key {
-            Key::Mode => CellValue::Mode(self.mode(value)?),
             Key::Target => CellValue::Target(Box::new(self.target(value)?)),
             Key::Options => CellValue::Options(self.options(value)?),
             Key::Setting(position) => CellValue::Setting(position, Box::new(self.setting(position, value)?)),
@@ -197,12 +192,6 @@ impl Reader<'_> {
     pub fn text(&self, value: &Value<'_>, what: &str, expected: &str) -> Result<String, FileError> {
         let text = value.get_ref().as_str().map(ToOwned::to_owned);
         text.ok_or_else(|| self.unexpected(value, what, expected))
-    }
-
-    fn mode(&self, value: &Value<'_>) -> Result<Mode, FileError> {
-        let text = self.text(value, "mode", "\"sim\" or \"real\"")?;
-        let names = Mode::ALL.map(Mode::name);
-        Mode::named(&text).ok_or_else(|| self.source.wrong(self.line(value), unknown("mode", &text, names)))
     }
 
     fn expects_violation(&self, value: &Value<'_>) -> Result<bool, FileError> {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::parse_plan;
 use crate::{Cell, FailFast, Plan, PlanCatalog};
-use ordalia_store::plan::{Mode, PlanError, TestPlan, unknown};
+use ordalia_store::plan::{Engine, PlanError, TestPlan, unknown};
 
 /// A catalog with two targets.
 struct Fake;
@@ -71,7 +71,7 @@ nodes = 3
 faults = "none"
 seeds = [1]
 [[include]]
-mode = "real"
+engine = "native"
 target = "barrier"
 seeds = [7, "1..3"]
 time-limit = "20s"
@@ -104,7 +104,7 @@ fn options_are_added_to_the_target() {
     let expected =
         ["sim kv --reads local · register", "sim kv --snapshot-every 7 · register", "sim kv · register"];
     assert_eq!(cell_names(&plan), expected);
-    assert_eq!(plan.cells[0].plan.mode, Mode::Sim);
+    assert_eq!(plan.cells[0].plan.engine(), Engine::Sim);
 }
 
 #[test]
@@ -144,7 +144,7 @@ fn the_format_of_a_cell_does_not_change() {
     let text =
         "[matrix]\ntarget = \"kv --reads lease\"\nseeds = \"0..2\"\nfaults = \"kill\"\nnodes = 3\nrate = 100";
     let cells = serde_json::to_string(&plan(text).cells).unwrap();
-    let expected = r#"[{"name":"sim kv --reads lease · register · kill · n3 · r100","mode":"sim","target":"kv","options":{"reads":"lease"},"workload":"register","nodes":3,"rate":100,"time-limit":"30s","faults":"kill","seeds":[0,1]}]"#;
+    let expected = r#"[{"name":"sim kv --reads lease · register · kill · n3 · r100","engine":"sim","target":"kv","options":{"reads":"lease"},"workload":"register","nodes":3,"rate":100,"time-limit":"30s","faults":"kill","seeds":[0,1]}]"#;
     assert_eq!(cells, expected);
 }
 

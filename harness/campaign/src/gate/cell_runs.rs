@@ -7,7 +7,7 @@ use ordalia_judge::{BatchVerdict, CoveragePool, may_hide_violation};
 
 use crate::gate::change::ValuesBySeed;
 use crate::{CellSummary, CheckerVerdict, Finding, FirstOccurrence, JobResult, Summary};
-use ordalia_store::plan::Mode;
+use ordalia_store::plan::Engine;
 
 /// A campaign cell's completed runs, from one or more rounds.
 #[derive(Clone, Debug)]
@@ -44,7 +44,7 @@ impl<'a> CellRuns<'a> {
     /// the machine.
     pub fn has_virtual_time(&self) -> bool {
         let plan = &self.cell.cell.plan;
-        plan.mode == Mode::Sim || plan.deterministic
+        plan.engine() != Engine::Native
     }
 
     /// Returns the number of runs across all rounds.

@@ -108,7 +108,7 @@ impl Comparison<'_> {
         if self.all.runs.is_empty() {
             return self.concerns.push(GateIssue::NotRun { cell: self.cell() });
         }
-        if self.all.cell.cell.plan.deterministic {
+        if self.all.cell.cell.plan.is_deterministic() {
             let note = "runs in virtual time, so slowdowns in pure computation are not detected";
             self.report.notes.push(format!("{} {note}", self.cell()));
         }

@@ -12,11 +12,11 @@ use crate::{
     Plan, PlanRecord, Run, Summary,
 };
 use ordalia_store::metrics::Metrics;
-use ordalia_store::plan::{Mode, TestPlan};
+use ordalia_store::plan::{Engine, TestPlan};
 
-pub fn cell(name: &str, mode: Mode, seeds: &[u64]) -> Cell {
+pub fn cell(name: &str, engine: Engine, seeds: &[u64]) -> Cell {
     let plan = TestPlan {
-        mode,
+        engine: Some(engine),
         target: "raft-kv".to_owned(),
         workload: Some("register".to_owned()),
         time_limit: Some(std::time::Duration::from_secs(10)),

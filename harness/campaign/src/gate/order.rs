@@ -4,17 +4,16 @@ use std::cmp::Reverse;
 
 use crate::gate::baseline::Baseline;
 use crate::{Job, Plan};
-use ordalia_store::plan::Mode;
 
 /// Orders a plan's jobs for a limited time budget. Simulated jobs come first because they are fast and
 /// reproducible. Within each mode, every cell gets one run, followed by the cells with the most findings.
 pub fn order(plan: &Plan, baseline: &Baseline) -> Vec<Job> {
-    let mut jobs: Vec<(Mode, bool, Reverse<u64>, usize, Job)> = Vec::new();
+    let mut jobs: Vec<(bool, bool, Reverse<u64>, usize, Job)> = Vec::new();
     for (at, cell) in plan.cells.iter().enumerate() {
         let frequency = frequency(baseline, &cell.name);
         let job_for_seed = |(turn, seed): (usize, u64)| {
             let job = Job { cell: at, seed };
-            (cell.plan.mode, turn > 0, Reverse(frequency), turn, job)
+            (!cell.plan.is_simulated(), turn > 0, Reverse(frequency), turn, job)
         };
         jobs.extend(cell.plan.seeds.iter().enumerate().map(job_for_seed));
     }
@@ -30,15 +29,17 @@ fn frequency(baseline: &Baseline, cell: &str) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use ordalia_store::plan::Engine;
+
     use super::*;
     use crate::gate::fixtures::{baseline, cell, plan};
 
     #[test]
     fn simulated_jobs_come_first_then_one_run_of_each_cell_then_cells_with_findings() {
         let plan = plan(vec![
-            cell("quiet", Mode::Sim, &[1, 2, 3]),
-            cell("real", Mode::Real, &[1, 2]),
-            cell("loud", Mode::Sim, &[1, 2, 3]),
+            cell("quiet", Engine::Sim, &[1, 2, 3]),
+            cell("real", Engine::Native, &[1, 2]),
+            cell("loud", Engine::Sim, &[1, 2, 3]),
         ]);
         let mut baseline = baseline();
         baseline.cells.entry("quiet".into()).or_default().ran = 30;

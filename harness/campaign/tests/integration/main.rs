@@ -16,17 +16,19 @@ use ordalia_campaign::{
 use ordalia_history::verdict::Verdict;
 use ordalia_judge::{Coverage, CoverageEntry, Requirement, RequirementScope};
 use ordalia_node::BoxError;
-use ordalia_store::plan::{Mode, TestPlan};
+use ordalia_store::plan::{Engine, TestPlan};
 use ordalia_store::record::{ConfinedPath, Fingerprint, StaleReason};
 
-fn cell(name: &str, mode: Mode, seeds: std::ops::Range<u64>) -> Cell {
-    let plan = TestPlan { mode, target: "t".to_owned(), seeds: seeds.into(), ..TestPlan::default() };
+fn cell(name: &str, engine: Engine, seeds: std::ops::Range<u64>) -> Cell {
+    let plan =
+        TestPlan { engine: Some(engine), target: "t".to_owned(), seeds: seeds.into(), ..TestPlan::default() };
     Cell::new(name, plan)
 }
 
 /// 20 simulated jobs in two cells, and 4 real ones.
 fn plan() -> Plan {
-    let cells = vec![cell("r", Mode::Real, 0..4), cell("a", Mode::Sim, 0..10), cell("b", Mode::Sim, 0..10)];
+    let cells =
+        vec![cell("r", Engine::Native, 0..4), cell("a", Engine::Sim, 0..10), cell("b", Engine::Sim, 0..10)];
     Plan::new("p", cells)
 }
 
@@ -287,7 +289,8 @@ fn interrupted_at(seed: u64) -> Fake {
 fn a_range_without_an_end_continues_after_the_closed_ranges_and_resumes_where_it_stopped() {
     let directory = tempfile::tempdir().unwrap();
     let journal = directory.path().join("j");
-    let plan = Plan::new("p", vec![cell("open", Mode::Sim, 5..u64::MAX), cell("closed", Mode::Sim, 0..2)]);
+    let plan =
+        Plan::new("p", vec![cell("open", Engine::Sim, 5..u64::MAX), cell("closed", Engine::Sim, 0..2)]);
     let first = interrupted_at(7);
     run_campaign(&first, &plan, &journal, limits(1, FailFast::Never));
     let expected = [(0, 5), (1, 0), (1, 1), (0, 6)].map(|(cell, seed)| Job { cell, seed });

@@ -5,9 +5,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use ordalia::Error;
 use ordalia::comparison::{SimEnvironment, VariedSetting};
 use ordalia_store::metrics::comparison::MIN_PAIRS;
-use ordalia_store::plan::{Mode, Seeds, TestPlan, span};
+use ordalia_store::plan::{Seeds, TestPlan, span};
 
 use super::{BatchArgs, OutputArgs, TestArgs};
 
@@ -21,7 +22,7 @@ pub struct CompareArgs {
     #[arg(long, value_name = "RUN", num_args = 1.., conflicts_with_all = ["shard", "on"], help_heading = "Comparison")]
     pub runs: Vec<PathBuf>,
     /// Range of seeds to run (B is exclusive). For a given seed, every target sees the same faults and
-    /// operations [default: 0..10; 0..20 with --sim; 0..5 with --by; with --budget, seeds are added until the
+    /// operations [default: 0..10; 0..20 in the simulator; 0..5 with --by; with --budget, seeds are added until the
     /// headline metrics are conclusive]
     #[arg(
         long,
@@ -37,19 +38,16 @@ pub struct CompareArgs {
     /// Also plot one metric against another (requires --by)
     #[arg(long, value_name = "METRIC,METRIC", requires = "by", value_parser = two_names, help_heading = "Comparison")]
     pub trade_off: Option<[String; 2]>,
-    /// Use the simulator instead of real processes
-    #[arg(long, help_heading = "Comparison")]
-    pub sim: bool,
     /// Simulated network topology: `rack`, `zones`, `regions`, or `random` to vary it per seed [default:
     /// rack]
-    #[arg(long, value_name = "NAME", requires = "sim", help_heading = "Comparison")]
+    #[arg(long, value_name = "NAME", help_heading = "Comparison")]
     pub environment: Option<SimEnvironment>,
     /// Warm up each target for this long without faults. Warm-up runs are excluded from the results
     #[arg(
         long,
         value_name = "TIME",
         value_parser = span::parse,
-        conflicts_with_all = ["sim", "runs"],
+        conflicts_with = "runs",
         help_heading = "Comparison"
     )]
     pub warm_up: Option<Duration>,
@@ -73,17 +71,29 @@ impl CompareArgs {
         if self.by.is_some() || self.batch.limits.budget.is_some() {
             return MIN_PAIRS as u64;
         }
-        if self.sim { 20 } else { 10 }
+        if self.test.plan().is_simulated() { 20 } else { 10 }
+    }
+
+    /// Rejects the flags that the chosen engine does not support.
+    pub fn check_engine(&self) -> Result<(), Error> {
+        let is_simulated = self.test.plan().is_simulated();
+        if self.environment.is_some() && !is_simulated {
+            return Err(Error::usage("--environment requires --engine sim"));
+        }
+        if self.warm_up.is_some() && is_simulated {
+            return Err(Error::usage("--warm-up applies only to real processes, not to the simulator"));
+        }
+        Ok(())
     }
 
     /// Returns the settings that the command line specifies for all sides.
     pub fn plan(&self) -> TestPlan {
         let seeds = self.seeds.clone().unwrap_or(0..self.default_seeds());
-        let plan = TestPlan { seeds: seeds.into(), ..self.test.plan(Mode::Real) };
-        if !self.sim {
+        let plan = TestPlan { seeds: seeds.into(), ..self.test.plan() };
+        if !plan.is_simulated() {
             return plan;
         }
         // A simulated comparison is as long as a real test.
-        TestPlan { mode: Mode::Sim, time_limit: Some(plan.time_limit()), ..plan }
+        TestPlan { time_limit: Some(plan.time_limit()), ..plan }
     }
 }

@@ -35,11 +35,11 @@ const SIM: &[Example] = &[
 ];
 
 const COMPARE: &[Example] = &[
-    ("Plot each metric against cluster size", "compare TARGET --sim --by nodes=3,5,7,9"),
+    ("Plot each metric against cluster size", "compare TARGET --engine sim --by nodes=3,5,7,9"),
     ("Compare two builds under the same faults", "compare TARGET 'TARGET --executable ./old-build'"),
     (
         "Compare a target with and without a planted bug in the simulator",
-        "compare TARGET 'TARGET --bug NAME' --sim --seeds 0..20",
+        "compare TARGET 'TARGET --bug NAME' --engine sim --seeds 0..20",
     ),
     (
         "Measure throughput and latency without faults",

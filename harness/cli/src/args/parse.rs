@@ -11,11 +11,11 @@ use ordalia::catalog::{RunnableTarget, SystemEntry};
 use ordalia::run::info_of;
 use ordalia_history::verdict::text::printable;
 use ordalia_node::TargetDeclaration;
-use ordalia_store::plan::{Mode, TestPlan, current_name};
+use ordalia_store::plan::{Engine, TestPlan, current_name};
 use ordalia_store::record::RunDirectory;
 
 use super::examples::with_examples;
-use super::settings::fit_to_mode;
+use super::settings::fit_to_engine;
 use super::{CheckArgs, Cli, Command, VerifyFixArgs};
 
 /// The commands that take the options of targets, each as its words.
@@ -126,16 +126,16 @@ pub fn parser(catalog: &Catalog, target: Option<&TargetDeclaration>) -> Result<c
         parser = change_command(parser, path, &|command| command.mut_arg("target", default));
     }
     for name in ["run", "search"] {
-        parser = parser.mut_subcommand(name, |command| fit_to_mode(command, Mode::Real));
+        parser = parser.mut_subcommand(name, |command| fit_to_engine(command, Engine::Native));
     }
     for path in [&["sim"][..], &["bench", "bugs"]] {
-        parser = change_command(parser, path, &|command| fit_to_mode(command, Mode::Sim));
+        parser = change_command(parser, path, &|command| fit_to_engine(command, Engine::Sim));
     }
     for name in ["search", "shrink"] {
         parser = parser.mut_subcommand(name, super::batch::with_real_limits);
     }
     parser = parser.mut_subcommand("search", super::search::with_drawn_defaults);
-    let jobs = "Number of seeds to run in parallel [default: 1, or the number of CPUs with --sim]";
+    let jobs = "Number of seeds to run in parallel [default: 1, or the number of CPUs in the simulator]";
     parser = parser.mut_subcommand("compare", |command| command.mut_arg("jobs", |flag| flag.help(jobs)));
     let fail_fast = "Stop shortly after the first violation [default]";
     parser =
@@ -274,15 +274,14 @@ mod tests {
 
     #[test]
     fn a_written_command_is_parsed_to_the_same_plan() {
-        assert_eq!(
-            plan(&["run", "x"]),
-            TestPlan { mode: Mode::Real, target: "x".to_owned(), ..TestPlan::default() }
-        );
+        assert_eq!(plan(&["run", "x"]), TestPlan { target: "x".to_owned(), ..TestPlan::default() });
         let words = "run x --bug b -w w -n 3 -t 1.5s -c 2n -r max --keys 3 --value-size 64 \
                      --max-txn-length 9 --max-writes-per-key 5 \
                      --client-timeout 300ms --faults kill --fault-interval 2s --liveness 9s --check-time 1m --check-memory 5 --seed 7 --direct --randomize";
         let real = plan(&words.split_whitespace().collect::<Vec<_>>());
-        for plan in [TestPlan { mode: Mode::Sim, direct: false, randomize: false, ..real.clone() }, real] {
+        for plan in
+            [TestPlan { engine: Some(Engine::Sim), direct: false, randomize: false, ..real.clone() }, real]
+        {
             let written = shlex_words(&plan.command("ordalia").to_string());
             let written: Vec<&str> = written.iter().skip(1).map(String::as_str).collect();
             assert_eq!(self::plan(&written), plan);

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use ordalia::deterministic::ReplayStopPoint;
-use ordalia_store::plan::{Mode, Seeds, TestPlan};
+use ordalia_store::plan::{Seeds, TestPlan};
 
 use super::{HostArgs, OutputArgs, TargetArgs, TestArgs};
 
@@ -61,7 +61,7 @@ impl RunArgs {
             executable: self.executable.clone(),
             hosts: self.hosts.all(),
             seeds: self.seed.map(Seeds::from).unwrap_or_default(),
-            ..self.target.plan(&self.test, Mode::Real)
+            ..self.target.plan(&self.test)
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use ordalia_store::plan::{Mode, Seeds, Setting, TestPlan};
+use ordalia_store::plan::{Seeds, Setting, TestPlan};
 
 use super::{BatchArgs, HostArgs, OutputArgs, TargetArgs, TestArgs};
 
@@ -56,7 +56,7 @@ impl SearchArgs {
             executable: self.executable.clone(),
             hosts: self.hosts.all(),
             seeds: self.seed.map(Seeds::from).unwrap_or_default(),
-            ..self.target.plan(&self.test, Mode::Real)
+            ..self.target.plan(&self.test)
         }
     }
 }

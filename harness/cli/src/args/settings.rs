@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches};
-use ordalia_store::plan::{Mode, SETTINGS, Setting, TestPlan};
+use ordalia_store::plan::{Engine, SETTINGS, Setting, TestPlan};
 
 /// The settings of a test, apart from its target and its seeds.
 #[derive(Clone, Debug, Default)]
@@ -11,8 +11,8 @@ pub struct TestArgs(TestPlan);
 
 impl TestArgs {
     /// The plan of a test without a target.
-    pub fn plan(&self, mode: Mode) -> TestPlan {
-        TestPlan { mode, ..self.0.clone() }
+    pub fn plan(&self) -> TestPlan {
+        self.0.clone()
     }
 }
 
@@ -154,16 +154,14 @@ fn plan(matches: &ArgMatches, settings: impl Iterator<Item = &'static Setting>) 
     Ok(plan)
 }
 
-/// Adapts the help of a command to the mode of its tests. A flag that the mode cannot honour is hidden but still parsed, so that
+/// Adapts the help of a command to the engine of its tests. A flag that the engine cannot honour is hidden but still parsed, so that
 /// the plan refuses it with the reason.
-pub(super) fn fit_to_mode(command: Command, mode: Mode) -> Command {
+pub(super) fn fit_to_engine(command: Command, engine: Engine) -> Command {
     command.mut_args(|flag| {
         let Some(setting) = Setting::find(flag.get_id().as_str()) else { return flag };
-        let default = match mode {
-            Mode::Real => setting.spec.real_default,
-            Mode::Sim => setting.spec.simulated_default,
-        };
-        flag.help(help(setting, default)).hide(!setting.applies_to(mode))
+        let default =
+            if engine == Engine::Sim { setting.spec.simulated_default } else { setting.spec.real_default };
+        flag.help(help(setting, default)).hide(!setting.applies_to(engine))
     })
 }
 
@@ -188,6 +186,7 @@ mod tests {
             let text = match setting.spec.value_name {
                 None => "true",
                 Some("TIME" | "TIMES") => "7s",
+                Some("ENGINE") => "deterministic",
                 Some("NAME") => "register",
                 Some("NAMES") => "kill,pause",
                 Some("FILE") => file.path().to_str().unwrap(),
@@ -198,8 +197,8 @@ mod tests {
     }
 
     fn plan_with(setting: &Setting, text: &str) -> TestPlan {
-        let mode = setting.spec.only.unwrap_or(Mode::Sim);
-        let mut plan = TestPlan { mode, target: "kv".to_owned(), ..TestPlan::default() };
+        let engine = Some(setting.spec.engines[0]);
+        let mut plan = TestPlan { engine, target: "kv".to_owned(), ..TestPlan::default() };
         setting.set(&mut plan, text).unwrap();
         plan
     }

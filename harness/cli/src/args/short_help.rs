@@ -4,10 +4,10 @@ use clap::Command;
 
 /// The commands that have too many options for one screen, each with its common flags.
 const COMMON_FLAGS: [(&str, &str); 7] = [
-    ("run", "workload nodes time-limit rate faults schedule claim seed replay deterministic bug json"),
-    ("search", "workload nodes faults claim budget jobs deterministic bug junit json"),
+    ("run", "workload nodes time-limit rate faults schedule claim seed replay engine bug json"),
+    ("search", "workload nodes faults claim budget jobs engine bug junit json"),
     ("sim", "workload nodes time-limit faults seeds seed budget fail-fast shrink bug junit json"),
-    ("compare", "workload nodes time-limit concurrency rate faults seeds budget by sim runs json"),
+    ("compare", "workload nodes time-limit concurrency rate faults seeds budget by engine runs json"),
     ("check", "model level checker initial format map check-time html minimal json"),
     ("campaign", "budget jobs real-jobs fail-fast shrink fresh shard on junit json"),
     ("gate", "baseline campaign update accept budget jobs markdown github junit"),

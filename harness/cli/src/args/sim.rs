@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use ordalia_store::plan::{Mode, Seeds, TestPlan, span};
+use ordalia_store::plan::{Engine, Seeds, TestPlan, span};
 
 use super::{BatchArgs, OutputArgs, TargetArgs, TestArgs};
 
@@ -56,11 +56,11 @@ pub struct SimArgs {
 impl SimArgs {
     /// The plan of the tests.
     pub fn plan(&self) -> TestPlan {
-        TestPlan { fail_fast: false, ..self.target.plan(&self.test, Mode::Sim) }
+        TestPlan { engine: Some(Engine::Sim), fail_fast: false, ..self.target.plan(&self.test) }
     }
 
     /// Whether the sweep stops at its first failing seed. The flag is not for a single test, whose history is checked at its end.
     pub fn fails_fast(&self) -> bool {
-        self.test.plan(Mode::Sim).fail_fast
+        self.test.plan().fail_fast
     }
 }

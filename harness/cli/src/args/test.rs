@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use ordalia::Error;
-use ordalia_store::plan::{Mode, TestPlan};
+use ordalia_store::plan::TestPlan;
 
 use super::TestArgs;
 
@@ -25,9 +25,9 @@ pub struct TargetArgs {
 
 impl TargetArgs {
     /// The plan for this target.
-    pub fn plan(&self, test: &TestArgs, mode: Mode) -> TestPlan {
+    pub fn plan(&self, test: &TestArgs) -> TestPlan {
         let Self { target, bugs, options } = self.clone();
-        TestPlan { target, bugs, options, ..test.plan(mode) }
+        TestPlan { target, bugs, options, ..test.plan() }
     }
 
     /// Checks that the target on the command line matches the run being replayed.
@@ -49,7 +49,7 @@ impl TargetArgs {
     /// # Errors
     /// Fails if the plan has other settings.
     pub fn check_alone(&self, plan: &TestPlan) -> Result<(), Error> {
-        let alone = TestPlan { mode: plan.mode, target: plan.target.clone(), ..TestPlan::default() };
+        let alone = TestPlan { engine: plan.engine, target: plan.target.clone(), ..TestPlan::default() };
         // The limits of the checkers may change.
         let without_limits = TestPlan { check_time: None, check_memory: None, ..plan.clone() };
         match without_limits == alone {

@@ -24,6 +24,7 @@ use crate::view::{View, waiting};
 
 /// Runs and compares the sides, or compares stored runs, and prints the result.
 pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
+    args.check_engine()?;
     let outputs = Outputs::new(&args.batch, &args.output);
     if !args.runs.is_empty() {
         let (comparison, directory) = stored(catalog, &args.runs, &outputs.results)?;
@@ -38,7 +39,7 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
         warm_up: args.warm_up,
         environment: args.environment.unwrap_or_default(),
         results: &outputs.results,
-        jobs: limits.jobs_or(if args.sim { None } else { Some(1) }),
+        jobs: limits.jobs_or(if args.plan().is_simulated() { None } else { Some(1) }),
         deadline: limits.deadline(),
         is_sequential: args.seeds.is_none() && limits.deadline().is_some(),
         fresh: limits.fresh && args.batch.is_local(),
@@ -58,7 +59,7 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
     if let (None, Some(on)) = (&assignment, args.batch.on) {
         let define = |shards| sides.definition(shards);
         let submitter = Submitter::new(catalog, &args.batch, &outputs, size, &define);
-        return Submitter { has_job_for_each_cpu: args.sim, ..submitter }.submit(on);
+        return Submitter { has_job_for_each_cpu: args.plan().is_simulated(), ..submitter }.submit(on);
     }
 
     let interrupted = interrupt::flag("comparing the runs so far; run the same command to resume")?;

@@ -105,8 +105,7 @@ fn claims_are_tested_stored_and_listed() {
 #[test]
 fn curves_show_the_counts_of_theory() {
     let directory = results();
-    let command =
-        "compare ricart-agrawala central-mutex --sim --faults none -c 1n -t 3s --seeds 0..1 --by nodes=3,6";
+    let command = "compare ricart-agrawala central-mutex --engine sim --faults none -c 1n -t 3s --seeds 0..1 --by nodes=3,6";
     run_in(directory.path(), &format!("{command} --trade-off wait_p50_ms,messages_per_entry"), 0);
     let latest = directory.path().join("results/comparisons/latest");
     let lines = &json(&latest.join("compare.json"))["curves"][0]["lines"];
@@ -134,8 +133,8 @@ fn what_an_algorithm_cannot_do_is_refused() {
         ("sim gossip --detector swim", "gossip option"),
         ("run gossip -n 100", "at most 99 real processes"),
         ("sim bully --invariant one-token", "one-coordinator"),
-        ("compare bully ring --sim --by threshold=1,2", "--by setting"),
-        ("compare bully ring --sim --by nodes=1,3", "a single node cannot form a ring"),
+        ("compare bully ring --engine sim --by threshold=1,2", "--by setting"),
+        ("compare bully ring --engine sim --by nodes=1,3", "a single node cannot form a ring"),
     ] {
         let output = run(command, 254);
         assert!(output.contains(reason), "{command}: {output}");

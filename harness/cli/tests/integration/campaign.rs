@@ -55,7 +55,7 @@ seeds = [1, 3]
 target = ["raft-kv", "raft-kv --bug ack-before-commit"]
 time-limit = "4s"
 [[include]]
-mode = "real"
+engine = "native"
 target = "raft-kv"
 faults = "none"
 time-limit = "1s"
@@ -214,7 +214,7 @@ fn a_journal_cannot_name_a_directory_outside_of_the_results() {
     drop(journal);
     fs::create_dir(&victim).unwrap();
     let info = r#"{"format":1,"version":"0","binary":"0","command":"","started":"","target":{"name":"t"},"workload":"w","seed":1,
-        "nodes":3,"plan":{"mode":"real","target":"t"},"faults":[],"proxied":true}"#;
+        "nodes":3,"plan":{"target":"t"},"faults":[],"proxied":true}"#;
     fs::write(victim.join("run.json"), info).unwrap();
     let output = campaign(&results, &file, &[]);
     assert_eq!(status(&output), 255, "{}", stderr_of(&output));

@@ -32,14 +32,17 @@ fn wrong_sides_are_reported_before_the_first_run() {
     refused(&["raft-kv", "raft-kv --bug typo"], &["unknown raft-kv bug \"typo\""]);
     refused(&["raft-kv", "raft-kv 'open"], &["unterminated quote"]);
     refused(&["raft-kv", "raft-kv --executable /no/such"], &["/no/such", "no such file"]);
-    refused(&["raft-kv", "zookeeper", "--sim"], &["side \"zookeeper\"", "only runs as real processes"]);
+    refused(
+        &["raft-kv", "zookeeper", "--engine=sim"],
+        &["side \"zookeeper\"", "only runs as real processes"],
+    );
     refused(&["raft-kv", "raft-kv --bug stale-lease", "--seeds", "5..5"], &["did you mean 5..6?"]);
     refused(&["raft-kv", "--runs", "x"], &["--runs"]);
 }
 
 #[test]
 fn sides_without_a_common_fault_or_workload_are_an_error() {
-    let lease = ["raft-kv", "raft-kv --reads lease", "--sim"];
+    let lease = ["raft-kv", "raft-kv --reads lease", "--engine=sim"];
     refused(
         &[&lease[..], &["--faults", "clock"]].concat(),
         &[
@@ -49,7 +52,7 @@ fn sides_without_a_common_fault_or_workload_are_an_error() {
         ],
     );
     refused(
-        &["coordination", "raft-kv", "--sim"],
+        &["coordination", "raft-kv", "--engine=sim"],
         &["raft-kv does not support get requests, which versions requires"],
     );
 }
@@ -65,7 +68,7 @@ fn store(parent: &Path, name: &str, settings: &Value, faults: &Value) -> PathBuf
     fs::create_dir_all(&directory).unwrap();
     let mut info = json!({"format": 1, "version": "0", "binary": "0", "command": format!("ordalia run {name}"),
         "started": "2026-01-02T03:04:05Z", "target": {"name": name}, "workload": "register", "seed": 1, "nodes": 3,
-        "plan": {"mode": "real", "target": name, "concurrency": 1, "time-limit": "10ms"}, "faults": [],
+        "plan": {"target": name, "concurrency": 1, "time-limit": "10ms"}, "faults": [],
         "proxied": false, "heal": {"took_ms": 0}});
     for (key, value) in settings.as_object().unwrap() {
         info[key] = value.clone();
@@ -139,7 +142,7 @@ fn compared_with(side: &str, flags: &[&str]) -> Value {
         "compare",
         "raft-kv",
         side,
-        "--sim",
+        "--engine=sim",
         "-n",
         "3",
         "-t",
@@ -205,7 +208,8 @@ fn the_sides_of_a_simulated_comparison_have_the_same_faults() {
     let results = results();
     let directory = results.path().to_str().unwrap();
     let sides = ["compare", "raft-kv", "raft-kv --reads local", "raft-kv --reads lease"];
-    let how = ["--sim", "--seeds", "0..2", "-n", "3", "-t", "3s", "-r", "100", "--faults", "kill,partition"];
+    let how =
+        ["--engine=sim", "--seeds", "0..2", "-n", "3", "-t", "3s", "-r", "100", "--faults", "kill,partition"];
     let args = [&sides[..], &how, &["--results", directory]].concat();
     let output = ordalia_with(&args);
     let stdout = String::from_utf8_lossy(&output.stdout).into_owned();

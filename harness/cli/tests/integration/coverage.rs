@@ -210,7 +210,7 @@ const THIN: &str = "-w register -n 3 -t 1s -r 10 --faults none";
 
 /// Writes a campaign of such tests, with these further lines at its top.
 fn write_thin_campaign(directory: &Path, seeds: &str, head: &str) {
-    let defaults = "mode = \"sim\"\nworkload = \"register\"\nnodes = 3\ntime-limit = \"1s\"\nrate = 10\nfaults = \"none\"";
+    let defaults = "engine = \"sim\"\nworkload = \"register\"\nnodes = 3\ntime-limit = \"1s\"\nrate = 10\nfaults = \"none\"";
     let text =
         format!("{head}\n[defaults]\n{defaults}\nseeds = \"{seeds}\"\n[matrix]\ntarget = [\"raft-kv\"]\n");
     fs::write(directory.join("thin.toml"), text).unwrap();
@@ -225,7 +225,7 @@ fn thin_batch(command: &str) -> Option<String> {
         "sim" => Some(format!("raft-kv {THIN} --seeds 0..1")),
         "campaign" => Some("thin.toml".to_owned()),
         "gate" => Some("--campaign thin.toml --baseline thin.json --update".to_owned()),
-        "compare" => Some(format!("raft-kv paxos --sim {THIN} --seeds 0..1")),
+        "compare" => Some(format!("raft-kv paxos --engine sim {THIN} --seeds 0..1")),
         "shrink" | "verify" | "bench" => None,
         _ => panic!(
             "`{command}` runs batches, so it must judge them with ordalia_judge::Pool and be listed here"

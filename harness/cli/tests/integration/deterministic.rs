@@ -1,4 +1,4 @@
-//! `--deterministic`: the commands in the deterministic engine.
+//! `--engine deterministic`: the commands in the deterministic engine.
 
 #![cfg(target_arch = "x86_64")]
 
@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use crate::support::{ROOT, expect_in, json, results};
 
 const STALE_READ: &str = "run raft-kv -n 3 --bug stale-read --faults partition:leader --fault-duration 1s --client-timeout 200ms \
-                          -t 3s --seed 1 --deterministic --plain";
+                          -t 3s --seed 1 --engine deterministic --plain";
 
 /// A directory with a copy of the example whose single node answers before it has synced its log.
 fn log_kv() -> TempDir {
@@ -71,7 +71,7 @@ fn a_repeat_stops_at_the_finding_with_a_core_file_of_each_node() {
 #[test]
 fn a_power_loss_takes_unsynced_writes_inside_of_the_engine() {
     let directory = log_kv();
-    let command = "run log-kv.toml --faults power-loss --fault-duration 200ms --failover-time none -t 3s -r 30 --seed 1 --deterministic";
+    let command = "run log-kv.toml --faults power-loss --fault-duration 200ms --failover-time none -t 3s -r 30 --seed 1 --engine deterministic";
     let output = expect_in(directory.path(), command, 1, "acknowledged writes at risk");
     assert!(output.contains("reproduced exactly") && output.contains("also seen natively"), "{output}");
 }
@@ -81,7 +81,7 @@ fn a_power_loss_takes_unsynced_writes_inside_of_the_engine() {
 fn an_ignored_short_write_is_found_inside_of_the_engine() {
     let directory = log_kv();
     let command = "run log-kv.toml -w set --faults disk:short-write --fault-duration 500ms --failover-time none -t 2s -r 30 --seed 1 \
-                   --deterministic";
+                   --engine deterministic";
     expect_in(directory.path(), command, 1, "reproduced exactly");
 }
 
@@ -96,7 +96,7 @@ fn a_thread_stall_at_a_file_lock_exposes_a_race_inside_of_the_engine() {
     fs::write(here.join("server.py"), server.replace("# os.fsync(log.fileno())", racy)).unwrap();
     prepend(here, "import fcntl");
     let command = "run log-kv.toml --faults pause:thread --failover-time none -t 3s -r 200 -c 6 --keys 1 --seed 1 \
-                   --deterministic";
+                   --engine deterministic";
     expect_in(here, command, 1, "reproduced exactly");
 }
 
@@ -105,7 +105,12 @@ fn a_thread_stall_at_a_file_lock_exposes_a_race_inside_of_the_engine() {
 fn a_repeat_names_the_program_that_has_changed() {
     let directory = log_kv();
     let here = directory.path();
-    expect_in(here, "run log-kv.toml --faults none -t 2s -r 30 --seed 1 --deterministic", 0, "run once");
+    expect_in(
+        here,
+        "run log-kv.toml --faults none -t 2s -r 30 --seed 1 --engine deterministic",
+        0,
+        "run once",
+    );
     prepend(here, "# changed");
     expect_in(here, "run --replay results/latest", 0, "server.py has changed");
 }
@@ -117,7 +122,7 @@ fn a_run_that_does_not_repeat_is_unknown_and_names_the_first_difference() {
     let here = directory.path();
     // The existence of a file is an input that has no checksum.
     prepend(here, "import os; print(os.access('marker', os.F_OK), flush=True)");
-    expect_in(here, "run log-kv.toml --faults none -t 2s -r 30 --seed 1 --deterministic", 0, "VALID");
+    expect_in(here, "run log-kv.toml --faults none -t 2s -r 30 --seed 1 --engine deterministic", 0, "VALID");
     fs::write(here.join("marker"), "").unwrap();
     let output = expect_in(here, "run --replay results/latest", 2, "the run was not reproducible");
     assert!(output.contains("(n1, thread") && output.contains("called write"), "{output}");
@@ -132,7 +137,12 @@ fn an_unsupported_call_gives_unknown_and_keeps_the_history() {
         here,
         "import ctypes, threading; threading.Timer(2, lambda: ctypes.CDLL(None).msgget(0, 0)).start()",
     );
-    expect_in(here, "run log-kv.toml --faults none -t 5s -r 30 --seed 1 --deterministic", 2, "uses msgget");
+    expect_in(
+        here,
+        "run log-kv.toml --faults none -t 5s -r 30 --seed 1 --engine deterministic",
+        2,
+        "uses msgget",
+    );
     assert!(latest(here, "history.jsonl").lines().count() > 20);
     let verdict = json(&here.join("results/latest/verdict.json"));
     assert_eq!(Vec::from_iter(verdict["checkers"].as_object().unwrap().keys()), ["coverage", "run"]);
@@ -143,7 +153,7 @@ fn an_unsupported_call_gives_unknown_and_keeps_the_history() {
 fn a_node_that_fails_after_a_refused_call_names_the_call_and_the_engine() {
     let directory = log_kv();
     prepend(directory.path(), "import ctypes; exit(ctypes.CDLL(None).unshare(0))");
-    let command = "run log-kv.toml --faults none -t 1s --seed 1 --deterministic";
+    let command = "run log-kv.toml --faults none -t 1s --seed 1 --engine deterministic";
     expect_in(directory.path(), command, 255, "in the deterministic engine, which rejected unshare");
 }
 
@@ -153,7 +163,7 @@ fn a_node_that_fails_after_a_refused_call_names_the_call_and_the_engine() {
 fn a_search_stops_a_test_that_outlasts_its_budget() {
     let directory = log_kv();
     prepend(directory.path(), "import time\nwhile True: sum(range(10**6)); time.sleep(0)");
-    let command = "search log-kv.toml --failover-time none --budget 1s --jobs 1 --deterministic";
+    let command = "search log-kv.toml --failover-time none --budget 1s --jobs 1 --engine deterministic";
     expect_in(directory.path(), command, 2, "the budget is exhausted");
 }
 
@@ -171,7 +181,12 @@ fn a_token_that_a_node_prints_is_masked_even_if_the_engine_ends_the_run() {
         here,
         "import ctypes, threading; threading.Timer(1, lambda: ctypes.CDLL(None).msgget(0, 0)).start()",
     );
-    expect_in(here, "run log-kv.toml --faults none -t 3s -r 10 --seed 1 --deterministic", 2, "uses msgget");
+    expect_in(
+        here,
+        "run log-kv.toml --faults none -t 3s -r 10 --seed 1 --engine deterministic",
+        2,
+        "uses msgget",
+    );
     for file in ["nodes/n1/log", "trace.jsonl"] {
         assert!(latest(here, file).contains("token: ***"), "{file}");
     }
@@ -185,7 +200,7 @@ fn a_failure_that_only_the_engine_has_is_unknown() {
         directory.path(),
         "import os, threading; 'ORDALIA_GUEST_HOST' in os.environ and threading.Timer(0.5, os.abort).start()",
     );
-    let command = "run log-kv.toml --faults none -t 1s -r 50 --liveness 5s --seed 1 --deterministic";
+    let command = "run log-kv.toml --faults none -t 1s -r 50 --liveness 5s --seed 1 --engine deterministic";
     expect_in(directory.path(), command, 2, "but no native run did");
 }
 
@@ -197,7 +212,12 @@ fn kill(id: u64, at_ms: u64) -> Value {
 fn beginning(here: &Path, faults: &[Value]) -> Vec<Value> {
     let schedule = json!({"version": 1, "nodes": 3, "faults": faults});
     fs::write(here.join("faults.json"), schedule.to_string()).unwrap();
-    expect_in(here, "run raft-kv --schedule faults.json -t 4s -r 50 --seed 1 --deterministic", 0, "VALID");
+    expect_in(
+        here,
+        "run raft-kv --schedule faults.json -t 4s -r 50 --seed 1 --engine deterministic",
+        0,
+        "VALID",
+    );
     let history = latest(here, "history.jsonl");
     let events = history.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     Vec::from_iter(events.take_while(|event| event["time"].as_u64().unwrap() < 2_900_000_000))
@@ -235,7 +255,7 @@ fn traced_events(line: &str) -> Vec<String> {
     prepend(directory.path(), line);
     expect_in(
         directory.path(),
-        "run log-kv.toml --faults none -t 2s -r 20 --seed 1 --deterministic",
+        "run log-kv.toml --faults none -t 2s -r 20 --seed 1 --engine deterministic",
         0,
         "VALID",
     );
@@ -271,7 +291,8 @@ fn the_trace_has_the_sometimes_assertions_that_have_passed() {
 fn failing_fast_does_not_change_a_valid_run() {
     let directory = results();
     let history = |flag| {
-        let command = format!("run raft-kv -n 3 --faults none -r 50 -t 2s --seed 1 --deterministic {flag}");
+        let command =
+            format!("run raft-kv -n 3 --faults none -r 50 -t 2s --seed 1 --engine deterministic {flag}");
         expect_in(directory.path(), &command, 0, "VALID");
         latest(directory.path(), "history.jsonl")
     };
@@ -288,7 +309,7 @@ fn a_finding_that_a_withheld_variable_causes_is_unknown() {
         "import os, sys\nif 'KEEP_LOG' not in os.environ: open(sys.argv[2] + '/log', 'w')",
     );
     let words = "run log-kv.toml --faults kill --fault-duration 200ms --failover-time none --preload none -t 3s -r 30 \
-                 --seed 1 --deterministic";
+                 --seed 1 --engine deterministic";
     let mut command = crate::support::ordalia();
     let output =
         command.args(words.split(' ')).env("KEEP_LOG", "1").current_dir(&directory).output().unwrap();

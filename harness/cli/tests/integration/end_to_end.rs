@@ -25,7 +25,7 @@ const KILL_ALL: &str = r#"[
 /// A campaign with one real run.
 const CAMPAIGN: &str = r#"
 [[include]]
-mode = "real"
+engine = "native"
 target = "raft-kv"
 nodes = 3
 rate = 100

@@ -26,7 +26,7 @@ fn store(directory: &Path, operations: &[Option<u64>]) {
     }
     let info = json!({"format": 1, "version": "0", "binary": "0", "command": "ordalia run", "started": "2026-01-02T03:04:05Z",
         "target": {"name": "raft-kv"}, "workload": "register", "seed": 1, "nodes": 3,
-        "plan": {"mode": "real", "target": "raft-kv", "concurrency": 1, "time-limit": "1ms"}, "faults": [], "proxied": false,
+        "plan": {"target": "raft-kv", "concurrency": 1, "time-limit": "1ms"}, "faults": [], "proxied": false,
         "heal": {"took_ms": 0}});
     fs::write(directory.join("history.jsonl"), lines).unwrap();
     fs::write(directory.join("run.json"), info.to_string()).unwrap();

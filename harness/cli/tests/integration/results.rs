@@ -26,7 +26,7 @@ fn store(results: &Path, test: &str, directory: &str, verdict: Option<&str>) -> 
     let info = format!(
         r#"{{"format":1,"version":"0.1.0","binary":"x","command":"ordalia run {target} --seed {seed}","started":"2026-01-02T03:04:05Z",
         "target":{{"name":"{target}"}},"workload":"{workload}","seed":{seed},"nodes":3,
-        "plan":{{"mode":"real","target":"{target}","concurrency":3,"time-limit":"1s"}},"faults":[],"proxied":true}}"#
+        "plan":{{"target":"{target}","concurrency":3,"time-limit":"1s"}},"faults":[],"proxied":true}}"#
     );
     fs::write(root.join("run.json"), info).unwrap();
     fs::write(root.join("history.jsonl"), "").unwrap();

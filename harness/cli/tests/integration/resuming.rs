@@ -116,7 +116,7 @@ fn a_campaign_resumes() {
 #[nightly]
 #[test]
 fn a_comparison_resumes() {
-    let command = "compare raft-kv 'raft-kv --reads lease' --sim --seeds 0..30 -t 2s -r 50 --json";
+    let command = "compare raft-kv 'raft-kv --reads lease' --engine sim --seeds 0..30 -t 2s -r 50 --json";
     assert_resumes(command, &["/sides", "/rows"]);
 }
 

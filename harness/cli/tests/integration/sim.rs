@@ -1,4 +1,4 @@
-//! `ordalia sim`, `bench bugs` and `bench --sim`.
+//! `ordalia sim`, `bench bugs` and `bench --engine sim`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -90,7 +90,7 @@ fn all_commands_report_an_impossible_number_of_nodes() {
         &["sim", "sensor-barrier", "--schedule", &schedule],
         &["sim", "sensor-barrier", "--ensemble", "9"],
         &["run", "sensor-barrier", "-n", "2"],
-        &["compare", "sensor-barrier", "sensor-barrier --ensemble 1", "-n", "3", "--sim"],
+        &["compare", "sensor-barrier", "sensor-barrier --ensemble 1", "-n", "3", "--engine=sim"],
         &["campaign", &campaign],
     ];
     for args in cases {

@@ -21,7 +21,10 @@ fn an_external_crate_can_use_all_commands() {
         "the planted bug is found"
     );
     let bug = "ids --bug forgets-starts";
-    assert_eq!(status(&["compare", "ids", bug, "--sim", "--seeds", "0..5", "--faults", "kill"]), Some(1));
+    assert_eq!(
+        status(&["compare", "ids", bug, "--engine=sim", "--seeds", "0..5", "--faults", "kill"]),
+        Some(1)
+    );
     let found =
         run(&["sim", "--bug", "forgets-starts", "--seeds", "0..20", "--fail-fast", "--faults", "kill"]);
     assert_eq!(found.status.code(), Some(1));

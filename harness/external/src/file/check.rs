@@ -138,7 +138,7 @@ impl Check<'_> {
                 || OF_NODE.contains(&name.as_str())
                 || self.file.lists.contains_key(name)
                 || name == "network"
-                || name == "engine" && self.file.compose.is_some()
+                || name == "container-engine" && self.file.compose.is_some()
                 || name == "version" && self.file.reads_versions();
             self.demand(is_name(name), &["options", name], NAME)?;
             self.demand(

@@ -108,12 +108,16 @@ impl External {
         let site = site::from_description(&file, &common, plan)?;
         let has_restart_policy = matches!(&site, Site::Containers(project) if project.restarts_nodes());
         let has_watchdog = file.watchdog.unwrap_or(has_restart_policy);
-        let (transport, note) = match network::choose(&file, &site, NETWORK.text(given), plan.deterministic)?
-        {
-            network::Links::Controlled(transport) => (Some(transport), None),
-            network::Links::OfClients => (Some(Transport::Streams), Some(network::CLIENT_LINKS.to_owned())),
-            network::Links::Direct(why) => (None, Some(format!("link faults are unavailable because {why}"))),
-        };
+        let (transport, note) =
+            match network::choose(&file, &site, NETWORK.text(given), plan.is_deterministic())? {
+                network::Links::Controlled(transport) => (Some(transport), None),
+                network::Links::OfClients => {
+                    (Some(Transport::Streams), Some(network::CLIENT_LINKS.to_owned()))
+                }
+                network::Links::Direct(why) => {
+                    (None, Some(format!("link faults are unavailable because {why}")))
+                }
+            };
         let name = system.info.name.clone();
         let options = given.clone();
         let mut faults = faults::kinds(&file, transport);
@@ -164,7 +168,7 @@ impl External {
             hub: OnceLock::new(),
             spellings: Arc::default(),
             has_seen_term: AtomicBool::new(false),
-            is_deterministic: plan.deterministic,
+            is_deterministic: plan.is_deterministic(),
             concurrent_nodes: Mutex::default(),
             _unpacked: unpacked,
         })

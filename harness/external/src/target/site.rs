@@ -18,7 +18,7 @@ use crate::template::{Values, render};
 
 /// The option of every description with containers.
 pub(crate) const ENGINE: OptionInfo = OptionInfo::one_of(
-    "engine",
+    "container-engine",
     &["auto", "docker", "podman"],
     "the container engine to use; auto selects Docker if it is available",
 );

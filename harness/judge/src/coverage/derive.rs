@@ -296,7 +296,7 @@ fn add_optional(info: &RunInfo, entries: &mut Vec<CoverageEntry>) {
     for (effect, name) in COMMON_EFFECTS {
         let is_relevant = match effect {
             // Native threads overtake each other without help.
-            FaultEffect::StallsThreads => info.plan.deterministic,
+            FaultEffect::StallsThreads => info.plan.is_deterministic(),
             FaultEffect::InterruptsStep => info.target_file.is_some(),
             _ => info.nodes > 1 || !FaultEffect::OF_LINKS.contains(&effect),
         };

@@ -15,7 +15,7 @@ use ordalia_store::record::{CrossCheck, ReplayOutcome, RunInfo};
 pub(super) fn judge_engine(info: &RunInfo) -> Option<Judgement> {
     let determinism = info.determinism.as_ref()?;
     let mut judgement = Judgement::new(Verdict::Valid);
-    let advice = "this does not indicate a problem with the system; test it without --deterministic";
+    let advice = "this does not indicate a problem with the system; test it without --engine deterministic";
     match (&determinism.failure, &determinism.repetition) {
         (Some(why), _) => judgement.unknown("engine-failed", format!("{why}; {advice}")),
         (None, Some(ReplayOutcome::Differs(why))) => {

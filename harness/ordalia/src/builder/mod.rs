@@ -112,7 +112,7 @@ impl<Engine> Test<Engine> {
 
     /// Modifies the [`TestPlan`] directly, as in `plan(|plan| plan.rate = Some(Rate(Some(100.0))))`.
     ///
-    /// The plan's `mode` and `seeds` fields are ignored.
+    /// The plan's `seeds` field is ignored.
     pub fn plan(mut self, change: impl FnOnce(&mut TestPlan)) -> Self {
         change(&mut self.plan);
         self

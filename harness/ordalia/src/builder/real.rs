@@ -13,7 +13,6 @@ use ordalia_host::{HostError, HostSettings};
 use ordalia_judge::{CoveragePool, RunVerdict};
 use ordalia_node::Node;
 use ordalia_runner::{NoopObserver, PANICKED};
-use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::RunDirectory;
 use tokio::sync::watch;
 
@@ -129,7 +128,7 @@ impl Test<RealProcessEngine> {
         let (_sender, never) = watch::channel(false);
         let mut pool = CoveragePool::default();
         for seed in self.chosen_seeds()? {
-            let plan = TestPlan { mode: Mode::Real, ..self.plan.with_seed(seed) };
+            let plan = self.plan.with_seed(seed);
             let command = self.reproduce_command(seed);
             let test = match RealTest::new(&self.catalog, &plan, &results)?.calibrated(
                 &self.catalog,

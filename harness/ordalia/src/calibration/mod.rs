@@ -31,7 +31,7 @@ use ordalia_judge::{RunVerdict, STORE_FULL};
 use ordalia_nemesis::{FaultSelection, Schedule};
 use ordalia_runner::placement::Site;
 use ordalia_runner::{ControllerLog, Observer, lock};
-use ordalia_store::plan::{FailoverExpectation, Mode, PreloadSize, Rate, TestPlan, span};
+use ordalia_store::plan::{FailoverExpectation, PreloadSize, Rate, TestPlan, span};
 use ordalia_store::record::{ExitReason, RunDirectory, RunInfo, last_lines};
 use tokio::sync::watch;
 
@@ -368,7 +368,7 @@ impl RealTest {
             ["write", "read"].iter().all(|request| workload.requires.iter().any(|own| own == request));
         let takes_preload = stores_values && !matches!(self.target().info().site, Site::Running(_));
         Ok(TestPlan {
-            mode: Mode::Real,
+            engine: given.engine,
             target: given.target,
             options: given.options,
             hosts: given.hosts,
@@ -388,7 +388,6 @@ impl RealTest {
             preload: given.preload.or(takes_preload.then_some(PRELOAD)),
             direct: given.direct,
             beyond_assumptions: given.beyond_assumptions,
-            deterministic: given.deterministic,
             ..TestPlan::default()
         })
     }

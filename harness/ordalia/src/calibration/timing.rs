@@ -113,7 +113,7 @@ pub(super) fn read(run: &RunDirectory) -> Result<Measured, Error> {
     let rate = rate_of(&answers_ns);
 
     // In the deterministic engine, computing takes no time. So a node that refuses a request there is not overloaded, but does not serve.
-    let handled_rate = if info.plan.deterministic { rate + rate_of(&refusals_ns) } else { rate };
+    let handled_rate = if info.plan.is_deterministic() { rate + rate_of(&refusals_ns) } else { rate };
     let is_saturated = info.rate().is_none_or(|offered| handled_rate < SUSTAINED_SHARE * offered);
 
     let mut measured = from_faults(&info, &schedule, &records, &history);

@@ -13,7 +13,7 @@ use ordalia_judge::RunVerdict;
 use ordalia_node::{Assertions, BoxError};
 use ordalia_runner::Observer;
 use ordalia_store::metrics::{Metrics, metrics_of};
-use ordalia_store::plan::{Mode, TestPlan, span};
+use ordalia_store::plan::{Engine, TestPlan, span};
 use ordalia_store::record::{
     ConfinedPath, DirectoryLock, DiskFull, RunDirectory, RunInfo, inside, write_json,
 };
@@ -285,9 +285,10 @@ impl ordalia_campaign::JobExecutor for LocalExecutor<'_> {
             recording(&directory);
             *seen.lock().unwrap_or_else(PoisonError::into_inner) = Some(directory);
         };
-        let result = match cell.plan.mode {
-            Mode::Sim => self.run_simulated(cell, job.seed, &on_directory).map(Some),
-            Mode::Real => self.run_real(cell, job.seed, &on_directory),
+        let result = if cell.plan.is_simulated() {
+            self.run_simulated(cell, job.seed, &on_directory).map(Some)
+        } else {
+            self.run_real(cell, job.seed, &on_directory)
         };
         let wall_ms = span::in_ms(started.elapsed());
         let seen = || seen.lock().unwrap_or_else(PoisonError::into_inner).clone();
@@ -304,10 +305,12 @@ impl ordalia_campaign::JobExecutor for LocalExecutor<'_> {
 
     fn repeat(&self, cell: &Cell, job: Job) -> String {
         let plan = self.plan(cell, job.seed);
-        let command = match plan.mode {
-            Mode::Sim => SimTests::with_all_workloads(self.campaign.catalog, &plan)
+        let command = match plan.engine() {
+            Engine::Sim => SimTests::with_all_workloads(self.campaign.catalog, &plan)
                 .map(|tests| tests.test(job.seed).command),
-            Mode::Real => self.real_test(&plan).map(|test| Some(test.settings().command.clone())),
+            Engine::Native | Engine::Deterministic => {
+                self.real_test(&plan).map(|test| Some(test.settings().command.clone()))
+            }
         };
         command.ok().flatten().unwrap_or_default()
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use ordalia_store::plan::{Mode, PlanError, TestPlan};
+use ordalia_store::plan::{Engine, PlanError, TestPlan};
 
 use crate::Catalog;
 use crate::Error;
@@ -17,10 +17,10 @@ impl ordalia_campaign::PlanCatalog for Catalog {
 
     fn check(&self, plan: &TestPlan) -> Result<(), PlanError> {
         let checked = if plan.seeds.open_start().is_some() { 1 } else { usize::MAX };
-        let outcome = match plan.mode {
-            Mode::Sim => SimTests::new(self, plan).map(|_| ()),
+        let outcome = match plan.engine() {
+            Engine::Sim => SimTests::new(self, plan).map(|_| ()),
             // Each seed has its own fault schedule, and none of these may be empty.
-            Mode::Real => plan.seeds.iter().take(checked).try_for_each(|seed| {
+            Engine::Native | Engine::Deterministic => plan.seeds.iter().take(checked).try_for_each(|seed| {
                 RealTest::new(self, &plan.with_seed(seed), Path::new("results")).map(|_| ())
             }),
         };
@@ -42,7 +42,7 @@ impl ordalia_campaign::PlanCatalog for Catalog {
         if let Ok(target) = self.find_target(&plan.target) {
             names.extend((target.topology.invariants)().iter().map(|invariant| invariant.name.to_owned()));
         }
-        if plan.mode == Mode::Real
+        if !plan.is_simulated()
             && let Ok(test) = RealTest::new(self, plan, Path::new("results"))
         {
             names.extend(test.target().info().programs.checkers.into_keys());

@@ -16,7 +16,7 @@ use ordalia_campaign::{
     read_plan, read_schedulers,
 };
 use ordalia_history::verdict::text::many;
-use ordalia_store::plan::{Mode, TestPlan};
+use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{ConfinedPath, DirectoryLock, Fingerprint};
 pub use shards::{MergedCampaign, merge};
 use tokio::sync::watch;
@@ -47,7 +47,7 @@ pub fn schedulers(catalog: &Catalog, file: &Path) -> Result<SchedulerSettings, E
 /// # Errors
 /// Fails if the cell's target cannot be loaded.
 pub fn declarations(catalog: &Catalog, cell: &Cell) -> Result<Declarations, Error> {
-    if cell.plan.mode == Mode::Sim {
+    if cell.plan.is_simulated() {
         return Ok(Declarations::default());
     }
     let entry = catalog.startable_with(&cell.plan.target, &cell.plan.options)?;
@@ -142,7 +142,7 @@ impl Campaign<'_> {
     ) -> (BTreeMap<String, TestPlan>, BTreeMap<String, InvalidCalibration>) {
         let executor = LocalExecutor::new(self, observer, interrupted.clone());
         let mut invalid = BTreeMap::<String, InvalidCalibration>::new();
-        for cell in self.plan.cells.iter().filter(|cell| cell.plan.mode == Mode::Real) {
+        for cell in self.plan.cells.iter().filter(|cell| !cell.plan.is_simulated()) {
             let seed = cell.plan.seeds.get(0).unwrap_or_default();
             let Err(failure) = executor.calibrated_test(cell, seed) else { continue };
             observer.note(&format!("{}: {failure}", cell.name));

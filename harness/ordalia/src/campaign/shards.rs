@@ -12,7 +12,6 @@ use ordalia_campaign::{
 };
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
-use ordalia_store::plan::Mode;
 use ordalia_store::record::{ConfinedPath, DirectoryLock, RunDirectory, time_stamp};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
@@ -259,7 +258,7 @@ fn import_runs(
     let mut kept: BTreeMap<usize, u32> = BTreeMap::new();
     for (attempt, row) in &mut merged.tests {
         let Some(run) = row.directory.take() else { continue };
-        let is_simulated = plan.cell(row.job).is_some_and(|cell| cell.plan.mode == Mode::Sim);
+        let is_simulated = plan.cell(row.job).is_some_and(|cell| cell.plan.is_simulated());
         let count = kept.entry(row.job.cell).or_default();
         if is_simulated && *count == KEPT_PER_CELL {
             continue;

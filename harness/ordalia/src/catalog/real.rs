@@ -9,7 +9,7 @@ use ordalia_host::HostSettings;
 use ordalia_node::{BugInfo, Node, OptionInfo};
 use ordalia_runner::BuiltInTarget;
 use ordalia_runner::target::{BackingStoreFactory, CustomTransport, System, Target, TargetError};
-use ordalia_store::plan::{Mode, TestPlan};
+use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{Fingerprint, TargetSettings};
 
 use super::{Catalog, RunnableTarget, TargetEntry, unknown};
@@ -257,7 +257,7 @@ impl Catalog {
         let mut fingerprint = plan_fingerprint(plans.clone());
         let mut targets = BTreeSet::new();
         for plan in plans {
-            if plan.mode == Mode::Sim || !targets.insert((&plan.target, &plan.options, &plan.hosts)) {
+            if plan.is_simulated() || !targets.insert((&plan.target, &plan.options, &plan.hosts)) {
                 continue;
             }
             match self.startable_with(&plan.target, &plan.options) {

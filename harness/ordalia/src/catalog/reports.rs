@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use ordalia_report::{ReportError, Reporter};
-use ordalia_store::plan::{Command, Mode, TestPlan};
+use ordalia_store::plan::{Command, Engine, TestPlan};
 use ordalia_store::record::{RunDirectory, ShrinkExperiment, read_json};
 
 use super::Catalog;
@@ -88,7 +88,7 @@ impl Catalog {
             target, options, bugs, workload, claim, schedule, time_limit, beyond_assumptions, ..
         } = real;
         let plan = TestPlan {
-            mode: Mode::Sim,
+            engine: Some(Engine::Sim),
             target,
             options,
             bugs,

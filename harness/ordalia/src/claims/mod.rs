@@ -15,7 +15,7 @@ pub use markdown::markdown;
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{count, many};
 use ordalia_node::Claim;
-use ordalia_store::plan::{Mode, TestPlan};
+use ordalia_store::plan::{Engine, TestPlan};
 use ordalia_store::record::{ConfinedPath, read_json, write_json};
 use serde::{Deserialize, Serialize};
 pub use testing::campaign;
@@ -114,7 +114,7 @@ impl TargetClaim {
     /// The simulated tests of the claim with these options.
     fn plan(&self, options: &str) -> Result<TestPlan, Error> {
         let plan = TestPlan {
-            mode: Mode::Sim,
+            engine: Some(Engine::Sim),
             workload: self.claim.workload.map(str::to_owned),
             ..TestPlan::default()
         };

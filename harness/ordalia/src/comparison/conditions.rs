@@ -4,7 +4,7 @@
 //! target.
 
 use ordalia_nemesis::Schedule;
-use ordalia_store::plan::{Mode, PreloadSize, SETTINGS, TestPlan};
+use ordalia_store::plan::{Engine, PreloadSize, SETTINGS, TestPlan};
 use ordalia_store::record::{UNOPTIMISED_NOTE, is_optimised};
 
 use super::faults::{self, SideFaults};
@@ -82,7 +82,7 @@ impl Conditions {
         }
 
         let mut timed = merged.or_defaults(&slowest(&declared));
-        if is_sampled && timed.mode == Mode::Sim {
+        if is_sampled && timed.is_simulated() {
             // The simulator fits its samples into any time limit, so the default faults need not fit.
             timed.faults = Some("none".to_owned());
         }
@@ -99,9 +99,9 @@ impl Conditions {
         if is_sampled {
             plan.faults = None;
             plan.fault_interval = merged.fault_interval;
-            source = match plan.mode {
-                Mode::Real => FaultSource::Randomized,
-                Mode::Sim => FaultSource::Simulator(Box::new(
+            source = match plan.engine() {
+                Engine::Native | Engine::Deterministic => FaultSource::Randomized,
+                Engine::Sim => FaultSource::Simulator(Box::new(
                     simulated_tests(catalog, sides, &plan)?.within(&cluster.scope),
                 )),
             };
@@ -128,7 +128,7 @@ impl Conditions {
 /// Whether each seed samples the faults that the plan leaves open. The simulator's samples rely on one target's groups,
 /// triggers and assumptions, so they could exceed what another target tolerates.
 fn samples_faults(plan: &TestPlan, sides: &[Side], clusters: &[Cluster], notes: &mut Vec<String>) -> bool {
-    if plan.mode == Mode::Real {
+    if !plan.is_simulated() {
         return plan.randomize;
     }
     let target = sides[0].plan(plan).target;
@@ -231,7 +231,7 @@ fn align_loads(plan: &mut TestPlan, clusters: &[Cluster], notes: &mut Vec<String
 /// Returns what a reader must know in order to interpret the results.
 fn caveats(plan: &TestPlan, clusters: &[Cluster]) -> Vec<String> {
     let mut notes = Vec::new();
-    if plan.deterministic {
+    if plan.is_deterministic() {
         notes.push(
             "all times are virtual and computation is instantaneous, so latency and throughput do \
              not reflect real performance"
@@ -255,7 +255,7 @@ fn caveats(plan: &TestPlan, clusters: &[Cluster]) -> Vec<String> {
                 .to_owned(),
         );
     }
-    if plan.mode == Mode::Real && !is_optimised() {
+    if !plan.is_simulated() && !is_optimised() {
         notes.push(format!("Latency and throughput were {UNOPTIMISED_NOTE}."));
     }
     notes

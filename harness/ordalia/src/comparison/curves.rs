@@ -9,7 +9,7 @@ use ordalia_judge::{Coverage, CoveragePool};
 use ordalia_runner::Observer;
 use ordalia_store::metrics::comparison::ComparisonInput;
 use ordalia_store::metrics::curves::{CurveRun, MetricCurves, TheoreticalCurve};
-use ordalia_store::plan::{Mode, unknown};
+use ordalia_store::plan::unknown;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
@@ -61,7 +61,7 @@ impl ComparisonRequest<'_> {
         let seeds = self.plan.seeds.range().unwrap_or_default();
         for (step, &value) in steps.iter().zip(&by.values) {
             observer.note(&format!("{} {value}", by.setting));
-            if self.plan.mode == Mode::Sim {
+            if self.plan.is_simulated() {
                 self.add_simulated(step, &directory, &mut progress, interrupted, &mut measured)?;
             } else {
                 let runs =
@@ -126,7 +126,7 @@ impl ComparisonRequest<'_> {
             made: ordalia_store::record::time_text(),
             command: command.to_string(),
             workload: steps.iter().find_map(|step| step.conditions.plan.workload.clone()).unwrap_or_default(),
-            simulated: self.plan.mode == Mode::Sim,
+            simulated: self.plan.is_simulated(),
             setting: by.setting.clone(),
             values: by.values.clone(),
             sides: sides.iter().map(|side| side.name.clone()).collect(),

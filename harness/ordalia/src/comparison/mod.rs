@@ -30,7 +30,7 @@ use ordalia_nemesis::Schedule;
 use ordalia_runner::Observer;
 use ordalia_store::metrics::comparison::{Comparison, ComparisonInput, IncomparableRunsError, compare};
 use ordalia_store::metrics::metrics_of;
-use ordalia_store::plan::{Command, Mode, span};
+use ordalia_store::plan::{Command, span};
 use ordalia_store::record::{RunDirectory, RunInfo, read_json};
 pub use request::ComparisonRequest;
 use seeds::Step;
@@ -82,7 +82,7 @@ impl ComparisonRequest<'_> {
         observer: Option<&dyn Observer>,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<(), Error> {
-        if self.plan.mode == Mode::Sim {
+        if self.plan.is_simulated() {
             return Ok(());
         }
         let (sides, notes) = side::sides(self, 1)?;
@@ -173,8 +173,7 @@ impl ComparisonRequest<'_> {
         command.flag("--seeds", format!("{}..{}", seeds.start, seeds.end));
         self.plan.write_settings(&mut command);
         command.flag_if("--warm-up", self.warm_up.map(span::text));
-        if self.plan.mode == Mode::Sim {
-            command.word("--sim");
+        if self.plan.is_simulated() {
             let is_default = self.environment == SimEnvironment::default();
             command.flag_if("--environment", (!is_default).then_some(self.environment));
         }

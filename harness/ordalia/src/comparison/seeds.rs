@@ -9,7 +9,7 @@ use ordalia_campaign::{Checkpoint, pool};
 use ordalia_history::verdict::text::many;
 use ordalia_runner::Observer;
 use ordalia_store::metrics::comparison::{ComparisonInput, MetricUnit, compare};
-use ordalia_store::plan::{Mode, TestPlan};
+use ordalia_store::plan::{Engine, TestPlan};
 use ordalia_store::record::RunDirectory;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -209,11 +209,13 @@ impl ComparisonRequest<'_> {
                 self.plan.seeds.len().max(position + 1),
                 side.name
             ));
-            runs.push(match self.plan.mode {
-                Mode::Sim => {
+            runs.push(match self.plan.engine() {
+                Engine::Sim => {
                     self.store(&self.simulated_test(side, &sides[0], conditions, seed, &schedule)?)?
                 }
-                Mode::Real => self.real(side, conditions, seed, &schedule_file, observer, interrupted)?,
+                Engine::Native | Engine::Deterministic => {
+                    self.real(side, conditions, seed, &schedule_file, observer, interrupted)?
+                }
             });
             if *interrupted.borrow() {
                 return Ok(None);

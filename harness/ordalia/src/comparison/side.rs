@@ -1,7 +1,7 @@
 //! The sides of a comparison.
 
 use ordalia_node::TheoreticalCost;
-use ordalia_store::plan::{Mode, TestPlan};
+use ordalia_store::plan::{Engine, TestPlan};
 
 use super::ComparisonRequest;
 use crate::Catalog;
@@ -40,7 +40,7 @@ impl Side {
         };
         let entry = resolve(catalog, &alone).map_err(about)?.0;
         let name = plan.target_words();
-        if plan.mode == Mode::Sim {
+        if plan.is_simulated() {
             return Ok(Ok(Self { name, note: None, own: plan, entry }));
         }
         match entry.make(&entry.with_defaults(plan.clone())) {
@@ -62,8 +62,8 @@ impl Side {
     /// Describes the side's cluster under the common plan.
     pub(super) fn cluster(&self, common: &TestPlan, nodes: u16) -> Result<Cluster, Error> {
         let plan = self.plan(common);
-        Ok(match (plan.mode, &self.entry) {
-            (Mode::Sim, RunnableTarget::Own(own)) => Cluster::simulated(own, nodes, &plan),
+        Ok(match (plan.engine(), &self.entry) {
+            (Engine::Sim, RunnableTarget::Own(own)) => Cluster::simulated(own, nodes, &plan),
             (_, entry) => Cluster::real(entry.make(&plan)?.as_ref(), nodes, entry.nodes(), &plan),
         })
     }
@@ -99,7 +99,7 @@ pub fn sides(requested: &ComparisonRequest<'_>, min_sides: usize) -> Result<(Vec
             Err(why) => notes.push(format!("{text} was skipped: {why}")),
         }
     }
-    if requested.plan.mode == Mode::Sim {
+    if requested.plan.is_simulated() {
         notes.push(requested.environment.note());
     }
     match sides.len() < min_sides {

@@ -122,7 +122,7 @@ fn with_engine_hint(failure: &Error, refused_calls: &[String]) -> Error {
         format!(", which rejected {}", refused_calls.join(", "))
     };
     let text = format!(
-        "{failure}\nthis happened in the deterministic engine{refused}; try the test without --deterministic"
+        "{failure}\nthis happened in the deterministic engine{refused}; try the test without --engine deterministic"
     );
     if matches!(failure, Error::Usage(_)) { Error::usage(text) } else { anyhow::Error::msg(text).into() }
 }

@@ -77,7 +77,7 @@ impl OriginalRun {
     pub fn open(directory: &Path, plan: &TestPlan) -> Result<Option<Self>, Error> {
         let run = RunDirectory::open(directory)?;
         let info = info_of(&run)?;
-        if plan.seeds != info.seed.into() {
+        if !plan.is_deterministic() || plan.seeds != info.seed.into() {
             return Ok(None);
         }
         let Some(determinism) = info.determinism else {

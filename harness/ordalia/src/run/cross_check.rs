@@ -9,6 +9,7 @@ use std::sync::Mutex;
 use ordalia_history::verdict::text::one_line;
 use ordalia_history::verdict::{TestVerdict, Verdict};
 use ordalia_runner::{NoopObserver, Observer, TestSettings, lock};
+use ordalia_store::plan::Engine;
 use ordalia_store::record::{CrossCheck, DiskFull, RunDirectory, RunInfo};
 use tokio::sync::watch;
 
@@ -100,8 +101,8 @@ impl Trials<'_> {
     }
 
     fn run_natively(&self, mut settings: TestSettings) -> Result<Verdict, Error> {
-        settings.plan.deterministic = false;
-        settings.command = settings.command.replace(" --deterministic", "");
+        settings.plan.engine = Some(Engine::Native);
+        settings.command = settings.command.replace(" --engine deterministic", "");
         let _turn = lock(&NATIVE_RUN);
         self.run(settings, &[])
     }

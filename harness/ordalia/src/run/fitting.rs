@@ -10,7 +10,7 @@ use ordalia_nemesis::{
     ClusterUnderTest, FaultSelection, GuaranteedFaults, PossibleLeader, Schedule, needed_ms,
 };
 use ordalia_node::NodeGroup;
-use ordalia_store::plan::{Mode, Rate, TestPlan, ValueSize, span};
+use ordalia_store::plan::{Rate, TestPlan, ValueSize, span};
 
 use crate::Error;
 use crate::script::Script;
@@ -79,7 +79,7 @@ pub(crate) fn is_replicated(groups: &[NodeGroup], is_external: bool) -> bool {
 pub(crate) fn timed_selection(selection: FaultSelection, plan: &TestPlan) -> FaultSelection {
     let timing = plan.system_timing();
     // The tests of a search are short, and a quick built-in target has most of the full agenda by chance.
-    let agenda = if plan.mode == Mode::Sim {
+    let agenda = if plan.is_simulated() {
         GuaranteedFaults::Required
     } else if plan.randomize || timing.is_none() {
         GuaranteedFaults::Brief
@@ -283,7 +283,7 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
     if plan.preload.is_some_and(|preload| preload.0 > 0) && !has_own_judges {
         plan.value_size.get_or_insert(VALUE_SIZE);
     }
-    if plan.deterministic && given.rate.is_none() {
+    if plan.is_deterministic() && given.rate.is_none() {
         let limit = deterministic_rate_limit(plan);
         plan.rate = Some(Rate(Some(plan.real_rate().0.unwrap_or(f64::MAX).min(limit))));
     }
@@ -388,10 +388,12 @@ fn whole_seconds(duration: Duration) -> Duration {
 
 #[cfg(test)]
 mod tests {
+    use ordalia_store::plan::Engine;
+
     use super::*;
 
     fn slow_system(settings: &[(&str, &str)]) -> TestPlan {
-        let mut plan = TestPlan { mode: Mode::Real, nodes: Some(3), ..TestPlan::default() };
+        let mut plan = TestPlan { nodes: Some(3), ..TestPlan::default() };
         let timing = [("failover-time", "20s"), ("recovery-time", "10s"), ("sustained-rate", "90")];
         for (name, value) in timing.iter().chain(settings) {
             plan.set(name, value).unwrap();
@@ -417,7 +419,8 @@ mod tests {
 
     #[test]
     fn a_long_time_limit_lowers_the_rate_in_the_engine_only_after_the_calibration() {
-        let calibrated = TestPlan { deterministic: true, ..slow_system(&[("time-limit", "30m")]) };
+        let calibrated =
+            TestPlan { engine: Some(Engine::Deterministic), ..slow_system(&[("time-limit", "30m")]) };
         let uncalibrated = TestPlan { failover_time: None, ..calibrated.clone() };
         assert_eq!([&uncalibrated, &calibrated].map(deterministic_rate_limit), [100.0, 20.0]);
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use ordalia_nemesis::{ClusterUnderTest, FaultKind, FaultSelection, FaultSelectionError, Schedule};
 use ordalia_node::NodeGroup;
-use ordalia_store::plan::{Concurrency, FailoverExpectation, Mode, TestPlan};
+use ordalia_store::plan::{Concurrency, FailoverExpectation, TestPlan};
 
 use super::cluster::Cluster;
 use super::rate::with_default_rate;
@@ -45,13 +45,13 @@ impl Generator<'_> {
         plan.workload = Some(workload.name.clone());
         // Without link faults there is no need for proxies.
         plan.direct |=
-            plan.mode == Mode::Real && !self.cluster.scope.possible.iter().any(|kind| kind.is_of_links());
+            !plan.is_simulated() && !self.cluster.scope.possible.iter().any(|kind| kind.is_of_links());
 
         let schedule = match recorded {
             Some(schedule) => self.fit_recorded(&mut plan, schedule)?,
             None => {
                 let mut schedule = self.fit_and_generate(&mut plan)?;
-                if plan.mode == Mode::Real && convergence::is_awaited(workload, &plan) {
+                if !plan.is_simulated() && convergence::is_awaited(workload, &plan) {
                     convergence::end_with_partition(&mut schedule);
                 }
                 schedule

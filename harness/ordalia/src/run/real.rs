@@ -12,7 +12,7 @@ use ordalia_judge::{CoverageEntry, RunVerdict, judge_directory};
 use ordalia_nemesis::Schedule;
 use ordalia_runner::target::Target;
 use ordalia_runner::{BuiltInTarget, ControllerLog, Observer, TestSettings, check_test, run_test};
-use ordalia_store::plan::{Command, FailoverExpectation, TestPlan};
+use ordalia_store::plan::{Command, Engine, FailoverExpectation, TestPlan};
 use ordalia_store::record::{Capture, DiskFull, JudgeError, Redactor, RunDirectory};
 use tokio::sync::watch;
 
@@ -177,7 +177,7 @@ impl RealTest {
     /// commands that communicate with the nodes directly.
     #[must_use]
     pub fn with_native_execution(mut self) -> Self {
-        self.settings.plan.deterministic = false;
+        self.settings.plan.engine = Some(Engine::Native);
         self
     }
 
@@ -240,7 +240,7 @@ impl RealTest {
     pub fn jobs(&self, given: Option<usize>) -> Result<usize, Error> {
         let info = self.target.info();
         // A deterministic test never waits, and it shares nothing with another one.
-        if self.settings.plan.deterministic {
+        if self.settings.plan.is_deterministic() {
             return Ok(given.unwrap_or(crate::sweep::processors()));
         }
         let must_run_alone = info.is_exclusive || !info.site.is_here();
@@ -269,11 +269,11 @@ impl RealTest {
     ) -> Result<RunDirectory, Error> {
         let target = self.target.as_ref();
         let workload = self.workload.as_ref();
-        if self.settings.plan.deterministic {
+        if self.settings.plan.is_deterministic() {
             if !self.is_in_catalog {
                 let why = "this kind of test cannot run in the deterministic engine; use `run` or another \
                      CLI command";
-                return Err(Error::setting("deterministic", why));
+                return Err(Error::setting("engine", why));
             }
             let original = self.original.as_ref();
             return deterministic::record(
@@ -317,7 +317,7 @@ impl RealTest {
         interrupted: &watch::Receiver<bool>,
     ) -> Result<(RunDirectory, RunVerdict), Error> {
         let mut verdict = self.judge_and_prove(&directory, observer, interrupted)?;
-        if self.settings.plan.deterministic && verdict.valid == Verdict::Invalid {
+        if self.settings.plan.is_deterministic() && verdict.valid == Verdict::Invalid {
             self.cross_check(&directory, &verdict, observer, interrupted)?;
             verdict = self.judge(&directory)?;
         }
@@ -365,7 +365,7 @@ impl RealTest {
         if verdict.valid == Verdict::Invalid {
             record_program(directory, &self.entries.0, &self.settings.plan)?;
         }
-        if self.settings.plan.deterministic
+        if self.settings.plan.is_deterministic()
             && verdict.valid == Verdict::Invalid
             && deterministic::prove(directory, observer, interrupted)?
         {

@@ -67,7 +67,7 @@ pub(crate) fn resolve_simulated(
 /// Fails if a name is unknown, or a value is not possible. The message says what is possible.
 #[cfg(feature = "real")]
 pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(RunnableTarget, Resolved), Error> {
-    if plan.mode == ordalia_store::plan::Mode::Sim {
+    if plan.is_simulated() {
         return resolve_simulated(catalog, plan).map(|(own, resolved)| (RunnableTarget::Own(own), resolved));
     }
     let target = catalog.startable_with(&plan.target, &plan.options)?;

@@ -65,7 +65,7 @@ pub(crate) fn real(target: &dyn Target, default_nodes: u16, plan: &TestPlan) -> 
 #[cfg(feature = "real")]
 pub(super) fn lacks_packet_queue(info: &TargetInfo, plan: &TestPlan) -> bool {
     let has_router =
-        info.wiring.transport == Transport::Packets && info.site.is_here() && !plan.deterministic;
+        info.wiring.transport == Transport::Packets && info.site.is_here() && !plan.is_deterministic();
     plan.randomize && has_router && installed_program("iptables-nft").is_none()
 }
 

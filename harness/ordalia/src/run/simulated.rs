@@ -13,7 +13,7 @@ use ordalia_nemesis::AllowedFaults;
 use ordalia_nemesis::{FaultKind, FaultSelection, Schedule, TimedFault};
 use ordalia_sim::{RecordingOptions, SimRun, SimSettings, SimStats, Swarm, first_difference};
 use ordalia_store::metrics::{Metrics, RunRecord, metrics};
-use ordalia_store::plan::{Mode, Rate, Seeds, TestPlan, unknown};
+use ordalia_store::plan::{Engine, Rate, Seeds, TestPlan, unknown};
 use ordalia_store::record::{ConfinedPath, RunInfo, read_json, write_json};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -266,7 +266,7 @@ impl SimTests {
     /// # Errors
     /// Fails if the plan refers to something that does not exist, or if its settings conflict.
     pub fn new(catalog: &Catalog, plan: &TestPlan) -> Result<Self, Error> {
-        let mut plan = TestPlan { mode: Mode::Sim, ..plan.clone() };
+        let mut plan = TestPlan { engine: Some(Engine::Sim), ..plan.clone() };
         let (target, Resolved { workload, schedule, nodes }) = resolve_simulated(catalog, &plan)?;
         check_value_size(catalog, &plan, &workload)?;
 

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use ordalia_nemesis::Schedule;
-use ordalia_store::plan::{Mode, TestPlan};
+use ordalia_store::plan::{Engine, TestPlan};
 use ordalia_store::record::{
     ConfinedPath, PlacementKind, RecordError, RunDirectory, RunInfo, TargetSettings, read_json,
 };
@@ -89,10 +89,11 @@ pub fn replay_plan(directory: &Path) -> Result<TestPlan, Error> {
     // through the confined path.
     let schedule = directory.schedule();
     schedule.open().map_err(RecordError::at(&schedule))?;
-    let plan = TestPlan { schedule: Some(schedule.path().to_owned()), ..plan_of(&info).in_mode(Mode::Real) };
+    let plan = TestPlan { schedule: Some(schedule.path().to_owned()), ..plan_of(&info) };
     if !info.simulated {
         return Ok(plan);
     }
+    let plan = TestPlan { engine: None, ..plan.with_engine(Engine::Native) };
 
     // Faults continue while operations are in flight. A shrunk test may rely on that, but real operations
     // finish at different times.

@@ -73,7 +73,7 @@ pub fn store(run: &RunDirectory) -> Result<Option<(Script, TestPlan)>, Error> {
     if !info.simulated {
         plan = TestPlan {
             time_limit: None,
-            seeds: if plan.deterministic { plan.seeds.clone() } else { Seeds::default() },
+            seeds: if plan.is_deterministic() { plan.seeds.clone() } else { Seeds::default() },
             check_time: None,
             check_memory: None,
             ..plan

@@ -155,7 +155,7 @@ impl<'a> TestSource<'a> {
 
     /// A native test has a time limit, but one in the deterministic engine can take any amount of real time.
     fn is_overdue(&self) -> bool {
-        self.search.plan.deterministic && self.elapsed() > self.search.time.saturating_add(OVERTIME)
+        self.search.plan.is_deterministic() && self.elapsed() > self.search.time.saturating_add(OVERTIME)
     }
 
     fn has_finding(&self) -> bool {

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use ordalia_campaign::CampaignSettings;
 use ordalia_campaign::gate::Baseline;
 use ordalia_campaign::shard::{FORMAT, SETTINGS, Settings, ShardSet, checksum};
-use ordalia_store::plan::{Mode, TestPlan, ValueError};
+use ordalia_store::plan::{TestPlan, ValueError};
 use ordalia_store::record::{Fingerprint, RecordError, binary_checksum, time_stamp};
 use serde::{Deserialize, Serialize};
 
@@ -78,7 +78,7 @@ impl ShardSetDefinition {
             )
             .into());
         }
-        let has_real_tests = plans.into_iter().any(|plan| plan.mode == Mode::Real);
+        let has_real_tests = plans.into_iter().any(|plan| !plan.is_simulated());
         let version = env!("CARGO_PKG_VERSION").to_owned();
         let inputs = system.portable().clone();
         let settings = Settings { format: FORMAT, version, build, shards, inputs, tests };

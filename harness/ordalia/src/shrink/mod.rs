@@ -246,7 +246,7 @@ impl<'a> RunShrinker<'a> {
             stop = strategy.blame(&mut trials).err().or(stop);
         }
         let mut ordinary = None;
-        if self.plan.deterministic && matches!(stop, None | Some(Stop::OutOfTime)) {
+        if self.plan.is_deterministic() && matches!(stop, None | Some(Stop::OutOfTime)) {
             on_progress(Progress::Confirming);
             match trials.confirm(&strategy.smallest.test) {
                 Ok(repeats) => ordinary = Some(repeats),

@@ -11,7 +11,7 @@ use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_history::FaultPhase;
 use ordalia_history::verdict::Interval;
 use ordalia_nemesis::{ClusterView, CrashPointHit, PlayedRound, Schedule};
-use ordalia_store::plan::{Concurrency, TestPlan};
+use ordalia_store::plan::{Concurrency, Engine, TestPlan};
 use ordalia_store::record::{
     ConfinedPath, DiskFull, Journal, RecordError, ReproductionCounts, RunDirectory, StatusSample,
     each_json_line, inside, read_fault_records, read_json,
@@ -137,9 +137,9 @@ impl<'a> RealTrials<'a> {
         // A deterministic test would do the same again, so each further try has another seed.
         let original = &self.shrink.plan;
         let seed = original.seeds.get(0).unwrap_or_default();
-        let seed = if original.deterministic { seed.wrapping_add(number.into()) } else { seed };
+        let seed = if original.is_deterministic() { seed.wrapping_add(number.into()) } else { seed };
         Ok(TestPlan {
-            deterministic: original.deterministic && !self.is_ordinary,
+            engine: if self.is_ordinary { Some(Engine::Native) } else { original.engine },
             schedule: Some(file.path().to_owned()),
             time_limit: Some(Duration::from_millis(test.time_limit_ms)),
             concurrency: Some(Concurrency::Total(test.concurrency)),

@@ -259,7 +259,7 @@ impl<'a> Verifier<'a> {
         let needed = self.evidence.needed_runs();
         let plan = self.first.given().clone();
         // The seed of a deterministic run is the one most likely to fail again.
-        let plans = plan.deterministic.then(|| plan.clone()).into_iter().chain(repetitions(&plan));
+        let plans = plan.is_deterministic().then(|| plan.clone()).into_iter().chain(repetitions(&plan));
         self.run_until_passed(reruns, Stage::After, plans, needed, on_progress)
     }
 
@@ -372,7 +372,9 @@ impl Evidence {
 /// Endless repetitions of a test. A deterministic test would do the same again, so each of its repetitions has another seed.
 fn repetitions(plan: &TestPlan) -> impl Iterator<Item = TestPlan> {
     let seed = plan.seeds.get(0).unwrap_or_default();
-    (1..).map(move |number| plan.with_seed(if plan.deterministic { seed.wrapping_add(number) } else { seed }))
+    (1..).map(move |number| {
+        plan.with_seed(if plan.is_deterministic() { seed.wrapping_add(number) } else { seed })
+    })
 }
 
 fn stop_if(is_done: bool) -> ControlFlow<()> {

@@ -20,7 +20,7 @@ fn store(root: &Path, trace: &[Value]) -> RunDirectory {
     let info = json!({
         "format": 1, "version": "0", "binary": "0", "command": "ordalia sim --seed 1", "started": "now",
         "target": {"name": "t"}, "workload": "w", "seed": 1, "nodes": 2,
-        "plan": {"mode": "sim", "target": "t", "concurrency": 1, "time-limit": "1ms"}, "faults": [], "proxied": false, "simulated": true,
+        "plan": {"engine": "sim", "target": "t", "concurrency": 1, "time-limit": "1ms"}, "faults": [], "proxied": false, "simulated": true,
         "deaths": [{"time": 900_000, "node": "n2", "how": "it panicked"}],
     });
     fs::write(root.join("run.json"), info.to_string()).unwrap();

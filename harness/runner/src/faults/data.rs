@@ -66,7 +66,7 @@ pub(crate) async fn protect_existing(
     settings: &TestSettings,
 ) -> Result<Vec<String>, RunError> {
     // The deterministic engine keeps all writes in memory.
-    if settings.plan.deterministic || !is_at_risk(world, &settings.schedule) {
+    if settings.plan.is_deterministic() || !is_at_risk(world, &settings.schedule) {
         return Ok(Vec::new());
     }
     let directories = custom_directories(world);

@@ -25,8 +25,8 @@ pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), Ru
     }
 
     let info = target.info();
-    if settings.plan.deterministic && !info.site.is_here() {
-        let why = "--deterministic: requires locally started nodes, not remote hosts, containers or an \
+    if settings.plan.is_deterministic() && !info.site.is_here() {
+        let why = "--engine deterministic: requires locally started nodes, not remote hosts, containers or an \
              already running system";
         return Err(RunError::Settings(why.to_owned()));
     }

@@ -16,7 +16,7 @@ impl Test<'_> {
     /// Starts the live check, if the test needs it or the observer shows it.
     pub(super) fn start_live_check(&mut self, history: &Path) -> Result<(), RunError> {
         let plan = &self.settings.plan;
-        let effort = if plan.deterministic {
+        let effort = if plan.is_deterministic() {
             // The check is part of the execution, which must not depend on whether the test fails fast.
             Effort::Minimal
         } else if plan.fail_fast {

@@ -24,7 +24,7 @@ use ordalia_history::verdict::{FinalReadResults, NodeFinalReads};
 use ordalia_judge::LIVENESS;
 use ordalia_nemesis::Schedule;
 use ordalia_node::BoxError;
-use ordalia_store::plan::{Mode, TestPlan};
+use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{
     DeterministicRunInfo, DiskFull, Finding, NodeEventsInfo, NodeLog, PlacementKind, Redactor, RunDirectory,
     RunInfo, binary_checksum, is_optimised, merge_node_events, read_assertions, time_stamp, time_text,
@@ -246,10 +246,11 @@ impl Test<'_> {
         let path = self.directory.history().path().to_owned();
         let recorder = Arc::new(Recorder::create(&path).map_err(recording(&path))?);
         // Virtual time stands still while the controller does not run.
-        let stalls = if self.settings.plan.deterministic { None } else { Some(StallMeter::start(&recorder)) };
+        let stalls =
+            if self.settings.plan.is_deterministic() { None } else { Some(StallMeter::start(&recorder)) };
         self.node_events.load_start_ns = ordalia_host::monotonic_ns().saturating_sub(recorder.now_ns());
         write_json(&self.directory.node_events_json(), &self.node_events)?;
-        if self.settings.plan.deterministic {
+        if self.settings.plan.is_deterministic() {
             // The controller of the engine needs this time even if the engine fails.
             let load_start_ns = Some(self.node_events.load_start_ns);
             self.info.determinism =
@@ -579,7 +580,7 @@ fn describe(target: &dyn Target, settings: &TestSettings) -> RunInfo {
         workload: plan.workload.clone().unwrap_or_default(),
         seed,
         nodes,
-        plan: TestPlan { mode: Mode::Real, ..plan.clone() }.with_real_defaults(),
+        plan: plan.with_real_defaults(),
         lacks_failover: settings.lacks_failover,
         unsent_requests: settings.unsent_requests.clone(),
         proxied: !plan.direct && target.info().wiring.transport != Transport::Packets,

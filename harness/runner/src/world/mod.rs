@@ -156,7 +156,7 @@ impl<'t> World<'t> {
             return Err(RunError::Settings(why));
         }
         // Guests cannot write outside their run, so the engine's controller has already built the target.
-        if !settings.plan.deterministic {
+        if !settings.plan.is_deterministic() {
             target.setup().build(directory.root()).await.map_err(RunError::Target)?;
         }
         // Only now does the target know all files that its hosts need.
@@ -221,7 +221,7 @@ impl<'t> World<'t> {
             seed: settings.seed(),
             is_direct: settings.plan.direct,
             status_connections: Mutex::default(),
-            is_guest: settings.plan.deterministic,
+            is_guest: settings.plan.is_deterministic(),
             directories: places.iter().map(|place| (place.node, place.log.with_file_name(""))).collect(),
             launches,
             places: Mutex::new(places.into_iter().map(|place| (place.node, place)).collect()),

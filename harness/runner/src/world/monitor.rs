@@ -119,7 +119,7 @@ fn describe_role(status: Option<&Status>) -> String {
 /// In the deterministic engine, the polls would be most of the system calls of a slow system. Twenty for each failover are enough.
 fn period(plan: &TestPlan) -> Duration {
     match plan.failover_time.and_then(FailoverExpectation::time) {
-        Some(failover) if plan.deterministic => (failover / 20).clamp(PERIOD, MAX_PAUSE),
+        Some(failover) if plan.is_deterministic() => (failover / 20).clamp(PERIOD, MAX_PAUSE),
         _ => PERIOD,
     }
 }

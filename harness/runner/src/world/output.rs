@@ -25,7 +25,7 @@ impl OutputDirectory {
         let run =
             std::path::absolute(run.root()).map_err(RunError::system("cannot find the run directory"))?;
         // In the deterministic engine, the whole run is already private, and the controller redacts it on the way out.
-        let is_staged = target.inspector().has_secrets() && !settings.plan.deterministic;
+        let is_staged = target.inspector().has_secrets() && !settings.plan.is_deterministic();
         let scratch = is_staged.then(ScratchDirectory::new).transpose();
         Ok(Self { run, scratch: scratch.map_err(RunError::system("cannot create a directory in $TMPDIR"))? })
     }

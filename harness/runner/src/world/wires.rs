@@ -53,7 +53,7 @@ impl Wires {
             return Ok(Self { addresses, peers, network });
         }
 
-        if has_router && settings.plan.deterministic {
+        if has_router && settings.plan.is_deterministic() {
             let network = EmulatedNetwork::open(&nodes)
                 .map_err(RunError::system("cannot reach the deterministic engine"))?;
             return Ok(Self { addresses, peers, network: Arc::new(network) });
@@ -131,7 +131,7 @@ fn for_peers(target: &dyn Target, first: SocketAddr) -> SocketAddr {
 /// Whether the engine's relays replace the proxies. They cannot drop, duplicate or reorder single messages.
 fn has_relays(transport: Transport, settings: &TestSettings) -> bool {
     let mut kinds = settings.schedule.faults.iter().map(|timed| timed.fault.kind());
-    settings.plan.deterministic
+    settings.plan.is_deterministic()
         && !settings.plan.direct
         && matches!(transport, Transport::Lines | Transport::Streams)
         && kinds.all(|kind| !kind.is_of_links() || Injector::StreamProxy.supports(kind))

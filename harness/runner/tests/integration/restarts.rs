@@ -16,7 +16,7 @@ use ordalia_runner::target::{
     BoxedFuture, Client, NodeEnvironment, NodeReport, Target, TargetError, TargetInfo,
 };
 use ordalia_runner::{NoopObserver, TestSettings, run_test};
-use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan};
+use ordalia_store::plan::{Concurrency, Rate, TestPlan};
 use ordalia_store::record::{FaultRecord, TargetSettings, read_json_lines};
 use tokio::sync::watch;
 
@@ -99,7 +99,6 @@ impl Workload for Idle {
 
 pub fn settings(results: &Path, schedule: Schedule) -> TestSettings {
     let plan = TestPlan {
-        mode: Mode::Real,
         concurrency: Some(Concurrency::Total(1)),
         rate: Some(Rate(None)),
         time_limit: Some(Duration::from_millis(1500)),

@@ -16,7 +16,7 @@ use ordalia_nemesis::{
     TimedFault, generate_for,
 };
 use ordalia_node::{FaultModel, NodeGroup, OptionInfo, SystemAssumptions};
-use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan, span};
+use ordalia_store::plan::{Concurrency, Engine, Rate, TestPlan, span};
 
 use crate::rng::{Purpose, Rng};
 use crate::{Environment, Latency, SimSettings};
@@ -102,7 +102,7 @@ impl Swarm {
             liveness: Some(plan.liveness()),
             rotate_leaders: plan.rotate_leaders || draws.rotate_leaders,
             targeted_reads: plan.targeted_reads || draws.targeted_reads,
-            ..plan.in_mode(Mode::Sim).without_conflicts_of("schedule")
+            ..plan.with_engine(Engine::Sim).without_conflicts_of("schedule")
         };
         settings::randomize_data(&mut plan, seed, &draws);
         SimSettings {

@@ -1,6 +1,6 @@
 //! Which values of a plan are possible.
 
-use crate::plan::{Mode, PlanError, TestPlan};
+use crate::plan::{PlanError, TestPlan};
 
 #[doc(hidden)]
 impl TestPlan {
@@ -21,17 +21,16 @@ impl TestPlan {
         for (setting, text) in self.given() {
             let name = setting.spec.name;
             parsed.set(name, &text)?;
-            if !setting.applies_to(self.mode) {
-                let why = match self.mode {
-                    Mode::Sim => "this setting applies only to real processes, not to the simulator",
-                    Mode::Real => "this setting applies only to the simulator, not to real processes",
+            if !setting.applies_to(self.engine()) {
+                let why = if self.is_simulated() {
+                    "this setting applies only to real processes, not to the simulator"
+                } else {
+                    "this setting applies only to the simulator, not to real processes"
                 };
                 return Err(PlanError::new(name, format!("{name}: {why}")));
             }
         }
-        if let Some(nodes) =
-            self.nodes.filter(|nodes| self.mode == Mode::Real && *nodes > Self::MAX_PROCESSES)
-        {
+        if let Some(nodes) = self.nodes.filter(|nodes| !self.is_simulated() && *nodes > Self::MAX_PROCESSES) {
             let why = format!("expected at most {} real processes, found {nodes}", Self::MAX_PROCESSES);
             return Err(PlanError::new(
                 "nodes",
@@ -62,7 +61,7 @@ impl TestPlan {
 
     /// A host is an argument of `ssh`, so it must not look like an option.
     fn check_hosts(&self) -> Result<(), String> {
-        if self.mode == Mode::Sim && !self.hosts.is_empty() {
+        if self.is_simulated() && !self.hosts.is_empty() {
             return Err("hosts apply only to real processes, not to the simulator".to_owned());
         }
         for (at, host) in self.hosts.iter().enumerate() {
@@ -86,7 +85,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::plan::{Concurrency, Rate};
+    use crate::plan::{Concurrency, Engine, Rate};
 
     #[test]
     fn impossible_values_are_named() {
@@ -114,10 +113,10 @@ mod tests {
     }
 
     #[test]
-    fn a_setting_that_the_mode_cannot_honour_is_refused_by_name() {
-        let simulated = TestPlan { mode: Mode::Sim, direct: true, ..TestPlan::default() };
+    fn a_setting_that_the_engine_cannot_honour_is_refused_by_name() {
+        let simulated = TestPlan { engine: Some(Engine::Sim), direct: true, ..TestPlan::default() };
         assert_eq!(simulated.check().unwrap_err().setting, Some("direct"));
-        let real = TestPlan { mode: Mode::Real, no_invariants: true, ..TestPlan::default() };
+        let real = TestPlan { no_invariants: true, ..TestPlan::default() };
         assert_eq!(real.check().unwrap_err().setting, Some("no-invariants"));
     }
 

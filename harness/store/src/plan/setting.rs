@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::{Concurrency, Mode, Rate, SETTINGS, TestPlan, ValueError, span, unknown};
+use super::{Concurrency, Engine, Rate, SETTINGS, TestPlan, ValueError, span, unknown};
 
 /// A setting of a test. [`SETTINGS`] lists all of them.
 #[derive(Clone, Copy, Debug)]
@@ -58,9 +58,9 @@ impl Setting {
         (self.copy)(plan, source);
     }
 
-    /// Returns true if the setting is supported in this mode.
-    pub fn applies_to(&self, mode: Mode) -> bool {
-        self.spec.only.is_none_or(|only| only == mode)
+    /// Returns true if the setting is supported by this engine.
+    pub fn applies_to(&self, engine: Engine) -> bool {
+        self.spec.engines.contains(&engine)
     }
 
     /// Returns true if the two settings are mutually exclusive.
@@ -103,8 +103,8 @@ pub struct SettingSpec {
     pub simulated_default: Option<&'static str>,
     /// The settings that cannot be given together with this one.
     pub excludes: &'static [&'static str],
-    /// The only mode that supports the setting, or `None` if both do.
-    pub only: Option<Mode>,
+    /// The engines that support the setting.
+    pub engines: &'static [Engine],
 }
 
 impl SettingSpec {
@@ -117,7 +117,7 @@ impl SettingSpec {
             real_default: None,
             simulated_default: None,
             excludes: &[],
-            only: None,
+            engines: &Engine::ALL,
         }
     }
 
@@ -141,8 +141,8 @@ impl SettingSpec {
         Self { excludes, ..self }
     }
 
-    pub(super) const fn only(self, mode: Mode) -> Self {
-        Self { only: Some(mode), ..self }
+    pub(super) const fn only(self, engines: &'static [Engine]) -> Self {
+        Self { engines, ..self }
     }
 }
 
@@ -191,6 +191,7 @@ optional_fields! {
     u16 => u16::to_string,
     u64 => u64::to_string,
     Concurrency => Concurrency::to_string,
+    Engine => Engine::to_string,
     Rate => Rate::to_string,
     super::FailoverExpectation => ToString::to_string,
     super::PreloadSize => ToString::to_string,

@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use super::setting::{Field, HelpSection, Setting, SettingSpec};
 use super::stored::StoredPlan;
-use super::{Concurrency, Mode, Rate, Seeds, bytes, span, values};
+use super::{Concurrency, Engine, Rate, Seeds, bytes, span, values};
 
 /// The default of a setting that each seed of a simulated test chooses.
 const RANDOM: &str = "randomized per seed";
@@ -39,8 +39,6 @@ macro_rules! settings {
         #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
         #[serde(from = "StoredPlan", into = "StoredPlan")]
         pub struct TestPlan {
-            /// Whether the test is simulated or runs real processes.
-            pub mode: Mode,
             /// The name of the target, or the path of its file.
             pub target: String,
             /// The target options that were specified.
@@ -72,6 +70,11 @@ macro_rules! settings {
 }
 
 settings! {
+    /// How the test is executed: `native` processes, `deterministic` processes whose seed reproduces the run exactly, or
+    /// `sim` for the simulator.
+    engine: Option<Engine> = Engine::parse,
+        SettingSpec::value("engine", "ENGINE", HelpSection::Test).defaults("native", "sim");
+
     /// Client workload to run (see `list workloads`).
     workload: Option<String> = values::name,
         SettingSpec::value("workload", "NAME", HelpSection::Test).short('w').defaults("depends on the target", "cycle through the target's workloads");
@@ -99,7 +102,7 @@ settings! {
 
     /// Amount of data to write before the load phase in order to force large snapshots, or `none`.
     preload: Option<PreloadSize> = PreloadSize::from_str,
-        SettingSpec::value("preload", "BYTES", HelpSection::Load).default("500KB if calibration shows that large values are supported").only(Mode::Real);
+        SettingSpec::value("preload", "BYTES", HelpSection::Load).default("500KB if calibration shows that large values are supported").only(Engine::REAL);
 
     /// Maximum number of reads and writes per transaction in the list-append and rw-register workloads.
     max_txn_length: Option<u64> = values::up_to::<MAX_TXN_LENGTH>,
@@ -117,7 +120,7 @@ settings! {
 
     /// Send requests in bursts that recur at this interval, with idle periods in between.
     burst_period: Option<Duration> = span::parse,
-        SettingSpec::value("burst-period", "TIME", HelpSection::Load).default("steady load").only(Mode::Real);
+        SettingSpec::value("burst-period", "TIME", HelpSection::Load).default("steady load").only(Engine::REAL);
 
     /// Duration of the load phase.
     time_limit: Option<Duration> = span::parse,
@@ -132,7 +135,7 @@ settings! {
         SettingSpec::value("long-timeout", "TIME", HelpSection::Load)
             .default("long enough to outlast a fault, if the system is calibrated and --client-timeout is \
                  not set")
-            .only(Mode::Real);
+            .only(Engine::REAL);
 
     /// Comma-separated list of faults to inject, or `none` (see `list faults`).
     faults: Option<String> = values::names,
@@ -161,25 +164,25 @@ settings! {
 
     /// Time from the start of the load phase until the first write is acknowledged.
     first_write_time: Option<Duration> = span::parse,
-        SettingSpec::value("first-write-time", "TIME", HelpSection::Timing).default(MEASURED).only(Mode::Real);
+        SettingSpec::value("first-write-time", "TIME", HelpSection::Timing).default(MEASURED).only(Engine::REAL);
 
     /// How long another node takes to start serving requests after the leader fails, or `none` if the system
     /// has no failover. Calibration then skips this measurement.
     failover_time: Option<FailoverExpectation> = FailoverExpectation::from_str,
-        SettingSpec::value("failover-time", "TIME", HelpSection::Timing).default(MEASURED).only(Mode::Real);
+        SettingSpec::value("failover-time", "TIME", HelpSection::Timing).default(MEASURED).only(Engine::REAL);
 
     /// How long all nodes take to recover after a fault is healed.
     recovery_time: Option<Duration> = span::parse,
-        SettingSpec::value("recovery-time", "TIME", HelpSection::Timing).default(MEASURED).only(Mode::Real);
+        SettingSpec::value("recovery-time", "TIME", HelpSection::Timing).default(MEASURED).only(Engine::REAL);
 
     /// Maximum throughput that the system can sustain, in operations per second.
     sustained_rate: Option<u64> = values::up_to::<10_000_000>,
-        SettingSpec::value("sustained-rate", "RATE", HelpSection::Timing).default(MEASURED).only(Mode::Real);
+        SettingSpec::value("sustained-rate", "RATE", HelpSection::Timing).default(MEASURED).only(Engine::REAL);
 
     /// Comma-separated list of the system's other timeouts, such as session and lease timeouts. Faults are
     /// timed to heal before, around and after each timeout.
     timeouts: Option<Vec<Duration>> = timing::durations,
-        SettingSpec::value("timeouts", "TIMES", HelpSection::Timing).only(Mode::Real);
+        SettingSpec::value("timeouts", "TIMES", HelpSection::Timing).only(Engine::REAL);
     /// Guarantee to check, such as at-least-once, sequential or snapshot-isolation (see `list workloads`).
     claim: Option<String> = values::name,
         SettingSpec::value("claim", "NAME", HelpSection::Checkers).default("depends on the target and the workload");
@@ -203,24 +206,19 @@ settings! {
 
     /// Connect nodes directly instead of through proxies, which disables link faults such as partitions.
     direct: bool = values::switch,
-        SettingSpec::switch("direct", HelpSection::Faults).only(Mode::Real);
+        SettingSpec::switch("direct", HelpSection::Faults).only(Engine::REAL);
 
     /// Randomize any unspecified fault and load settings based on the seed, as `search` does.
     randomize: bool = values::switch,
-        SettingSpec::switch("randomize", HelpSection::Test).only(Mode::Real);
-
-    /// Run all programs one thread at a time in virtual time, so that the same seed reproduces the run
-    /// exactly.
-    deterministic: bool = values::switch,
-        SettingSpec::switch("deterministic", HelpSection::Test).only(Mode::Real);
+        SettingSpec::switch("randomize", HelpSection::Test).only(Engine::REAL);
 
     /// Also capture the clients' traffic and the nodes' file writes, and keep the capture even if the run is not invalid.
     capture: bool = values::switch,
-        SettingSpec::switch("capture", HelpSection::Test).only(Mode::Real);
+        SettingSpec::switch("capture", HelpSection::Test).only(Engine::REAL);
 
     /// Stop at the first violation.
     fail_fast: bool = values::switch,
-        SettingSpec::switch("fail-fast", HelpSection::Test).only(Mode::Real);
+        SettingSpec::switch("fail-fast", HelpSection::Test).only(Engine::REAL);
 
     /// At the end of the test, make each node the leader in turn and have it serve the final reads, to expose
     /// followers with incorrect state.
@@ -234,9 +232,9 @@ settings! {
 
     /// Check only this node invariant, so that a different invariant cannot end the run first.
     invariant: Option<String> = values::name,
-        SettingSpec::value("invariant", "NAME", HelpSection::Checkers).excludes(&["no-invariants"]).only(Mode::Sim);
+        SettingSpec::value("invariant", "NAME", HelpSection::Checkers).excludes(&["no-invariants"]).only(&[Engine::Sim]);
 
     /// Check only client-visible behaviour and skip the nodes' internal invariants (see `list checkers`).
     no_invariants: bool = values::switch,
-        SettingSpec::switch("no-invariants", HelpSection::Checkers).only(Mode::Sim);
+        SettingSpec::switch("no-invariants", HelpSection::Checkers).only(&[Engine::Sim]);
 }

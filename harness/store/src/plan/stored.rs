@@ -8,12 +8,11 @@ use serde::de::{self, DeserializeSeed, MapAccess, Visitor};
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Mode, SETTINGS, Seeds, Setting, TestPlan};
+use super::{SETTINGS, Seeds, Setting, TestPlan};
 
 /// The form of a [`TestPlan`] in JSON.
 #[derive(Serialize, Deserialize)]
 pub(super) struct StoredPlan {
-    mode: Mode,
     target: String,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     options: BTreeMap<String, String>,
@@ -33,18 +32,18 @@ pub(super) struct StoredPlan {
 
 impl From<TestPlan> for StoredPlan {
     fn from(plan: TestPlan) -> Self {
-        let TestPlan { mode, target, options, bugs, executable, hosts, schedule_checksum, seeds, .. } =
+        let TestPlan { target, options, bugs, executable, hosts, schedule_checksum, seeds, .. } =
             plan.clone();
         let settings = SettingsTable(plan);
-        Self { mode, target, options, bugs, executable, hosts, settings, schedule_checksum, seeds }
+        Self { target, options, bugs, executable, hosts, settings, schedule_checksum, seeds }
     }
 }
 
 impl From<StoredPlan> for TestPlan {
     fn from(stored: StoredPlan) -> Self {
-        let StoredPlan { mode, target, options, bugs, executable, hosts, settings, schedule_checksum, seeds } =
+        let StoredPlan { target, options, bugs, executable, hosts, settings, schedule_checksum, seeds } =
             stored;
-        Self { mode, target, options, bugs, executable, hosts, schedule_checksum, seeds, ..settings.0 }
+        Self { target, options, bugs, executable, hosts, schedule_checksum, seeds, ..settings.0 }
     }
 }
 

@@ -5,10 +5,25 @@ use std::time::Duration;
 use ordalia_generator::{Bursts, LoadShape};
 use ordalia_history::verdict::Budget;
 
-use super::{Command, Concurrency, Mode, PlanError, Rate, SETTINGS, Setting, TestPlan};
+use super::{Command, Concurrency, Engine, PlanError, Rate, SETTINGS, Setting, TestPlan};
 
 #[doc(hidden)]
 impl TestPlan {
+    /// Returns the engine, or its default.
+    pub fn engine(&self) -> Engine {
+        self.engine.unwrap_or(Engine::Native)
+    }
+
+    /// Returns true if the test runs in the simulator.
+    pub fn is_simulated(&self) -> bool {
+        self.engine() == Engine::Sim
+    }
+
+    /// Returns true if the test runs real processes in the deterministic engine.
+    pub fn is_deterministic(&self) -> bool {
+        self.engine() == Engine::Deterministic
+    }
+
     /// Returns the key count, value size and other workload parameters.
     pub fn load_shape(&self) -> LoadShape {
         let Self { keys, value_size, max_txn_length, max_writes_per_key, .. } = *self;
@@ -28,8 +43,8 @@ impl TestPlan {
             lock_ttl_ms: self.lock_ttl.map(super::span::in_ms),
             bursts,
             // The simulator runs many seeds, and in most of them clients race even without faults.
-            mismatched_cas: self.mode == Mode::Real,
-            recognizable_values: self.mode == Mode::Real,
+            mismatched_cas: !self.is_simulated(),
+            recognizable_values: !self.is_simulated(),
         }
     }
 
@@ -75,11 +90,11 @@ impl TestPlan {
         plan
     }
 
-    /// Returns the same test in another mode, dropping the settings that the mode does not support.
+    /// Returns the same test for another engine, without the settings that this engine does not support.
     #[must_use]
-    pub fn in_mode(&self, mode: Mode) -> Self {
-        let mut plan = Self { mode, ..self.clone() };
-        for setting in SETTINGS.iter().filter(|setting| !setting.applies_to(mode)) {
+    pub fn with_engine(&self, engine: Engine) -> Self {
+        let mut plan = Self { engine: Some(engine), ..self.clone() };
+        for setting in SETTINGS.iter().filter(|setting| !setting.applies_to(engine)) {
             setting.copy(&mut plan, &Self::default());
         }
         plan
@@ -87,20 +102,14 @@ impl TestPlan {
 
     /// Returns the duration of the load phase, or its default.
     pub fn time_limit(&self) -> Duration {
-        self.time_limit.unwrap_or(match self.mode {
-            Mode::Sim => Duration::from_secs(30),
-            Mode::Real => Duration::from_secs(20),
-        })
+        self.time_limit.unwrap_or(Duration::from_secs(if self.is_simulated() { 30 } else { 20 }))
     }
 
     /// Returns the time allowed for the cluster to elect a leader and respond again after all faults are
     /// healed. The default is about 30 election timeouts in virtual time, and longer on a real machine, which
     /// may be busy.
     pub fn liveness(&self) -> Duration {
-        self.liveness.unwrap_or(match self.mode {
-            Mode::Sim => Duration::from_secs(10),
-            Mode::Real => Duration::from_secs(30),
-        })
+        self.liveness.unwrap_or(Duration::from_secs(if self.is_simulated() { 10 } else { 30 }))
     }
 
     /// Sets a liveness limit that the user has not chosen. A single node leaves `liveness` unset if the limit is the usual one,
@@ -115,7 +124,7 @@ impl TestPlan {
     /// Returns how long a real test waits for a write that is missing although later ones are visible. A single node has no peer
     /// from which that write could still arrive, so it gets less than the liveness limit, unless that limit was raised or set.
     pub fn overtaken_patience(&self) -> Duration {
-        if self.mode == Mode::Real && self.nodes == Some(1) && self.liveness.is_none() {
+        if !self.is_simulated() && self.nodes == Some(1) && self.liveness.is_none() {
             self.liveness() / 3
         } else {
             self.liveness()
@@ -177,9 +186,11 @@ impl TestPlan {
     /// rest are sampled.
     pub fn command(&self, program: &str) -> Command {
         let mut command =
-            Command::new([program, if self.mode == Mode::Sim { "sim" } else { "run" }, &self.target]);
+            Command::new([program, if self.is_simulated() { "sim" } else { "run" }, &self.target]);
         self.write_target(&mut command);
-        self.write_settings(&mut command);
+        // The `sim` command implies its engine.
+        let engine = self.engine.filter(|engine| *engine != Engine::Sim);
+        Self { engine, ..self.clone() }.write_settings(&mut command);
         match self.seeds.range() {
             None => {}
             Some(one) if one.end - one.start == 1 => command.flag("--seed", one.start),
@@ -208,7 +219,6 @@ mod tests {
 
     fn plan() -> TestPlan {
         let plan = TestPlan {
-            mode: Mode::Real,
             workload: Some("register".to_owned()),
             nodes: Some(3),
             rate: Some(Rate(None)),
@@ -225,6 +235,7 @@ mod tests {
         let expected = "ordalia run raft-kv --reads lease -w register -n 3 -r max -t 1.5s --faults kill,partition --seed 7";
         assert_eq!(plan().command("ordalia").to_string(), expected);
         let sweep = TestPlan {
+            engine: Some(Engine::Sim),
             beyond_assumptions: true,
             seeds: (0..20).into(),
             ..TestPlan::default().with_target("echo").unwrap()
@@ -236,7 +247,7 @@ mod tests {
     fn open_settings_are_not_written_to_files() {
         let text = serde_json::to_string(&plan()).unwrap();
         assert_eq!(serde_json::from_str::<TestPlan>(&text).unwrap(), plan());
-        let expected = r#"{"mode":"real","target":"raft-kv","options":{"reads":"lease"},"workload":"register","nodes":3,"rate":"max","time-limit":"1.5s","faults":"kill,partition","seeds":[7]}"#;
+        let expected = r#"{"target":"raft-kv","options":{"reads":"lease"},"workload":"register","nodes":3,"rate":"max","time-limit":"1.5s","faults":"kill,partition","seeds":[7]}"#;
         assert_eq!(text, expected);
     }
 
@@ -261,8 +272,11 @@ mod tests {
     }
 
     #[test]
-    fn another_mode_drops_the_settings_that_it_cannot_honour() {
+    fn another_engine_drops_the_settings_that_it_cannot_honour() {
         let real = TestPlan { direct: true, targeted_reads: true, ..plan() };
-        assert_eq!(real.in_mode(Mode::Sim), TestPlan { mode: Mode::Sim, targeted_reads: true, ..plan() });
+        assert_eq!(
+            real.with_engine(Engine::Sim),
+            TestPlan { engine: Some(Engine::Sim), targeted_reads: true, ..plan() }
+        );
     }
 }

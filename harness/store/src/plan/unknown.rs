@@ -4,11 +4,13 @@
 const LONGEST_NAME: usize = 64;
 
 /// Former flags, keys and values, with their current names. They are rejected, and only used for suggestions.
-const FORMER_NAMES: [(&str, &str); 8] = [
+const FORMER_NAMES: [(&str, &str); 10] = [
     ("aimed-reads", "targeted-reads"),
+    ("deterministic", "engine"),
     ("draw", "randomize"),
     ("early-answer", "early-ack"),
     ("leaders-in-turn", "rotate-leaders"),
+    ("mode", "engine"),
     ("patient-timeout", "long-timeout"),
     ("repeat", "replay"),
     ("require-points", "require-coverage"),

@@ -60,7 +60,7 @@ fn nemesis(at: u64, phase: &str) -> (u64, Value) {
 fn info() -> Value {
     json!({"version": "0", "binary": "0", "command": "ordalia run", "started": "2026-01-02T03:04:05Z",
         "target": {"name": "raft-kv"}, "workload": "register", "seed": 1, "nodes": 2, "format": 1,
-        "plan": {"mode": "real", "target": "raft-kv", "concurrency": 1, "time-limit": "2s", "client-timeout": "100ms"},
+        "plan": {"target": "raft-kv", "concurrency": 1, "time-limit": "2s", "client-timeout": "100ms"},
         "faults": [], "proxied": true,
         "phases": [{"name": "load", "start_ns": 0, "end_ns": 2_010 * MS}, {"name": "heal", "start_ns": 2_010 * MS, "end_ns": 2_050 * MS}],
         "heal": {"took_ms": 40}})

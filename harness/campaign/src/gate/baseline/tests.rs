@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::gate::fixtures::{baseline, cell, run, summary};
-use ordalia_store::plan::Mode;
+use ordalia_store::plan::Engine;
 
 fn refusal(text: &str) -> String {
     let directory = tempfile::tempdir().unwrap();
@@ -50,7 +50,7 @@ fn other_versions_and_findings_without_a_reason_are_refused() {
 #[test]
 fn repetitions_keep_all_values_and_how_often_each_seed_had_a_finding() {
     let invalid = Some(("linearizable", Verdict::Invalid));
-    let cells = || vec![cell("a", Mode::Real, &[1, 2])];
+    let cells = || vec![cell("a", Engine::Native, &[1, 2])];
     let first = summary(cells(), vec![run("a", 1, 0.9, invalid), run("a", 2, 0.8, invalid)]);
     let second = summary(cells(), vec![run("a", 1, 0.7, None), run("a", 2, 0.6, invalid)]);
     let again = [second];
@@ -76,8 +76,10 @@ fn an_update_keeps_the_reasons_of_an_outdated_baseline() {
         serde_json::json!({"version": 3, "campaign": "ci.toml", "cells": {"a": {"known": [known]}}});
     std::fs::write(&path, outdated.to_string()).unwrap();
 
-    let now =
-        summary(vec![cell("a", Mode::Real, &[1])], vec![run("a", 1, 0.9, Some(("set", Verdict::Invalid)))]);
+    let now = summary(
+        vec![cell("a", Engine::Native, &[1])],
+        vec![run("a", 1, 0.9, Some(("set", Verdict::Invalid)))],
+    );
     let ran = &CellRuns::from_rounds(&now, &[])[0];
     let baseline = Baseline::read_outdated(&path).unwrap();
     assert_eq!(baseline.cells["a"].reason(ran, &ran.violations()[0]), Some("by design"));

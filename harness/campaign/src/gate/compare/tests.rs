@@ -5,7 +5,7 @@ use crate::gate::fixtures::{baseline, cell, coverage, run, summary};
 use crate::{CheckerVerdict, Run};
 use ordalia_judge::{CONTROLLER_STALLED, CoverageEntry, Requirement, RequirementScope};
 use ordalia_store::metrics::SteadyState;
-use ordalia_store::plan::Mode;
+use ordalia_store::plan::Engine;
 
 const SEEDS: [u64; 4] = [0, 1, 2, 3];
 
@@ -34,14 +34,14 @@ fn with_delay(mut run: Run, delay_us: u64) -> Run {
     run
 }
 
-fn round(mode: Mode, seeds: &[u64], system: System<'_>, number: usize) -> Summary {
-    summary(vec![cell("kv", mode, &SEEDS)], seeds.iter().map(|seed| system(*seed, number)).collect())
+fn round(engine: Engine, seeds: &[u64], system: System<'_>, number: usize) -> Summary {
+    summary(vec![cell("kv", engine, &SEEDS)], seeds.iter().map(|seed| system(*seed, number)).collect())
 }
 
 /// Records a baseline that accepts all violations, with three repetitions of native runs.
-fn record(mode: Mode, system: System<'_>) -> Baseline {
-    let repetitions = if mode == Mode::Real { 3 } else { 1 };
-    let rounds = Vec::from_iter((0..repetitions).map(|number| round(mode, &SEEDS, system, number)));
+fn record(engine: Engine, system: System<'_>) -> Baseline {
+    let repetitions = if engine == Engine::Native { 3 } else { 1 };
+    let rounds = Vec::from_iter((0..repetitions).map(|number| round(engine, &SEEDS, system, number)));
     let ran = &CellRuns::from_rounds(&rounds[0], &rounds[1..])[0];
     Baseline {
         cells: [("kv".to_owned(), CellBaseline::new(ran, |_| Some("known".to_owned())))].into(),
@@ -52,12 +52,12 @@ fn record(mode: Mode, system: System<'_>) -> Baseline {
 /// Runs a gate with all of its reruns. Returns its report, and the seeds of each round of reruns.
 fn gate_on(
     machine: Option<&str>,
-    mode: Mode,
+    engine: Engine,
     before: System<'_>,
     now: System<'_>,
 ) -> (GateReport, Vec<Vec<u64>>) {
-    let baseline = record(mode, before);
-    let first = round(mode, &SEEDS, now, 0);
+    let baseline = record(engine, before);
+    let first = round(engine, &SEEDS, now, 0);
     let mut again = Vec::new();
     let mut reruns = Vec::new();
     loop {
@@ -66,19 +66,19 @@ fn gate_on(
         if seeds.is_empty() {
             return (report, reruns);
         }
-        again.push(round(mode, &seeds, now, again.len() + 1));
+        again.push(round(engine, &seeds, now, again.len() + 1));
         reruns.push(seeds);
     }
 }
 
-fn gate(mode: Mode, before: System<'_>, now: System<'_>) -> GateReport {
-    gate_on(None, mode, before, now).0
+fn gate(engine: Engine, before: System<'_>, now: System<'_>) -> GateReport {
+    gate_on(None, engine, before, now).0
 }
 
 #[test]
 fn an_unchanged_system_passes_with_the_minimum_number_of_runs() {
-    for (mode, runs) in [(Mode::Sim, 4), (Mode::Real, 12)] {
-        let report = gate(mode, &losing(1), &losing(1));
+    for (engine, runs) in [(Engine::Sim, 4), (Engine::Native, 12)] {
+        let report = gate(engine, &losing(1), &losing(1));
         assert!(report.concerns.is_empty() && report.runs == runs, "{report:?}");
     }
 }
@@ -94,7 +94,7 @@ fn regression(report: &GateReport) -> &str {
 #[test]
 fn a_new_violation_fails_even_if_only_one_run_has_it() {
     let once = |seed, round| finding_if(seed == 2 && round == 0, seed, Verdict::Invalid);
-    let (report, reruns) = gate_on(None, Mode::Real, &correct, &once);
+    let (report, reruns) = gate_on(None, Engine::Native, &correct, &once);
     let [GateIssue::NewFinding { finding, runs: 4, .. }] = &report.concerns[..] else { panic!("{report:?}") };
     assert_eq!((report.verdict(), finding.first.seed, reruns.len()), (Verdict::Invalid, 2, 0));
 }
@@ -102,7 +102,7 @@ fn a_new_violation_fails_even_if_only_one_run_has_it() {
 #[test]
 fn a_violation_in_a_rerun_fails() {
     let now = |seed, round| finding_if(seed == 2 && round == 1, seed, Verdict::Invalid);
-    assert_eq!(gate(Mode::Real, &correct, &now).verdict(), Verdict::Invalid);
+    assert_eq!(gate(Engine::Native, &correct, &now).verdict(), Verdict::Invalid);
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn a_new_kind_of_a_known_violation_fails() {
         }
         run
     };
-    let report = gate(Mode::Sim, &losing(4), &now);
+    let report = gate(Engine::Sim, &losing(4), &now);
     let [GateIssue::NewFinding { finding, kind: Some(kind), .. }] = &report.concerns[..] else {
         panic!("{report:?}")
     };
@@ -123,26 +123,26 @@ fn a_new_kind_of_a_known_violation_fails() {
 
 #[test]
 fn a_pass_names_the_findings_that_it_accepts_and_their_vanished_kinds() {
-    let mut baseline = record(Mode::Sim, &losing(4));
+    let mut baseline = record(Engine::Sim, &losing(4));
     baseline.cells.get_mut("kv").unwrap().known[0]
         .kinds
         .insert("future-read".to_owned(), [(0, vec![1.0])].into());
-    let report = compare(&round(Mode::Sim, &SEEDS, &losing(4), 0), &[], &baseline, None);
+    let report = compare(&round(Engine::Sim, &SEEDS, &losing(4), 0), &[], &baseline, None);
     let [line] = &report.known[..] else { panic!("{report:?}") };
     assert!(line.contains("4 of 4 runs") && line.contains("future-read"), "{line}");
 }
 
 #[test]
 fn a_known_violation_must_be_found_again() {
-    for (mode, failing) in [(Mode::Sim, 4), (Mode::Real, 1)] {
-        let report = gate(mode, &losing(failing), &correct);
+    for (engine, failing) in [(Engine::Sim, 4), (Engine::Native, 1)] {
+        let report = gate(engine, &losing(failing), &correct);
         assert!(matches!(&report.concerns[..], [GateIssue::MissingFinding { .. }]), "{report:?}");
     }
 }
 
 #[test]
 fn a_rare_violation_may_stay_away_by_chance() {
-    let report = gate(Mode::Sim, &losing(1), &correct);
+    let report = gate(Engine::Sim, &losing(1), &correct);
     assert_eq!(report.verdict(), Verdict::Valid);
     assert!(report.notes[0].contains("1 of 4 runs before"), "{:?}", report.notes);
 }
@@ -150,7 +150,7 @@ fn a_rare_violation_may_stay_away_by_chance() {
 #[test]
 fn a_known_violation_that_spreads_to_one_more_seed_fails() {
     assert_eq!(
-        regression(&gate(Mode::Real, &losing(1), &losing(2))),
+        regression(&gate(Engine::Native, &losing(1), &losing(2))),
         "frequency of the accepted set finding"
     );
 }
@@ -162,46 +162,46 @@ fn an_accepted_loss_that_grows_fails_on_any_machine() {
         run.result.not_valid[0].size = 10;
         run
     };
-    let (report, _) = gate_on(Some("another"), Mode::Real, &losing(4), &larger);
+    let (report, _) = gate_on(Some("another"), Engine::Native, &losing(4), &larger);
     assert_eq!(regression(&report), "size of the accepted set finding");
 }
 
 #[test]
 fn a_known_violation_that_another_seed_has_only_once_passes() {
     let now = |seed, round| finding_if(seed == 0 || seed == 1 && round == 0, seed, Verdict::Invalid);
-    assert_eq!(gate(Mode::Real, &losing(1), &now).verdict(), Verdict::Valid);
+    assert_eq!(gate(Engine::Native, &losing(1), &now).verdict(), Verdict::Valid);
 }
 
 #[test]
 fn an_occasional_violation_that_comes_in_every_run_fails() {
     let occasional = |seed, round| finding_if(round == 0, seed, Verdict::Invalid);
     assert_eq!(
-        regression(&gate(Mode::Real, &occasional, &losing(4))),
+        regression(&gate(Engine::Native, &occasional, &losing(4))),
         "frequency of the accepted set finding"
     );
 }
 
 #[test]
 fn a_large_rise_in_few_simulated_runs_is_unknown() {
-    assert_eq!(gate(Mode::Sim, &losing(1), &losing(4)).verdict(), Verdict::Unknown);
+    assert_eq!(gate(Engine::Sim, &losing(1), &losing(4)).verdict(), Verdict::Unknown);
 }
 
 #[test]
 fn an_update_keeps_a_reason_only_at_the_known_rate_and_seeds() {
-    let is_accepted = |mode, before, now| {
-        let summary = round(mode, &SEEDS, &losing(now), 0);
+    let is_accepted = |engine, before, now| {
+        let summary = round(engine, &SEEDS, &losing(now), 0);
         let ran = &CellRuns::from_rounds(&summary, &[])[0];
-        record(mode, &losing(before)).cells["kv"].reason(ran, &ran.violations()[0]).is_some()
+        record(engine, &losing(before)).cells["kv"].reason(ran, &ran.violations()[0]).is_some()
     };
-    assert!(is_accepted(Mode::Sim, 1, 1));
-    assert!(!is_accepted(Mode::Sim, 1, 2));
-    assert!(!is_accepted(Mode::Real, 1, 2));
+    assert!(is_accepted(Engine::Sim, 1, 1));
+    assert!(!is_accepted(Engine::Sim, 1, 2));
+    assert!(!is_accepted(Engine::Native, 1, 2));
 }
 
 #[test]
 fn a_valid_run_does_not_cancel_an_unknown_one() {
     let now = |seed, round| finding_if(seed == 2 && round == 1, seed, Verdict::Unknown);
-    assert_eq!(gate(Mode::Real, &correct, &now).verdict(), Verdict::Unknown);
+    assert_eq!(gate(Engine::Native, &correct, &now).verdict(), Verdict::Unknown);
 }
 
 #[test]
@@ -213,7 +213,7 @@ fn a_run_with_a_stalled_controller_is_replaced() {
         }
         run
     };
-    let report = gate(Mode::Real, &correct, &now);
+    let report = gate(Engine::Native, &correct, &now);
     assert_eq!((report.verdict(), report.runs), (Verdict::Valid, 16));
 }
 
@@ -227,15 +227,15 @@ fn a_stall_does_not_excuse_a_checker_timeout_an_injector_failure_or_an_unreadabl
             }
             run
         };
-        assert_eq!(gate(Mode::Real, &correct, &now).verdict(), Verdict::Unknown, "{kind}");
+        assert_eq!(gate(Engine::Native, &correct, &now).verdict(), Verdict::Unknown, "{kind}");
     }
 }
 
 #[test]
 fn a_seed_that_stays_unknown_blocks_the_gate() {
     let now = |seed, _| finding_if(seed == 2, seed, Verdict::Unknown);
-    for mode in Mode::ALL {
-        let report = gate(mode, &correct, &now);
+    for engine in Engine::ALL {
+        let report = gate(engine, &correct, &now);
         assert!(matches!(&report.concerns[..], [GateIssue::NewFinding { .. }, ..]), "{report:?}");
         assert_eq!(report.verdict(), Verdict::Unknown);
     }
@@ -248,9 +248,9 @@ fn a_known_violation_excuses_only_the_checkers_that_it_left_undecided_in_the_bas
         run.result.not_valid.push(CheckerVerdict::new("order", Verdict::Unknown, String::new()));
         run
     };
-    assert_eq!(gate(Mode::Sim, &cut_short, &cut_short).verdict(), Verdict::Valid);
-    assert_eq!(gate(Mode::Sim, &losing(4), &cut_short).verdict(), Verdict::Unknown);
-    assert_eq!(gate(Mode::Sim, &correct, &cut_short).concerns.len(), 1);
+    assert_eq!(gate(Engine::Sim, &cut_short, &cut_short).verdict(), Verdict::Valid);
+    assert_eq!(gate(Engine::Sim, &losing(4), &cut_short).verdict(), Verdict::Unknown);
+    assert_eq!(gate(Engine::Sim, &correct, &cut_short).concerns.len(), 1);
 }
 
 /// A run with none of the ten responses that it needs.
@@ -263,15 +263,15 @@ fn thin(seed: u64, _: usize) -> Run {
 #[test]
 fn a_thin_run_is_shown_but_does_not_block_a_covered_cell() {
     let now = |seed, round| if seed == 2 { thin(seed, round) } else { correct(seed, round) };
-    let (report, reruns) = gate_on(None, Mode::Real, &correct, &now);
+    let (report, reruns) = gate_on(None, Engine::Native, &correct, &now);
     assert_eq!((report.verdict(), reruns.len()), (Verdict::Valid, 2));
     assert!(report.notes[0].contains("3 runs with insufficient evidence"), "{:?}", report.notes);
 }
 
 #[test]
 fn an_unmet_requirement_blocks_the_gate_however_often_its_seeds_are_rerun() {
-    for mode in Mode::ALL {
-        let report = gate(mode, &correct, &thin);
+    for engine in Engine::ALL {
+        let report = gate(engine, &correct, &thin);
         let [GateIssue::NotCovered { unmet, .. }] = &report.concerns[..] else { panic!("{report:?}") };
         assert!(report.verdict() == Verdict::Unknown && unmet[0].contains("cas"), "{unmet:?}");
     }
@@ -280,12 +280,12 @@ fn an_unmet_requirement_blocks_the_gate_however_often_its_seeds_are_rerun() {
 #[test]
 fn a_rerun_can_provide_the_evidence_that_a_cell_lacks() {
     let now = |seed, round| if round == 0 { thin(seed, round) } else { correct(seed, round) };
-    assert_eq!(gate(Mode::Real, &correct, &now).verdict(), Verdict::Valid);
+    assert_eq!(gate(Engine::Native, &correct, &now).verdict(), Verdict::Valid);
 }
 
 #[test]
 fn a_cell_needs_all_of_its_seeds() {
-    let verdict = |seeds| compare(&round(Mode::Sim, seeds, &correct, 0), &[], &baseline(), None).verdict();
+    let verdict = |seeds| compare(&round(Engine::Sim, seeds, &correct, 0), &[], &baseline(), None).verdict();
     assert_eq!([verdict(&[]), verdict(&SEEDS[..3])], [Verdict::Unknown; 2]);
 }
 
@@ -295,7 +295,7 @@ fn one_slow_seed(seed: u64, _: usize) -> Run {
 
 #[test]
 fn a_metric_that_is_worse_in_every_run_of_one_seed_fails() {
-    let report = gate(Mode::Real, &correct, &one_slow_seed);
+    let report = gate(Engine::Native, &correct, &one_slow_seed);
     let [GateIssue::Worse { change, .. }] = &report.concerns[..] else { panic!("{report:?}") };
     assert_eq!((change.decision, change.seed), (Decision::Regressed, Some(2)));
 }
@@ -303,7 +303,7 @@ fn a_metric_that_is_worse_in_every_run_of_one_seed_fails() {
 #[test]
 fn good_runs_do_not_cancel_an_intermittent_regression() {
     let now = |seed, round| answering(seed, if (seed + round as u64).is_multiple_of(3) { 0.3 } else { 0.9 });
-    assert_eq!(regression(&gate(Mode::Real, &correct, &now)), "response rate");
+    assert_eq!(regression(&gate(Engine::Native, &correct, &now)), "response rate");
 }
 
 #[test]
@@ -316,7 +316,7 @@ fn errors_are_compared_on_any_machine() {
             run
         }
     };
-    let (report, _) = gate_on(Some("another"), Mode::Real, &failing(0.0), &failing(0.05));
+    let (report, _) = gate_on(Some("another"), Engine::Native, &failing(0.0), &failing(0.05));
     assert_eq!(regression(&report), "error rate");
 }
 
@@ -329,7 +329,7 @@ fn a_test_that_lost_a_fault_kind_does_not_pass() {
         run.result.coverage.as_mut().unwrap().requirements.push(CoverageEntry { observed: 1, ..entry });
         run
     };
-    let report = gate(Mode::Real, &stronger, &correct);
+    let report = gate(Engine::Native, &stronger, &correct);
     let [GateIssue::Weaker { shortfalls, .. }] = &report.concerns[..] else { panic!("{report:?}") };
     assert_eq!(shortfalls, &["power losses (12 of 12 runs before, 0 of 12 now)"]);
 }
@@ -341,14 +341,18 @@ fn a_test_with_far_fewer_operations_does_not_pass() {
         run.result.metrics.as_mut().unwrap().ok = 20;
         run
     };
-    let report = gate(Mode::Real, &correct, &lighter);
+    let report = gate(Engine::Native, &correct, &lighter);
     assert!(matches!(report.concerns[..], [GateIssue::Weaker { .. }]), "{report:?}");
 }
 
 #[test]
 fn a_changed_seed_that_could_not_be_rerun_is_unknown() {
-    let report =
-        compare(&round(Mode::Real, &SEEDS, &one_slow_seed, 0), &[], &record(Mode::Real, &correct), None);
+    let report = compare(
+        &round(Engine::Native, &SEEDS, &one_slow_seed, 0),
+        &[],
+        &record(Engine::Native, &correct),
+        None,
+    );
     assert!(
         matches!(report.concerns[..], [GateIssue::Worse { .. }, GateIssue::TooFewRuns { .. }]),
         "{report:?}"
@@ -360,7 +364,7 @@ fn a_changed_seed_that_could_not_be_rerun_is_unknown() {
 fn a_busier_machine_excuses_a_small_worsening_but_not_a_large_one() {
     let verdict = |answered, delay_us| {
         let before = |seed, _| with_delay(answering(seed, 0.9), 1_000);
-        gate(Mode::Real, &before, &|seed, _| with_delay(answering(seed, answered), delay_us)).verdict()
+        gate(Engine::Native, &before, &|seed, _| with_delay(answering(seed, answered), delay_us)).verdict()
     };
     assert_eq!(verdict(0.8, 1_050), Verdict::Invalid);
     assert_eq!(verdict(0.8, 3_000), Verdict::Valid);
@@ -372,13 +376,13 @@ fn a_large_worsening_on_an_overloaded_machine_is_unknown() {
     let before = |seed, _| with_delay(answering(seed, 0.9), 1_000);
     let now = |seed, _| with_delay(answering(seed, 0.3), 20_000);
     for machine in [None, Some("another")] {
-        assert_eq!(gate_on(machine, Mode::Real, &before, &now).0.verdict(), Verdict::Unknown);
+        assert_eq!(gate_on(machine, Engine::Native, &before, &now).0.verdict(), Verdict::Unknown);
     }
 }
 
 #[test]
 fn another_machine_excuses_a_small_worsening_but_not_a_large_one() {
-    let report = |now: System<'_>| gate_on(Some("another"), Mode::Real, &correct, now).0;
+    let report = |now: System<'_>| gate_on(Some("another"), Engine::Native, &correct, now).0;
     let slower = report(&|seed, _| answering(seed, 0.8));
     assert_eq!(slower.verdict(), Verdict::Valid);
     assert!(slower.notes[0].contains("another machine, 2 processors"), "{:?}", slower.notes);
@@ -396,6 +400,6 @@ fn latency_is_compared_only_on_the_machine_of_the_baseline() {
             run
         }
     };
-    let verdict = |machine| gate_on(machine, Mode::Real, &taking(1e3), &taking(1e5)).0.verdict();
+    let verdict = |machine| gate_on(machine, Engine::Native, &taking(1e3), &taking(1e5)).0.verdict();
     assert_eq!([verdict(None), verdict(Some("another"))], [Verdict::Invalid, Verdict::Valid]);
 }

@@ -6,7 +6,7 @@ use ordalia::Catalog;
 use ordalia::campaign::Campaign;
 use ordalia::planted_bugs::{BugDetection, DetectionBenchmark, DetectionSummary, PlantedBug};
 use ordalia_history::verdict::text::{count, many};
-use ordalia_store::plan::Mode;
+use ordalia_store::plan::Engine;
 
 use crate::args::BenchBugsArgs;
 use crate::commands::batch::Outputs;
@@ -21,7 +21,7 @@ pub fn bench(catalog: &Catalog, args: &BenchBugsArgs) -> Outcome {
     let measurement = DetectionBenchmark {
         catalog,
         bugs: PlantedBug::all(catalog, args.target.as_deref(), &args.bugs)?,
-        plan: args.test.plan(Mode::Sim),
+        plan: args.test.plan().with_engine(Engine::Sim),
         seeds: args.seeds.clone(),
         rounds: args.rounds,
         sample: args.sample,

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use ordalia_campaign::{CampaignObserver, Cell, Job, JobResult, Limits};
 use ordalia_checker::Verdict;
-use ordalia_store::plan::{Mode, span};
+use ordalia_store::plan::span;
 
 use crate::streams::{lock, note};
 use crate::view::{BatchProgress, View};
@@ -51,14 +51,11 @@ struct Estimate {
 
 impl Estimate {
     /// `left` has one cell for each test that is left, of both modes.
-    fn new(mode: Mode, left: &[&Cell], parallel: usize) -> Self {
-        let loads = left.iter().filter(|cell| cell.plan.mode == mode);
+    fn new(is_simulated: bool, left: &[&Cell], parallel: usize) -> Self {
+        let loads = left.iter().filter(|cell| cell.plan.is_simulated() == is_simulated);
         let loads: Vec<u64> = loads.map(|cell| span::in_ms(cell.plan.time_limit())).collect();
         let left = loads.len() as u64;
-        let guess_ms = match mode {
-            Mode::Sim => 0,
-            Mode::Real => loads.iter().sum::<u64>() / left.max(1) + REAL_EXTRA_MS,
-        };
+        let guess_ms = if is_simulated { 0 } else { loads.iter().sum::<u64>() / left.max(1) + REAL_EXTRA_MS };
         Self { parallel: parallel as u64, left, guess_ms, ..Self::default() }
     }
 
@@ -91,8 +88,8 @@ impl CampaignObserver for Display {
         *state = State {
             total: jobs as u64,
             done: (jobs - left.len()) as u64,
-            sim: Estimate::new(Mode::Sim, left, limits.jobs),
-            real: Estimate::new(Mode::Real, left, limits.real_jobs),
+            sim: Estimate::new(true, left, limits.jobs),
+            real: Estimate::new(false, left, limits.real_jobs),
             deadline: limits.deadline,
 
             ..State::default()
@@ -116,10 +113,7 @@ impl CampaignObserver for Display {
         let mut state = self.state();
         state.running.remove(&job);
         state.done += 1;
-        let estimate = match cell.plan.mode {
-            Mode::Sim => &mut state.sim,
-            Mode::Real => &mut state.real,
-        };
+        let estimate = if cell.plan.is_simulated() { &mut state.sim } else { &mut state.real };
         estimate.left = estimate.left.saturating_sub(1);
         estimate.done += 1;
         estimate.done_ms = estimate.done_ms.saturating_add(result.wall_ms);
@@ -138,10 +132,7 @@ impl CampaignObserver for Display {
     fn skipped(&self, cell: &Cell, jobs: u64) {
         let mut state = self.state();
         state.total = state.total.saturating_sub(jobs);
-        let estimate = match cell.plan.mode {
-            Mode::Sim => &mut state.sim,
-            Mode::Real => &mut state.real,
-        };
+        let estimate = if cell.plan.is_simulated() { &mut state.sim } else { &mut state.real };
         estimate.left = estimate.left.saturating_sub(jobs);
     }
 

@@ -12,7 +12,7 @@ use ordalia::catalog::RunnableTarget;
 use ordalia::run::{RealTest, runtime};
 use ordalia_node::{NodeGroup, NodeId};
 use ordalia_runner::{CommandReceiver, CommandSender, InteractiveCommand, Observer, Progress};
-use ordalia_store::plan::{Command, Mode, TestPlan};
+use ordalia_store::plan::{Command, TestPlan};
 use tokio::sync::watch;
 
 use crate::args::{TestArgs, UpArgs};
@@ -40,7 +40,7 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
         faults: Some("none".to_owned()),
         time_limit: Some(LIFETIME),
         client_timeout: Some(Duration::from_secs(3)),
-        ..args.target.plan(&TestArgs::default(), Mode::Real)
+        ..args.target.plan(&TestArgs::default())
     };
     let test = RealTest::new(catalog, &plan, &args.results)?
         .with_native_execution()

@@ -34,7 +34,7 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
         None => args.plan().with_seed(args.seed.unwrap_or_else(random_seed)),
     };
     // An exact replay must end as its original did.
-    let is_replay = plan.deterministic && args.replay.is_some();
+    let is_replay = plan.is_deterministic() && args.replay.is_some();
     if !is_replay || args.no_fail_fast {
         plan.fail_fast = !args.no_fail_fast;
     }
@@ -112,7 +112,7 @@ fn run_remaining(
 /// Returns the plan of the stored run that `--replay` names.
 ///
 /// Flags may change the options of the target, may move the test to another executable or other hosts, and may add `--fail-fast`, `--rotate-leaders`,
-/// `--targeted-reads`, `--capture` or `--deterministic`. They may also change the limits of the checkers.
+/// `--targeted-reads`, `--capture` or `--engine deterministic`. They may also change the limits of the checkers.
 fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<TestPlan, Error> {
     let given = args.plan();
 
@@ -124,7 +124,6 @@ fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<
         fail_fast: false,
         rotate_leaders: false,
         targeted_reads: false,
-        deterministic: false,
         capture: false,
         ..given.clone()
     })?;
@@ -170,8 +169,8 @@ fn stop(
     is_plain: bool,
     interrupted: &watch::Receiver<bool>,
 ) -> Outcome {
-    let original =
-        original.ok_or_else(|| Error::usage("--stop-at: expected a run recorded with --deterministic"))?;
+    let original = original
+        .ok_or_else(|| Error::usage("--stop-at: expected a run recorded with --engine deterministic"))?;
     let view = View::new("replay", is_plain);
     let stopped = original.stop(at, &view, interrupted)?;
     drop(view);
@@ -260,7 +259,7 @@ fn execute(
 
     let mut view = View::new(&test.settings().plan.target_words(), args.output.display.plain);
     // No seed could reproduce the timing of an interactively injected fault.
-    if !test.settings().plan.deterministic {
+    if !test.settings().plan.is_deterministic() {
         view = view.with_keys().with_live_check();
     }
     test.run(&view, interrupted)
@@ -285,7 +284,7 @@ fn present(
     }
 
     waiting("writing the report", || show(catalog, directory, verdict, args.output.display.json))?;
-    if verdict.valid == Verdict::Invalid && (planned_faults > 1 || test.settings().plan.deterministic) {
+    if verdict.valid == Verdict::Invalid && (planned_faults > 1 || test.settings().plan.is_deterministic()) {
         note_shrink(catalog, directory.root());
     }
     Ok(())

@@ -40,7 +40,7 @@ impl Replay<'_> {
         let begun = Instant::now();
         let mut attempts = 1;
         while let Some(finding) = &finding
-            && test.settings().plan.deterministic
+            && test.settings().plan.is_deterministic()
             && !is_exact
             && finding.recurrence(&verdict).is_absent()
             && attempts <= MAX_RETRIES

@@ -23,7 +23,7 @@ use ordalia_node::{Body, NodeId, NodeInfo, Status};
 use ordalia_runner::placement::Site;
 use ordalia_runner::target::{Client, ClientKind, SampleRequest, SampleRequests, Target, TargetError};
 use ordalia_runner::{LiveCluster, RunError};
-use ordalia_store::plan::{Mode, TestPlan};
+use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{RunDirectory, StateHash};
 use tokio::time::sleep;
 
@@ -43,8 +43,7 @@ const SHOWN: usize = 160;
 
 /// Checks a target. A problem of its description is wrong usage, and one of the system itself has a verdict.
 pub fn check(catalog: &Catalog, args: &TargetArgs, load: &LoadArgs, hosts: &HostArgs, yes: bool) -> Outcome {
-    let plan =
-        TestPlan { hosts: hosts.all(), faults: Some("none".to_owned()), ..args.plan(&load.0, Mode::Real) };
+    let plan = TestPlan { hosts: hosts.all(), faults: Some("none".to_owned()), ..args.plan(&load.0) };
     let RunnableTarget::System(system) = catalog.startable_with(&args.target, &plan.options)? else {
         return Err(Error::usage(format!("{} is built in; expected a file such as my-kv.toml", args.target)));
     };

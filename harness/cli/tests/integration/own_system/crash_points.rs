@@ -95,7 +95,7 @@ fn a_node_that_can_be_initialized_only_once_keeps_its_data() {
 #[needs("python3 namespaces")]
 #[test]
 fn the_first_start_is_also_crashed_in_the_deterministic_engine() {
-    run(ANYWHERE, "--update in-place --deterministic", 1, "n1 was killed during its first start");
+    run(ANYWHERE, "--update in-place --engine deterministic", 1, "n1 was killed during its first start");
 }
 
 #[needs("python3")]

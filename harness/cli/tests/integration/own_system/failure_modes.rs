@@ -29,7 +29,7 @@ fn a_peer_without_a_timeout_never_notices_a_power_loss() {
 #[nightly]
 #[test]
 fn the_deterministic_engine_also_leaves_connections_half_open() {
-    expect_finding("no-timeout", "power-loss:store --deterministic", "kind-not-recovered");
+    expect_finding("no-timeout", "power-loss:store --engine deterministic", "kind-not-recovered");
 }
 
 #[needs("namespaces python3 iptables-nft")]

@@ -197,7 +197,7 @@ fn a_deterministic_replay_with_more_logging_continues_as_a_new_execution() {
             .output()
             .unwrap()
     };
-    assert_eq!(status(&run("info", &format!("run {DROPPING} --deterministic --seed 1"))), 1);
+    assert_eq!(status(&run("info", &format!("run {DROPPING} --engine deterministic --seed 1"))), 1);
 
     let stopped = run("debug", "run --replay results/latest --stop-at finding");
     assert!(status(&stopped) == 254 && stderr_of(&stopped).contains("ROSTER_LOG"), "{stopped:?}");

@@ -19,7 +19,7 @@ errors.absent = [404]
 
 const CAMPAIGN: &str = r#"
 [matrix]
-mode = "real"
+engine = "native"
 target = "store.toml"
 faults = "none"
 rate = 100

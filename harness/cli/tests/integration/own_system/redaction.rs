@@ -94,7 +94,7 @@ fn the_error_of_a_custom_checker_is_redacted() {
 #[test]
 fn a_deterministic_run_is_redacted() {
     let system = leaky_system(FILE);
-    expect_in(system.path(), "run leaky.toml -t 2s --seed 1 --deterministic", 0, "VALID");
+    expect_in(system.path(), "run leaky.toml -t 2s --seed 1 --engine deterministic", 0, "VALID");
     assert_no_secret_is_stored(system.path());
     for name in ["nodes/n1/log", "trace.jsonl"] {
         let text = fs::read_to_string(system.path().join("results/latest").join(name)).unwrap();

@@ -12,7 +12,7 @@ use ordalia::comparison::{ComparisonRequest, SimEnvironment};
 use ordalia::run::RealTest;
 use ordalia_campaign::{CampaignObserver, Cell, FailFast, Job, JobResult, Limits};
 use ordalia_nemesis::{FaultKind, Schedule};
-use ordalia_store::plan::{Mode, TestPlan};
+use ordalia_store::plan::{Engine, TestPlan};
 use ordalia_tiers::needs;
 use serde_json::{Value, json};
 use tokio::sync::watch;
@@ -58,7 +58,7 @@ fn catalog() -> Catalog {
 }
 
 fn plan(settings: &[(&str, &str)]) -> TestPlan {
-    let mut plan = TestPlan { mode: Mode::Real, seeds: SEED.into(), ..TestPlan::default() };
+    let mut plan = TestPlan { seeds: SEED.into(), ..TestPlan::default() };
     for (name, value) in settings {
         plan.set(name, value).unwrap();
     }
@@ -177,7 +177,9 @@ fn all_commands_resolve_the_same_test() {
 fn a_comparison_samples_the_faults_that_both_sides_tolerate() {
     let sides = ["raft-kv", "raft-kv --reads lease"].map(str::to_owned);
     let real = plan(&[("time-limit", "30s")]);
-    for given in [TestPlan { randomize: true, ..real.clone() }, TestPlan { mode: Mode::Sim, ..real }] {
+    for given in
+        [TestPlan { randomize: true, ..real.clone() }, TestPlan { engine: Some(Engine::Sim), ..real }]
+    {
         let mut kinds = BTreeSet::new();
         for seed in 0..20 {
             let (shared, schedule, _) = comparison_with(&sides, given.with_seed(seed));

@@ -290,7 +290,7 @@ fn a_merged_comparison_is_that_of_one_machine() {
     let directory = results();
     let here = directory.path();
     let varying = ["made", "directory", "reproduce"];
-    let command = format!("compare raft-kv 'raft-kv --reads lease' --sim {SHORT} --seeds 0..2");
+    let command = format!("compare raft-kv 'raft-kv --reads lease' --engine sim {SHORT} --seeds 0..2");
     let local = printed(here, &format!("{command} --results local"), &varying);
     assert_eq!(run_shards::<2>(here, &command), [0, 0]);
     assert_eq!(printed(here, "results merge 1 2", &varying), local);

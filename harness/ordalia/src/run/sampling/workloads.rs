@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ordalia_generator::ValueSizeSupport;
 use ordalia_runner::target::TargetInfo;
-use ordalia_store::plan::{Mode, Rate, TestPlan};
+use ordalia_store::plan::{Engine, Rate, TestPlan};
 
 use crate::catalog::{RunnableTarget, WorkloadDescriptor};
 use crate::run::{SimTests, claim};
@@ -48,7 +48,7 @@ pub(super) fn with_cluster(catalog: &Catalog, plan: TestPlan, seed: u64) -> (Tes
     let time_limit = Some(plan.time_limit());
     let rate = plan.rate.or(Some(Rate(None)));
     let simulated =
-        TestPlan { time_limit, rate, executable: None, hosts: Vec::new(), ..plan.in_mode(Mode::Sim) };
+        TestPlan { time_limit, rate, executable: None, hosts: Vec::new(), ..plan.with_engine(Engine::Sim) };
     let Ok(tests) = SimTests::with_all_workloads(catalog, &simulated) else { return (plan, Vec::new()) };
     let tests = tests.with_at_most(MAX_NODES);
     let workloads = tests.workload_names().into_iter().map(str::to_owned).collect();

@@ -129,7 +129,7 @@ fn info() -> RunInfo {
         seed: 42,
         nodes: 5,
         plan: serde_json::from_value(serde_json::json!({
-            "mode": "real", "target": "raft-kv", "concurrency": CLIENTS, "rate": 400, "time-limit": "20s",
+            "target": "raft-kv", "concurrency": CLIENTS, "rate": 400, "time-limit": "20s",
             "client-timeout": "1s", "fault-interval": "3s",
         }))
         .unwrap(),
