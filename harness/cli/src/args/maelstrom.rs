@@ -22,6 +22,8 @@ const RENAMED: [(&str, &str); 7] = [
     ("--nodes-file", "--hosts-file"),
     ("--test-count", "--seeds"),
 ];
+/// Flags that are keys of `--set` here.
+const KEYS: [&str; 2] = ["--max-txn-length", "--max-writes-per-key"];
 /// Flags whose values are seconds without a unit.
 const SECONDS: [&str; 3] = ["--time-limit", "-t", "--nemesis-interval"];
 
@@ -71,6 +73,11 @@ fn separate(command: &clap::Command, words: Vec<OsString>) -> (Vec<OsString>, Ve
         match word.to_str().filter(|word| word.starts_with('-')) {
             None => others.push(word),
             Some(flag) if NEEDLESS.contains(&flag) => {}
+            Some(flag) if KEYS.contains(&flag) => {
+                let mut assignment = OsString::from(format!("{}=", flag.trim_start_matches('-')));
+                assignment.push(words.next().unwrap_or_default());
+                flags.extend(["--set".into(), assignment]);
+            }
             Some(flag) => {
                 let renamed = RENAMED.iter().find(|(theirs, _)| *theirs == flag);
                 flags.push(renamed.map_or(flag, |(_, ours)| ours).into());
@@ -130,8 +137,10 @@ mod tests {
 
     #[test]
     fn only_a_command_with_a_program_is_translated() {
-        let theirs = words("ordalia run --bin=./a --time-limit 10 --nodes n1,n2 --log-stderr --rate 5");
-        let ours = words("ordalia run maelstrom --time-limit 10s --nodes 2 --rate 5 --program ./a");
+        let theirs =
+            words("ordalia run --bin=./a --time-limit 10 --nodes n1,n2 --log-stderr --max-txn-length 5");
+        let ours =
+            words("ordalia run maelstrom --time-limit 10s --nodes 2 --set max-txn-length=5 --program ./a");
         assert_eq!(translate(theirs), ours);
         assert_eq!(translate(words("ordalia run --time-limit=10")), words("ordalia run --time-limit=10"));
     }

@@ -11,7 +11,7 @@ use ordalia::catalog::{RunnableTarget, SystemEntry};
 use ordalia::run::info_of;
 use ordalia_history::verdict::text::printable;
 use ordalia_node::TargetDeclaration;
-use ordalia_store::plan::{Engine, TestPlan, current_name};
+use ordalia_store::plan::{Engine, TestPlan, replacement_flag};
 use ordalia_store::record::RunDirectory;
 
 use super::examples::with_examples;
@@ -64,16 +64,16 @@ pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Re
     Ok(command)
 }
 
-/// Replaces clap's spelling-based suggestion if the unknown flag was renamed.
+/// Replaces clap's spelling-based suggestion if the unknown flag was renamed or removed.
 fn suggest_current_flag(mut error: clap::Error) -> clap::Error {
     if error.kind() == ErrorKind::UnknownArgument
         && let Some(ContextValue::String(flag)) = error.get(ContextKind::InvalidArg)
-        && let Some(current) = flag.strip_prefix("--").and_then(current_name)
+        && let Some(current) = flag.strip_prefix("--").and_then(replacement_flag)
     {
         // The usage line would still show the flag that clap guessed.
         error.remove(ContextKind::Usage);
         error.remove(ContextKind::Suggested);
-        error.insert(ContextKind::SuggestedArg, ContextValue::String(format!("--{current}")));
+        error.insert(ContextKind::SuggestedArg, ContextValue::String(current));
     }
     error
 }
@@ -276,8 +276,8 @@ mod tests {
     fn a_written_command_is_parsed_to_the_same_plan() {
         assert_eq!(plan(&["run", "x"]), TestPlan { target: "x".to_owned(), ..TestPlan::default() });
         let words = "run x --bug b -w w -n 3 -t 1.5s -c 2n -r max --keys 3 --value-size 64 \
-                     --max-txn-length 9 --max-writes-per-key 5 \
-                     --client-timeout 300ms --faults kill --fault-interval 2s --liveness 9s --check-time 1m --check-memory 5 --seed 7 --direct --randomize";
+                     --set max-txn-length=9 --set max-writes-per-key=5 \
+                     --client-timeout 300ms --faults kill --fault-interval 2s --liveness 9s --check-time 1m --check-memory 5 --seed 7 --set direct=true --randomize";
         let real = plan(&words.split_whitespace().collect::<Vec<_>>());
         for plan in
             [TestPlan { engine: Some(Engine::Sim), direct: false, randomize: false, ..real.clone() }, real]

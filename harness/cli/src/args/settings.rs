@@ -2,8 +2,11 @@
 
 use std::time::Duration;
 
+use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches};
-use ordalia_store::plan::{Engine, SETTINGS, Setting, TestPlan};
+use ordalia_store::plan::{Engine, HelpSection, SETTINGS, Setting, TestPlan};
+
+const SET: &str = "set";
 
 /// The settings of a test, apart from its target and its seeds.
 #[derive(Clone, Debug, Default)]
@@ -18,7 +21,7 @@ impl TestArgs {
 
 impl Args for TestArgs {
     fn augment_args(command: Command) -> Command {
-        command.args(SETTINGS.iter().map(flag))
+        command.args(common_settings().map(flag)).arg(set_flag())
     }
 
     fn augment_args_for_update(command: Command) -> Command {
@@ -28,7 +31,20 @@ impl Args for TestArgs {
 
 impl FromArgMatches for TestArgs {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, Error> {
-        plan(matches, SETTINGS.iter()).map(Self)
+        let mut plan = plan(matches, common_settings())?;
+        for Assignment { setting, text } in matches.get_many(SET).into_iter().flatten() {
+            let name = setting.spec.name;
+            if setting.get(&plan).is_some() {
+                return Err(Error::raw(
+                    ErrorKind::ArgumentConflict,
+                    format!("--set: {name} is specified twice\n"),
+                ));
+            }
+            setting.set(&mut plan, text).expect("the parser of --set has checked the value");
+        }
+        plan.check_conflicts()
+            .map_err(|error| Error::raw(ErrorKind::ArgumentConflict, format!("{error}\n")))?;
+        Ok(Self(plan))
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), Error> {
@@ -86,8 +102,7 @@ pub struct LoadArgs(pub TestArgs);
 
 impl LoadArgs {
     fn settings() -> impl Iterator<Item = &'static Setting> {
-        let names =
-            ["workload", "nodes", "concurrency", "keys", "value-size", "max-txn-length", "client-timeout"];
+        let names = ["workload", "nodes", "concurrency", "keys", "value-size", "client-timeout"];
         names.into_iter().filter_map(Setting::find)
     }
 }
@@ -113,6 +128,40 @@ impl FromArgMatches for LoadArgs {
     }
 }
 
+/// The settings that have a flag of their own.
+fn common_settings() -> impl Iterator<Item = &'static Setting> {
+    SETTINGS.iter().filter(|setting| !setting.spec.is_advanced)
+}
+
+/// A value of `--set`.
+#[derive(Clone)]
+struct Assignment {
+    setting: &'static Setting,
+    text: String,
+}
+
+impl Assignment {
+    fn parse(text: &str) -> Result<Self, String> {
+        let (name, text) = text.split_once('=').ok_or("expected KEY=VALUE, such as write-once=25")?;
+        let setting = Setting::require(name).map_err(|error| error.to_string())?;
+        setting.set(&mut TestPlan::default(), text).map_err(|error| error.to_string())?;
+        Ok(Self { setting, text: text.to_owned() })
+    }
+}
+
+/// The `--set` flag, which accepts every setting.
+fn set_flag() -> Arg {
+    let advanced = SETTINGS.iter().filter(|setting| setting.spec.is_advanced);
+    let names = Vec::from_iter(advanced.map(|setting| setting.spec.name)).join(", ");
+    Arg::new(SET)
+        .long(SET)
+        .value_name("KEY=VALUE")
+        .action(ArgAction::Append)
+        .value_parser(Assignment::parse)
+        .help(format!("Change a setting that has no flag (may be repeated; see `explain KEY`): {names}"))
+        .help_heading(HelpSection::Test.name())
+}
+
 /// The flag of a setting. Its help has the default of a real test.
 fn flag(setting: &'static Setting) -> Arg {
     let spec = setting.spec;
@@ -121,7 +170,9 @@ fn flag(setting: &'static Setting) -> Arg {
         .short(spec.short)
         .help(help(setting, spec.real_default))
         .help_heading(spec.section.name())
-        .conflicts_with_all(spec.excludes);
+        .conflicts_with_all(
+            spec.excludes.iter().filter(|name| common_settings().any(|other| other.spec.name == **name)),
+        );
     let Some(value_name) = spec.value_name else {
         return flag.action(ArgAction::SetTrue);
     };
@@ -148,7 +199,7 @@ fn plan(matches: &ArgMatches, settings: impl Iterator<Item = &'static Setting>) 
             None => matches.get_flag(name).then_some("true"),
         };
         if let Some(text) = text {
-            plan.set(name, text).map_err(|error| Error::raw(clap::error::ErrorKind::InvalidValue, error))?;
+            plan.set(name, text).map_err(|error| Error::raw(ErrorKind::InvalidValue, error))?;
         }
     }
     Ok(plan)

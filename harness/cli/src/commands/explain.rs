@@ -56,7 +56,12 @@ fn rows(name: &str) -> Vec<String> {
 fn describe_setting(setting: &Setting) -> String {
     let default =
         setting.spec.real_default.map(|default| format!(" [default: {default}]")).unwrap_or_default();
-    format!("The `{}` setting: {}{default}", setting.spec.name, setting.help())
+    let name = setting.spec.name;
+    let mut text = format!("The `{name}` setting: {}{default}", setting.help());
+    if setting.spec.is_advanced {
+        text += &format!("\nOn the command line: --set {name}={}", setting.spec.value_name.unwrap_or("true"));
+    }
+    text
 }
 
 /// Prints all that is known under a name.

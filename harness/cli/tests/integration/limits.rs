@@ -125,7 +125,7 @@ fn too_few_files_are_no_wrong_usage() {
     // Not enough for the controller, and not enough for the ports of nine nodes.
     for limit in [8, 18] {
         let script = format!("ulimit -n {limit}; exec \"$0\" \"$@\"");
-        let args = ["run", "-n", "9", "--direct", "-t", "1s", "--faults", "kill", "--results", root];
+        let args = ["run", "-n", "9", "--set=direct=true", "-t", "1s", "--faults", "kill", "--results", root];
         let mut command = Command::new("sh");
         command.args(["-c", &script, env!("CARGO_BIN_EXE_ordalia")]).args(args).stdin(Stdio::null());
         let output = command.output().unwrap();

@@ -135,7 +135,11 @@ fn an_impossible_schedule_is_reported_before_the_test_starts() {
     run("/no/such/schedule.json", 254, &["/no/such/schedule.json"]);
     let link = r#"{"id":0,"at_ms":10,"for_ms":10,"kind":"loss","links":[["n1","n2"]],"probability":0.5}"#;
     let file = schedule(results.path(), &format!("{{{head},\"faults\":[{link}]}}"));
-    refused(&["run", "-n", "3", "--direct", "--schedule", &file, "--results", directory], 254, &["proxies"]);
+    refused(
+        &["run", "-n", "3", "--set=direct=true", "--schedule", &file, "--results", directory],
+        254,
+        &["proxies"],
+    );
     let flip =
         r#"{"id":0,"at_ms":10,"for_ms":10,"kind":"disk","targets":{"nodes":["n1","n2"]},"fault":"flip"}"#;
     let file = schedule(results.path(), &format!("{{{head},\"faults\":[{flip}]}}"));

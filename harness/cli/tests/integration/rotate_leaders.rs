@@ -1,4 +1,4 @@
-//! `run --rotate-leaders`: each real node leads in the final phase.
+//! `run --set rotate-leaders=true`: each real node leads in the final phase.
 
 use ordalia_tiers::{needs, second_tier};
 
@@ -9,7 +9,8 @@ use crate::support::{assert_same_verdict_again, expect_in, json, latest, results
 fn each_node_leads_and_the_history_has_the_cuts() {
     let results = results();
     // Among five nodes, only the chosen one reaches a majority.
-    let command = "run raft-kv -n 5 -w set --faults none -t 1s -r 50 --rotate-leaders --seed 1 --results .";
+    let command =
+        "run raft-kv -n 5 -w set --faults none -t 1s -r 50 --set rotate-leaders=true --seed 1 --results .";
     expect_in(results.path(), command, 0, "5 of 5 nodes served the final reads as leader");
     let run = latest(results.path());
     assert_eq!(json(&run.join("run.json"))["final_leaders"].as_array().map(Vec::len), Some(5));
@@ -22,7 +23,8 @@ fn each_node_leads_and_the_history_has_the_cuts() {
 #[second_tier]
 #[test]
 fn final_transactions_that_only_read_are_repeated_too() {
-    let command = "run raft-kv -n 5 -w list-append --faults none -t 2s -r 50 --rotate-leaders --seed 1";
+    let command =
+        "run raft-kv -n 5 -w list-append --faults none -t 2s -r 50 --set rotate-leaders=true --seed 1";
     expect_in(results().path(), command, 0, "5 of 5 nodes served the final reads as leader");
 }
 
@@ -36,8 +38,7 @@ fn a_run_whose_leader_is_never_replaced_is_unknown() {
     ] {
         std::fs::write(results.path().join(name), text).unwrap();
     }
-    let command =
-        "run monarch.toml -n 3 -w set --faults none -t 1s -r 50 --client-timeout 10s --rotate-leaders";
+    let command = "run monarch.toml -n 3 -w set --faults none -t 1s -r 50 --client-timeout 10s --set rotate-leaders=true";
     expect_in(results.path(), command, 2, "n1 remained the leader, so no other node's state was read");
 }
 
@@ -47,9 +48,9 @@ fn clusters_that_cannot_replace_a_leader_are_refused() {
     for (target, expected) in [
         ("echo", "expected a target with a leader"),
         ("raft-kv -n 2", "expected at least 3 nodes"),
-        ("raft-kv --direct", "requires proxies"),
+        ("raft-kv --set direct=true", "requires proxies"),
     ] {
-        let command = format!("run {target} --faults none --rotate-leaders");
-        expect_in(results().path(), &command, 254, &format!("--rotate-leaders: {expected}"));
+        let command = format!("run {target} --faults none --set rotate-leaders=true");
+        expect_in(results().path(), &command, 254, &format!("rotate-leaders: {expected}"));
     }
 }

@@ -1,4 +1,4 @@
-//! `run --targeted-reads`: a real node that may have missed a write is asked for it.
+//! `run --set targeted-reads=true`: a real node that may have missed a write is asked for it.
 
 use ordalia_tiers::second_tier;
 
@@ -6,7 +6,7 @@ use crate::support::{expect_in, json, latest, results};
 
 /// The clients of the leader that is cut off wait for their writes.
 const LIGHT_LOAD: &str = "run raft-kv -n 3 --rules off --schedule cut.json -t 6s -r 20 -c 18 \
-    --client-timeout 8s --targeted-reads --seed 1 --results .";
+    --client-timeout 8s --set targeted-reads=true --seed 1 --results .";
 const CUT: &str = r#"{"version":1,"nodes":3,"faults":[
     {"id":0,"at_ms":500,"for_ms":5000,"kind":"partition","shape":"leader"}]}"#;
 
@@ -25,6 +25,6 @@ fn a_deposed_leader_is_asked_for_what_its_successor_has_written() {
 #[second_tier]
 #[test]
 fn a_run_without_such_a_read_says_so() {
-    let command = "run raft-kv -w set --faults none -t 1s -r 50 --targeted-reads --results .";
+    let command = "run raft-kv -w set --faults none -t 1s -r 50 --set targeted-reads=true --results .";
     expect_in(results().path(), command, 0, "no targeted reads were sent");
 }

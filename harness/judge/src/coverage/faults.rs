@@ -160,7 +160,7 @@ impl<'a> FaultEvidence<'a> {
                 return Some(explain_missed_event(effective, &until.trigger));
             }
         }
-        let why = "it timed out waiting for the cluster to recover and acknowledge a write; increase --recovery-time";
+        let why = "it timed out waiting for the cluster to recover and acknowledge a write; increase it with --set recovery-time=TIME";
         self.lacked_recovery(id).then(|| why.to_owned())
     }
 

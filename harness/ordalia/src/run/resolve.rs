@@ -85,7 +85,7 @@ pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(RunnableTar
         RunnableTarget::Own(own) => check_own(own, plan, resolved.nodes)?,
         other if plan.byzantine_nodes.is_some() => {
             return Err(Error::usage(format!(
-                "--byzantine-nodes: {} does not support Byzantine faults",
+                "byzantine-nodes: {} does not support Byzantine faults",
                 other.info().name
             )));
         }
@@ -192,12 +192,12 @@ fn check_own(own: &TargetEntry, plan: &TestPlan, nodes: Option<u16>) -> Result<(
     let tolerated = (own.topology.fault_model)(&plan.options).assumes.byzantine_nodes.count(nodes);
     if byzantine > nodes {
         return Err(Error::usage(format!(
-            "--byzantine-nodes: expected at most {nodes} (the cluster size), found {byzantine}"
+            "byzantine-nodes: expected at most {nodes} (the cluster size), found {byzantine}"
         )));
     }
     if byzantine > tolerated && !plan.beyond_assumptions {
         return Err(Error::usage(format!(
-            "--byzantine-nodes: {name} tolerates {tolerated} of {nodes} nodes, found {byzantine}; --beyond-assumptions allows more"
+            "byzantine-nodes: {name} tolerates {tolerated} of {nodes} nodes, found {byzantine}; --beyond-assumptions allows more"
         )));
     }
     Ok(())

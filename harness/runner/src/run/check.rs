@@ -17,9 +17,9 @@ pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), Ru
 
     if settings.plan.rotate_leaders {
         let checked = check_rotate_leaders(target, settings.schedule.nodes);
-        checked.map_err(|why| RunError::Settings(format!("--rotate-leaders: {why}")))?;
+        checked.map_err(|why| RunError::Settings(format!("rotate-leaders: {why}")))?;
         if settings.plan.direct {
-            let why = "--rotate-leaders: requires proxies, which --direct disables";
+            let why = "rotate-leaders: requires proxies, which --set direct=true disables";
             return Err(RunError::Settings(why.to_owned()));
         }
     }

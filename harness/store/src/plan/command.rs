@@ -34,16 +34,26 @@ impl Command {
 
 impl fmt::Display for Command {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let words: Vec<String> = self.0.iter().map(|word| quoted(word)).collect();
+        let mut words = Vec::new();
+        for word in &self.0 {
+            // Before the program's name, a bare `=` would make the word an assignment.
+            let plain: &[char] = if words.is_empty() { &[','] } else { &[',', '='] };
+            words.push(quoted(word, plain));
+        }
         f.write_str(&words.join(" "))
     }
 }
 
-/// Quotes a word for the shell. Lists are quoted item by item, because commas need no quoting outside braces.
-fn quoted(word: &str) -> String {
+/// Quotes a word for the shell. The `plain` separators need no quoting, so only the pieces between them are quoted.
+fn quoted(word: &str, plain: &[char]) -> String {
     let quoter = Quoter::new().allow_nul(true);
-    let pieces = word.split(',').map(|piece| quoter.quote(piece).unwrap_or_default());
-    pieces.collect::<Vec<_>>().join(",")
+    let mut separators = word.matches(plain);
+    let mut text = String::new();
+    for piece in word.split(plain) {
+        text += &quoter.quote(piece).expect("only NUL cannot be quoted, and it is allowed");
+        text.extend(separators.next());
+    }
+    text
 }
 
 #[cfg(test)]
@@ -57,10 +67,11 @@ mod tests {
         let mut command = Command::new(["ordalia", "run", "raft-kv"]);
         command.flag("--faults", "kill,partition:one-way");
         command.flag("--results", "my runs");
+        command.flag("--set", "timeouts=1s,2s");
         command.flag_if("--seed", None::<u64>);
         assert_eq!(
             command.to_string(),
-            "ordalia run raft-kv --faults kill,partition:one-way --results 'my runs'"
+            "ordalia run raft-kv --faults kill,partition:one-way --results 'my runs' --set timeouts=1s,2s"
         );
     }
 

@@ -53,5 +53,5 @@ pub use setting::{HelpSection, Setting, SettingSpec};
 pub use settings::{SETTINGS, TestPlan};
 pub use stored::SettingsTable;
 pub use timing::FailoverExpectation;
-pub use unknown::{current_name, most_similar, unknown};
+pub use unknown::{most_similar, replacement_flag, unknown};
 pub use value_size::{PreloadSize, ValueSize};

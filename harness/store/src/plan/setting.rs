@@ -105,6 +105,8 @@ pub struct SettingSpec {
     pub excludes: &'static [&'static str],
     /// The engines that support the setting.
     pub engines: &'static [Engine],
+    /// True if the setting has no flag of its own, and is given as `--set KEY=VALUE` instead.
+    pub is_advanced: bool,
 }
 
 impl SettingSpec {
@@ -118,6 +120,7 @@ impl SettingSpec {
             simulated_default: None,
             excludes: &[],
             engines: &Engine::ALL,
+            is_advanced: false,
         }
     }
 
@@ -139,6 +142,10 @@ impl SettingSpec {
 
     pub(super) const fn excludes(self, excludes: &'static [&'static str]) -> Self {
         Self { excludes, ..self }
+    }
+
+    pub(super) const fn advanced(self) -> Self {
+        Self { is_advanced: true, ..self }
     }
 
     pub(super) const fn only(self, engines: &'static [Engine]) -> Self {

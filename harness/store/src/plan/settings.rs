@@ -3,7 +3,7 @@
 //! Each entry below becomes a field of [`TestPlan`] and an element of [`SETTINGS`]. The command-line flags,
 //! campaign keys, a target file's `[defaults]` table, the Python package's arguments, `Test::set` and the
 //! plan in `run.json` are all derived from that list. To add a setting, add an entry here and read the field
-//! where it takes effect.
+//! where it takes effect. A setting that users rarely need is `advanced`: it has no flag, and is given as `--set KEY=VALUE`.
 //!
 //! An entry consists of the help text, the field, a parsing function and a [`SettingSpec`]. Generated commands list
 //! their flags in the same order as the entries.
@@ -106,21 +106,21 @@ settings! {
 
     /// Maximum number of reads and writes per transaction in the list-append and rw-register workloads.
     max_txn_length: Option<u64> = values::up_to::<MAX_TXN_LENGTH>,
-        SettingSpec::value("max-txn-length", "NUMBER", HelpSection::Load).default("4");
+        SettingSpec::value("max-txn-length", "NUMBER", HelpSection::Load).default("4").advanced();
 
     /// Maximum number of writes per key in the register, list-append, rw-register, mini-transactions, kafka
     /// and queue workloads.
     max_writes_per_key: Option<u64> = values::up_to::<MAX_WRITES_PER_KEY>,
-        SettingSpec::value("max-writes-per-key", "NUMBER", HelpSection::Load).default("varies by key");
+        SettingSpec::value("max-writes-per-key", "NUMBER", HelpSection::Load).default("varies by key").advanced();
 
     /// Percentage of register operations that go to write-once keys, where a later write cannot mask a lost
     /// write.
     write_once: Option<u64> = values::percent,
-        SettingSpec::value("write-once", "PERCENT", HelpSection::Load).defaults("up to 25 during a search or with --preload", "0");
+        SettingSpec::value("write-once", "PERCENT", HelpSection::Load).defaults("up to 25 during a search or with --preload", "0").advanced();
 
     /// Send requests in bursts that recur at this interval, with idle periods in between.
     burst_period: Option<Duration> = span::parse,
-        SettingSpec::value("burst-period", "TIME", HelpSection::Load).default("steady load").only(Engine::REAL);
+        SettingSpec::value("burst-period", "TIME", HelpSection::Load).default("steady load").only(Engine::REAL).advanced();
 
     /// Duration of the load phase.
     time_limit: Option<Duration> = span::parse,
@@ -135,7 +135,7 @@ settings! {
         SettingSpec::value("long-timeout", "TIME", HelpSection::Load)
             .default("long enough to outlast a fault, if the system is calibrated and --client-timeout is \
                  not set")
-            .only(Engine::REAL);
+            .only(Engine::REAL).advanced();
 
     /// Comma-separated list of faults to inject, or `none` (see `list faults`).
     faults: Option<String> = values::names,
@@ -156,7 +156,7 @@ settings! {
 
     /// Number of nodes affected by a Byzantine fault.
     byzantine_nodes: Option<u16> = values::nodes,
-        SettingSpec::value("byzantine-nodes", "NUMBER", HelpSection::Faults).default("as many as the target tolerates, or one more with --beyond-assumptions");
+        SettingSpec::value("byzantine-nodes", "NUMBER", HelpSection::Faults).default("as many as the target tolerates, or one more with --beyond-assumptions").advanced();
 
     /// Allow faults that the target does not claim to tolerate, in which case violations are expected.
     beyond_assumptions: bool = values::switch,
@@ -164,7 +164,7 @@ settings! {
 
     /// Time from the start of the load phase until the first write is acknowledged.
     first_write_time: Option<Duration> = span::parse,
-        SettingSpec::value("first-write-time", "TIME", HelpSection::Timing).default(MEASURED).only(Engine::REAL);
+        SettingSpec::value("first-write-time", "TIME", HelpSection::Timing).default(MEASURED).only(Engine::REAL).advanced();
 
     /// How long another node takes to start serving requests after the leader fails, or `none` if the system
     /// has no failover. Calibration then skips this measurement.
@@ -173,16 +173,16 @@ settings! {
 
     /// How long all nodes take to recover after a fault is healed.
     recovery_time: Option<Duration> = span::parse,
-        SettingSpec::value("recovery-time", "TIME", HelpSection::Timing).default(MEASURED).only(Engine::REAL);
+        SettingSpec::value("recovery-time", "TIME", HelpSection::Timing).default(MEASURED).only(Engine::REAL).advanced();
 
     /// Maximum throughput that the system can sustain, in operations per second.
     sustained_rate: Option<u64> = values::up_to::<10_000_000>,
-        SettingSpec::value("sustained-rate", "RATE", HelpSection::Timing).default(MEASURED).only(Engine::REAL);
+        SettingSpec::value("sustained-rate", "RATE", HelpSection::Timing).default(MEASURED).only(Engine::REAL).advanced();
 
     /// Comma-separated list of the system's other timeouts, such as session and lease timeouts. Faults are
     /// timed to heal before, around and after each timeout.
     timeouts: Option<Vec<Duration>> = timing::durations,
-        SettingSpec::value("timeouts", "TIMES", HelpSection::Timing).only(Engine::REAL);
+        SettingSpec::value("timeouts", "TIMES", HelpSection::Timing).only(Engine::REAL).advanced();
     /// Guarantee to check, such as at-least-once, sequential or snapshot-isolation (see `list workloads`).
     claim: Option<String> = values::name,
         SettingSpec::value("claim", "NAME", HelpSection::Checkers).default("depends on the target and the workload");
@@ -206,7 +206,7 @@ settings! {
 
     /// Connect nodes directly instead of through proxies, which disables link faults such as partitions.
     direct: bool = values::switch,
-        SettingSpec::switch("direct", HelpSection::Faults).only(Engine::REAL);
+        SettingSpec::switch("direct", HelpSection::Faults).only(Engine::REAL).advanced();
 
     /// Randomize any unspecified fault and load settings based on the seed, as `search` does.
     randomize: bool = values::switch,
@@ -223,12 +223,12 @@ settings! {
     /// At the end of the test, make each node the leader in turn and have it serve the final reads, to expose
     /// followers with incorrect state.
     rotate_leaders: bool = values::switch,
-        SettingSpec::switch("rotate-leaders", HelpSection::Test);
+        SettingSpec::switch("rotate-leaders", HelpSection::Test).advanced();
 
     /// Immediately after a write, read the key from a lagging node or a recently deposed leader, to catch
     /// transient stale reads.
     targeted_reads: bool = values::switch,
-        SettingSpec::switch("targeted-reads", HelpSection::Test);
+        SettingSpec::switch("targeted-reads", HelpSection::Test).advanced();
 
     /// Check only this node invariant, so that a different invariant cannot end the run first.
     invariant: Option<String> = values::name,

@@ -202,6 +202,10 @@ impl TestPlan {
     /// Adds a flag for each specified setting.
     pub fn write_settings(&self, command: &mut Command) {
         for (setting, text) in self.given() {
+            if setting.spec.is_advanced {
+                command.flag("--set", format!("{}={text}", setting.spec.name));
+                continue;
+            }
             match setting.spec.short {
                 Some(letter) => command.word(format!("-{letter}")),
                 None => command.word(format!("--{}", setting.spec.name)),

@@ -111,8 +111,8 @@ fn run_remaining(
 
 /// Returns the plan of the stored run that `--replay` names.
 ///
-/// Flags may change the options of the target, may move the test to another executable or other hosts, and may add `--fail-fast`, `--rotate-leaders`,
-/// `--targeted-reads`, `--capture` or `--engine deterministic`. They may also change the limits of the checkers.
+/// Flags may change the options of the target, may move the test to another executable or other hosts, and may add `--fail-fast`, `--set rotate-leaders=true`,
+/// `--set targeted-reads=true`, `--capture` or `--engine deterministic`. They may also change the limits of the checkers.
 fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<TestPlan, Error> {
     let given = args.plan();
 

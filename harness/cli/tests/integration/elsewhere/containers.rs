@@ -72,7 +72,7 @@ fn a_compose_file_without_a_description_leads_to_a_finding_or_a_clear_error() {
 fn the_sensor_barrier_runs_on_zookeeper_and_redis_in_containers() {
     let mut lab = example("sensors", "/usr/lib/jvm/default-java /usr/share/java /usr/bin/redis-server");
     // With a timing, a fault waits until the servers work. Otherwise it may find no write and no leader on a slow machine.
-    let timing = "--failover-time 2s --recovery-time 15s";
+    let timing = "--failover-time 2s --set recovery-time=15s";
     let sensors = "sensor-barrier --ensemble compose.yaml --sink redis --faults kill,pause,partition";
     lab.expect(&format!("ordalia run {sensors} {timing} --seed 1"), 0, "VALID");
     lab.expect(&format!("ordalia run compose.yaml {timing} -r 50 --seed 1"), 0, "VALID");

@@ -157,8 +157,8 @@ fn each_declared_setting_skips_only_its_own_measurement() {
     let mut command = "run store.toml --dry-run".to_owned();
     for (flag, expected) in [
         (" --failover-time 4s", "calibration faults: kill n1 kill n2 faults:"),
-        (" --recovery-time 1s", "calibration faults: none"),
-        (" --first-write-time 10ms", "calibration faults: none"),
+        (" --set recovery-time=1s", "calibration faults: none"),
+        (" --set first-write-time=10ms", "calibration faults: none"),
         (" --preload none", "To run the test: "),
     ] {
         command += flag;
@@ -177,7 +177,7 @@ fn a_leader_that_is_never_replaced_makes_the_test_unknown() {
 #[needs("python3")]
 #[test]
 fn faults_that_are_too_short_for_a_failover_are_no_pass() {
-    let command = "run store.toml --timeout 1000 --failover-time 4s --recovery-time 4s --first-write-time 1ms \
+    let command = "run store.toml --timeout 1000 --failover-time 4s --set recovery-time=4s --set first-write-time=1ms \
          --preload none --faults pause:leader --fault-duration 300ms -t 3s";
     expect(&directory(), command, 2, &["not tested: a failover", "use a longer --fault-duration"]);
 }

@@ -40,8 +40,9 @@ fn store_with(script: &str) -> TempDir {
 #[track_caller]
 fn run(script: &str, flags: &str, status: i32, text: &str) {
     let directory = store_with(script);
-    let command =
-        format!("run store.toml --schedule crash.toml --write-once 25 --failover-time none --seed 1 {flags}");
+    let command = format!(
+        "run store.toml --schedule crash.toml --set write-once=25 --failover-time none --seed 1 {flags}"
+    );
     expect_in(directory.path(), &command, status, text);
 }
 

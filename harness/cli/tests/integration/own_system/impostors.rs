@@ -69,7 +69,7 @@ fn early_or_simple_transactions_prove_nothing_about_the_others() {
     run(
         &directory(ALL),
         "keeps-first",
-        &format!("{flags} --max-txn-length 1"),
+        &format!("{flags} --set max-txn-length=1"),
         2,
         "no read observed any write",
     );
