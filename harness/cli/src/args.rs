@@ -6,6 +6,7 @@ mod browser;
 mod campaign;
 mod check;
 mod cluster;
+mod common;
 mod compare;
 mod examples;
 mod files;
@@ -40,6 +41,7 @@ pub use campaign::CampaignArgs;
 pub use check::CheckArgs;
 use clap::{Parser, Subcommand};
 pub use cluster::{Action, ClusterArgs, ClusterCommand, KeyArgs, UpArgs};
+pub use common::{CommonArgs, ProcessArgs};
 pub use compare::CompareArgs;
 pub use files::{ConvertArgs, HistoryCommand, HistoryOutputFormat, ReportArgs, VerifyArgs};
 pub use gate::{GateArgs, GateOutputArgs};
@@ -53,7 +55,7 @@ pub use parse::{parse, parse_without_targets, parser};
 pub use results::{
     DiffArgs, GcArgs, ListResultsArgs, ResultsArgs, ResultsCommand, RmArgs, ShowArgs, VerdictFilter,
 };
-pub use run::RunArgs;
+pub use run::{RunArgs, random_seed};
 pub use search::SearchArgs;
 pub use settings::{CheckLimitArgs, LoadArgs, TestArgs};
 pub use shrink::ShrinkArgs;
@@ -73,7 +75,7 @@ struct Cli {
 /// The commands, in the order of the help.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Run a single test against real processes
+    /// Run a test against real processes
     Run(RunArgs),
     /// Run short, randomized tests against real processes until one finds a violation
     Search(SearchArgs),
@@ -142,9 +144,9 @@ impl Command {
     /// bucket.
     pub fn results_directory(&self) -> Option<&Path> {
         match self {
-            Command::Run(RunArgs { output, .. }) => Some(&output.results),
-            Command::Search(SearchArgs { output, batch, .. })
-            | Command::Sim(SimArgs { output, batch, .. })
+            Command::Run(RunArgs { common: CommonArgs { output, batch, .. }, .. })
+            | Command::Search(SearchArgs { common: CommonArgs { output, batch, .. }, .. })
+            | Command::Sim(SimArgs { common: CommonArgs { output, batch, .. }, .. })
             | Command::Compare(CompareArgs { output, batch, .. })
             | Command::Campaign(CampaignArgs { output, batch, .. })
                 if batch.is_local() =>
@@ -160,11 +162,11 @@ impl Command {
     /// Where the target's own options are stored, if the command takes them.
     fn target_options(&mut self) -> Option<&mut BTreeMap<String, String>> {
         match self {
-            Command::Run(RunArgs { target, .. })
-            | Command::Target(TargetCommand::Check { target, .. })
-            | Command::Search(SearchArgs { target, .. })
+            Command::Run(RunArgs { common, .. })
+            | Command::Search(SearchArgs { common, .. })
+            | Command::Sim(SimArgs { common, .. }) => Some(&mut common.target.options),
+            Command::Target(TargetCommand::Check { target, .. })
             | Command::Cluster(ClusterArgs { command: ClusterCommand::Up(UpArgs { target, .. }), .. })
-            | Command::Sim(SimArgs { target, .. })
             | Command::Node(NodeArgs { target, .. }) => Some(&mut target.options),
             Command::Verify(VerifyFixArgs { options, .. }) => Some(options),
             _ => None,

@@ -20,7 +20,7 @@ pub struct LimitArgs {
     pub budget: Option<Duration>,
     /// Number of simulated tests to run in parallel [default: number of CPUs]
     #[arg(short, long, value_parser = clap::value_parser!(u16).range(1..=256), help_heading = BATCH)]
-    jobs: Option<u16>,
+    pub jobs: Option<u16>,
     /// Start over instead of resuming an unfinished batch of tests
     #[arg(long, help_heading = BATCH)]
     pub fresh: bool,

@@ -134,15 +134,16 @@ pub fn parser(catalog: &Catalog, target: Option<&TargetDeclaration>) -> Result<c
     for name in ["search", "shrink"] {
         parser = parser.mut_subcommand(name, super::batch::with_real_limits);
     }
-    parser = parser.mut_subcommand("search", super::search::with_drawn_defaults);
+    parser = parser.mut_subcommand("search", super::search::with_randomized_defaults);
     let jobs = "Number of seeds to run in parallel [default: 1, or the number of CPUs in the simulator]";
     parser = parser.mut_subcommand("compare", |command| command.mut_arg("jobs", |flag| flag.help(jobs)));
     let fail_fast = "Stop shortly after the first violation [default]";
-    parser =
-        parser.mut_subcommand("run", |command| command.mut_arg("fail-fast", |flag| flag.help(fail_fast)));
-    // A sweep honours this flag, although a single simulated test cannot.
-    parser = parser.mut_subcommand("sim", |command| command.mut_arg("fail-fast", |flag| flag.hide(false)));
-    Ok(parser)
+    parser = parser.mut_subcommand("run", |command| {
+        command
+            .mut_arg("fail-fast", |flag| flag.help(fail_fast))
+            .mut_arg("jobs", |flag| flag.help("Number of tests to run in parallel [default: 1]"))
+    });
+    Ok(parser.mut_subcommand("sim", super::sim::with_sweep_defaults))
 }
 
 /// Changes the subcommand with these words.
@@ -266,7 +267,7 @@ mod tests {
         match parse(&Catalog::default(), words).unwrap() {
             Command::Run(args) => args.plan(),
             Command::Sim(args) => {
-                TestPlan { seeds: args.seed.map(Into::into).unwrap_or_default(), ..args.plan() }
+                TestPlan { seeds: args.common.seed.map(Into::into).unwrap_or_default(), ..args.plan() }
             }
             other => panic!("{other:?}"),
         }

@@ -3,26 +3,18 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use ordalia_store::plan::{Seeds, Setting, TestPlan};
+use ordalia::Error;
+use ordalia_store::plan::{Setting, TestPlan};
 
-use super::{BatchArgs, HostArgs, OutputArgs, TargetArgs, TestArgs};
+use super::{CommonArgs, LimitArgs, ProcessArgs, SimArgs, random_seed};
 
 /// The arguments of `search`.
 #[derive(Debug, Args)]
 pub struct SearchArgs {
     #[command(flatten)]
-    pub batch: BatchArgs,
-    /// Skip the confirmation prompt for tests that could modify your data
-    #[arg(long, help_heading = "Search")]
-    pub yes: bool,
-    /// Seed for the first test; subsequent tests use higher seeds [default: random]
-    #[arg(long, help_heading = "Search")]
-    pub seed: Option<u64>,
-    /// Continue after a violation until the budget is used up, and group the distinct findings
-    #[arg(long, conflicts_with = "on", help_heading = "Search")]
-    pub keep_going: bool,
+    pub common: CommonArgs,
     /// Ignore the violations that this baseline accepts. It may be the baseline of a gate
-    #[arg(long, value_name = "FILE", conflicts_with = "on", help_heading = "Search")]
+    #[arg(long, value_name = "FILE", conflicts_with = "on", help_heading = "Failures")]
     pub baseline: Option<PathBuf>,
     /// Add the violations that this search finds to the baseline, recording the given reason
     #[arg(
@@ -30,40 +22,46 @@ pub struct SearchArgs {
         value_name = "REASON",
         requires = "baseline",
         conflicts_with = "shard",
-        help_heading = "Search"
+        help_heading = "Failures"
     )]
     pub accept: Option<String>,
-    #[command(flatten, next_help_heading = None::<&str>)]
-    pub target: TargetArgs,
     #[command(flatten)]
-    pub test: TestArgs,
-    /// Run the nodes from a different build of this binary
-    #[arg(long, value_name = "FILE", help_heading = "Test")]
-    pub executable: Option<PathBuf>,
-    #[command(flatten)]
-    pub hosts: HostArgs,
-    #[command(flatten)]
-    pub output: OutputArgs,
-    /// Also print the controller's log, which each run stores as controller.log
-    #[arg(short, long, help_heading = "Output")]
-    pub verbose: bool,
+    pub processes: ProcessArgs,
 }
 
 impl SearchArgs {
-    /// The settings that all tests share.
+    /// The settings that all tests share, with the first seed if it was given.
     pub fn plan(&self) -> TestPlan {
-        TestPlan {
-            executable: self.executable.clone(),
-            hosts: self.hosts.all(),
-            seeds: self.seed.map(Seeds::from).unwrap_or_default(),
-            ..self.target.plan(&self.test)
+        let plan = self.processes.plan(&self.common);
+        match &self.common.seeds {
+            Some(seeds) => plan.with_seed(seeds.start),
+            None => plan,
         }
+    }
+
+    /// The equivalent `sim` command, for `--engine sim`.
+    pub fn into_sim(mut self) -> Result<SimArgs, Error> {
+        self.processes.expect_unused()?;
+        if self.baseline.is_some() {
+            return Err(Error::usage(
+                "--baseline applies only to real processes; use `gate` for the simulator",
+            ));
+        }
+        if self.common.seeds.as_ref().is_none_or(|seeds| seeds.end == u64::MAX) {
+            self.common.batch.limits.budget.get_or_insert(LimitArgs::DEFAULT_REAL_BUDGET);
+            self.common.seed.get_or_insert_with(random_seed);
+        }
+        Ok(SimArgs::stopping_early(self.common))
     }
 }
 
 /// Corrects the defaults in the help of the flags that `search` shares with `run`.
-pub(super) fn with_drawn_defaults(command: clap::Command) -> clap::Command {
-    const DRAWN: [&str; 6] = ["concurrency", "rate", "keys", "client-timeout", "faults", "fault-interval"];
+pub(super) fn with_randomized_defaults(command: clap::Command) -> clap::Command {
+    const RANDOMIZED: [&str; 6] =
+        ["concurrency", "rate", "keys", "client-timeout", "faults", "fault-interval"];
+    let no_fail_fast =
+        "Continue after a violation until the budget is used up, and group the distinct findings";
+    let command = command.mut_arg("no_fail_fast", |flag| flag.help(no_fail_fast).conflicts_with("on"));
     command.mut_args(|flag| {
         let Some(setting) = Setting::find(flag.get_id().as_str()) else { return flag };
         let default = match setting.spec.name {
@@ -72,8 +70,7 @@ pub(super) fn with_drawn_defaults(command: clap::Command) -> clap::Command {
             "time-limit" => "8s per test, or longer for slow systems",
             "workload" => "each workload that the target's operations and guarantees cover",
             "nodes" => "from the target file if set, otherwise randomized",
-            "burst-period" => "randomized per test",
-            name if DRAWN.contains(&name) => "from the target file, or randomized per test",
+            name if RANDOMIZED.contains(&name) => "from the target file, or randomized per test",
             _ => return flag,
         };
         flag.help(super::settings::help(setting, Some(default)))

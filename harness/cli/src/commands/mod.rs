@@ -43,14 +43,17 @@ pub fn execute(catalog: &Catalog, mut command: Command) -> Outcome {
     if let Some(results) = command.results_directory() {
         crate::storage::expect_directory(results)?;
     }
-    if let Command::Run(RunArgs { verbose: true, output, .. })
-    | Command::Search(SearchArgs { verbose: true, output, .. }) = &mut command
+    if let Command::Run(RunArgs { common, processes, .. })
+    | Command::Search(SearchArgs { common, processes, .. }) = &mut command
+        && processes.verbose
     {
         // The live display would draw over the log.
-        output.display.plain = true;
+        common.output.display.plain = true;
         ControllerLog::echo_to_stderr();
     }
     match command {
+        Command::Run(args) if args.plan().is_simulated() => sim::sim(catalog, &args.into_sim()?),
+        Command::Search(args) if args.plan().is_simulated() => sim::sim(catalog, &args.into_sim()?),
         Command::Run(args) => run::run(catalog, &args),
         Command::Search(args) => search::search(catalog, &args),
         Command::Sim(args) => sim::sim(catalog, &args),

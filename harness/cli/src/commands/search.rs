@@ -4,22 +4,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::time::Duration;
 
-use ordalia::Catalog;
 use ordalia::search::{
     AcceptedFindings, FindingGroup, Search, SearchSettings, SearchSummary, SearchTestResult, SearchWatcher,
     TestChoice,
 };
+use ordalia::{Catalog, Error};
 use ordalia_campaign::shard::Shards;
 use ordalia_history::verdict::text::{bytes, duration, many, one_line, shorten};
 use ordalia_judge::Exposure;
+use ordalia_runner::Section;
 use ordalia_store::plan::{TestPlan, span};
 use ordalia_store::record::RunDirectory;
 
 use crate::args::{LimitArgs, SearchArgs};
 use crate::commands::batch::{self, BatchSize, Outputs, Submitter, print_note};
-use crate::commands::run::note_shrink;
+use crate::commands::run::print_sections;
 use crate::commands::table::table;
-use crate::commands::{consent, interrupt};
+use crate::commands::{consent, interrupt, shrink};
 use crate::exit::Outcome;
 use crate::streams::{note, print_json, stdout, wrapped};
 use crate::view::{CalibrationPrinter, waiting};
@@ -30,12 +31,16 @@ const LISTED: usize = 3;
 /// Searches for a violation: here, as one shard, or through a scheduler.
 pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
     let plan = args.plan();
-    let limits = &args.batch.limits;
-    let outputs = Outputs::new(&args.batch, &args.output);
+    let limits = &args.common.batch.limits;
+    let outputs = Outputs::new(&args.common.batch, &args.common.output);
     let budget = limits.budget.unwrap_or(LimitArgs::DEFAULT_REAL_BUDGET);
     let mut search =
         Search::new(catalog, &plan, crate::storage::local(&outputs.results), limits.jobs(), budget)?;
-    search.policy.keeps_going = args.keep_going;
+    search.policy.keeps_going = args.common.no_fail_fast;
+    search.seeds = args.common.seeds.clone().filter(|seeds| seeds.end < u64::MAX);
+    if args.common.dry_run {
+        return print_dry_run(catalog, &search);
+    }
     let mut accepting = None;
     if let Some(baseline) = &args.baseline {
         accepting =
@@ -45,16 +50,17 @@ pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
         }
     }
 
-    // A search has no last test, so any number of shards has work.
-    let size = BatchSize { count: u64::MAX, unit: "test" };
-    let assignment = batch::assignment(&args.batch, &outputs, size)?;
-    if let (None, Some(on)) = (&assignment, args.batch.on) {
+    // Without --seeds a search has no last test, so any number of shards has work.
+    let count = search.seeds.as_ref().map_or(u64::MAX, |seeds| seeds.end - seeds.start);
+    let size = BatchSize { count, unit: "test" };
+    let assignment = batch::assignment(&args.common.batch, &outputs, size)?;
+    if let (None, Some(on)) = (&assignment, args.common.batch.on) {
         let define = |shards| search.definition(shards);
-        let submitter = Submitter::new(catalog, &args.batch, &outputs, size, &define);
+        let submitter = Submitter::new(catalog, &args.common.batch, &outputs, size, &define);
         return Submitter { has_job_for_each_cpu: false, ..submitter }.submit(on);
     }
 
-    consent::ask_about_hazards(&mut search.first, args.yes)?;
+    consent::ask_about_hazards(&mut search.first, args.processes.yes)?;
     // Only now may there be a second thread: the target may have had to enter a user namespace.
     let interrupted = interrupt::flag("stopping the tests")?;
     let search = search.calibrated(&CalibrationPrinter, &interrupted)?;
@@ -76,18 +82,44 @@ pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
         accepting.store(&searched.findings)?;
         note!("added {} to the baseline", many(searched.findings.len(), "finding"));
     }
-    conclude(catalog, &plan, &searched, &outputs)
+    if let Some(run) = conclude(catalog, &plan, &searched, &outputs)? {
+        shrink::follow_finding(catalog, &run, &args.common, &args.processes)?;
+    }
+    Ok(Some(searched.verdict))
+}
+
+/// Prints one of the tests and the goals of the search, without running anything.
+fn print_dry_run(catalog: &Catalog, search: &Search<'_>) -> Outcome {
+    let calibration =
+        search.first.needs_calibration(catalog).then(|| search.first.calibration_schedule()).transpose()?;
+    let (goals, left_out) = search.goals()?;
+    let more = vec![
+        Section { heading: "a valid verdict requires tests with".to_owned(), lines: goals },
+        Section { heading: "skipped".to_owned(), lines: left_out },
+    ];
+    note!("each test of a search has its own workload, load and faults; this is an example");
+    print_sections(&search.first, calibration.as_ref(), more)?;
+    writeln!(stdout(), "Nothing was done. To start the search, omit --dry-run")?;
+    Ok(None)
 }
 
 /// Merges the shards of a search, and prints what they have found.
 pub fn merge(catalog: &Catalog, shards: &Shards, settings: &SearchSettings, outputs: &Outputs) -> Outcome {
     let searched =
         waiting("merging", || ordalia::search::merge(shards, settings, &outputs.results, &print_note))?;
-    conclude(catalog, &settings.plan, &searched, outputs)
+    if let Some(run) = conclude(catalog, &settings.plan, &searched, outputs)? {
+        shrink::note_command(catalog, &run);
+    }
+    Ok(Some(searched.verdict))
 }
 
-/// Writes the reports of the runs that were kept, and prints the result.
-fn conclude(catalog: &Catalog, plan: &TestPlan, searched: &SearchSummary, outputs: &Outputs) -> Outcome {
+/// Writes the reports of the runs that were kept, and prints the result. Returns the run of the first finding.
+fn conclude(
+    catalog: &Catalog,
+    plan: &TestPlan,
+    searched: &SearchSummary,
+    outputs: &Outputs,
+) -> Result<Option<RunDirectory>, Error> {
     // A test that could not be completed may have no history.
     let open = |tested: &SearchTestResult| RunDirectory::open(tested.run.as_ref()?).ok();
     for run in searched.unknown.iter().filter_map(open) {
@@ -110,9 +142,8 @@ fn conclude(catalog: &Catalog, plan: &TestPlan, searched: &SearchSummary, output
     outputs.write_junit(|| vec![searched.test_case(&format!("search {}", plan.target_words()))])?;
     if let Some(run) = &finding {
         note!("to reproduce: {}", ordalia::run::info_of(run)?.command);
-        note_shrink(catalog, run.root());
     }
-    Ok(Some(searched.verdict))
+    Ok(finding)
 }
 
 fn after(tested: &SearchTestResult) -> String {

@@ -13,7 +13,7 @@ use ordalia_report::FindingSummary;
 use ordalia_store::plan::{Command, TestPlan, span};
 use ordalia_store::record::{FaultAblation, RunDirectory, read_json};
 
-use crate::args::{LimitArgs, ShrinkArgs};
+use crate::args::{CommonArgs, LimitArgs, ProcessArgs, ShrinkArgs};
 use crate::commands::{consent, interrupt};
 use crate::exit::Outcome;
 use crate::streams::{note, print_json, stdout, wrapped};
@@ -21,16 +21,65 @@ use crate::streams::{note, print_json, stdout, wrapped};
 /// The maximum number of fault numbers printed per test.
 const LISTED: usize = 4;
 
-/// Shrinks a run. The verdict is invalid if its finding has come again, and otherwise unknown.
+/// Shrinks a run. The verdict is invalid if its finding has recurred, and otherwise unknown.
 pub fn shrink(catalog: &Catalog, args: &ShrinkArgs) -> Outcome {
     let run = RunDirectory::open(&args.run)?;
     let budget = args.limits.budget.unwrap_or(LimitArgs::DEFAULT_REAL_BUDGET);
     if info_of(&run)?.simulated {
         return super::sim::shrink_stored(catalog, &run, budget);
     }
+    let shrunk = shrink_real(catalog, &run, args, budget)?;
+    match args.display.json {
+        true => print_json(&shrunk)?,
+        false => print(catalog, &shrunk, run.root())?,
+    }
+    let has_recurred = shrunk.experiment.repeats.failed > 0 || shrunk.experiment.smallest.is_some();
+    Ok(Some(if has_recurred { Verdict::Invalid } else { Verdict::Unknown }))
+}
+
+/// Shrinks the invalid run that `run` or `search` has found if `--shrink` was given, and otherwise prints the command for that.
+pub fn follow_finding(
+    catalog: &Catalog,
+    run: &RunDirectory,
+    common: &CommonArgs,
+    processes: &ProcessArgs,
+) -> Result<(), Error> {
+    if !common.shrink {
+        note_command(catalog, run);
+        return Ok(());
+    }
+    let args = ShrinkArgs {
+        run: run.root().to_owned(),
+        limits: LimitArgs { budget: None, fresh: false, ..common.batch.limits },
+        // The user has already consented to this test.
+        yes: true,
+        executable: processes.executable.clone(),
+        display: common.output.display,
+    };
+    let shrunk = shrink_real(catalog, run, &args, common.shrink_time)?;
+    if args.display.json {
+        // The standard output already has its JSON document.
+        note!("the smallest test is in {}", shrunk.run.display());
+        return Ok(());
+    }
+    print(catalog, &shrunk, run.root())
+}
+
+/// Prints the command that shrinks an invalid run.
+pub fn note_command(catalog: &Catalog, run: &RunDirectory) {
+    let command = Command::new([catalog.program(), "shrink", &run.root().display().to_string()]);
+    note!("to find out which faults trigger it: {command}");
+}
+
+fn shrink_real(
+    catalog: &Catalog,
+    run: &RunDirectory,
+    args: &ShrinkArgs,
+    budget: Duration,
+) -> Result<ShrinkSummary, Error> {
     let plan = TestPlan { executable: args.executable.clone(), ..replay_plan(run.root())? };
     consent::ask_unless_made_here(catalog, run.root(), &plan, args.yes)?;
-    let mut shrink = RunShrinker::new(catalog, &run, plan, args.limits.jobs())?;
+    let mut shrink = RunShrinker::new(catalog, run, plan, args.limits.jobs())?;
     consent::ask_about_hazards(&mut shrink.first, args.yes)?;
     if args.limits.fresh {
         shrink.forget()?;
@@ -43,13 +92,7 @@ pub fn shrink(catalog: &Catalog, args: &ShrinkArgs) -> Outcome {
         shrink.finding()
     );
     let started = Instant::now();
-    let shrunk = shrink.run(budget, interrupted, &|progress| show(progress, started.elapsed(), budget))?;
-    match args.display.json {
-        true => print_json(&shrunk)?,
-        false => print(catalog, &shrunk, run.root())?,
-    }
-    let has_repeated = shrunk.experiment.repeats.failed > 0 || shrunk.experiment.smallest.is_some();
-    Ok(Some(if has_repeated { Verdict::Invalid } else { Verdict::Unknown }))
+    shrink.run(budget, interrupted, &|progress| show(progress, started.elapsed(), budget))
 }
 
 fn show(progress: Progress<'_>, elapsed: Duration, budget: Duration) {

@@ -208,7 +208,11 @@ impl<'a> LocalExecutor<'a> {
     }
 
     fn real_test(&self, plan: &TestPlan) -> Result<RealTest, Error> {
-        Ok(RealTest::new(self.campaign.catalog, plan, &self.campaign.results)?.stored_in(&self.directory))
+        let mut test = RealTest::new(self.campaign.catalog, plan, &self.campaign.results)?;
+        if self.campaign.allows_hazards {
+            test.allow_hazards();
+        }
+        Ok(test.stored_in(&self.directory))
     }
 
     /// Returns the test of a seed with the timing of its cell. The first seed that needs a timing calibrates the system.

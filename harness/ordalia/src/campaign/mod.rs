@@ -91,6 +91,8 @@ pub struct Campaign<'a> {
     pub has_fixed_schedules: bool,
     /// Whether simulated runs that are not valid are stored with their reports.
     pub stores_simulated: bool,
+    /// Whether the user has consented to the [hazards](RealTest::allow_hazards) of all real tests.
+    pub allows_hazards: bool,
 }
 
 impl Campaign<'_> {

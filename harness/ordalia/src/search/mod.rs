@@ -15,6 +15,7 @@ mod tested;
 use crate::run::fitting::{PRESET_ELECTION_TIMEOUTS, RANDOMIZED_TIME_LIMIT};
 use ordalia_checker::Verdict;
 use ordalia_runner::Observer;
+use std::ops::Range;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -32,7 +33,7 @@ use tokio::sync::watch;
 
 use crate::calibration::with_timing;
 use crate::resume::{NoteCallback, ResumeOptions};
-use crate::run::RealTest;
+use crate::run::{RealTest, TestSpace};
 use crate::{Catalog, Error, InvalidCalibration};
 
 /// A search that is ready to run.
@@ -54,6 +55,8 @@ pub struct Search<'a> {
     has_open_times: bool,
     /// What the search does about violations. By default it stops at the first.
     pub policy: FindingPolicy,
+    /// The only seeds to run. By default, the search continues from its first seed until time runs out.
+    pub seeds: Option<Range<u64>>,
     /// The calibration, if it has found a violation. It is then the first test of the search.
     invalid_calibration: Option<Box<InvalidCalibration>>,
 }
@@ -109,6 +112,7 @@ impl<'a> Search<'a> {
             started: Instant::now(),
             has_open_times,
             policy: FindingPolicy::default(),
+            seeds: None,
             invalid_calibration: None,
         })
     }
@@ -139,15 +143,16 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Runs the tests from this seed on, and returns them with what the search was expected to try.
+    /// Runs the tests from `first_seed` up to `end_seed`, and returns them with what the search was expected to try.
     fn run_tests(
         &self,
         first_seed: u64,
+        end_seed: Option<u64>,
         resume: ResumeOptions<'_>,
         watcher: SearchWatcher<'_>,
     ) -> Result<(Vec<SearchTestResult>, Expected), Error> {
         let Some(invalid) = &self.invalid_calibration else {
-            return TestSource::new(self, first_seed, resume, watcher)?.run();
+            return TestSource::new(self, first_seed, end_seed, resume, watcher)?.run();
         };
         let mut run = invalid.run.clone();
         // A shard publishes only the runs in its work directory.
@@ -165,7 +170,7 @@ impl<'a> Search<'a> {
         if !self.continues_after(&tested) {
             return Ok((vec![tested], Expected::default()));
         }
-        TestSource::new(self, first_seed, resume, watcher)?.after(tested)?.run()
+        TestSource::new(self, first_seed, end_seed, resume, watcher)?.after(tested)?.run()
     }
 
     /// Describes a calibration that has found a violation as a test with this seed.
@@ -183,6 +188,15 @@ impl<'a> Search<'a> {
         self.policy.keeps_going || tested.verdict != Verdict::Invalid
     }
 
+    /// Describes what must be tested for a valid verdict, and what the search skips.
+    ///
+    /// # Errors
+    /// Fails if the target cannot be resolved.
+    pub fn goals(&self) -> Result<(Vec<String>, Vec<String>), Error> {
+        let expected = Expected::new(&self.first, &TestSpace::new(self.catalog, self.first.given())?);
+        Ok((expected.goals.iter().map(ToString::to_string).collect(), expected.left_out))
+    }
+
     /// Returns the maximum number of concurrent tests.
     pub fn jobs(&self) -> usize {
         self.jobs
@@ -197,7 +211,8 @@ impl<'a> Search<'a> {
     /// cannot be written.
     pub fn run(&self, fresh: bool, watcher: SearchWatcher<'_>) -> Result<SearchSummary, Error> {
         let resume = ResumeOptions { directory: self.results, fresh };
-        let (tests, expected) = self.run_tests(self.first.settings().seed(), resume, watcher)?;
+        let end_seed = self.seeds.as_ref().map(|seeds| seeds.end);
+        let (tests, expected) = self.run_tests(self.first.settings().seed(), end_seed, resume, watcher)?;
         let searched = SearchSummary::new(&tests, &expected, *watcher.interrupted.borrow(), &[]);
         link_worst_run(&searched, self.results)?;
         Ok(searched)

@@ -1,5 +1,6 @@
 //! The settings that the shards of a search store.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use ordalia_store::plan::TestPlan;
@@ -12,4 +13,7 @@ pub struct SearchSettings {
     pub plan: TestPlan,
     /// How long each shard searches.
     pub(super) time: Duration,
+    /// The seeds that the shards divide, if the user has limited them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) seeds: Option<Range<u64>>,
 }

@@ -19,6 +19,9 @@ const SEEDS_PER_SHARD: u64 = 10_000_000_000;
 
 impl SearchSettings {
     fn belongs_to(&self, shard: Shard, seed: u64) -> bool {
+        if let Some(seeds) = &self.seeds {
+            return shard.part(seeds).contains(&seed);
+        }
         let first = self.plan.seeds.get(0).unwrap_or_default();
         seed.wrapping_sub(first) / SEEDS_PER_SHARD == u64::from(shard.number() - 1)
     }
@@ -30,7 +33,7 @@ impl Search<'_> {
     /// # Errors
     /// Fails if this executable cannot be read.
     pub fn definition(&self, shards: u32) -> Result<ShardSetDefinition, Error> {
-        let settings = SearchSettings { plan: self.plan.clone(), time: self.time };
+        let settings = SearchSettings { plan: self.plan.clone(), time: self.time, seeds: self.seeds.clone() };
         ShardSetDefinition::new(
             ShardedBatch::Search(Box::new(settings)),
             shards,
@@ -51,9 +54,12 @@ impl Search<'_> {
         let worker = Worker::begin(assignment, self.definition(assignment.shard.count())?)?;
         let directory = worker.directory();
         let offset = u64::from(assignment.shard.number() - 1) * SEEDS_PER_SHARD;
-        let first_seed = self.first.settings().seed().wrapping_add(offset);
+        let (first_seed, end_seed) = match self.seeds.as_ref().map(|seeds| assignment.shard.part(seeds)) {
+            Some(own) => (own.start, Some(own.end)),
+            None => (self.first.settings().seed().wrapping_add(offset), None),
+        };
         let resume = ResumeOptions { directory: &directory, fresh: false };
-        let (mut tests, expected) = self.run_tests(first_seed, resume, watcher)?;
+        let (mut tests, expected) = self.run_tests(first_seed, end_seed, resume, watcher)?;
 
         // The merge copies each run to another place.
         for run in tests.iter_mut().filter_map(|tested| tested.run.as_mut()) {

@@ -52,6 +52,8 @@ pub(super) struct TestSource<'a> {
     /// Why the first test could not be completed, as long as no test has a verdict.
     first_failure: Option<Error>,
     next_seed: u64,
+    /// The first seed that is not run, if there is one.
+    end_seed: Option<u64>,
     /// What the clusters of the tests so far call for.
     expected: Expected,
     time_before: Duration,
@@ -75,6 +77,7 @@ impl<'a> TestSource<'a> {
     pub fn new(
         search: &'a Search<'a>,
         first_seed: u64,
+        end_seed: Option<u64>,
         resume: ResumeOptions<'a>,
         watcher: SearchWatcher<'a>,
     ) -> Result<Self, Error> {
@@ -84,7 +87,7 @@ impl<'a> TestSource<'a> {
             "the list of accepted findings",
             serde_json::to_vec(&search.policy).map_err(Error::harness)?,
         );
-        let batch = resume.batch(CHECKPOINT_KIND, &search.plan, system, watcher.note)?;
+        let batch = resume.batch(CHECKPOINT_KIND, &(&search.plan, end_seed), system, watcher.note)?;
         let batch = batch.with_time_limit(Some(search.time))?;
         let (mut checkpoint, tests) = batch.open::<SearchTestResult>()?;
         checkpoint.lock()?;
@@ -111,6 +114,7 @@ impl<'a> TestSource<'a> {
             tests,
             first_failure: None,
             next_seed,
+            end_seed,
             expected: Expected::new(&search.first, &TestSpace::new(search.catalog, search.first.given())?),
             time_before,
             cancel: watch::Sender::new(false),
@@ -174,13 +178,16 @@ impl<'a> TestSource<'a> {
     }
 
     /// The next seed that has no result. Tests that were running when an earlier process ended are run again.
-    fn take_seed(&mut self) -> u64 {
+    fn take_seed(&mut self) -> Option<u64> {
         while self.tests.iter().any(|tested| tested.seed == self.next_seed) {
             self.next_seed = self.next_seed.wrapping_add(1);
         }
         let seed = self.next_seed;
+        if self.end_seed.is_some_and(|end| seed >= end) {
+            return None;
+        }
         self.next_seed = seed.wrapping_add(1);
-        seed
+        Some(seed)
     }
 
     /// Chooses what the next test of a space covers.
@@ -273,7 +280,7 @@ impl JobSource for TestSource<'_> {
         if self.elapsed() >= self.search.time && !is_first {
             return Ok(None);
         }
-        let seed = self.take_seed();
+        let Some(seed) = self.take_seed() else { return Ok(None) };
         let (test, choice) = self.plan_test(seed)?;
         self.running.insert(seed, choice);
         Ok(Some(Box::new(test.stored_in(self.directory))))

@@ -6,11 +6,12 @@ use super::{Engine, Setting};
 const LONGEST_NAME: usize = 64;
 
 /// Former flags, keys and values, with their current names. They are rejected, and only used for suggestions.
-const FORMER_NAMES: [(&str, &str); 10] = [
+const FORMER_NAMES: [(&str, &str); 11] = [
     ("aimed-reads", "targeted-reads"),
     ("deterministic", "engine"),
     ("draw", "randomize"),
     ("early-answer", "early-ack"),
+    ("keep-going", "no-fail-fast"),
     ("leaders-in-turn", "rotate-leaders"),
     ("mode", "engine"),
     ("patient-timeout", "long-timeout"),

@@ -13,6 +13,7 @@ use ordalia::shard::{Assignment, Worker};
 use ordalia::{Catalog, Error};
 use ordalia_campaign::shard::Shards;
 use ordalia_campaign::{CampaignDirectory, CampaignSettings, Limits, Plan, ShardAllocation, Summary};
+pub use summary::print as print_summary;
 
 use crate::args::{BatchArgs, CampaignArgs, LimitArgs};
 use crate::commands::batch::{self, BatchSize, BundledFile, Outputs, Submitter, print_note};
@@ -61,6 +62,7 @@ pub fn new<'a>(catalog: &'a Catalog, plan: &'a Plan, limits: &LimitArgs, outputs
         timings: Default::default(),
         has_fixed_schedules: false,
         stores_simulated: true,
+        allows_hazards: false,
     }
 }
 

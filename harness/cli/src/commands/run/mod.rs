@@ -1,5 +1,6 @@
 //! `ordalia run`: one test with real processes.
 
+mod batch;
 mod replay;
 
 use std::io::Write;
@@ -11,113 +12,81 @@ use ordalia::run::{RealTest, as_usage, block_on, replay_plan};
 use ordalia::{Error, InvalidCalibration};
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
-use ordalia_judge::{CoverageEntry, CoveragePool, RequirementScope, RunVerdict};
+use ordalia_judge::{CoverageEntry, RequirementScope, RunVerdict};
 use ordalia_nemesis::Schedule;
 use ordalia_runner::{Section, dry_run};
-use ordalia_store::plan::{Command, Seeds, TestPlan};
+use ordalia_store::plan::{Command, TestPlan};
 use ordalia_store::record::{RunDirectory, read_json};
 use tokio::sync::watch;
 
 use self::replay::Replay;
-use crate::args::RunArgs;
-use crate::commands::batch::describe_coverage;
+use crate::args::{RunArgs, random_seed};
 use crate::commands::report::show;
-use crate::commands::{consent, interrupt};
+use crate::commands::{consent, interrupt, shrink};
 use crate::exit::Outcome;
-use crate::streams::{note, stdout, wrapped};
+use crate::streams::{note, stdout};
 use crate::view::{CalibrationPrinter, View, waiting};
 
-/// Runs one test, or with `--seeds` one test for each seed. Several tests are judged together, as a batch.
+/// Runs one test, or a batch with one test per seed.
 pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
+    let common = &args.common;
     let mut plan = match &args.replay {
-        Some(directory) => repeated_plan(catalog, directory, args)?,
-        None => args.plan().with_seed(args.seed.unwrap_or_else(random_seed)),
+        Some(directory) => replayed_plan(catalog, directory, args)?,
+        None => args.plan().with_seed(common.seed.unwrap_or_else(random_seed)),
     };
     // An exact replay must end as its original did.
-    let is_replay = plan.is_deterministic() && args.replay.is_some();
-    if !is_replay || args.no_fail_fast {
-        plan.fail_fast = !args.no_fail_fast;
+    let is_exact_replay = plan.is_deterministic() && args.replay.is_some();
+    if !is_exact_replay || common.no_fail_fast {
+        plan.fail_fast = !common.no_fail_fast;
     }
-    if let Some(seeds) = &args.seeds {
-        plan.seeds = seeds.clone().into();
+    let batch_seeds = common.batch_seeds(plan.seeds.get(0).expect("a seed was chosen above"))?;
+    if let Some(seeds) = &batch_seeds {
+        plan = plan.with_seed(seeds.start);
     }
 
     // Creating the first test checks the plan, so wrong usage is reported before anything is started.
-    let first_seed = plan.seeds.get(0).unwrap_or_default();
-    let mut first = RealTest::new(catalog, &plan.with_seed(first_seed), &args.output.results)?;
-    if args.dry_run {
+    let mut first = RealTest::new(catalog, &plan, crate::storage::local(&common.output.results))?;
+    if common.dry_run {
         return print_dry_run(catalog, first);
     }
-    consent::ask_about_hazards(&mut first, args.yes)?;
-
-    // Only now may there be a second thread: the target may have had to enter a user namespace.
-    let interrupted = interrupt::urgent_flag("stopping the test")?;
-    let original = open_original(args, &plan)?;
-    if let Some(at) = args.stop_at {
-        return stop(original, at, args.output.display.plain, &interrupted);
+    consent::ask_about_hazards(&mut first, args.processes.yes)?;
+    match batch_seeds {
+        Some(seeds) => batch::run(catalog, args, &first, seeds),
+        None => run_single(catalog, args, first),
     }
-    let first = match first.calibrated(catalog, &CalibrationPrinter, &interrupted) {
-        Err(Error::Calibration(invalid)) => {
-            return show_calibration(catalog, &invalid, args.output.display.json);
-        }
-        calibrated => calibrated?,
-    };
-    if let Some(directory) = &args.replay
-        && args.seeds.is_none()
-    {
-        let replay = Replay { catalog, args, run: RunDirectory::open(directory)?, interrupted: &interrupted };
-        return replay.run(first, original);
-    }
-    let verdict = run_one(catalog, args, &first, &interrupted)?;
-    if plan.seeds.len() <= 1 {
-        return Ok(Some(verdict.valid));
-    }
-    run_remaining(catalog, args, &first, verdict, &plan.seeds, &interrupted)
 }
 
-/// Runs the seeds after the first, until a test is neither valid nor thin, or the user interrupts.
-fn run_remaining(
-    catalog: &Catalog,
-    args: &RunArgs,
-    first: &RealTest,
-    mut verdict: RunVerdict,
-    seeds: &Seeds,
-    interrupted: &watch::Receiver<bool>,
-) -> Outcome {
-    let mut pool = CoveragePool::default();
-    let mut done = 0;
-    loop {
-        pool.add_run(&verdict);
-        done += 1;
-        if verdict.valid != Verdict::Valid && !verdict.coverage().is_thin {
-            return Ok(Some(verdict.valid));
-        }
-        let Some(seed) = seeds.get(done) else { break };
-        if *interrupted.borrow() {
-            break;
-        }
-        note!("\ntest {} of {}", done + 1, seeds.len());
-        // The later tests have the timing of the first one, and the user's consent to its hazards.
-        let next = first.with_plan(catalog, &first.given().with_seed(seed))?;
-        verdict = run_one(catalog, args, &next, interrupted)?;
+/// Calibrates the system, and runs or replays one test.
+fn run_single(catalog: &Catalog, args: &RunArgs, test: RealTest) -> Outcome {
+    let display = args.common.output.display;
+    // Only now may there be a second thread: the target may have had to enter a user namespace.
+    let interrupted = interrupt::urgent_flag("stopping the test")?;
+    let original = open_original(args, test.given())?;
+    if let Some(at) = args.stop_at {
+        return stop(original, at, display.plain, &interrupted);
     }
-
-    pool.require_seeds(seeds.len(), done, "run the remaining seeds");
-    let pooled = pool.conclude_with_counts();
-    let head = format!("all tests   {}", pooled.verdict().to_string().to_uppercase());
-    note!("\n{head}\n{}", wrapped(&describe_coverage(&pooled)).trim_end());
-    Ok(Some(pooled.verdict()))
+    let test = match test.calibrated(catalog, &CalibrationPrinter, &interrupted) {
+        Err(Error::Calibration(invalid)) => return show_calibration(catalog, &invalid, display.json),
+        calibrated => calibrated?,
+    };
+    if let Some(directory) = &args.replay {
+        let replay = Replay { catalog, args, run: RunDirectory::open(directory)?, interrupted: &interrupted };
+        return replay.run(test, original);
+    }
+    let (directory, verdict) = execute(args, &test, &interrupted)?;
+    present(catalog, args, &test, &directory, &verdict)?;
+    Ok(Some(verdict.valid))
 }
 
 /// Returns the plan of the stored run that `--replay` names.
 ///
-/// Flags may change the options of the target, may move the test to another executable or other hosts, and may add `--fail-fast`, `--set rotate-leaders=true`,
-/// `--set targeted-reads=true`, `--capture` or `--engine deterministic`. They may also change the limits of the checkers.
-fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<TestPlan, Error> {
+/// Flags may change the target's options, the engine, the executable, the hosts and the checkers' limits, and may enable
+/// `fail-fast`, `rotate-leaders`, `targeted-reads` or `capture`.
+fn replayed_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<TestPlan, Error> {
     let given = args.plan();
 
     // Clear the settings that may accompany `--replay`, so that only the others are refused.
-    args.target.check_alone(&TestPlan {
+    args.common.target.check_alone(&TestPlan {
         options: Default::default(),
         executable: None,
         hosts: Vec::new(),
@@ -137,8 +106,8 @@ fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<
     }
     plan.options.extend(given.options);
 
-    args.target.check_is(&plan.target, catalog.default_target())?;
-    consent::ask_unless_made_here(catalog, directory, &plan, args.yes || args.dry_run)?;
+    args.common.target.check_is(&plan.target, catalog.default_target())?;
+    consent::ask_unless_made_here(catalog, directory, &plan, args.processes.yes || args.common.dry_run)?;
     Ok(plan)
 }
 
@@ -204,15 +173,8 @@ fn print_dry_run(catalog: &Catalog, mut test: RealTest) -> Outcome {
             calibration = Some(test.calibration_schedule()?);
         }
     }
-    let describe = async || dry_run(test.target(), test.settings(), calibration.as_ref());
-    let sections = block_on(test.target(), describe)?.map_err(as_usage)?;
+    print_sections(&test, calibration.as_ref(), vec![requirements(&test.requirements())])?;
     let mut out = stdout();
-    for Section { heading, lines } in sections.into_iter().chain([requirements(&test.requirements())]) {
-        writeln!(out, "{heading}:{}", if lines.is_empty() { " none" } else { "" })?;
-        for line in &lines {
-            writeln!(out, "  {line}")?;
-        }
-    }
     if calibration.is_some() {
         // The full command would fix the timeouts that the calibration is meant to choose.
         writeln!(out, "Nothing was done. To run the test, omit --dry-run")?;
@@ -220,6 +182,24 @@ fn print_dry_run(catalog: &Catalog, mut test: RealTest) -> Outcome {
         writeln!(out, "Nothing was done. To run the test: {}", test.settings().command)?;
     }
     Ok(None)
+}
+
+/// Prints the commands, files and faults of a test, followed by `more`.
+pub fn print_sections(
+    test: &RealTest,
+    calibration: Option<&Schedule>,
+    more: Vec<Section>,
+) -> Result<(), Error> {
+    let describe = async || dry_run(test.target(), test.settings(), calibration);
+    let sections = block_on(test.target(), describe)?.map_err(as_usage)?;
+    let mut out = stdout();
+    for Section { heading, lines } in sections.into_iter().chain(more) {
+        writeln!(out, "{heading}:{}", if lines.is_empty() { " none" } else { "" })?;
+        for line in &lines {
+            writeln!(out, "  {line}")?;
+        }
+    }
+    Ok(())
 }
 
 /// Lists what a test must demonstrate.
@@ -234,18 +214,6 @@ fn requirements(entries: &[CoverageEntry]) -> Section {
     Section { heading: "a valid verdict requires".to_owned(), lines }
 }
 
-/// Runs one test, checks it and writes its report.
-fn run_one(
-    catalog: &Catalog,
-    args: &RunArgs,
-    test: &RealTest,
-    interrupted: &watch::Receiver<bool>,
-) -> Result<RunVerdict, Error> {
-    let (directory, verdict) = execute(args, test, interrupted)?;
-    present(catalog, args, test, &directory, &verdict)?;
-    Ok(verdict)
-}
-
 /// Runs one test and checks it.
 fn execute(
     args: &RunArgs,
@@ -257,7 +225,7 @@ fn execute(
         note!("{note}");
     }
 
-    let mut view = View::new(&test.settings().plan.target_words(), args.output.display.plain);
+    let mut view = View::new(&test.settings().plan.target_words(), args.common.output.display.plain);
     // No seed could reproduce the timing of an interactively injected fault.
     if !test.settings().plan.is_deterministic() {
         view = view.with_keys().with_live_check();
@@ -283,9 +251,11 @@ fn present(
         note!("to reproduce it with the added faults: {command}");
     }
 
-    waiting("writing the report", || show(catalog, directory, verdict, args.output.display.json))?;
-    if verdict.valid == Verdict::Invalid && (planned_faults > 1 || test.settings().plan.is_deterministic()) {
-        note_shrink(catalog, directory.root());
+    waiting("writing the report", || show(catalog, directory, verdict, args.common.output.display.json))?;
+    let is_worth_shrinking =
+        args.common.shrink || planned_faults > 1 || test.settings().plan.is_deterministic();
+    if verdict.valid == Verdict::Invalid && is_worth_shrinking {
+        shrink::follow_finding(catalog, directory, &args.common, &args.processes)?;
     }
     Ok(())
 }
@@ -296,17 +266,4 @@ pub fn show_calibration(catalog: &Catalog, invalid: &InvalidCalibration, json: b
     note!("to reproduce it: {}", invalid.command);
     show(catalog, &RunDirectory::open(&invalid.run)?, &invalid.verdict, json)?;
     Ok(Some(Verdict::Invalid))
-}
-
-/// Prints the command that shrinks an invalid run.
-pub fn note_shrink(catalog: &Catalog, run: &Path) {
-    note!(
-        "to find out which faults trigger it: {}",
-        Command::new([catalog.program(), "shrink", &run.display().to_string()])
-    );
-}
-
-/// A random seed that is short enough to type.
-fn random_seed() -> u64 {
-    u64::from(rand::random::<u32>())
 }

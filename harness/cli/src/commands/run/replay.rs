@@ -88,7 +88,7 @@ impl Replay<'_> {
     fn note_absence(&self, finding: &FindingKind, attempts: u64) -> Result<(), Error> {
         let mut verify =
             Command::new([self.catalog.program(), "verify", &self.run.root().display().to_string()]);
-        for (name, value) in &self.args.target.options {
+        for (name, value) in &self.args.common.target.options {
             verify.flag(&format!("--{name}"), value);
         }
         let program = program_change(self.catalog, &self.run)?;

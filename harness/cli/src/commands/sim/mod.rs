@@ -12,13 +12,14 @@ use std::time::Duration;
 use ordalia::Catalog;
 use ordalia::Error;
 use ordalia::run::{
-    RealTest, SimTest, SimTests, StoredSimRun, command_for_file, info_of, keep, repeat_command, replay_plan,
+    RealTest, SimTest, SimTests, StoredSimRun, command_for_file, fault_lines, info_of, keep, repeat_command,
+    replay_plan,
 };
 use ordalia_campaign::not_valid;
 use ordalia_checker::{Budget, Verdict};
 use ordalia_history::verdict::text::many;
 use ordalia_runner::NoopObserver;
-use ordalia_store::plan::span;
+use ordalia_store::plan::{Engine, span};
 use ordalia_store::record::RunDirectory;
 pub use sweeping::merge;
 use tokio::sync::watch;
@@ -39,9 +40,9 @@ struct Storing<'a> {
 
 impl<'a> Storing<'a> {
     fn new(args: &'a SimArgs) -> Self {
-        let results = &args.output.results;
+        let results = &args.common.output.results;
         let budget = args.plan().budget();
-        Self { results, budget, shrink_time: args.shrink_time, real: args.real }
+        Self { results, budget, shrink_time: args.common.shrink_time, real: args.real }
     }
 }
 
@@ -56,43 +57,63 @@ pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
              the command for the real build",
         ));
     }
+    if let Some(engine) = args.common.plan().engine.filter(|engine| *engine != Engine::Sim) {
+        return Err(Error::usage(format!(
+            "`sim` always uses the simulator; use `run` or `search` with --engine {engine}"
+        )));
+    }
     if let Some(stored) = &args.replay {
-        // The settings and the target come from the stored run, so reject a command line that asks for others.
-        args.target.check_alone(&args.plan())?;
-        let test = SimTest::read(catalog, stored)?;
-        args.target.check_is(&test.settings.plan.target, catalog.default_target())?;
-        if args.check_determinism {
-            return check_determinism(&test);
-        }
-        let kept = record_single(catalog, &test, args)?;
-        return conclude_single(catalog, &test, &kept, args);
+        return replay(catalog, stored, args);
     }
     // If no workload is named, the seeds take turns with the workloads of the target, provided the cluster is large enough.
     let tests = SimTests::with_all_workloads(catalog, &args.plan())?;
-    if let Some(seed) = args.seed {
-        let test = tests.test(seed);
-        test.settings.check().map_err(Error::Usage)?;
-        return if args.check_determinism {
-            check_determinism(&test)
-        } else {
-            single_seed(catalog, test, args)
-        };
+    let common = &args.common;
+    let has_default_seeds =
+        common.seed.is_none() && common.seeds.is_none() && common.batch.limits.budget.is_none();
+    let first_seed = common.seed.unwrap_or(DEFAULT_SEEDS.start);
+    let seeds = if has_default_seeds { Some(DEFAULT_SEEDS) } else { common.batch_seeds(first_seed)? };
+    if common.dry_run {
+        return print_dry_run(&tests.test(seeds.map_or(first_seed, |seeds| seeds.start)));
     }
-    // `--budget` limits the sweep's duration. Without `--seeds`, the sweep runs until the budget is spent.
-    let default = if args.batch.limits.budget.is_some() { 0..u64::MAX } else { DEFAULT_SEEDS };
-    let seeds = args.seeds.clone().unwrap_or(default);
-    if seeds.end == u64::MAX && args.batch.limits.budget.is_none() {
-        return Err(Error::usage(format!(
-            "--seeds {}.. is open-ended, so it requires --budget",
-            seeds.start
-        )));
+    match seeds {
+        None => single_seed(catalog, tests.test(first_seed), args),
+        Some(seeds) if common.batch.is_local() => sweeping::sweep(catalog, &tests, seeds, args),
+        Some(seeds) => sweeping::distribute(catalog, &tests, seeds, args),
     }
-    if args.batch.is_local() {
-        sweeping::sweep(catalog, &tests, seeds, args)
-    } else {
-        // `--shard` runs only one share of the seeds, and `--on` submits all shards.
-        sweeping::distribute(catalog, &tests, seeds, args)
+}
+
+/// Runs the test of a stored run again.
+fn replay(catalog: &Catalog, stored: &Path, args: &SimArgs) -> Outcome {
+    if args.common.batch_seeds(0)?.is_some() {
+        return Err(Error::usage(
+            "--replay repeats one simulated run exactly; omit --seeds, --budget, --junit, --shard and --on",
+        ));
     }
+    // The settings and the target come from the stored run, so reject a command line that asks for others.
+    args.common.target.check_alone(&args.plan())?;
+    let test = SimTest::read(catalog, stored)?;
+    args.common.target.check_is(&test.settings.plan.target, catalog.default_target())?;
+    if args.common.dry_run {
+        return print_dry_run(&test);
+    }
+    if args.check_determinism {
+        return check_determinism(&test);
+    }
+    let kept = record_single(catalog, &test, args)?;
+    conclude_single(catalog, &test, &kept, args)
+}
+
+/// Prints the sampled settings and the faults of a test, without running it.
+fn print_dry_run(test: &SimTest) -> Outcome {
+    let mut out = stdout();
+    writeln!(out, "seed {} with {}", test.settings.seed, test.described())?;
+    let faults = fault_lines(&test.settings);
+    writeln!(out, "faults:{}", if faults.is_empty() { " none" } else { "" })?;
+    for fault in faults {
+        writeln!(out, "  {fault}")?;
+    }
+    writeln!(out, "Nothing was done. To run the simulation, omit --dry-run")?;
+    Ok(None)
 }
 
 /// Shrinks a stored simulated run for at most `time`, and stores the result beside it.
@@ -132,6 +153,10 @@ fn check_determinism(test: &SimTest) -> Outcome {
 /// Runs and stores the test of a seed, and prints its verdict. Without an explicit time limit, a test that lacks evidence is run
 /// again with twice the load.
 fn single_seed(catalog: &Catalog, mut test: SimTest, args: &SimArgs) -> Outcome {
+    test.settings.check().map_err(Error::Usage)?;
+    if args.check_determinism {
+        return check_determinism(&test);
+    }
     let mut plan = args.plan();
     let extensions = if plan.time_limit.is_none() && plan.schedule.is_none() { MAX_EXTENSIONS } else { 0 };
     let mut kept = record_single(catalog, &test, args)?;
@@ -155,9 +180,9 @@ fn record_single(catalog: &Catalog, test: &SimTest, args: &SimArgs) -> Result<St
 /// Prints the verdict on a stored test, and how to reproduce a violation.
 fn conclude_single(catalog: &Catalog, test: &SimTest, kept: &StoredSimRun, args: &SimArgs) -> Outcome {
     let storing = Storing::new(args);
-    show(catalog, &kept.directory, &kept.verdict, args.output.display.json)?;
+    show(catalog, &kept.directory, &kept.verdict, args.common.output.display.json)?;
     if let Some(worst) = not_valid(&kept.verdict).first().filter(|worst| worst.verdict == Verdict::Invalid) {
-        match args.shrink {
+        match args.common.shrink {
             true => sweeping::shrink_and_store(catalog, test, &worst.checker, &storing)?,
             false => repeat(catalog, &kept.directory, &worst.checker, &storing)?,
         }

@@ -34,8 +34,8 @@ const LISTED_FAULTS: usize = 20;
 
 /// Runs all seeds of a range, then shrinks and stores the first failing test.
 pub fn sweep(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimArgs) -> Outcome {
-    let limits = &args.batch.limits;
-    let outputs = Outputs::new(&args.batch, &args.output);
+    let limits = &args.common.batch.limits;
+    let outputs = Outputs::new(&args.common.batch, &args.common.output);
     let sweep = Sweep {
         tests,
         seeds,
@@ -52,12 +52,12 @@ pub fn sweep(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimA
 
 /// Runs the seeds of one shard, or submits all shards.
 pub fn distribute(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimArgs) -> Outcome {
-    if args.batch.limits.budget.is_some() {
+    if args.common.batch.limits.budget.is_some() {
         return Err(Error::usage(
             "--budget cannot be used with --shard or --on, which divide a range of --seeds",
         ));
     }
-    let outputs = Outputs::new(&args.batch, &args.output);
+    let outputs = Outputs::new(&args.common.batch, &args.common.output);
     let size = BatchSize { count: seeds.end - seeds.start, unit: "seed" };
     let settings = SweepSettings {
         plan: args.plan(),
@@ -65,16 +65,17 @@ pub fn distribute(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: 
         fail_fast: args.fails_fast(),
         check_determinism: args.check_determinism,
         requires_points: args.require_coverage,
-        shrink_time: args.shrink_time,
+        shrink_time: args.common.shrink_time,
     };
-    if let Some(assignment) = batch::assignment(&args.batch, &outputs, size)? {
-        let jobs = args.batch.limits.jobs_or(None);
+    if let Some(assignment) = batch::assignment(&args.common.batch, &outputs, size)? {
+        let jobs = args.common.batch.limits.jobs_or(None);
         let run = |watcher: SweepWatcher<'_>| sweep_shard(&settings, tests, &assignment, jobs, watcher);
         let published = with_progress(&assignment.shard.part(&settings.seeds), args, run)?;
         return batch::conclude_shard(&assignment, &published, "seed");
     }
-    let Some(on) = args.batch.on else { return Ok(None) };
-    Submitter::new(catalog, &args.batch, &outputs, size, &|shards| settings.definition(shards)).submit(on)
+    let Some(on) = args.common.batch.on else { return Ok(None) };
+    Submitter::new(catalog, &args.common.batch, &outputs, size, &|shards| settings.definition(shards))
+        .submit(on)
 }
 
 /// Merges the shards of a sweep, then shrinks and stores the first failing test.
@@ -96,9 +97,9 @@ fn with_progress<T>(
     run: impl FnOnce(SweepWatcher<'_>) -> Result<T, Error>,
 ) -> Result<T, Error> {
     let interrupted = interrupt::flag("printing the results so far; run the same command to resume")?;
-    let view = View::new(&format!("sim {}", args.plan().target_words()), args.output.display.plain);
+    let view = View::new(&format!("sim {}", args.plan().target_words()), args.common.output.display.plain);
     let show = |so_far: &SweepSummary| {
-        let tally = match args.batch.limits.budget {
+        let tally = match args.common.batch.limits.budget {
             Some(budget) => BatchProgress::new(so_far.wall_s as u64, budget.as_secs(), "second"),
             None => BatchProgress::new(so_far.ran, seeds.end - seeds.start, "seed"),
         };

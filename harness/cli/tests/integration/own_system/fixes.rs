@@ -176,7 +176,7 @@ fn a_search_that_keeps_going_keeps_one_run_of_each_finding() {
     let directory = roster();
     expect_in(
         directory.path(),
-        &format!("search {DROPPING} -j 2 --budget 5s --keep-going"),
+        &format!("search {DROPPING} -j 2 --budget 5s --no-fail-fast"),
         1,
         "found 1 distinct violation",
     );

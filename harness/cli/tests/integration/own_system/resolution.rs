@@ -107,6 +107,7 @@ fn campaign_test(
         timings: Default::default(),
         has_fixed_schedules,
         stores_simulated: false,
+        allows_hazards: false,
     };
     campaign.resolve(&plan.cells[0], SEED, &Silent, &watch::channel(false).1).unwrap()
 }
