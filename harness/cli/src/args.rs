@@ -1,7 +1,6 @@
 //! The command line.
 
 mod batch;
-mod bench;
 mod browser;
 mod campaign;
 mod check;
@@ -35,7 +34,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 pub use batch::{BatchArgs, LimitArgs, SchedulerKind};
-pub use bench::{BenchBugsArgs, BenchClaimsArgs, BenchCommand};
 pub use browser::{OpenArgs, ServeArgs};
 pub use campaign::CampaignArgs;
 pub use check::CheckArgs;
@@ -91,9 +89,6 @@ pub enum Command {
     Gate(GateArgs),
     /// Compare targets, or configurations of one target, under identical faults
     Compare(CompareArgs),
-    /// Measure how reliably and how quickly the tests find bugs
-    #[command(subcommand)]
-    Bench(BenchCommand),
     /// Create or check a target file, which describes how to test your system
     #[command(subcommand)]
     Target(TargetCommand),

@@ -1,7 +1,7 @@
 //! Ordalia's command-line interface, usable with any catalog of targets and workloads.
 //!
 //! To use the commands with your own node implementation, build a [`Catalog`] of your nodes and workloads and
-//! pass it to [`main`]. Your binary will provide `run`, `sim`, `bench bugs`, `compare` and all other
+//! pass it to [`main`]. Your binary will provide `run`, `sim`, `search`, `compare` and all other
 //! commands. In a run with real processes, each node is an instance of the same binary, started as `PROGRAM
 //! node TARGET …`.
 //!
@@ -17,9 +17,12 @@
 //! ```
 //!
 //! Depend on this crate with `default-features = false`, since the default `targets` feature only adds the
-//! `ordalia` binary's built-in targets. The library itself does not refer to any target or workload.
+//! `ordalia` binary's built-in targets. Without it, the library does not refer to any target or workload.
 
 mod args;
+#[cfg(feature = "targets")]
+#[doc(hidden)]
+pub mod catalog;
 mod commands;
 mod exit;
 mod http;

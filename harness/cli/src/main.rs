@@ -1,8 +1,8 @@
 //! The `ordalia` binary, which tests distributed systems under faults.
 
-mod catalog;
-
 use std::process::ExitCode;
+
+use ordalia_cli::catalog;
 
 /// The simulator and the checkers allocate many small objects. This allocator makes both faster.
 #[global_allocator]

@@ -1,6 +1,6 @@
 //! A target's claims: its guarantees and its theoretically predicted metrics.
 
-/// A target's guarantee. `ordalia bench claims` tests it twice: it must hold under the target's assumptions,
+/// A target's guarantee. `ordalia-detection claims` tests it twice: it must hold under the target's assumptions,
 /// and must fail when they are violated. A test that passes in both cases proves nothing.
 ///
 /// ```

@@ -57,7 +57,7 @@ pub trait Node: Sized + Debug + 'static {
     /// [`Env::sometimes`] and [`Env::always`].
     const POINTS: &'static [&'static str] = &[];
 
-    /// The target's guarantees, which `ordalia list claims` lists and `ordalia bench claims` tests.
+    /// The target's guarantees, which `ordalia list claims` lists and `ordalia-detection claims` tests.
     const CLAIMS: &'static [Claim] = &[];
 
     /// The default cluster size for tests with real processes.

@@ -19,6 +19,7 @@ use ordalia_store::record::{Programs, TargetSettings};
 use crate::Error;
 
 mod check;
+mod planted;
 #[cfg(feature = "real")]
 mod real;
 mod reports;
@@ -27,6 +28,7 @@ mod simulator;
 mod startable;
 mod workload;
 
+pub use planted::PlantedBug;
 #[cfg(feature = "real")]
 pub use real::{
     BackingStoreEntry, ENSEMBLE, EnsembleTargetFactory, ExternalEnsembleEntry, NodeMainFn, SystemEntry,
@@ -87,7 +89,7 @@ pub struct TargetEntry {
     pub on_request: &'static [&'static str],
     /// Bugs that a default sweep's faults cannot expose, paired with faults that can.
     pub shown_under: &'static [(&'static str, &'static str)],
-    /// The target's guarantees, which `list claims` lists and `bench claims` tests.
+    /// The target's guarantees, which `list claims` lists and `ordalia-detection claims` tests.
     pub claims: &'static [Claim],
     /// The default cluster size.
     pub nodes: u16,

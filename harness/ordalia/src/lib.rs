@@ -66,8 +66,6 @@ pub mod comparison;
 #[cfg(feature = "real")]
 pub mod deterministic;
 #[doc(hidden)]
-pub mod planted_bugs;
-#[doc(hidden)]
 pub mod requests;
 #[doc(hidden)]
 #[cfg(feature = "real")]

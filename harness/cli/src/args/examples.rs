@@ -47,15 +47,6 @@ const COMPARE: &[Example] = &[
     ),
 ];
 
-const BENCH: &[Example] = &[
-    ("Test a target's claims", "bench claims TARGET"),
-    ("Search for each of a target's planted bugs", "bench bugs TARGET"),
-    (
-        "Search for one bug and save a minimized test that reproduces it",
-        "bench bugs TARGET --bug NAME --shrink --keep found",
-    ),
-];
-
 const CHECK: &[Example] = &[
     ("Check whether a history is linearizable", "check history.jsonl --model register"),
     (
@@ -147,7 +138,7 @@ pub fn with_examples(catalog: &Catalog, command: clap::Command, path: &str) -> c
     let examples = if path.is_empty() {
         PROGRAM.to_vec()
     } else {
-        [RUN, SIM, COMPARE, BENCH, CHECK, CAMPAIGN, GATE, RESULTS, OTHERS].concat()
+        [RUN, SIM, COMPARE, CHECK, CAMPAIGN, GATE, RESULTS, OTHERS].concat()
     };
     let own = examples.iter().filter(|(_, words)| format!("{words} ").starts_with(path)).take(5);
     let text: String = own.map(|(about, words)| format!("\n  {about}:\n    PROGRAM {words}")).collect();

@@ -6,7 +6,7 @@ use clap::builder::Styles;
 /// The headings, each with the names of its commands.
 const GROUPS: [(&str, &[&str]); 5] = [
     ("Find bugs", &["run", "search", "sim", "shrink", "verify"]),
-    ("Run many tests", &["campaign", "gate", "compare", "bench"]),
+    ("Run many tests", &["campaign", "gate", "compare"]),
     ("Bring your own system or history", &["target", "doctor", "cluster", "check", "history"]),
     ("Inspect results", &["results", "explain"]),
     ("Reference", &["list", "manual"]),

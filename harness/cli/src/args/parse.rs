@@ -46,16 +46,6 @@ pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Re
     if let Some(word) = words.get(1).and_then(|word| word.to_str()) {
         refuse_nested_command(&parser, word)?;
     }
-    if words.get(1).is_some_and(|word| word == "bench")
-        && let Some(target) = words.get(2).and_then(|word| word.to_str())
-        && (TestPlan::is_file(target) || catalog.infos().any(|info| info.name == target))
-    {
-        let why = format!(
-            "to measure a target, use `compare {} --by concurrency=1,10,50 -r max --faults none`\n",
-            printable(target)
-        );
-        return Err(clap::Error::raw(ErrorKind::InvalidSubcommand, why));
-    }
     let matches = parser.try_get_matches_from(words).map_err(suggest_current_flag)?;
     let mut command = Cli::from_arg_matches(&matches)?.command;
     if let (Some((_, matches)), Some(options)) = (matches.subcommand(), command.target_options()) {
@@ -82,6 +72,11 @@ fn suggest_current_flag(mut error: clap::Error) -> clap::Error {
 fn refuse_nested_command(parser: &clap::Command, word: &str) -> Result<(), clap::Error> {
     if word == "help" || parser.find_subcommand(word).is_some() {
         return Ok(());
+    }
+    if word == "bench" {
+        let why = "unknown command \"bench\"; to measure a target, use `compare TARGET --by concurrency=1,10,50 -r max --faults \
+             none`. To measure the detection of planted bugs, run `cargo run -p ordalia-detection` in Ordalia's repository\n";
+        return Err(clap::Error::raw(ErrorKind::InvalidSubcommand, why));
     }
     let Some(parent) = parser.get_subcommands().find(|parent| parent.find_subcommand(word).is_some()) else {
         return Ok(());
@@ -128,9 +123,7 @@ pub fn parser(catalog: &Catalog, target: Option<&TargetDeclaration>) -> Result<c
     for name in ["run", "search"] {
         parser = parser.mut_subcommand(name, |command| fit_to_engine(command, Engine::Native));
     }
-    for path in [&["sim"][..], &["bench", "bugs"]] {
-        parser = change_command(parser, path, &|command| fit_to_engine(command, Engine::Sim));
-    }
+    parser = parser.mut_subcommand("sim", |command| fit_to_engine(command, Engine::Sim));
     for name in ["search", "shrink"] {
         parser = parser.mut_subcommand(name, super::batch::with_real_limits);
     }

@@ -1,18 +1,14 @@
-//! `ordalia list claims` and `ordalia bench claims`: what each target claims, and what the tests showed.
+//! `ordalia list claims`: what each target claims, and what the tests showed.
 
 use std::io::Write;
 
 use ordalia::Catalog;
-use ordalia::campaign::Campaign;
 use ordalia::claims::{self, TargetClaim};
-use ordalia_checker::Verdict;
 
-use crate::args::{BenchClaimsArgs, ListArgs};
-use crate::commands::batch::Outputs;
-use crate::commands::campaign;
+use crate::args::ListArgs;
 use crate::commands::table::table;
 use crate::exit::Outcome;
-use crate::streams::{note, print_json, stdout};
+use crate::streams::{note, stdout};
 
 /// Prints the claims with their stored results.
 pub fn list(catalog: &Catalog, list: &ListArgs) -> Outcome {
@@ -20,49 +16,14 @@ pub fn list(catalog: &Catalog, list: &ListArgs) -> Outcome {
     let mut rows = claims::read(catalog, args.results())?;
     rows.retain(|row| list.includes(row.target.info.name));
     if rows.iter().any(|row| row.tested.is_none()) {
-        note!("some claims have no results in {}; run `bench claims` to test them", args.results().display());
+        note!(
+            "some claims have no results in {}; the ordalia-detection tool in Ordalia's repository tests them",
+            args.results().display()
+        );
     }
     let text = if args.markdown { claims::markdown(catalog.program(), &rows) } else { text(&rows) };
     write!(stdout(), "{text}")?;
     Ok(None)
-}
-
-/// Tests the claims, stores their results, and prints them.
-pub fn bench(catalog: &Catalog, args: &BenchClaimsArgs) -> Outcome {
-    for name in &args.targets {
-        catalog.find_target(name)?;
-    }
-    let is_wanted = |row: &TargetClaim| {
-        args.targets.is_empty() || args.targets.iter().any(|name| name == row.target.info.name)
-    };
-    let outputs = Outputs::new(&args.batch, &args.output);
-    let mut rows = claims::read(catalog, crate::storage::local(&outputs.results))?;
-    let wanted: Vec<&TargetClaim> = rows.iter().filter(|row| is_wanted(row)).collect();
-    let plan = claims::campaign(catalog, &wanted, &args.seeds)?;
-    let campaign =
-        Campaign { stores_simulated: false, ..campaign::new(catalog, &plan, &args.batch.limits, &outputs) };
-    if !args.batch.is_local() {
-        return campaign::distribute(campaign, &args.batch, &outputs, Vec::new());
-    }
-
-    let (_, summary) = campaign::run_here(&campaign, &outputs)?;
-    for row in &mut rows {
-        row.add_results(&summary);
-    }
-    // The results of a part of the seeds must not replace complete ones.
-    let is_complete = !summary.interrupted && summary.stopped.is_none();
-    if is_complete {
-        claims::write(&rows, &outputs.results)?;
-    }
-
-    rows.retain(is_wanted);
-    if outputs.json {
-        print_json(&Vec::from_iter(rows.iter().map(|row| &row.tested)))?;
-    } else {
-        write!(stdout(), "{}", text(&rows))?;
-    }
-    let min_verdict = if is_complete { Verdict::Valid } else { Verdict::Unknown };
-    Ok(Some(rows.iter().map(TargetClaim::verdict).fold(min_verdict, Verdict::max)))
 }
 
 /// A paragraph for each target with its options.

@@ -1,7 +1,6 @@
 //! The commands.
 
 mod batch;
-mod bench;
 mod campaign;
 mod check;
 mod claims;
@@ -62,7 +61,6 @@ pub fn execute(catalog: &Catalog, mut command: Command) -> Outcome {
         Command::Campaign(args) => campaign::campaign(catalog, &args),
         Command::Gate(args) => gate::gate(catalog, &args),
         Command::Compare(args) => compare::compare(catalog, &args),
-        Command::Bench(args) => bench::bench(catalog, &args),
         Command::Target(TargetCommand::New { from: Some(file), .. }) => new::section(catalog, &file),
         Command::Target(TargetCommand::New { name, .. }) => new::target(catalog, &name.unwrap_or_default()),
         Command::Target(TargetCommand::Check { target, load, yes, hosts }) => {

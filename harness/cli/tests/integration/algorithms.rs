@@ -43,7 +43,7 @@ fn run(command: &str, expected: i32) -> String {
 fn each_target_is_valid_and_a_planted_bug_is_found() {
     for (target, bug) in TARGETS {
         run(&format!("sim {target} --seeds 0..4 -t 8s"), 0);
-        run(&format!("bench bugs {target} --bug {bug} --rounds 1 --sample 0 -t 8s"), 0);
+        run(&format!("sim {target} --bug {bug} --seeds 0..1000 -t 8s --fail-fast --shrink-time 1ms"), 1);
     }
 }
 
@@ -92,12 +92,12 @@ fn the_page_of_findings_is_made_from_the_stored_results() {
 }
 
 #[test]
-fn claims_are_tested_stored_and_listed() {
+fn claims_are_listed_with_their_stored_results() {
     let directory = results();
     let list = |more: &str, expected| run_in(directory.path(), &format!("list claims ring {more}"), expected);
     assert!(list("", 0).contains("not tested"));
-    run_in(directory.path(), "bench claims ring --seeds 0..2", 0);
-    assert!(list("", 0).contains("holds for 2 seeds  fails with partitions"));
+    assert!(list(&format!("--results {ROOT}/results"), 0).contains("seeds  fails with partitions"));
+    fs::create_dir_all(directory.path().join("results")).unwrap();
     fs::write(directory.path().join("results/claims.json"), "[{").unwrap();
     assert!(list("", 255).contains("claims.json"));
 }

@@ -226,7 +226,7 @@ fn thin_batch(command: &str) -> Option<String> {
         "campaign" => Some("thin.toml".to_owned()),
         "gate" => Some("--campaign thin.toml --baseline thin.json --update".to_owned()),
         "compare" => Some(format!("raft-kv paxos --engine sim {THIN} --seeds 0..1")),
-        "shrink" | "verify" | "bench" => None,
+        "shrink" | "verify" => None,
         _ => panic!(
             "`{command}` runs batches, so it must judge them with ordalia_judge::Pool and be listed here"
         ),

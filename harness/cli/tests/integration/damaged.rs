@@ -1,9 +1,6 @@
 //! Stored files can be damaged. Every value in them is replaced by impossible ones, one at a time. The result must be an
 //! error, or a run that ends; never a panic. The second tier tries a sample of the replacements, and `.ci/nightly` tries all.
 
-#[path = "../../src/catalog.rs"]
-mod catalog;
-
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::fs;
@@ -152,7 +149,9 @@ fn no_damaged_value_causes_a_panic() {
 /// Tries one in `step` replacements in `sim.json`.
 fn damage_simulated_test(step: usize) {
     let (_results, directory) = run();
-    let catalog = catalog::systems().into_iter().fold(catalog::catalog(), ordalia::Catalog::system);
+    let catalog = ordalia_cli::catalog::systems()
+        .into_iter()
+        .fold(ordalia_cli::catalog::catalog(), ordalia::Catalog::system);
     let file = directory.simulation().path().to_owned();
     let hostile = [
         json!(null),

@@ -108,7 +108,6 @@ fn threads_that_cannot_be_started_are_an_error_or_not_needed() {
         (sim, 0, ""),
         (vec!["check", file], 2, ""),
         (vec!["run", "--results", root], 255, "cannot start the thread"),
-        (vec!["bench", "bugs", "raft-kv", "--jobs", "3", "--results", root], 255, "cannot start the thread"),
     ] {
         let output = without_threads(&args);
         let stderr = stderr_of(&output);

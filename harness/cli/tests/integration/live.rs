@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use ordalia::Catalog;
-use ordalia::planted_bugs::PlantedBug;
+use ordalia::catalog::PlantedBug;
 use ordalia::run::{SimTest, SimTests};
 use ordalia_history::verdict::{Budget, Checker, EvidenceFile, History, MINIMAL, Verdict};
 use ordalia_history::{EventPairer, PairingUpdate, Process};

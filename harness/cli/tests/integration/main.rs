@@ -4,6 +4,7 @@
 
 mod algorithms;
 mod campaign;
+mod catalog;
 mod check;
 mod claims;
 mod compare;

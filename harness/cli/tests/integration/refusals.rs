@@ -24,7 +24,6 @@ fn refused(args: &[&str], expected: i32, words: &[&str]) {
 fn external_systems_cannot_be_simulated() {
     let simulated = ["only runs as real processes: ordalia run zookeeper"];
     refused(&["sim", "zookeeper"], 254, &simulated);
-    refused(&["bench", "bugs", "zookeeper"], 254, &simulated);
     refused(&["node", "zookeeper", "--id", "n1", "--listen", "127.0.0.1:0", "--data", "d"], 254, &simulated);
     let ensemble = ["--ensemble zookeeper", "cannot use zookeeper", "ordalia run zookeeper"];
     refused(&["run", "coordination", "--ensemble", "zookeeper"], 254, &ensemble);
@@ -59,7 +58,7 @@ fn errors_for_unknown_names_list_the_known_ones() {
         254,
         &["unknown checker \"bag\"", "linearizable, sequential"],
     );
-    refused(&["bench", "raft-kv"], 254, &["compare raft-kv --by concurrency"]);
+    refused(&["bench", "raft-kv"], 254, &["compare TARGET --by concurrency", "ordalia-detection"]);
     refused(
         &["run", "-w", "versions"],
         254,
@@ -73,7 +72,6 @@ fn errors_for_unknown_names_list_the_known_ones() {
 
 #[test]
 fn where_there_is_nothing_the_error_says_so() {
-    refused(&["bench", "bugs", "echo"], 254, &["echo has no planted bugs"]);
     for command in [&["list"][..], &["gc"], &["rm", "latest"], &["show"]] {
         refused(
             &[&["results", "--results", "/no/such/directory"], command].concat(),
@@ -97,7 +95,6 @@ fn errors_for_impossible_numbers_say_what_is_possible() {
     refused(&["run", "--check-memory", "1 parrot"], 254, &["expected a size such as"]);
     let one_node = ["no fault in \"partition\" is possible with 1 node"];
     refused(&["run", "-n", "1", "--faults", "partition"], 254, &one_node);
-    refused(&["bench", "bugs", "--rounds", "0"], 254, &["--rounds"]);
     refused(&["sim", "--jobs", "65535"], 254, &["65535", "1..=256"]);
     for command in ["run", "sim"] {
         let too_long = ["21,024,000 faults in 8760h", "the maximum is 100 MB", "--fault-interval"];

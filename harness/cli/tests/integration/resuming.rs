@@ -122,13 +122,6 @@ fn a_comparison_resumes() {
 
 #[nightly]
 #[test]
-fn a_search_for_planted_bugs_resumes() {
-    let command = "bench bugs raft-kv --bug any-vote --rounds 1 --sample 500 -t 2s -r 100 --json";
-    assert_resumes(command, &["/0/rounds/0/seeds", "/0/correlations"]);
-}
-
-#[nightly]
-#[test]
 fn a_gate_resumes() {
     let directory = results();
     let here = directory.path();

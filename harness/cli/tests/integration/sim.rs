@@ -1,4 +1,4 @@
-//! `ordalia sim`, `bench bugs` and `bench --engine sim`.
+//! `ordalia sim`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -190,26 +190,6 @@ fn wrong_arguments_are_wrong_usage() {
         );
     }
     assert_eq!(status(&sim(directory.path(), &["--replay", "/no/such/run"])), 254);
-}
-
-#[test]
-fn the_seeds_until_a_planted_bug_is_found_are_counted() {
-    let directory = results();
-    let command = "bench bugs raft-kv --bug quorum-of-alive -t 8s --rounds 1 --sample 10 --json";
-    let found = crate::support::ordalia().current_dir(&directory).args(command.split(' ')).output().unwrap();
-    let table: serde_json::Value = serde_json::from_slice(&found.stdout).unwrap();
-    assert_eq!(status(&found), 0, "{table:#}");
-    assert_eq!(table[0]["bug"], "quorum-of-alive");
-    assert!(table[0]["rounds"][0]["seeds"].as_u64().is_some_and(|seeds| seeds >= 1), "{table:#}");
-    assert!(table[0]["correlations"].is_array(), "{table:#}");
-}
-
-#[test]
-fn a_planted_bug_that_is_missed_fails_the_command() {
-    // A load of a few milliseconds cannot show this bug.
-    let command = "bench bugs raft-kv --bug lost-session -t 5ms --rounds 1 --seeds 0..2";
-    let (status, said) = crate::support::command_in(results().path(), command);
-    assert!(matches!(status, 1 | 2) && said.contains("lost-session"), "{status}: {said}");
 }
 
 #[test]

@@ -15,11 +15,6 @@ fn an_external_crate_can_use_all_commands() {
     assert_eq!(status(&["run", "-n", "3", "-t", "3s", "--faults", "kill", "--seed", "1"]), Some(0));
     // The nodes do not communicate, so link faults would have no effect.
     assert_eq!(status(&["sim", "--seeds", "0..20", "--faults", "kill,pause"]), Some(0));
-    assert_eq!(
-        status(&["bench", "bugs", "--rounds", "1", "--seeds", "0..50"]),
-        Some(0),
-        "the planted bug is found"
-    );
     let bug = "ids --bug forgets-starts";
     assert_eq!(
         status(&["compare", "ids", bug, "--engine=sim", "--seeds", "0..5", "--faults", "kill"]),

@@ -9,7 +9,7 @@ use super::{ClaimCounterexample, TargetClaim};
 pub fn markdown(program: &str, rows: &[TargetClaim]) -> String {
     let mut text = format!(
         "# Findings\n\n`{program} list claims --markdown` generates this page from \
-         `results/claims.json`. Do not edit it. `{program} bench claims`\nretests all claims in the \
+         `results/claims.json`. Do not edit it. `ordalia-detection claims`\nretests all claims in the \
          simulator, with a load phase of {TIME_LIMIT:?}.\n\nEach claim is tested twice. It must hold \
          while its assumptions are met, and must fail within {SEEDS_BEYOND} seeds when they are \
          not,\nwhich shows that the test is able to detect a violation.\n"

@@ -3,7 +3,7 @@
 //!
 //! # A claim is tested on both sides of its assumptions
 //! Each target declares its claims along with the faults that should break them. If a test with those faults
-//! passes, the checker or the faults are too weak, and `bench claims` reports unknown rather than valid.
+//! passes, the checker or the faults are too weak, and `ordalia-detection claims` reports unknown rather than valid.
 
 mod markdown;
 mod testing;

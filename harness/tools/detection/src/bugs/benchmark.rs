@@ -2,85 +2,25 @@
 //!
 //! The measurement is a campaign. It has a cell for each bug and round, which expects a violation and ends at the first.
 
-mod correlation;
-
 use std::collections::BTreeSet;
 use std::ops::{ControlFlow, Range};
 use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context;
-pub use correlation::SettingCorrelation;
+use ordalia::catalog::PlantedBug;
+use ordalia::run::{SimTest, SimTests, fault_lines, shrink_if};
+use ordalia::{Catalog, Error};
 use ordalia_campaign::{Cell, CellSummary, Expectation, Plan, Summary, pool};
 use ordalia_checker::{Budget, Verdict};
-use ordalia_node::BugInfo;
 use ordalia_sim::ShrinkAttempt;
 use ordalia_store::plan::{Seeds, TestPlan};
 use serde::Serialize;
 
-use crate::catalog::{TargetEntry, check_bugs};
-use crate::run::{SimTest, SimTests, fault_lines, shrink_if};
-use crate::{Catalog, Error};
+use super::correlation::{self, SettingCorrelation};
 
 /// The distance between the first seeds of two rounds.
 const SEEDS_PER_ROUND: u64 = 1_000_000;
-
-/// A target with one planted bug.
-#[derive(Clone, Copy, Debug)]
-pub struct PlantedBug {
-    target: TargetEntry,
-    bug: BugInfo,
-    /// The workload that the bug requires. If `None`, seeds cycle through the target's workloads.
-    workload: Option<&'static str>,
-}
-
-impl PlantedBug {
-    /// Returns a target's named bugs, or all of its bugs if `names` is empty. Covers all targets if `target`
-    /// is `None`. A bug that several workloads can expose is listed once per workload.
-    ///
-    /// # Errors
-    /// Fails if the target or one of the bugs does not exist, or if there are no bugs at all.
-    pub fn all(catalog: &Catalog, target: Option<&str>, names: &[String]) -> Result<Vec<Self>, Error> {
-        let targets = match target {
-            Some(name) => vec![catalog.find_target(name)?],
-            None => catalog.targets().to_vec(),
-        };
-        let mut planted = Vec::new();
-        for target in targets {
-            check_bugs(&target.info.into(), names)?;
-            for &bug in target.info.bugs {
-                if !names.is_empty() && !names.iter().any(|name| name == bug.name) {
-                    continue;
-                }
-                let Some((_, workloads)) = target.shown_by.iter().find(|(name, _)| *name == bug.name) else {
-                    planted.push(Self { target, bug, workload: None });
-                    continue;
-                };
-                for &workload in *workloads {
-                    planted.push(Self { target, bug, workload: Some(workload) });
-                }
-            }
-        }
-        if planted.is_empty() {
-            let program = catalog.program();
-            let without = target.unwrap_or(program);
-            return Err(Error::usage(format!("{without} has no planted bugs; see `{program} list bugs`")));
-        }
-        Ok(planted)
-    }
-
-    /// Returns the test plan for this bug. A workload in `common` overrides the one that the bug requires.
-    pub fn plan(&self, common: &TestPlan) -> TestPlan {
-        let options = self.bug.with.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
-        TestPlan {
-            target: self.target.info.name.to_owned(),
-            bugs: vec![self.bug.name.to_owned()],
-            options: options.collect(),
-            workload: common.workload.clone().or(self.workload.map(str::to_owned)),
-            ..common.clone()
-        }
-    }
-}
 
 /// The settings of a measurement.
 pub struct DetectionBenchmark<'a> {
@@ -179,8 +119,7 @@ impl DetectionBenchmark<'_> {
         Ok(Plan::new("planted-bugs", cells))
     }
 
-    /// Returns a row for each bug from the summary of the campaign. This runs the sample and shrinks, unless the campaign was
-    /// interrupted.
+    /// Returns a row for each bug from the summary of the campaign. This also runs the sample and shrinks.
     ///
     /// # Errors
     /// Fails if a test cannot be run, or if a shrunk test cannot be written.
@@ -198,9 +137,7 @@ impl DetectionBenchmark<'_> {
                 median_seconds: median.map(|found| found.seconds),
                 ..DetectionSummary::default()
             };
-            if let Some(first) = rounds.iter().flatten().next()
-                && !summary.interrupted
-            {
+            if let Some(first) = rounds.iter().flatten().next() {
                 row.correlations = self.correlations(&tests)?;
                 if let Some(time) = self.shrink {
                     self.shrink(&tests.test(first.seed), first, time, &mut row)?;
