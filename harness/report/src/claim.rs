@@ -32,23 +32,20 @@ pub(crate) fn for_checker<'a>(loaded: &'a Loaded, checker: &str) -> Option<&'a C
     claim.checkers.iter().any(|name| name == checker).then_some(claim)
 }
 
-/// What holds instead of a violated claim, as sentences.
-pub(crate) fn weaker(claims: &WeakerClaimVerdicts) -> String {
+/// Names the weaker claims that hold instead of a violated one. `None` if there are none.
+pub(crate) fn weaker(claims: &WeakerClaimVerdicts) -> Option<String> {
     let mut text = match claims.strongest.as_slice() {
-        [] if claims.undecided.is_empty() => "No weaker claim holds.".to_owned(),
-        [] => "No weaker claim could be shown to hold.".to_owned(),
+        [] => return None,
         [name] => format!("The strongest weaker claim that holds is {name}; --claim {name} tests it."),
-        names => {
-            format!(
-                "The strongest weaker claims that hold are {}; use --claim to test one.",
-                names.join(", ")
-            )
-        }
+        names => format!(
+            "The strongest weaker claims that hold are {}; use --claim to test one.",
+            names.join(", ")
+        ),
     };
     if !claims.undecided.is_empty() {
         text.push_str(&format!(" Undecided: {}.", claims.undecided.join(", ")));
     }
-    text
+    Some(text)
 }
 
 #[cfg(test)]
@@ -60,12 +57,12 @@ mod tests {
     }
 
     #[test]
-    fn an_undecided_claim_is_not_told_as_violated() {
+    fn nothing_is_reported_unless_a_weaker_claim_holds() {
         let violated =
             WeakerClaimVerdicts { violated: names(&["at-least-once"]), ..WeakerClaimVerdicts::default() };
-        assert_eq!(weaker(&violated), "No weaker claim holds.");
+        assert_eq!(weaker(&violated), None);
         let undecided =
             WeakerClaimVerdicts { undecided: names(&["sequential"]), ..WeakerClaimVerdicts::default() };
-        assert_eq!(weaker(&undecided), "No weaker claim could be shown to hold. Undecided: sequential.");
+        assert_eq!(weaker(&undecided), None);
     }
 }

@@ -125,32 +125,30 @@ pub(crate) fn what_held(loaded: &Loaded, verdict: &TestVerdict) -> String {
     parts.join(", ")
 }
 
-/// The reasons of every checker that the main finding does not state, the worst first.
+/// Adds the results that the main finding does not cover, the worst first.
 fn other_reasons(loaded: &Loaded, explanation: Option<&Explanation<'_>>, lines: &mut Vec<String>) {
     let Some(verdict) = &loaded.verdict else { return };
     let mut printed = BTreeSet::new();
+    let mut label = if explanation.is_some() { "also        " } else { "  " };
     for (name, judgement) in by_severity(verdict) {
-        // After a crash, the other checks lack evidence for that reason alone.
-        if judgement.valid == verdict::Verdict::Unknown
-            && explanation.is_some_and(|told| told.checker == "run")
-        {
-            continue;
-        }
-        let indent = if explanation.is_some() { "also        " } else { "  " };
-        let head = format!("{indent}{name} ({})", judgement.valid);
-        let is_told = explanation.filter(|told| told.checker == name);
         let mut reasons =
-            explanation.map_or_else(|| judgement.reasons(), |told| told.other_reasons(judgement));
-        // One cause, such as a stall of the controller, can make several judgements unknown.
+            explanation.map_or_else(|| judgement.reasons(), |main| main.other_reasons(judgement));
+        // One cause, such as a controller stall, can make several judgements unknown.
         reasons.retain(|reason| printed.insert(reason.clone()));
-        // Each node reports the same invariant in nearly the same words.
-        let is_invariant =
-            loaded.info.iter().flat_map(|info| &info.findings).any(|found| found.property == *name);
-        let is_repetitive = is_invariant || is_told.is_some_and(|told| told.has_one_kind());
-        let shown = if is_repetitive { usize::from(is_told.is_none()) } else { reasons.len() };
-        lines.extend(reasons.iter().take(shown).map(|reason| format!("{head}: {}", one_line(reason))));
-        if reasons.len() > shown {
-            lines.push(format!("{head}: more findings of this kind are in the report"));
+        // Each node reports a violated invariant in nearly the same words.
+        if loaded.info.iter().flat_map(|info| &info.findings).any(|found| found.property == *name) {
+            reasons.truncate(usize::from(explanation.is_none_or(|main| main.checker != name)));
+        }
+        // Next to a violation, only different violations matter, and one line per checker is enough. The report has the rest.
+        if let Some(main) = explanation {
+            let is_repetition = main.checker == name && main.has_one_kind();
+            reasons.truncate(usize::from(judgement.valid == verdict::Verdict::Invalid && !is_repetition));
+        }
+        for reason in reasons {
+            lines.push(format!("{label}{name} ({}): {}", judgement.valid, one_line(&reason)));
+            if explanation.is_some() {
+                label = "            ";
+            }
         }
     }
 }

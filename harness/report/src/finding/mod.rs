@@ -148,9 +148,9 @@ impl<'a> Explanation<'a> {
         if is_own { rule } else { rule.or(reporter.promises.get(self.checker).copied()) }
     }
 
-    /// What holds instead, as sentences. `None` unless the finding violates a claim that has weaker ones.
+    /// What holds instead, as sentences. `None` unless the finding violates a claim and a weaker one holds.
     pub fn weaker(&self) -> Option<String> {
-        claim::for_checker(self.loaded, self.checker)?.weaker.as_ref().map(claim::weaker)
+        claim::for_checker(self.loaded, self.checker)?.weaker.as_ref().and_then(claim::weaker)
     }
 
     /// What happened, as a sentence.

@@ -34,7 +34,7 @@ pub struct FindingSummary {
     /// Unusual log lines of the nodes involved, each with its node.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub logs: Vec<String>,
-    /// The strongest weaker claims that hold, in words. Absent unless the finding violates a claim that has weaker ones.
+    /// The strongest weaker claims that hold, in words. Absent unless the finding violates a claim and a weaker one holds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub weaker: Option<String>,
 }
