@@ -15,11 +15,11 @@ pub struct HostArgs {
     hosts: Vec<String>,
     /// Read the list of hosts from a file, one per line
     #[arg(long, value_name = "FILE", conflicts_with = "hosts", value_parser = listed)]
-    hosts_file: Option<Listed>,
+    hosts_file: Option<HostList>,
 }
 
 #[derive(Clone, Debug)]
-struct Listed(Vec<String>);
+struct HostList(Vec<String>);
 
 impl HostArgs {
     /// All hosts, in order.
@@ -29,7 +29,7 @@ impl HostArgs {
 }
 
 /// Reads a file of hosts. A `#` begins a comment.
-fn listed(path: &str) -> Result<Listed, String> {
+fn listed(path: &str) -> Result<HostList, String> {
     let text = read_text(Path::new(path)).map_err(|error| error.to_string())?;
     let lines =
         text.lines().filter_map(|line| line.split('#').next()).map(str::trim).filter(|line| !line.is_empty());
@@ -37,6 +37,6 @@ fn listed(path: &str) -> Result<Listed, String> {
     if hosts.is_empty() {
         Err("expected one host per line, found none".to_owned())
     } else {
-        Ok(Listed(hosts))
+        Ok(HostList(hosts))
     }
 }

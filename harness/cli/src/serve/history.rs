@@ -8,17 +8,17 @@ use ordalia_report::format::{abridge, count, precise_time, value};
 use ordalia_store::record::plain_or_compressed;
 
 use super::layout::{encoded, frame, pages, table};
-use super::{Asked, Page, Site};
+use super::{Page, QueryParameters, Site};
 
 const ROWS: usize = 200;
 /// The maximum number of lines searched per request, and of bytes read per line.
 const SEARCHED: usize = 2_000_000;
 const LINE_BYTES: u64 = 1 << 16;
 
-pub(super) fn page(site: &Site, asked: &Asked) -> Page {
-    let run = site.run(asked.text("name"))?;
-    let from = asked.from()?;
-    let words = asked.text("q");
+pub(super) fn page(site: &Site, query: &QueryParameters) -> Page {
+    let run = site.run(query.text("name"))?;
+    let from = query.from()?;
+    let words = query.text("q");
     let file = ordalia_history::decompress(plain_or_compressed(run.file("history.jsonl")).open()?)?;
     let (lines, next) = find(file, from, words)?;
     let content = html! {
@@ -29,7 +29,7 @@ pub(super) fn page(site: &Site, asked: &Asked) -> Page {
             label { "Containing " input type="search" name="q" value=(words) placeholder="k7 ok n3"; }
             button { "Show" }
         }
-        (pages(asked, (from > 0 && words.is_empty()).then(|| from.saturating_sub(ROWS)), next))
+        (pages(query, (from > 0 && words.is_empty()).then(|| from.saturating_sub(ROWS)), next))
         (rows(&lines))
     };
     Ok(frame("History", &content))

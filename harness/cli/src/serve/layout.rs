@@ -7,7 +7,7 @@ use axum::response::{Html, IntoResponse, Response};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use super::Asked;
+use super::QueryParameters;
 
 /// Why there is no page.
 pub(super) struct Problem(pub StatusCode, pub String);
@@ -86,11 +86,11 @@ pub(super) fn pill(state: &str) -> Markup {
 }
 
 /// Renders links to the previous and next pages of rows.
-pub(super) fn pages(asked: &Asked, previous: Option<usize>, next: Option<usize>) -> Markup {
+pub(super) fn pages(query: &QueryParameters, previous: Option<usize>, next: Option<usize>) -> Markup {
     html! {
         p.links {
-            @if let Some(from) = previous { a rel="prev" href=(asked.at(from)) { "Previous page" } }
-            @if let Some(from) = next { a rel="next" href=(asked.at(from)) { "Next page" } }
+            @if let Some(from) = previous { a rel="prev" href=(query.at(from)) { "Previous page" } }
+            @if let Some(from) = next { a rel="next" href=(query.at(from)) { "Next page" } }
         }
     }
 }

@@ -9,20 +9,20 @@ use serde::Deserialize;
 
 use super::layout::{encoded, frame, pages, pill, table};
 use super::run::{STATES, state, story};
-use super::{Asked, Page, Site};
+use super::{Page, QueryParameters, Site};
 
 const ROWS: usize = 50;
 
 /// The items of the page, and the links to the others.
-fn paged<T>(asked: &Asked, from: usize, items: impl Iterator<Item = T>) -> (Vec<T>, Markup) {
+fn paged<T>(query: &QueryParameters, from: usize, items: impl Iterator<Item = T>) -> (Vec<T>, Markup) {
     let mut items = items.skip(from);
     let shown = items.by_ref().take(ROWS).collect();
-    (shown, pages(asked, (from > 0).then(|| from.saturating_sub(ROWS)), items.next().map(|_| from + ROWS)))
+    (shown, pages(query, (from > 0).then(|| from.saturating_sub(ROWS)), items.next().map(|_| from + ROWS)))
 }
 
-pub(super) fn runs(site: &Site, asked: &Asked) -> Page {
+pub(super) fn runs(site: &Site, query: &QueryParameters) -> Page {
     let stored_runs = results::runs(&site.results)?;
-    let [words, verdict, mode] = ["q", "verdict", "mode"].map(|name| asked.text(name));
+    let [words, verdict, mode] = ["q", "verdict", "mode"].map(|name| query.text(name));
     let row_of = |run: &StoredRun| if site.is_safe(&run.root) { run.row() } else { None };
     let fitting = stored_runs
         .iter()
@@ -33,7 +33,7 @@ pub(super) fn runs(site: &Site, asked: &Asked) -> Page {
             })
         })
         .filter(|run| verdict.is_empty() || state(site, run) == verdict);
-    let (shown, links) = paged(asked, asked.from()?, fitting);
+    let (shown, links) = paged(query, query.from()?, fitting);
     let rows = shown.into_iter().map(|run| row(site, run, row_of(run)));
     let content = html! {
         form.filters role="search" {
@@ -88,15 +88,15 @@ fn bugs_first(target: &TargetSettings) -> String {
     std::iter::once(target.name.clone()).chain(bugs).chain(options).collect()
 }
 
-pub(super) fn campaigns(site: &Site, asked: &Asked) -> Page {
+pub(super) fn campaigns(site: &Site, query: &QueryParameters) -> Page {
     let names = directories(&ConfinedPath::new(&site.results).join("campaigns"))?
         .into_iter()
         .map(|name| format!("campaigns/{name}"));
-    groups(site, asked, "Campaigns", &names.collect::<Vec<_>>(), "summary.json")
+    groups(site, query, "Campaigns", &names.collect::<Vec<_>>(), "summary.json")
 }
 
-pub(super) fn comparisons(site: &Site, asked: &Asked) -> Page {
-    groups(site, asked, "Comparisons", &["comparisons".to_owned()], "compare.json")
+pub(super) fn comparisons(site: &Site, query: &QueryParameters) -> Page {
+    groups(site, query, "Comparisons", &["comparisons".to_owned()], "compare.json")
 }
 
 /// What the summaries of campaigns and of comparisons have in common.
@@ -107,14 +107,14 @@ struct Summary {
     name: String,
 }
 
-fn groups(site: &Site, asked: &Asked, title: &str, parents: &[String], summary: &str) -> Page {
+fn groups(site: &Site, query: &QueryParameters, title: &str, parents: &[String], summary: &str) -> Page {
     let mut entries = Vec::new();
     let results = ConfinedPath::new(&site.results);
     for parent in parents {
         entries.extend(directories(&results.join(parent))?.into_iter().map(|stamp| (stamp, parent)));
     }
     entries.sort_unstable();
-    let (shown, links) = paged(asked, asked.from()?, entries.into_iter().rev());
+    let (shown, links) = paged(query, query.from()?, entries.into_iter().rev());
     let rows = shown.into_iter().map(|(stamp, parent)| {
         let directory = format!("{parent}/{stamp}");
         let page = format!("{parent}/{stamp}/index.html");

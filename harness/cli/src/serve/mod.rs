@@ -36,7 +36,7 @@ struct Site {
 }
 
 /// The parameters of a request.
-struct Asked(BTreeMap<String, String>);
+struct QueryParameters(BTreeMap<String, String>);
 
 type Page = Result<Markup, Problem>;
 
@@ -72,9 +72,9 @@ pub fn serve(results: &std::path::Path, args: &ServeArgs) -> Outcome {
 }
 
 /// Creates the route of a page. The page reads files, so it is made on a thread that may block.
-fn page(make: fn(&Site, &Asked) -> Page) -> MethodRouter<Arc<Site>> {
-    get(move |State(site): State<Arc<Site>>, Query(asked)| async move {
-        let made = tokio::task::spawn_blocking(move || make(&site, &Asked(asked))).await;
+fn page(make: fn(&Site, &QueryParameters) -> Page) -> MethodRouter<Arc<Site>> {
+    get(move |State(site): State<Arc<Site>>, Query(query)| async move {
+        let made = tokio::task::spawn_blocking(move || make(&site, &QueryParameters(query))).await;
         made.unwrap_or_else(|error| Err(error.into())).map(|page| Html(page.into_string())).into_response()
     })
 }
@@ -114,7 +114,7 @@ impl Site {
     }
 }
 
-impl Asked {
+impl QueryParameters {
     fn text(&self, name: &str) -> &str {
         self.0.get(name).map_or("", |text| text.trim())
     }

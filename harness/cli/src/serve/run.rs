@@ -13,7 +13,7 @@ use ordalia_store::record::{DirectoryLock, FaultRecord, RunDirectory, StatusSamp
 use serde::de::DeserializeOwned;
 
 use super::layout::{encoded, frame, pill, table};
-use super::{Asked, Page, Problem, Site, history};
+use super::{Page, Problem, QueryParameters, Site, history};
 
 pub(super) const STATES: [&str; 6] = ["invalid", "unknown", "valid", "running", "unfinished", "damaged"];
 
@@ -38,8 +38,8 @@ pub(super) fn story(site: &Site, run: &StoredRun) -> Option<FindingSummary> {
     if state(site, run) == "invalid" { Some(story) } else { None }
 }
 
-pub(super) fn page(site: &Site, asked: &Asked) -> Page {
-    let run = site.run(asked.text("name"))?;
+pub(super) fn page(site: &Site, query: &QueryParameters) -> Page {
+    let run = site.run(query.text("name"))?;
     let events = last_lines(&run.file("history.jsonl"), u64::MAX, 10).unwrap_or_default();
     let content = html! {
         div id=(if DirectoryLock::is_held(&run.root) { "live" } else { "ended" }) {

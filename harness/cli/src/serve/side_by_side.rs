@@ -4,13 +4,13 @@ use maud::html;
 use ordalia::results::RunDiff;
 
 use super::layout::{encoded, frame, table};
-use super::{Asked, Page, Site, run};
+use super::{Page, QueryParameters, Site, run};
 
 /// The size of the largest history, in bytes, that a request may make the server load.
 const MAX_BYTES: u64 = 16 << 20;
 
-pub(super) fn page(site: &Site, asked: &Asked) -> Page {
-    let runs = [site.run(asked.text("a"))?, site.run(asked.text("b"))?];
+pub(super) fn page(site: &Site, query: &QueryParameters) -> Page {
+    let runs = [site.run(query.text("a"))?, site.run(query.text("b"))?];
     let are_small =
         runs.iter().filter_map(|run| run.file("history.jsonl").bytes()).all(|bytes| bytes <= MAX_BYTES);
     let content = html! {

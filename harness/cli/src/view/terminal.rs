@@ -15,16 +15,16 @@ static IS_TAKEN: Mutex<bool> = Mutex::new(false);
 static PANICS: Mutex<[String; 2]> = Mutex::new([String::new(), String::new()]);
 
 /// A guard that restores the terminal when it is dropped.
-pub(super) struct Taken;
+pub(super) struct TerminalGuard;
 
-impl Drop for Taken {
+impl Drop for TerminalGuard {
     fn drop(&mut self) {
         restore();
     }
 }
 
 /// Takes over the terminal. `None` in a pipeline or in the background, where it belongs to another program.
-pub(super) fn take() -> Option<Taken> {
+pub(super) fn take() -> Option<TerminalGuard> {
     static GUARDS: Once = Once::new();
     let is_ours =
         io::stdout().is_terminal() && io::stderr().is_terminal() && tcgetpgrp(io::stdin()) == Ok(getpgrp());
@@ -40,7 +40,7 @@ pub(super) fn take() -> Option<Taken> {
     terminal::enable_raw_mode().ok()?;
     *lock(&IS_TAKEN) = true;
     hold_notes();
-    execute!(io::stderr(), EnterAlternateScreen).ok().and(Some(Taken))
+    execute!(io::stderr(), EnterAlternateScreen).ok().and(Some(TerminalGuard))
 }
 
 /// Gives the terminal back if it is taken, and prints the notes of that time.

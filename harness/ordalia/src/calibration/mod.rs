@@ -36,9 +36,9 @@ use ordalia_store::record::{ExitReason, RunDirectory, RunInfo, last_lines};
 use tokio::sync::watch;
 
 use self::cache::Cache;
-use self::requested::Requested;
+use self::requested::RequestedFaults;
 use self::script::Goal;
-use self::timing::Measured;
+use self::timing::Measurements;
 pub(crate) use self::timing::without_timing;
 pub use self::timing::{lines, slowest, with_timing};
 use self::watcher::Watcher;
@@ -253,7 +253,7 @@ impl RealTest {
             return Err(anyhow::anyhow!("the calibration was interrupted").into());
         }
 
-        let Measured { mut timing, problem, missed_failover, partial_outage, lacks_failover } =
+        let Measurements { mut timing, problem, missed_failover, partial_outage, lacks_failover } =
             timing::read(&run)?;
         if timing.failover_time.is_some() {
             timing.preload = plan.preload;
@@ -311,13 +311,13 @@ impl RealTest {
     }
 
     /// The faults that the test requests by its script or its list of faults, or that its search may sample.
-    fn requested(&self) -> Result<Requested, Error> {
+    fn requested(&self) -> Result<RequestedFaults, Error> {
         let settings = self.settings();
         let nodes = settings.schedule.nodes;
         let groups = self.target().layout().groups(nodes);
         let is_running = matches!(self.target().info().site, Site::Running(_));
         if settings.plan.schedule.is_some() {
-            return Ok(Requested::from_script(&settings.schedule, &groups, is_running));
+            return Ok(RequestedFaults::from_script(&settings.schedule, &groups, is_running));
         }
 
         let names = settings.plan.faults.as_deref().unwrap_or("none");
@@ -327,7 +327,11 @@ impl RealTest {
         }
         let selection =
             FaultSelection::parse_for(if settings.has_drawn_kinds { "all" } else { names }, &scope);
-        Ok(Requested::from_selection(&selection.map_err(|error| wrong_faults(&error))?, &groups, is_running))
+        Ok(RequestedFaults::from_selection(
+            &selection.map_err(|error| wrong_faults(&error))?,
+            &groups,
+            is_running,
+        ))
     }
 
     /// The longest wait for a failover.

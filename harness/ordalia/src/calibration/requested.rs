@@ -27,13 +27,13 @@ struct Request {
 
 /// The faults that a test requests.
 #[derive(Debug)]
-pub(super) struct Requested {
+pub(super) struct RequestedFaults {
     requests: Vec<Request>,
     /// True for a system that Ordalia did not start. Its calibration uses only the exact variants and nodes that were requested.
     is_exact: bool,
 }
 
-impl Requested {
+impl RequestedFaults {
     /// The faults that a list such as `kill:cache,partition` requests.
     pub(super) fn from_selection(selection: &FaultSelection, groups: &[NodeGroup], is_exact: bool) -> Self {
         let cluster = cluster(groups);

@@ -9,7 +9,7 @@ use ordalia_nemesis::{
 use ordalia_node::{NodeGroup, NodeId};
 use ordalia_store::plan::span;
 
-use super::requested::{Requested, Victims, cluster};
+use super::requested::{RequestedFaults, Victims, cluster};
 
 /// The load before the first fault, in which the rate is measured.
 pub(super) const CALM_MS: u64 = 2_000;
@@ -46,7 +46,7 @@ pub(super) enum Goal {
 /// Builds the schedule of a calibration from the requested faults.
 pub(super) fn schedule(
     groups: &[NodeGroup],
-    requested: &Requested,
+    requested: &RequestedFaults,
     goal: Goal,
     limits: Limits,
 ) -> Result<Schedule, StepError> {
@@ -91,7 +91,7 @@ pub(super) fn schedule(
 
 /// The steps of a calibration. A step whose fault was not requested is left out.
 struct Steps<'a> {
-    requested: &'a Requested,
+    requested: &'a RequestedFaults,
     failover_limit_ms: u64,
     steps: Vec<ScriptStep>,
 }
@@ -212,7 +212,7 @@ mod tests {
         vec![database, NodeGroup::new("cache", vec![NodeId::new(4)])]
     }
 
-    fn labels(groups: &[NodeGroup], requested: &Requested) -> Vec<String> {
+    fn labels(groups: &[NodeGroup], requested: &RequestedFaults) -> Vec<String> {
         let limits = Limits { failover: Duration::from_secs(1), recovery: Duration::from_secs(1) };
         let schedule = schedule(groups, requested, Goal::Failover, limits).unwrap();
         schedule.faults.iter().map(|timed| timed.fault.label(None)).collect()
@@ -221,7 +221,7 @@ mod tests {
     fn for_list(faults: &str, is_exact: bool) -> Vec<String> {
         let selection =
             FaultSelection::parse_for(faults, &AllowedFaults::everything().with_groups(groups())).unwrap();
-        labels(&groups(), &Requested::from_selection(&selection, &groups(), is_exact))
+        labels(&groups(), &RequestedFaults::from_selection(&selection, &groups(), is_exact))
     }
 
     #[test]
@@ -235,7 +235,7 @@ mod tests {
     fn the_leader_is_removed_until_it_is_replaced_and_until_another_node_serves() {
         let limits = Limits { failover: Duration::from_secs(1), recovery: Duration::from_secs(1) };
         let requested =
-            Requested::from_selection(&FaultSelection::parse("kill:leader").unwrap(), &groups(), false);
+            RequestedFaults::from_selection(&FaultSelection::parse("kill:leader").unwrap(), &groups(), false);
         let faults = schedule(&groups(), &requested, Goal::Failover, limits).unwrap().faults;
         let triggers = Vec::from_iter(faults.into_iter().filter_map(|timed| Some(timed.until?.trigger)));
         assert_eq!(triggers, [TimedFault::SERVED, TimedFault::NEW_LEADER]);
@@ -264,6 +264,6 @@ mod tests {
         let steps = [step("kill".to_owned(), &[NodeId::new(3)])];
         let cluster = ClusterUnderTest { groups: groups.clone(), ..ClusterUnderTest::new(3) };
         let script = Schedule::from_steps(&steps, &cluster, &[], &SystemTiming::default(), 0).unwrap();
-        assert_eq!(labels(&groups, &Requested::from_script(&script, &groups, true)), ["kill n3"]);
+        assert_eq!(labels(&groups, &RequestedFaults::from_script(&script, &groups, true)), ["kill n3"]);
     }
 }

@@ -25,7 +25,7 @@ const SUSTAINED_SHARE: f64 = 0.8;
 
 /// What a calibration has measured.
 #[derive(Default)]
-pub(super) struct Measured {
+pub(super) struct Measurements {
     /// A plan that has only the settings of the timing. It is empty if the system never served.
     pub timing: TestPlan,
     pub problem: Option<Problem>,
@@ -69,10 +69,10 @@ impl Problem {
 }
 
 /// Reads what a calibration has measured.
-pub(super) fn read(run: &RunDirectory) -> Result<Measured, Error> {
+pub(super) fn read(run: &RunDirectory) -> Result<Measurements, Error> {
     let info = info_of(run)?;
     if let Some(why) = info.determinism.as_ref().and_then(|engine| engine.failure.clone()) {
-        return Ok(Measured { problem: Some(Problem::Engine(why)), ..Measured::default() });
+        return Ok(Measurements { problem: Some(Problem::Engine(why)), ..Measurements::default() });
     }
     let schedule: Schedule = read_json(&run.schedule(), "a fault schedule")?;
     let records = read_fault_records(&run.faults())?;
@@ -98,7 +98,7 @@ pub(super) fn read(run: &RunDirectory) -> Result<Measured, Error> {
     // Without a fault, the load ends soon after the cluster has begun to work.
     let has_timed_out = records.is_empty() && info.load_duration_ms() >= span::in_ms(recovery_limit(&info));
     let Some(first_write_ns) = first_write_ns.filter(|_| !has_timed_out) else {
-        return Ok(Measured { problem: Some(Problem::NoService), ..Measured::default() });
+        return Ok(Measurements { problem: Some(Problem::NoService), ..Measurements::default() });
     };
 
     // Measure the rate at the end of the fault-free period, once connections are open and caches are warm.
@@ -128,10 +128,10 @@ fn from_faults(
     schedule: &Schedule,
     records: &[FaultRecord],
     history: &dyn OperationSource,
-) -> Measured {
+) -> Measurements {
     let record =
         |fault: u64, phase| records.iter().find(|record| record.fault == fault && record.phase == phase);
-    let mut measured = Measured::default();
+    let mut measured = Measurements::default();
     let mut failover_ns = None;
     let mut recovery_ns = None;
     for timed in &schedule.faults {

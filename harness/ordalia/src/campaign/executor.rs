@@ -30,7 +30,7 @@ pub(super) const KEPT_PER_CELL: u32 = 20;
 /// Runs the jobs of a campaign.
 pub(super) struct LocalExecutor<'a> {
     campaign: &'a Campaign<'a>,
-    watcher: &'a dyn CampaignObserver,
+    observer: &'a dyn CampaignObserver,
     /// The timing of each cell that was given or has been measured. All seeds of a cell share it.
     timings: Mutex<BTreeMap<String, TestPlan>>,
     /// Becomes true when the campaign is to stop.
@@ -85,7 +85,7 @@ impl<'a> LocalExecutor<'a> {
         let timings = Mutex::new(campaign.timings.clone());
         Self {
             campaign,
-            watcher: observer,
+            observer,
             timings,
             interrupted,
             directory,
@@ -222,7 +222,7 @@ impl<'a> LocalExecutor<'a> {
         // Other jobs wait for the calibration, because they would disturb it.
         let mut timings = self.timings.lock().unwrap_or_else(PoisonError::into_inner);
         if !timings.contains_key(&cell.name) && test.needs_calibration(catalog) {
-            let timing = test.timing(catalog, &NoteObserver(self.watcher), &self.interrupted)?;
+            let timing = test.timing(catalog, &NoteObserver(self.observer), &self.interrupted)?;
             timings.insert(cell.name.clone(), timing);
         }
         if let Some(timing) = timings.get(&cell.name) {

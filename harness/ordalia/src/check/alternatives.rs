@@ -7,7 +7,7 @@ use ordalia_history::Value;
 
 use self::Property::{Checker, Model};
 use super::hints::{MAX_EVENTS, budget};
-use super::loaded::Loaded;
+use super::loaded::CheckInput;
 use super::model::make;
 use super::properties::shares_revisions;
 
@@ -62,7 +62,12 @@ impl Property {
 }
 
 /// Names the first alternative to a guessed model or checker with which the history is valid.
-pub fn hint(catalog: &Catalog, guessed: &str, history: &Loaded, initial: Option<&Value>) -> Option<String> {
+pub fn hint(
+    catalog: &Catalog,
+    guessed: &str,
+    history: &CheckInput,
+    initial: Option<&Value>,
+) -> Option<String> {
     let mut candidates = ALTERNATIVES.iter().filter(|(of, ..)| of.contains(&guessed)).peekable();
     if candidates.peek().is_none() || history.event_count() > MAX_EVENTS {
         return None;

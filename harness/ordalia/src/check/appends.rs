@@ -15,7 +15,7 @@ const WRONG: &str = "(no value: the result does not end with the argument)";
 
 /// Which value the appends of a history return.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Returned {
+enum AppendResult {
     Before,
     After,
 }
@@ -30,7 +30,7 @@ fn texts(operation: &Operation) -> Option<(&str, &str)> {
 }
 
 /// What the appends return; `None` if it is nothing, or no values of their keys.
-fn returned(operations: &[Operation]) -> Option<Returned> {
+fn returned(operations: &[Operation]) -> Option<AppendResult> {
     let appends = || operations.iter().filter_map(texts);
     let arguments: HashSet<&str> =
         operations.iter().filter_map(|operation| operation.input.as_str()).collect();
@@ -53,9 +53,9 @@ fn returned(operations: &[Operation]) -> Option<Returned> {
     let after = appends().filter(|(argument, result)| result.ends_with(argument)).count();
     let finds_nothing = appends().any(|(argument, result)| result.is_empty() && !argument.is_empty());
     if !finds_nothing && 2 * after >= appends().count() {
-        return Some(Returned::After);
+        return Some(AppendResult::After);
     }
-    Some(Returned::Before)
+    Some(AppendResult::Before)
 }
 
 /// Turns the appends into cas operations if they return values of their keys.
@@ -73,9 +73,9 @@ pub fn interpret(operations: &mut [Operation], initial: Option<&Value>, source: 
             continue;
         };
         let (before, after) = match returned {
-            Returned::Before => (result, format!("{result}{argument}")),
+            AppendResult::Before => (result, format!("{result}{argument}")),
             // If the result does not end with the argument, no value before explains it, and neither does this one.
-            Returned::After => (result.strip_suffix(argument).unwrap_or(WRONG), result.to_owned()),
+            AppendResult::After => (result.strip_suffix(argument).unwrap_or(WRONG), result.to_owned()),
         };
         if before.is_empty() && is_empty_ambiguous {
             continue;
@@ -84,7 +84,7 @@ pub fn interpret(operations: &mut [Operation], initial: Option<&Value>, source: 
         operation.output = Value::Null;
         operation.f = "cas".into();
     }
-    let which = if returned == Returned::Before { "before" } else { "after" };
+    let which = if returned == AppendResult::Before { "before" } else { "after" };
     source
         .notice(format!("each append returns the value from {which} the append, so it is checked as a cas"));
 }

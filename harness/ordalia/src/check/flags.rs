@@ -1,6 +1,6 @@
 //! A flag that has no effect is an error, unless it may have one on another history of the same test.
 //!
-//! Every flag that was given is refused, unless one of the selected checkers claims it. [`Unclaimed::new`] names all fields of
+//! Every flag that was given is refused, unless one of the selected checkers claims it. [`UnclaimedFlags::new`] names all fields of
 //! the arguments, so a new flag does not compile before it is listed there.
 
 use crate::Error;
@@ -49,9 +49,9 @@ impl Flag {
 }
 
 /// The flags that were given, and that no checker has claimed yet.
-struct Unclaimed(Vec<Flag>);
+struct UnclaimedFlags(Vec<Flag>);
 
-impl Unclaimed {
+impl UnclaimedFlags {
     fn new(check: &Check) -> Self {
         // The reader accounts for `import`. The other fields without a name here apply to every check.
         let Check {
@@ -125,7 +125,7 @@ pub fn for_objects(
              programs",
         ));
     }
-    let mut flags = Unclaimed::new(check);
+    let mut flags = UnclaimedFlags::new(check);
     let is_linearizable = with_linearizable(check);
     // Each model refuses an initial value and an algorithm that it does not have.
     flags.claim_if(is_linearizable, &[Model, Initial, Algorithm, TimeLimit, Memory]);
@@ -162,7 +162,7 @@ pub fn for_transactions(
             "per-key --initial values do not apply to isolation levels; see --model multi-register",
         ));
     }
-    let mut flags = Unclaimed::new(check);
+    let mut flags = UnclaimedFlags::new(check);
     let has_lists = history.model() == "list-append";
     flags.claim_if(true, &[Level, TimeLimit, Memory, Certificate, Minimal]);
     // A history in which only nil was read is of both models.

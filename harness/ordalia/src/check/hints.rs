@@ -10,7 +10,7 @@ use ordalia_history::{EventNumbering, Operation, Outcome, Value, coerce, replace
 use ordalia_store::plan::Command;
 
 use super::Check;
-use super::loaded::Loaded;
+use super::loaded::CheckInput;
 use super::model::LINEARIZABLE;
 use super::properties::BANK;
 use super::{alternatives, any_initial, model::make};
@@ -31,7 +31,7 @@ struct Trial<'a> {
 }
 
 /// The flags with which a history that is not linearizable would be.
-pub fn for_model(history: &Loaded, model: &str, initial: Option<&Value>) -> Vec<String> {
+pub fn for_model(history: &CheckInput, model: &str, initial: Option<&Value>) -> Vec<String> {
     if history.event_count() > MAX_EVENTS {
         return Vec::new();
     }
@@ -48,7 +48,7 @@ pub fn for_model(history: &Loaded, model: &str, initial: Option<&Value>) -> Vec<
 pub fn add_to_properties(
     check: &Check,
     guessed_from: Option<&Catalog>,
-    history: &Loaded,
+    history: &CheckInput,
     verdict: &mut TestVerdict,
 ) {
     let is_linearizable =

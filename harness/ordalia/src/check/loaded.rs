@@ -12,12 +12,12 @@ use ordalia_history::{EventHeader, EventType, Operations, PackedEvents, PackedHi
 use super::{any_initial, input, keys, properties, ties};
 use crate::check::Check;
 
-pub enum Loaded {
+pub enum CheckInput {
     Listed(History),
     Packed(PackedHistory),
 }
 
-impl Loaded {
+impl CheckInput {
     /// Pairs the events of a file. They are in `source`, unless they are still packed.
     pub fn new(
         check: &Check,

@@ -15,7 +15,7 @@ use ordalia_history::verdict::message;
 use ordalia_history::{EventNumbering, PackedEvents, RecordDropReason, Value};
 
 use super::jepsen::Test;
-use super::loaded::Loaded;
+use super::loaded::CheckInput;
 use super::proof::CheckedHistory;
 use super::ties::TieBreakOrder;
 use super::{
@@ -39,12 +39,12 @@ struct Checks<'a> {
 }
 
 /// The results of all checkers for one order of the events.
-struct Found {
+struct CheckerResults {
     linearizable: Option<LinearizabilityAnalysis>,
     others: TestVerdict,
 }
 
-impl Found {
+impl CheckerResults {
     /// Returns the worst verdict of all checkers.
     fn verdict(&self) -> Verdict {
         match &self.linearizable {
@@ -81,7 +81,7 @@ pub fn judge(
     }
 
     // Pair the events into operations. The events of nodes count as dropped if no checker looks at them.
-    let mut history = Loaded::new(check, packed, &mut source, initial)?;
+    let mut history = CheckInput::new(check, packed, &mut source, initial)?;
     if others.iter().all(|checker| checker.scope() == CheckerScope::Clients) {
         source.reading.drop_records(RecordDropReason::NoClient, history.events_of_nodes());
     }
@@ -123,7 +123,7 @@ pub fn judge(
         test.compare(is_guessed, &mut verdict, &mut source);
     }
 
-    if has_report && let Loaded::Listed(history) = history {
+    if has_report && let CheckInput::Listed(history) = history {
         report::write(catalog, check, test, history, &source, &verdict)?;
     }
     Ok(HistoryCheckResult { verdict, kind: CheckedHistoryKind::Objects(outcomes), source: source.recorded })
@@ -134,7 +134,7 @@ impl<'a> Checks<'a> {
         check: &'a Check,
         initial: Option<&'a Value>,
         others: Vec<Box<dyn Checker>>,
-        history: &Loaded,
+        history: &CheckInput,
     ) -> Result<Self, Error> {
         let mut checks = Self {
             check,
@@ -167,7 +167,7 @@ impl<'a> Checks<'a> {
     /// is part of a test of Jepsen or Maelstrom.
     fn prepare_and_judge(
         &self,
-        history: &mut Loaded,
+        history: &mut CheckInput,
         source: &mut Source,
         uses_sessions: bool,
         has_test: bool,
@@ -227,7 +227,7 @@ impl<'a> Checks<'a> {
     }
 
     /// Checks a history, and writes the requested files. Events are named as in the file.
-    fn judge(&self, history: &mut Loaded, source: &Source) -> Result<TestVerdict, Error> {
+    fn judge(&self, history: &mut CheckInput, source: &Source) -> Result<TestVerdict, Error> {
         let mut found = self.examine(history);
 
         // Events with equal times may have happened in another order than the file lists them. Removing that order can only
@@ -281,7 +281,7 @@ impl<'a> Checks<'a> {
     }
 
     /// Runs all checkers. An interrupt ends the check.
-    fn examine(&self, history: &Loaded) -> Found {
+    fn examine(&self, history: &CheckInput) -> CheckerResults {
         let budget = self.check.budget();
         let linearizable = self.linearizable.as_ref().map(|(_, checker)| {
             let _display = self.check.observer.enter(Phase::Linearizability(&self.progress));
@@ -300,12 +300,17 @@ impl<'a> Checks<'a> {
         if let Some(info) = input::run_info(&self.check.file) {
             ordalia_judge::withdraw_unconverged(&info, &self.others, &mut others);
         }
-        Found { linearizable, others }
+        CheckerResults { linearizable, others }
     }
 
     /// Checks the history again, with no order among events that have equal times. `tied` holds the results for the order
     /// of the file.
-    fn examine_untied(&self, untied: &Loaded, order: &TieBreakOrder, tied: &Found) -> Found {
+    fn examine_untied(
+        &self,
+        untied: &CheckInput,
+        order: &TieBreakOrder,
+        tied: &CheckerResults,
+    ) -> CheckerResults {
         let mut found = self.examine(untied);
 
         // If the order within a process had to be given up too, the reordered history may be valid although the real history
@@ -334,7 +339,7 @@ impl<'a> Checks<'a> {
     /// Adds hints to the result for linearizability, and writes the requested files.
     fn explain(
         &self,
-        history: &Loaded,
+        history: &CheckInput,
         numbering: &EventNumbering,
         analysis: &mut LinearizabilityAnalysis,
     ) -> Result<(), Error> {
@@ -370,7 +375,7 @@ impl<'a> Checks<'a> {
         }
 
         // The history is packed only if no file is to be written.
-        let Loaded::Listed(history) = history else { return Ok(()) };
+        let CheckInput::Listed(history) = history else { return Ok(()) };
         let checked = CheckedHistory { model, initial, checker, history, found: analysis, check };
         checked.write()?;
         if let Some(path) = &check.html {

@@ -37,9 +37,9 @@ impl fmt::Debug for dyn ProgressObserver {
 }
 
 /// An observer that ignores everything.
-pub(super) struct Silent;
+pub(super) struct NoopCheckObserver;
 
-impl ProgressObserver for Silent {}
+impl ProgressObserver for NoopCheckObserver {}
 
 /// What is known about a file that was read, with the observer of its check.
 pub(super) struct Source {

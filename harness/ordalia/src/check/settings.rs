@@ -8,7 +8,7 @@ use ordalia_checker::Budget;
 use ordalia_checker::transactions::Level;
 use ordalia_history::{ImportOptions, Value};
 
-use super::observer::{ProgressObserver, Silent};
+use super::observer::{NoopCheckObserver, ProgressObserver};
 use crate::Error;
 
 /// The memory that a history may take, in bytes. A larger [`Check::check_memory`] raises it.
@@ -73,7 +73,7 @@ impl Check {
             certificate: None,
             minimal: None,
             import: ImportOptions { fold_case: true, ..ImportOptions::default() },
-            observer: Arc::new(Silent),
+            observer: Arc::new(NoopCheckObserver),
             level: None,
         }
     }

@@ -17,7 +17,7 @@ use crate::{Catalog, Error};
 
 /// A message from the guest to the controller.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Told {
+pub(super) enum GuestMessage {
     /// The directory of the run, as the guest sees it.
     Directory(PathBuf),
     Secrets(Vec<String>),
@@ -45,7 +45,10 @@ pub fn serve_guest(catalog: &Catalog) -> Result<(), Error> {
     let control = Control::open().context("this command runs only inside the deterministic engine")?;
     let relay = Relay { control: Mutex::new(control), interrupt: watch::Sender::new(false) };
     if let Err(failure) = run(catalog, &relay) {
-        relay.tell(&Told::Failed { text: failure.to_string(), is_usage: matches!(failure, Error::Usage(_)) });
+        relay.tell(&GuestMessage::Failed {
+            text: failure.to_string(),
+            is_usage: matches!(failure, Error::Usage(_)),
+        });
     }
     Ok(())
 }
@@ -62,9 +65,9 @@ fn run(catalog: &Catalog, relay: &Relay) -> Result<(), Error> {
 }
 
 impl Relay {
-    fn tell(&self, told: &Told) {
+    fn tell(&self, message: &GuestMessage) {
         // A message that is lost only leaves a gap in the progress that the user sees.
-        let Ok(text) = serde_json::to_string(told) else { return };
+        let Ok(text) = serde_json::to_string(message) else { return };
         if lock(&self.control).tell(text).unwrap_or(false) {
             self.interrupt.send_replace(true);
         }
@@ -73,26 +76,26 @@ impl Relay {
 
 impl Observer for Relay {
     fn directory(&self, root: &Path) {
-        self.tell(&Told::Directory(root.to_owned()));
+        self.tell(&GuestMessage::Directory(root.to_owned()));
     }
 
     fn secrets(&self, secrets: Vec<String>) {
-        self.tell(&Told::Secrets(secrets));
+        self.tell(&GuestMessage::Secrets(secrets));
     }
 
     fn phase(&self, name: &str) {
-        self.tell(&Told::Phase(name.to_owned()));
+        self.tell(&GuestMessage::Phase(name.to_owned()));
     }
 
     fn progress(&self, progress: &Progress) {
-        self.tell(&Told::Progress(Box::new(progress.clone())));
+        self.tell(&GuestMessage::Progress(Box::new(progress.clone())));
     }
 
     fn note(&self, text: &str) {
-        self.tell(&Told::Note(text.to_owned()));
+        self.tell(&GuestMessage::Note(text.to_owned()));
     }
 
     fn schedule(&self, schedule: &Schedule) {
-        self.tell(&Told::Schedule(Box::new(schedule.clone())));
+        self.tell(&GuestMessage::Schedule(Box::new(schedule.clone())));
     }
 }

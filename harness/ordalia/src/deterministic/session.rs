@@ -15,7 +15,7 @@ use ordalia_store::record::Redactor;
 use tokio::sync::watch;
 
 use super::ENGINE_COMMAND;
-use super::guest::Told;
+use super::guest::GuestMessage;
 use super::job::NO_PURGE;
 use crate::Error;
 
@@ -91,14 +91,18 @@ impl Session {
                         None => text,
                     };
                     match serde_json::from_str(&text)? {
-                        Told::Directory(root) => guest_run = Some(root),
-                        Told::Secrets(told) => redactor = Redactor::new(told),
-                        Told::Phase(name) => observer.phase(&name),
-                        Told::Progress(progress) => observer.progress(&progress),
-                        Told::Note(text) => observer.note(&shown(text)),
-                        Told::Schedule(schedule) => observer.schedule(&schedule),
-                        Told::Failed { text, is_usage: true } => failure = Some(Error::usage(shown(text))),
-                        Told::Failed { text, .. } => failure = Some(anyhow::Error::msg(shown(text)).into()),
+                        GuestMessage::Directory(root) => guest_run = Some(root),
+                        GuestMessage::Secrets(message) => redactor = Redactor::new(message),
+                        GuestMessage::Phase(name) => observer.phase(&name),
+                        GuestMessage::Progress(progress) => observer.progress(&progress),
+                        GuestMessage::Note(text) => observer.note(&shown(text)),
+                        GuestMessage::Schedule(schedule) => observer.schedule(&schedule),
+                        GuestMessage::Failed { text, is_usage: true } => {
+                            failure = Some(Error::usage(shown(text)))
+                        }
+                        GuestMessage::Failed { text, .. } => {
+                            failure = Some(anyhow::Error::msg(shown(text)).into())
+                        }
                     }
                 }
             }

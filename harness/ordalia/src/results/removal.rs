@@ -13,7 +13,7 @@ use crate::Error;
 
 /// A line of `removed.jsonl`.
 #[derive(Debug, Serialize)]
-struct Removed<'a> {
+struct RemovalRecord<'a> {
     /// The time, RFC 3339 in UTC.
     at: String,
     /// The directory, relative to the results directory.
@@ -44,7 +44,8 @@ pub fn remove(
     let root = results.join(directory);
     let _lock = DirectoryLock::new(&root)?;
     let bytes = bytes_of(&root);
-    let line = Removed { at: ordalia_store::record::time_text(), directory, bytes, verdict, command, why };
+    let line =
+        RemovalRecord { at: ordalia_store::record::time_text(), directory, bytes, verdict, command, why };
     append_line(&ConfinedPath::new(results).join("removed.jsonl"), &line)?;
     fs::remove_dir_all(&root).with_context(|| root.display().to_string())?;
     Ok(bytes)

@@ -42,7 +42,7 @@ use ordalia_store::plan::{TestPlan, span, unknown};
 pub use real::{RealTest, judge_run};
 #[cfg(feature = "real")]
 pub(crate) use resolve::resolve;
-pub(crate) use resolve::{Resolved, check_value_size, resolve_simulated};
+pub(crate) use resolve::{ResolvedPlan, check_value_size, resolve_simulated};
 #[cfg(feature = "real")]
 pub use runner::{as_usage, block_on, runtime};
 #[cfg(feature = "real")]

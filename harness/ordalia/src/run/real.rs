@@ -21,7 +21,7 @@ use super::fitting;
 use super::generator::Generator;
 use super::runner::{as_usage, block_on};
 use super::sampling::sample_plan;
-use super::{Resolved, check_value_size, claim, resolve};
+use super::{ResolvedPlan, check_value_size, claim, resolve};
 use crate::Catalog;
 use crate::Error;
 use crate::catalog::{RunnableTarget, WorkloadDescriptor};
@@ -72,7 +72,7 @@ impl RealTest {
         } else {
             (resolved, default_plan.clone())
         };
-        let Resolved { workload, schedule, nodes } = resolved;
+        let ResolvedPlan { workload, schedule, nodes } = resolved;
         check_value_size(catalog, given, &workload)?;
 
         let nodes = plan.nodes.or(nodes).unwrap_or_else(|| default_nodes(&entry, &plan));

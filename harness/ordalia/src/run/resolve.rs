@@ -19,7 +19,7 @@ use crate::catalog::{TargetEntry, WorkloadDescriptor, check_bugs};
 use crate::{Catalog, Error};
 
 /// The settings of a plan whose names were looked up, apart from its target.
-pub(crate) struct Resolved {
+pub(crate) struct ResolvedPlan {
     pub workload: Arc<WorkloadDescriptor>,
     /// The recorded schedule, if the plan names one.
     pub schedule: Option<Schedule>,
@@ -34,7 +34,7 @@ pub(crate) struct Resolved {
 pub(crate) fn resolve_simulated(
     catalog: &Catalog,
     plan: &TestPlan,
-) -> Result<(TargetEntry, Resolved), Error> {
+) -> Result<(TargetEntry, ResolvedPlan), Error> {
     let target = catalog.find_target(&plan.target)?;
     if plan.executable.is_some() {
         let why = "--executable requires real processes; the simulator can only run this build";
@@ -66,7 +66,7 @@ pub(crate) fn resolve_simulated(
 /// # Errors
 /// Fails if a name is unknown, or a value is not possible. The message says what is possible.
 #[cfg(feature = "real")]
-pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(RunnableTarget, Resolved), Error> {
+pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(RunnableTarget, ResolvedPlan), Error> {
     if plan.is_simulated() {
         return resolve_simulated(catalog, plan).map(|(own, resolved)| (RunnableTarget::Own(own), resolved));
     }
@@ -105,7 +105,7 @@ fn settings(
     default_workload: &str,
     check_size: &dyn Fn(u16) -> Result<(), Error>,
     cluster: Cluster<'_>,
-) -> Result<Resolved, Error> {
+) -> Result<ResolvedPlan, Error> {
     let name = plan.workload.as_deref().unwrap_or(default_workload);
     if name.is_empty() && default_workload.is_empty() {
         return Err(Error::setting("workload", without_default_workload(catalog, info)));
@@ -136,7 +136,7 @@ fn settings(
             schedule.check_fits(nodes).map_err(|error| Error::setting_from("schedule", error))?;
         }
     }
-    Ok(Resolved { workload, schedule, nodes })
+    Ok(ResolvedPlan { workload, schedule, nodes })
 }
 
 /// Checks that the workload can write values of the size that the user has `given`. A size that comes from a default or from the

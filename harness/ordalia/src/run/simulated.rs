@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{
-    Resolved, check_length, check_schedule, check_value_size, impossible_faults, impossible_mix,
+    ResolvedPlan, check_length, check_schedule, check_value_size, impossible_faults, impossible_mix,
     resolve_simulated, simulated_scope, wrong_faults,
 };
 use crate::Catalog;
@@ -43,7 +43,7 @@ const VERSION: u32 = 2;
 
 /// The version of `sim.json`. It is read first, because other versions may have other members.
 #[derive(Deserialize)]
-struct Versioned {
+struct VersionHeader {
     #[serde(default)]
     version: Value,
 }
@@ -52,7 +52,7 @@ impl SimFile {
     fn read(file: &ConfinedPath) -> Result<Self, Error> {
         const EXPECTED: &str = "the settings of a simulated run";
         let shown = file.display();
-        let Versioned { version } = read_json(file, EXPECTED).with_context(|| {
+        let VersionHeader { version } = read_json(file, EXPECTED).with_context(|| {
             format!("{shown}: expected the directory of a simulated run, or its sim.json")
         })?;
         if version != VERSION {
@@ -103,7 +103,7 @@ impl SimTest {
         let nodes = Some(settings.nodes());
         let TestPlan { target, options, bugs, claim, .. } = settings.plan.clone();
         let plan = TestPlan { target, options, bugs, claim, workload, nodes, ..TestPlan::default() };
-        let (target, Resolved { workload, .. }) = resolve_simulated(catalog, &plan)?;
+        let (target, ResolvedPlan { workload, .. }) = resolve_simulated(catalog, &plan)?;
         check_target_supports(&target, &settings.plan)?;
         // The test may be beyond the assumptions of the target, but not beyond the abilities of its simulator.
         if !target.has_real_nodes {
@@ -267,7 +267,7 @@ impl SimTests {
     /// Fails if the plan refers to something that does not exist, or if its settings conflict.
     pub fn new(catalog: &Catalog, plan: &TestPlan) -> Result<Self, Error> {
         let mut plan = TestPlan { engine: Some(Engine::Sim), ..plan.clone() };
-        let (target, Resolved { workload, schedule, nodes }) = resolve_simulated(catalog, &plan)?;
+        let (target, ResolvedPlan { workload, schedule, nodes }) = resolve_simulated(catalog, &plan)?;
         check_value_size(catalog, &plan, &workload)?;
 
         // A Byzantine node count makes sense for only one cluster size, so the size must not be randomized.

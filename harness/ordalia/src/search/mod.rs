@@ -26,7 +26,7 @@ pub use planner::{Magnitude, TestChoice};
 pub use settings::SearchSettings;
 pub use shards::merge;
 use source::TestSource;
-use summary::Expected;
+use summary::SearchGoals;
 pub use summary::SearchSummary;
 pub use tested::SearchTestResult;
 use tokio::sync::watch;
@@ -150,7 +150,7 @@ impl<'a> Search<'a> {
         end_seed: Option<u64>,
         resume: ResumeOptions<'_>,
         watcher: SearchWatcher<'_>,
-    ) -> Result<(Vec<SearchTestResult>, Expected), Error> {
+    ) -> Result<(Vec<SearchTestResult>, SearchGoals), Error> {
         let Some(invalid) = &self.invalid_calibration else {
             return TestSource::new(self, first_seed, end_seed, resume, watcher)?.run();
         };
@@ -168,7 +168,7 @@ impl<'a> Search<'a> {
         }
         let tested = SearchTestResult { run: Some(run), ..self.calibration_result(invalid, first_seed) };
         if !self.continues_after(&tested) {
-            return Ok((vec![tested], Expected::default()));
+            return Ok((vec![tested], SearchGoals::default()));
         }
         TestSource::new(self, first_seed, end_seed, resume, watcher)?.after(tested)?.run()
     }
@@ -193,7 +193,7 @@ impl<'a> Search<'a> {
     /// # Errors
     /// Fails if the target cannot be resolved.
     pub fn goals(&self) -> Result<(Vec<String>, Vec<String>), Error> {
-        let expected = Expected::new(&self.first, &TestSpace::new(self.catalog, self.first.given())?);
+        let expected = SearchGoals::new(&self.first, &TestSpace::new(self.catalog, self.first.given())?);
         Ok((expected.goals.iter().map(ToString::to_string).collect(), expected.left_out))
     }
 

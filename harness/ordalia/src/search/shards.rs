@@ -5,7 +5,7 @@ use std::path::Path;
 use ordalia_campaign::shard::{MergedResults, Shard, Shards};
 use ordalia_checker::Verdict;
 
-use super::summary::Expected;
+use super::summary::SearchGoals;
 use super::{Search, SearchSettings, SearchSummary, SearchTestResult, SearchWatcher, link_worst_run};
 use crate::Error;
 use crate::resume::{NoteCallback, ResumeOptions};
@@ -88,7 +88,7 @@ pub fn merge(
     note: NoteCallback<'_>,
 ) -> Result<SearchSummary, Error> {
     let belongs = |shard, tested: &SearchTestResult| settings.belongs_to(shard, tested.seed);
-    let merged: MergedResults<Expected, SearchTestResult> = shards.merge(belongs).map_err(as_failure)?;
+    let merged: MergedResults<SearchGoals, SearchTestResult> = shards.merge(belongs).map_err(as_failure)?;
     note_attempts(&merged, note);
 
     let mut tests = Vec::new();
@@ -103,7 +103,7 @@ pub fn merge(
     }
     tests.sort_by_key(|tested| tested.after_ms);
 
-    let mut expected = Expected::default();
+    let mut expected = SearchGoals::default();
     for attempt in merged.attempts {
         expected.goals.extend(attempt.header.totals.goals);
         expected.chooses_faults = attempt.header.totals.chooses_faults;

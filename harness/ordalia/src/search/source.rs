@@ -17,7 +17,7 @@ use tokio::sync::watch;
 
 use super::admission::Admission;
 use super::planner::{Attempt, Goal, Limits, Magnitude, Planner, TestChoice};
-use super::summary::Expected;
+use super::summary::SearchGoals;
 use super::{Search, SearchTestResult, SearchWatcher};
 use crate::Error;
 use crate::resume::{ResumeOptions, StoredBatch};
@@ -55,7 +55,7 @@ pub(super) struct TestSource<'a> {
     /// The first seed that is not run, if there is one.
     end_seed: Option<u64>,
     /// What the clusters of the tests so far call for.
-    expected: Expected,
+    expected: SearchGoals,
     time_before: Duration,
     /// Tells the running tests to stop.
     cancel: watch::Sender<bool>,
@@ -64,7 +64,7 @@ pub(super) struct TestSource<'a> {
 }
 
 /// A test that has ended.
-pub(super) struct Ended {
+pub(super) struct FinishedTest {
     /// Whether the search has cut the test short.
     was_stopped: bool,
     /// The directory of its run, which may exist even if the test has failed.
@@ -115,7 +115,7 @@ impl<'a> TestSource<'a> {
             first_failure: None,
             next_seed,
             end_seed,
-            expected: Expected::new(&search.first, &TestSpace::new(search.catalog, search.first.given())?),
+            expected: SearchGoals::new(&search.first, &TestSpace::new(search.catalog, search.first.given())?),
             time_before,
             cancel: watch::Sender::new(false),
             stop: watch::Sender::new(false),
@@ -133,7 +133,7 @@ impl<'a> TestSource<'a> {
     }
 
     /// Runs tests until the search ends, and returns all of them with what the search was expected to try.
-    pub fn run(mut self) -> Result<(Vec<SearchTestResult>, Expected), Error> {
+    pub fn run(mut self) -> Result<(Vec<SearchTestResult>, SearchGoals), Error> {
         let cancelled = self.cancel.subscribe();
         let stopped = self.stop.subscribe();
         let threads = self.search.jobs;
@@ -255,7 +255,7 @@ impl<'a> TestSource<'a> {
 
 impl JobSource for TestSource<'_> {
     type Job = Box<RealTest>;
-    type Outcome = Ended;
+    type Outcome = FinishedTest;
     type Error = Error;
 
     fn tick(&mut self, has_failed: bool) {
@@ -286,10 +286,10 @@ impl JobSource for TestSource<'_> {
         Ok(Some(Box::new(test.stored_in(self.directory))))
     }
 
-    fn finish(&mut self, test: Self::Job, ended: Ended) -> Result<(), Error> {
+    fn finish(&mut self, test: Self::Job, ended: FinishedTest) -> Result<(), Error> {
         let info = ended.run.as_deref().and_then(read_info);
         if let Some(admission) = &mut self.admission {
-            if !info.as_ref().is_some_and(has_suffered) {
+            if !info.as_ref().is_some_and(was_overloaded) {
                 admission.note_calm();
             } else if let Some(limit) = admission.note_overload(self.running.len()) {
                 let tests = many(limit, "test");
@@ -368,7 +368,7 @@ fn read_info(run: &Path) -> Option<RunInfo> {
 }
 
 /// True if the controller of a run could not run for more than a twentieth of its time.
-fn has_suffered(info: &RunInfo) -> bool {
+fn was_overloaded(info: &RunInfo) -> bool {
     let stalled_ns: u64 = info.stalls.iter().map(|stall| stall.end_ns.saturating_sub(stall.start_ns)).sum();
     info.phases.last().is_some_and(|phase| stalled_ns > phase.end_ns / 20)
 }
@@ -382,7 +382,11 @@ impl Observer for DirectoryObserver {
     }
 }
 
-fn run_test(test: &RealTest, stopped: &watch::Receiver<bool>, cancelled: &watch::Receiver<bool>) -> Ended {
+fn run_test(
+    test: &RealTest,
+    stopped: &watch::Receiver<bool>,
+    cancelled: &watch::Receiver<bool>,
+) -> FinishedTest {
     let observer = DirectoryObserver(OnceLock::new());
     let mut was_stopped = false;
     let run = || {
@@ -394,5 +398,5 @@ fn run_test(test: &RealTest, stopped: &watch::Receiver<bool>, cancelled: &watch:
         Ok(ran) => ran.map(|(_, verdict)| verdict),
         Err(why) => Err(Error::harness(why)),
     };
-    Ended { run: observer.0.into_inner(), verdict, was_stopped }
+    FinishedTest { run: observer.0.into_inner(), verdict, was_stopped }
 }

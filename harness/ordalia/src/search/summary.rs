@@ -48,7 +48,7 @@ pub struct SearchSummary {
 
 /// What a search is expected to try.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(super) struct Expected {
+pub(super) struct SearchGoals {
     /// What must be tested for a valid verdict.
     pub goals: BTreeSet<Goal>,
     /// False if the user has specified the faults.
@@ -59,7 +59,7 @@ pub(super) struct Expected {
     pub triggers: Vec<String>,
 }
 
-impl Expected {
+impl SearchGoals {
     /// Returns what a search with this first test is expected to try.
     pub fn new(first: &RealTest, space: &TestSpace) -> Self {
         Self {
@@ -108,7 +108,7 @@ impl SearchSummary {
     /// Summarizes the tests of a search. `gaps` are the shards whose results are missing.
     pub(super) fn new(
         tests: &[SearchTestResult],
-        expected: &Expected,
+        expected: &SearchGoals,
         is_interrupted: bool,
         gaps: &[MissingResults],
     ) -> Self {
@@ -221,7 +221,7 @@ mod tests {
     }
 
     fn searched(tests: &[SearchTestResult], is_interrupted: bool) -> SearchSummary {
-        let expected = Expected {
+        let expected = SearchGoals {
             left_out: Vec::new(),
             goals: [
                 Goal::Scenario("restarts".into()),
@@ -263,7 +263,7 @@ mod tests {
 
     #[test]
     fn a_declared_request_that_no_workload_sends_leaves_the_verdict_unknown() {
-        let expected = Expected { goals: [Goal::Request("scan".into())].into(), ..Expected::default() };
+        let expected = SearchGoals { goals: [Goal::Request("scan".into())].into(), ..SearchGoals::default() };
         let searched = SearchSummary::new(&[valid(1, true)], &expected, false, &[]);
         assert_eq!(searched.verdict, Verdict::Unknown);
     }

@@ -18,7 +18,7 @@ const AIMED_CRASHES: usize = 3;
 
 /// A fault, with the number that it has in the run that is shrunk.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct Traced {
+pub(super) struct NumberedFault {
     pub origin: u64,
     pub timed: TimedFault,
 }
@@ -27,7 +27,7 @@ pub(super) struct Traced {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Candidate {
     /// In order of time.
-    pub faults: Vec<Traced>,
+    pub faults: Vec<NumberedFault>,
     /// See [`Schedule::leader`].
     pub leader: Option<NodeId>,
     pub time_limit_ms: u64,
@@ -39,7 +39,7 @@ pub(super) struct Candidate {
 
 /// A run with the finding.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct Failing {
+pub(super) struct FailingRun {
     /// The run directory, relative to the trials directory. `None` for the run being shrunk.
     pub run: Option<String>,
     /// Its test, with the nodes that the faults have really hit.
@@ -88,7 +88,7 @@ impl Candidate {
     /// The test with all its times multiplied.
     pub(super) fn stretched(&self, factor: u64) -> Self {
         let mut test = Self { time_limit_ms: self.time_limit_ms.saturating_mul(factor), ..self.clone() };
-        for Traced { timed, .. } in &mut test.faults {
+        for NumberedFault { timed, .. } in &mut test.faults {
             timed.stretch(factor);
         }
         test
@@ -118,7 +118,7 @@ impl Candidate {
         candidates.extend(
             fewer.map(|concurrency| (Simpler::Clients(concurrency), Self { concurrency, ..self.clone() })),
         );
-        for (at, Traced { timed, .. }) in self.faults.iter().enumerate() {
+        for (at, NumberedFault { timed, .. }) in self.faults.iter().enumerate() {
             let half = Some(TimedFault { for_ms: timed.for_ms / 2, ..timed.clone() });
             let half = half
                 .filter(|half| half.for_ms >= 500 && half.trigger.is_none() && half.round.is_none())
@@ -139,7 +139,7 @@ impl Candidate {
         let mut shift_ms = 0;
         let mut busy_until_ms = 0;
         let mut allowed_ms = LEAD_MS.saturating_add(self.first_write_ms);
-        for Traced { timed, .. } in &mut self.faults {
+        for NumberedFault { timed, .. } in &mut self.faults {
             shift_ms += timed.at_ms.saturating_sub(busy_until_ms).saturating_sub(allowed_ms);
             busy_until_ms = busy_until_ms.max(timed.end_ms());
             allowed_ms = GAP_MS.saturating_add(self.recovery_ms);
@@ -170,7 +170,7 @@ pub(super) enum Timing {
     Original,
 }
 
-impl Failing {
+impl FailingRun {
     /// The positions of the faults that began before the finding was evident.
     fn earlier(&self) -> Vec<usize> {
         let end_ms = self.finding.map_or(u64::MAX, |finding| finding.end_ns / 1_000_000);

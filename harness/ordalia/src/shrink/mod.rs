@@ -18,7 +18,7 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use candidate::{Candidate, Failing, Traced};
+use candidate::{Candidate, FailingRun, NumberedFault};
 use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_history::verdict::Judgement;
 use ordalia_history::verdict::text::many;
@@ -147,7 +147,7 @@ pub struct RunShrinker<'a> {
     plan: TestPlan,
     nodes: u16,
     finding: FindingKind,
-    original: Failing,
+    original: FailingRun,
     /// The test of the run itself. [Consent to its hazards](RealTest::allow_hazards) applies to the smaller tests too.
     pub first: RealTest,
     jobs: usize,
@@ -176,8 +176,11 @@ impl<'a> RunShrinker<'a> {
         let schedule = trials::as_it_happened(run, &first.settings().schedule)?;
         let timing = plan.system_timing().unwrap_or_default();
         let settings = first.settings().workload();
-        let faults =
-            schedule.faults.iter().map(|timed| Traced { origin: timed.id, timed: timed.clone() }).collect();
+        let faults = schedule
+            .faults
+            .iter()
+            .map(|timed| NumberedFault { origin: timed.id, timed: timed.clone() })
+            .collect();
         let test = Candidate {
             faults,
             leader: None,
@@ -329,7 +332,7 @@ impl<'a> RunShrinker<'a> {
         directory: &Path,
     ) -> Result<(PathBuf, ShrinkExperiment), Error> {
         let Strategy { smallest, test, repeats, controls, .. } = strategy;
-        let control = |(at, Traced { timed, .. }): (usize, &Traced)| FaultAblation {
+        let control = |(at, NumberedFault { timed, .. }): (usize, &NumberedFault)| FaultAblation {
             fault: at as u64,
             kind: timed.fault.name().to_owned(),
             label: timed.label(None),

@@ -2,7 +2,7 @@
 
 use ordalia_nemesis::{RoundPart, Series, WaitCondition};
 
-use super::candidate::{Candidate, Failing, TAIL_MS, Traced, complements};
+use super::candidate::{Candidate, FailingRun, NumberedFault, TAIL_MS, complements};
 
 /// The load between a recovery and the first round of a series, in milliseconds.
 const CALM_MS: u64 = 300;
@@ -11,7 +11,7 @@ const MIN_WAIT_MS: u64 = 10_000;
 /// Few bugs need more rounds than this.
 const USUAL_ROUNDS: usize = 6;
 
-impl Failing {
+impl FailingRun {
     /// Tests with the rounds that are nearest to the finding.
     pub(super) fn round_guesses(&self) -> Vec<Candidate> {
         let suspects = &self.suspected_rounds;
@@ -73,7 +73,7 @@ impl Candidate {
     }
 
     /// The faults of a series, timed so that it begins at `start_ms` and each round follows the previous one.
-    fn lay_out(&self, series: &Series, start_ms: u64) -> Vec<Traced> {
+    fn lay_out(&self, series: &Series, start_ms: u64) -> Vec<NumberedFault> {
         let moved = |position: usize, at_ms: u64| {
             let mut fault = self.faults[position].clone();
             fault.timed.at_ms = at_ms;

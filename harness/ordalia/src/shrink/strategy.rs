@@ -14,7 +14,7 @@
 use ordalia_store::record::ReproductionCounts;
 use serde::{Deserialize, Serialize};
 
-use super::candidate::{Candidate, Failing, Timing};
+use super::candidate::{Candidate, FailingRun, Timing};
 use crate::Error;
 
 /// The repetitions from which a rate is computed, and the most if these do not tell a fault from chance.
@@ -41,7 +41,7 @@ pub(super) type Trial<'a> = (&'a Candidate, u8);
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Outcome {
-    Failed(Box<Failing>),
+    Failed(Box<FailingRun>),
     Passed,
     /// The verdict is unknown, or another checker has failed. The text says why.
     Undecided(String),
@@ -67,7 +67,7 @@ pub(super) trait Trials {
 /// The smallest failing test so far, and what is known about it.
 pub(super) struct Strategy {
     nodes: u16,
-    pub smallest: Failing,
+    pub smallest: FailingRun,
     /// The test as it was tried, before its faults were fitted to the leader.
     pub test: Candidate,
     pub repeats: ReproductionCounts,
@@ -82,7 +82,7 @@ pub(super) struct Strategy {
 }
 
 impl Strategy {
-    pub(super) fn new(original: Failing, nodes: u16) -> Self {
+    pub(super) fn new(original: FailingRun, nodes: u16) -> Self {
         // Each round has a leader of its own.
         let leader = match original.begun.first() {
             Some((_, leader)) if !original.test.has_rounds() => *leader,
@@ -245,7 +245,7 @@ impl Strategy {
         Ok(has_undecided_control(trials, test)? && !has_undecided_control(trials, &self.test)?)
     }
 
-    fn take(&mut self, test: Candidate, smallest: Failing) {
+    fn take(&mut self, test: Candidate, smallest: FailingRun) {
         let previous = std::mem::replace(&mut self.test, test);
         if !self.larger.contains(&previous) {
             self.larger.push(previous);
@@ -281,7 +281,7 @@ impl Strategy {
 }
 
 impl Outcome {
-    fn failing(self) -> Option<Failing> {
+    fn failing(self) -> Option<FailingRun> {
         if let Self::Failed(failing) = self { Some(*failing) } else { None }
     }
 }
@@ -316,7 +316,7 @@ fn has_undecided_control(trials: &mut dyn Trials, test: &Candidate) -> Result<bo
 }
 
 /// One of the failing runs, if the test fails [`IN_A_ROW`] times.
-fn fails_in_a_row(trials: &mut dyn Trials, test: &Candidate) -> Result<Option<Failing>, Stop> {
+fn fails_in_a_row(trials: &mut dyn Trials, test: &Candidate) -> Result<Option<FailingRun>, Stop> {
     let mut last = None;
     for batch in Vec::from_iter((0..IN_A_ROW).map(|number| (test, number))).chunks(trials.jobs()) {
         let Some(mut failing_runs) =

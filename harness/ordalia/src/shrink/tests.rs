@@ -7,13 +7,13 @@ use ordalia_nemesis::{
 use ordalia_node::NodeId;
 use ordalia_store::record::ReproductionCounts;
 
-use super::candidate::{Candidate, Failing, Traced};
+use super::candidate::{Candidate, FailingRun, NumberedFault};
 use super::strategy::{Outcome, Stop, Strategy, Trial, Trials};
 
 /// Says whether a run of a test fails, given its number among the runs of that test.
 type Rule = fn(&Candidate, u8) -> bool;
 
-struct Ruled {
+struct RuleBasedOracle {
     fails: Rule,
     /// The number of trials until the time is over.
     left: usize,
@@ -21,7 +21,7 @@ struct Ruled {
     min_time_ms: u64,
 }
 
-impl Trials for Ruled {
+impl Trials for RuleBasedOracle {
     fn jobs(&self) -> usize {
         4
     }
@@ -29,9 +29,10 @@ impl Trials for Ruled {
     fn run(&mut self, trials: &[Trial<'_>]) -> Result<Vec<Outcome>, Stop> {
         self.left = self.left.checked_sub(trials.len()).ok_or(Stop::OutOfTime)?;
         let outcome = |&(test, number): &Trial<'_>| match (self.fails)(test, number) {
-            true => {
-                Outcome::Failed(Box::new(Failing { run: Some(String::new()), ..failing(test.clone(), None) }))
-            }
+            true => Outcome::Failed(Box::new(FailingRun {
+                run: Some(String::new()),
+                ..failing(test.clone(), None)
+            })),
             false if test.time_limit_ms < self.min_time_ms => {
                 Outcome::Undecided("too few answers".to_owned())
             }
@@ -42,21 +43,21 @@ impl Trials for Ruled {
 }
 
 /// A run in which the leader changes with each fault.
-fn failing(test: Candidate, finding: Option<Interval>) -> Failing {
+fn failing(test: Candidate, finding: Option<Interval>) -> FailingRun {
     let begun = test
         .faults
         .iter()
         .enumerate()
         .map(|(at, fault)| (at, Some(NodeId::new(1 + fault.origin as u16 % 3))))
         .collect();
-    Failing { run: None, test, begun, points: Vec::new(), suspected_rounds: Vec::new(), finding }
+    FailingRun { run: None, test, begun, points: Vec::new(), suspected_rounds: Vec::new(), finding }
 }
 
 /// Twenty kills, one every two seconds.
-fn original(finding_ms: Option<u64>) -> Failing {
+fn original(finding_ms: Option<u64>) -> FailingRun {
     let kill = || Kill { targets: Targets::Nodes(vec![NodeId::new(1)]) };
     let faults = (0..20)
-        .map(|origin| Traced { origin, timed: TimedFault::new(1_000 + 2_000 * origin, 1_600, kill()) })
+        .map(|origin| NumberedFault { origin, timed: TimedFault::new(1_000 + 2_000 * origin, 1_600, kill()) })
         .collect();
     let finding = finding_ms.map(|ms| Interval { start_ns: ms * 1_000_000, end_ns: ms * 1_000_000 });
     failing(
@@ -74,7 +75,7 @@ fn original(finding_ms: Option<u64>) -> Failing {
 
 fn shrunk(finding_ms: Option<u64>, fails: Rule) -> (Strategy, usize) {
     let mut strategy = Strategy::new(original(finding_ms), 3);
-    let mut trials = Ruled { fails, left: 10_000, min_time_ms: 0 };
+    let mut trials = RuleBasedOracle { fails, left: 10_000, min_time_ms: 0 };
     strategy.minimize(&mut trials).and_then(|()| strategy.blame(&mut trials)).unwrap();
     (strategy, 10_000 - trials.left)
 }
@@ -151,7 +152,7 @@ fn the_run_that_chose_a_test_does_not_count_for_its_rate() {
 #[test]
 fn the_smallest_test_so_far_is_kept_when_the_time_is_over() {
     let mut strategy = Strategy::new(original(Some(15_500)), 3);
-    let mut trials = Ruled { fails: |test, _| origins(test).contains(&7), left: 4, min_time_ms: 0 };
+    let mut trials = RuleBasedOracle { fails: |test, _| origins(test).contains(&7), left: 4, min_time_ms: 0 };
     let stopped = strategy.minimize(&mut trials);
     assert!(matches!(stopped, Err(Stop::OutOfTime)) && origins(&strategy.test) == [7]);
 }
@@ -179,7 +180,8 @@ fn a_rare_finding_that_no_fault_makes_more_frequent_blames_none() {
 #[test]
 fn a_test_stays_long_enough_to_pass_without_its_fault() {
     let mut strategy = Strategy::new(original(Some(15_500)), 3);
-    let mut trials = Ruled { fails: |test, _| origins(test).contains(&7), left: 10_000, min_time_ms: 4_000 };
+    let mut trials =
+        RuleBasedOracle { fails: |test, _| origins(test).contains(&7), left: 10_000, min_time_ms: 4_000 };
     strategy.minimize(&mut trials).unwrap();
     strategy.blame(&mut trials).unwrap();
     assert_eq!(strategy.controls, [rate(0, 10)]);
@@ -214,8 +216,11 @@ fn rounds_shrink_to_those_that_the_finding_needs_and_stay_one_series() {
     let selection =
         FaultSelection { timing: Some(SystemTiming::default()), ..FaultSelection::parse("rounds").unwrap() };
     let schedule = generate(1, 3, 30_000, &selection);
-    let faults =
-        schedule.faults.iter().map(|timed| Traced { origin: timed.id, timed: timed.clone() }).collect();
+    let faults = schedule
+        .faults
+        .iter()
+        .map(|timed| NumberedFault { origin: timed.id, timed: timed.clone() })
+        .collect();
     // The finding needs the first and the last round of the first series.
     let needs_two_rounds: Rule = |test, _| {
         let selection = FaultSelection {
@@ -229,7 +234,9 @@ fn rounds_shrink_to_those_that_the_finding_needs_and_stay_one_series() {
     };
 
     let mut strategy = Strategy::new(failing(Candidate { faults, ..original(None).test }, None), 3);
-    strategy.minimize(&mut Ruled { fails: needs_two_rounds, left: 10_000, min_time_ms: 0 }).unwrap();
+    strategy
+        .minimize(&mut RuleBasedOracle { fails: needs_two_rounds, left: 10_000, min_time_ms: 0 })
+        .unwrap();
     let series = strategy.test.schedule(3).series();
     assert_eq!(series.len(), 1);
     assert_eq!(Vec::from_iter(series[0].rounds.iter().map(|round| round.companions.len())), [0, 0]);

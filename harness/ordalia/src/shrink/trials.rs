@@ -19,7 +19,7 @@ use ordalia_store::record::{
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use super::candidate::{Candidate, Failing, Traced};
+use super::candidate::{Candidate, FailingRun, NumberedFault};
 use super::strategy::{Outcome, Stop, Trial, Trials};
 use super::{Progress, RunShrinker};
 use crate::Error;
@@ -51,7 +51,7 @@ pub(super) struct RealTrials<'a> {
     /// How much longer than its load the last round of trials took.
     pub overhead: Duration,
     /// Whether a deterministic run's trials now use native execution.
-    is_ordinary: bool,
+    is_native: bool,
     on_progress: &'a dyn Fn(Progress<'_>),
 }
 
@@ -81,13 +81,13 @@ impl<'a> RealTrials<'a> {
             deadline: None,
             interrupted,
         };
-        Ok(Self { shrink, reruns, journal, known, overhead: Duration::ZERO, is_ordinary: false, on_progress })
+        Ok(Self { shrink, reruns, journal, known, overhead: Duration::ZERO, is_native: false, on_progress })
     }
 
     /// Removes the failing runs of all calls, except for the smallest, and repairs the link to the latest run.
     ///
     /// They stay until now, because the strategy may go back to any of them, also when a later call replays the journal.
-    pub(super) fn clean_up(&self, smallest: &Failing) -> Result<(), Error> {
+    pub(super) fn clean_up(&self, smallest: &FailingRun) -> Result<(), Error> {
         // A failing native run is the evidence that confirms the finding.
         for (_, outcome) in self.known.iter().filter(|((key, _), _)| !key.starts_with(ORDINARY)) {
             let Outcome::Failed(failing) = outcome else { continue };
@@ -104,7 +104,7 @@ impl<'a> RealTrials<'a> {
 
     /// Runs a deterministic test natively until it fails.
     pub(super) fn confirm(&mut self, test: &Candidate) -> Result<ReproductionCounts, Stop> {
-        self.is_ordinary = true;
+        self.is_native = true;
         // The confirmation is the most important part, so it is made even if the time is over.
         self.reruns.deadline = None;
         let mut repeats = ReproductionCounts::default();
@@ -119,7 +119,7 @@ impl<'a> RealTrials<'a> {
     }
 
     fn key(&self, test: &Candidate) -> String {
-        let prefix = if self.is_ordinary { ORDINARY } else { "" };
+        let prefix = if self.is_native { ORDINARY } else { "" };
         format!("{prefix}{}", checksum(&serde_json::to_vec(test).unwrap_or_default()))
     }
 
@@ -139,7 +139,7 @@ impl<'a> RealTrials<'a> {
         let seed = original.seeds.get(0).unwrap_or_default();
         let seed = if original.is_deterministic() { seed.wrapping_add(number.into()) } else { seed };
         Ok(TestPlan {
-            engine: if self.is_ordinary { Some(Engine::Native) } else { original.engine },
+            engine: if self.is_native { Some(Engine::Native) } else { original.engine },
             schedule: Some(file.path().to_owned()),
             time_limit: Some(Duration::from_millis(test.time_limit_ms)),
             concurrency: Some(Concurrency::Total(test.concurrency)),
@@ -196,7 +196,7 @@ impl<'a> RealTrials<'a> {
     fn outcome(&self, test: &Candidate, run: RunDirectory, verdict: &TestVerdict) -> Result<Outcome, Error> {
         let name = self.reruns.name_of(&run);
         if let Some(finding) = self.shrink.finding.find_in(verdict) {
-            let failing = Failing { run: Some(name), ..failing(&run, test, finding.facts.interval)? };
+            let failing = FailingRun { run: Some(name), ..failing(&run, test, finding.facts.interval)? };
             return Ok(Outcome::Failed(Box::new(failing)));
         }
         let root = run.root().to_owned();
@@ -306,13 +306,13 @@ pub(super) fn failing(
     run: &RunDirectory,
     test: &Candidate,
     finding: Option<Interval>,
-) -> Result<Failing, Error> {
+) -> Result<FailingRun, Error> {
     let schedule = as_it_happened(run, &read_json(&run.schedule(), "a schedule")?)?;
     let faults = test
         .faults
         .iter()
         .zip(schedule.faults.iter().cloned())
-        .map(|(fault, timed)| Traced { origin: fault.origin, timed })
+        .map(|(fault, timed)| NumberedFault { origin: fault.origin, timed })
         .collect();
     let info = crate::run::info_of(run)?;
     let mut view = ClusterView::default();
@@ -344,7 +344,7 @@ pub(super) fn failing(
         Vec::from_iter(schedule.series().iter().map(|series| schedule.played_rounds(series, &records)));
     let finding_ns = finding.map_or(u64::MAX..u64::MAX, |finding| finding.start_ns..finding.end_ns);
     let suspected = PlayedRound::leading_to(&played, finding_ns);
-    Ok(Failing {
+    Ok(FailingRun {
         run: None,
         suspected_rounds: suspected.iter().map(|played| played.round.partition).collect(),
         test: Candidate { faults, leader: schedule.leader, ..test.clone() },

@@ -16,7 +16,7 @@ const LISTED: usize = 400;
 
 /// The member `input` of the JSON output.
 #[derive(Serialize)]
-struct Account<'a> {
+struct InputSummary<'a> {
     records: u64,
     dropped: u64,
     dropped_by_reason: BTreeMap<&'static str, u64>,
@@ -80,7 +80,7 @@ fn numbering(by: NumberingScheme) -> (&'static str, &'static str) {
 /// Prints a verdict as JSON, with the account as its member `input`.
 pub fn print_json(mut verdict: Value, source: &LoadedHistory) -> anyhow::Result<()> {
     let reading = &source.reading;
-    verdict["input"] = serde_json::to_value(Account {
+    verdict["input"] = serde_json::to_value(InputSummary {
         records: reading.records,
         dropped: reading.dropped.values().sum(),
         dropped_by_reason: reading.dropped.iter().map(|(why, count)| (reason(*why).0, *count)).collect(),

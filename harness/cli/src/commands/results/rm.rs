@@ -14,7 +14,7 @@ use crate::exit::Outcome;
 use crate::streams::stdout;
 
 /// A directory to remove.
-struct Named {
+struct RemovalTarget {
     directory: String,
     verdict: Option<Verdict>,
     command: Option<String>,
@@ -26,7 +26,7 @@ pub fn rm(results: &Path, args: &RmArgs) -> Outcome {
     let mut removals = Vec::new();
     for name in &args.runs {
         let found = find(results, name)?;
-        if removals.iter().all(|other: &Named| other.directory != found.directory) {
+        if removals.iter().all(|other: &RemovalTarget| other.directory != found.directory) {
             removals.push(found);
         }
     }
@@ -46,7 +46,7 @@ pub fn rm(results: &Path, args: &RmArgs) -> Outcome {
     Ok(None)
 }
 
-fn find(results: &Path, name: &Path) -> Result<Named, Error> {
+fn find(results: &Path, name: &Path) -> Result<RemovalTarget, Error> {
     let root = resolve(results, name)?;
     let refused = || {
         let expected = "expected a run, campaign or comparison directory";
@@ -62,9 +62,9 @@ fn find(results: &Path, name: &Path) -> Result<Named, Error> {
         [test, directory] if test.contains('.') && directory.contains('-') => {
             let run = StoredRun::at(results, test, directory);
             let command = run.info().map(|info| info.command);
-            return Ok(Named { directory: run.name.clone(), verdict: run.verdict(), command });
+            return Ok(RemovalTarget { directory: run.name.clone(), verdict: run.verdict(), command });
         }
         _ => return Err(refused()),
     }
-    Ok(Named { directory: inside.display().to_string(), verdict: None, command: None })
+    Ok(RemovalTarget { directory: inside.display().to_string(), verdict: None, command: None })
 }

@@ -30,7 +30,7 @@ use crate::exit::Outcome;
 use crate::streams::{note, stdout};
 
 /// How tests are stored, and what is done with one that fails.
-struct Storing<'a> {
+struct StorageOptions<'a> {
     results: &'a Path,
     budget: Budget,
     shrink_time: Duration,
@@ -38,7 +38,7 @@ struct Storing<'a> {
     real: u32,
 }
 
-impl<'a> Storing<'a> {
+impl<'a> StorageOptions<'a> {
     fn new(args: &'a SimArgs) -> Self {
         let results = &args.common.output.results;
         let budget = args.plan().budget();
@@ -126,9 +126,13 @@ pub fn shrink_stored(catalog: &Catalog, run: &RunDirectory, time: Duration) -> O
         || format!("{}: expected an invalid run, but this one is {}", run.root().display(), verdict.valid);
     let worst = worst.ok_or_else(|| Error::usage(not_invalid()))?;
     let results = run.root().ancestors().nth(2).filter(|results| results.join("latest").is_symlink());
-    let storing =
-        Storing { results: results.unwrap_or(Path::new("results")), budget, shrink_time: time, real: 0 };
-    sweeping::shrink_and_store(catalog, &test, &worst.checker, &storing)?;
+    let storage = StorageOptions {
+        results: results.unwrap_or(Path::new("results")),
+        budget,
+        shrink_time: time,
+        real: 0,
+    };
+    sweeping::shrink_and_store(catalog, &test, &worst.checker, &storage)?;
     Ok(Some(Verdict::Invalid))
 }
 
@@ -174,26 +178,26 @@ fn single_seed(catalog: &Catalog, mut test: SimTest, args: &SimArgs) -> Outcome 
 
 fn record_single(catalog: &Catalog, test: &SimTest, args: &SimArgs) -> Result<StoredSimRun, Error> {
     note!("seed {} with {}", test.settings.seed, test.described());
-    record(catalog, test, &Storing::new(args))
+    record(catalog, test, &StorageOptions::new(args))
 }
 
 /// Prints the verdict on a stored test, and how to reproduce a violation.
 fn conclude_single(catalog: &Catalog, test: &SimTest, kept: &StoredSimRun, args: &SimArgs) -> Outcome {
-    let storing = Storing::new(args);
+    let storage = StorageOptions::new(args);
     show(catalog, &kept.directory, &kept.verdict, args.common.output.display.json)?;
     if let Some(worst) = not_valid(&kept.verdict).first().filter(|worst| worst.verdict == Verdict::Invalid) {
         match args.common.shrink {
-            true => sweeping::shrink_and_store(catalog, test, &worst.checker, &storing)?,
-            false => repeat(catalog, &kept.directory, &worst.checker, &storing)?,
+            true => sweeping::shrink_and_store(catalog, test, &worst.checker, &storage)?,
+            false => repeat(catalog, &kept.directory, &worst.checker, &storage)?,
         }
     }
     Ok(Some(kept.verdict.valid))
 }
 
 /// Runs, stores and checks a test.
-fn record(catalog: &Catalog, test: &SimTest, storing: &Storing<'_>) -> Result<StoredSimRun, Error> {
+fn record(catalog: &Catalog, test: &SimTest, storage: &StorageOptions<'_>) -> Result<StoredSimRun, Error> {
     let recording = |root: &Path| note!("recording to {}", root.display());
-    crate::view::waiting("simulating", || keep(catalog, test, storing.results, &storing.budget, &recording))
+    crate::view::waiting("simulating", || keep(catalog, test, storage.results, &storage.budget, &recording))
 }
 
 /// Prints the commands that reproduce a failing test in the simulator and with real processes. With `--real`,
@@ -203,7 +207,7 @@ fn repeat(
     catalog: &Catalog,
     directory: &RunDirectory,
     checker: &str,
-    storing: &Storing<'_>,
+    storage: &StorageOptions<'_>,
 ) -> Result<(), Error> {
     note!("to replay it exactly: {}", repeat_command(catalog, directory.root()));
     let plan = replay_plan(directory.root())?;
@@ -223,7 +227,7 @@ fn repeat(
     }
 
     // A test that cannot run with real processes is no error, because the simulated finding still stands.
-    let test = match RealTest::new(catalog, &plan, storing.results) {
+    let test = match RealTest::new(catalog, &plan, storage.results) {
         Ok(test) => test,
         Err(why) => {
             note!("this test cannot run with real processes: {why}");
@@ -235,16 +239,16 @@ fn repeat(
     // Real runs are not deterministic, so count in how many of them the same checker fails.
     let (_keep, never) = watch::channel(false);
     let mut found = 0;
-    for number in 1..=storing.real {
+    for number in 1..=storage.real {
         let (directory, verdict) = test.run(&NoopObserver, &never)?;
         found +=
             u32::from(verdict.checkers.get(checker).is_some_and(|judged| judged.valid == Verdict::Invalid));
-        let times = storing.real;
+        let times = storage.real;
         let directory = directory.root().display();
         note!("real run {number} of {times}: {} ({directory})", verdict.valid);
     }
-    if storing.real > 0 {
-        note!("with real processes, {checker} failed in {found} of {}", many(storing.real, "run"));
+    if storage.real > 0 {
+        note!("with real processes, {checker} failed in {found} of {}", many(storage.real, "run"));
     }
     Ok(())
 }

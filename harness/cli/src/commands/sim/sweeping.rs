@@ -18,7 +18,7 @@ use ordalia_sim::{SimShrinkResult, SimShrinkStopReason};
 use ordalia_store::plan::span;
 use ordalia_store::record::read_json;
 
-use super::{Storing, record, repeat};
+use super::{StorageOptions, record, repeat};
 use crate::args::SimArgs;
 use crate::commands::batch::{self, BatchSize, Outputs, Submitter, print_note};
 use crate::commands::interrupt;
@@ -47,7 +47,7 @@ pub fn sweep(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimA
         resume: Some(ResumeOptions { directory: &outputs.results, fresh: limits.fresh }),
     };
     let swept = with_progress(&sweep.seeds, args, |watcher| sweep.run(watcher))?;
-    conclude(catalog, tests, &swept, &Storing::new(args), &outputs)
+    conclude(catalog, tests, &swept, &StorageOptions::new(args), &outputs)
 }
 
 /// Runs the seeds of one shard, or submits all shards.
@@ -81,13 +81,13 @@ pub fn distribute(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: 
 /// Merges the shards of a sweep, then shrinks and stores the first failing test.
 pub fn merge(catalog: &Catalog, shards: &Shards, settings: &SweepSettings, outputs: &Outputs) -> Outcome {
     let (tests, swept) = waiting("merging", || merge_sweep(catalog, shards, settings, &print_note))?;
-    let storing = Storing {
+    let storage = StorageOptions {
         results: &outputs.results,
         budget: settings.plan.budget(),
         shrink_time: settings.shrink_time,
         real: 0,
     };
-    conclude(catalog, &tests, &swept, &storing, outputs)
+    conclude(catalog, &tests, &swept, &storage, outputs)
 }
 
 /// Calls `run` with a watcher that shows the progress of these seeds, and that Ctrl-C interrupts.
@@ -113,7 +113,7 @@ fn conclude(
     catalog: &Catalog,
     tests: &SimTests,
     swept: &SweepSummary,
-    storing: &Storing<'_>,
+    storage: &StorageOptions<'_>,
     outputs: &Outputs,
 ) -> Outcome {
     print(tests, swept, outputs.json)?;
@@ -121,7 +121,7 @@ fn conclude(
     if let Some((seed, checker, _)) = swept.failures.first().filter(|(_, checker, _)| checker != DETERMINISM)
     {
         note!("shrinking seed {seed} while {checker} still fails");
-        shrink_and_store(catalog, &tests.test(*seed), checker, storing)?;
+        shrink_and_store(catalog, &tests.test(*seed), checker, storage)?;
     }
     Ok(Some(swept.verdict()))
 }
@@ -131,10 +131,10 @@ pub(super) fn shrink_and_store(
     catalog: &Catalog,
     test: &SimTest,
     checker: &str,
-    storing: &Storing<'_>,
+    storage: &StorageOptions<'_>,
 ) -> Result<(), Error> {
-    let shrunk = waiting("shrinking", || shrink(test, &[checker], &storing.budget, storing.shrink_time))?;
-    let kept = record(catalog, &test.with(&shrunk.settings), storing)?;
+    let shrunk = waiting("shrinking", || shrink(test, &[checker], &storage.budget, storage.shrink_time))?;
+    let kept = record(catalog, &test.with(&shrunk.settings), storage)?;
     catalog.render(&kept.directory)?;
     print_shrunk(&shrunk, kept.operations);
     let reasons = kept.verdict.checkers.get(checker).map(|judgement| judgement.reasons());
@@ -148,7 +148,7 @@ pub(super) fn shrink_and_store(
     if ordalia::script::store(&kept.directory)?.is_some() {
         note!("fault script: {}", kept.directory.file(ordalia::script::FILE).display());
     }
-    repeat(catalog, &kept.directory, checker, storing)
+    repeat(catalog, &kept.directory, checker, storage)
 }
 
 /// Prints the size and the faults of a shrunk test. `operations` is how many its run has: the settings only limit them.

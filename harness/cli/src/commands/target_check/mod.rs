@@ -11,7 +11,7 @@ use std::io::Write;
 use std::time::{Duration, Instant};
 
 use diagnosis::{Problem, describe, fits, is_definite_failure};
-use operations::{Attempt, Kind, Operations, Tried};
+use operations::{Attempt, ExchangeLog, OperationKindResult, Operations};
 use ordalia::Catalog;
 use ordalia::Error;
 use ordalia::catalog::RunnableTarget;
@@ -93,9 +93,9 @@ pub fn check(catalog: &Catalog, args: &TargetArgs, load: &LoadArgs, hosts: &Host
         return Ok(verdicts.into_iter().max());
     }
     match timing::print(catalog, &test)? {
-        timing::Checked::Fine => std::fs::remove_dir_all(&files)?,
-        timing::Checked::Violation => {}
-        timing::Checked::Problem(verdict) => return Ok(Some(verdict)),
+        timing::CalibrationCheck::Fine => std::fs::remove_dir_all(&files)?,
+        timing::CalibrationCheck::Violation => {}
+        timing::CalibrationCheck::Problem(verdict) => return Ok(Some(verdict)),
     }
     let faults: Vec<_> = target.info().faults.iter().map(|kind| kind.name()).collect();
     line("faults", faults.join(", "));
@@ -155,7 +155,7 @@ impl Check<'_> {
     async fn try_all(&mut self, samples: &SampleRequests) -> Result<(), RunError> {
         let Some((node, mut client)) = self.serving(samples.update.as_ref()).await else { return Ok(()) };
         self.try_samples(node, client.as_mut(), samples).await?;
-        let mut tried = Tried::default();
+        let mut tried = ExchangeLog::default();
         if self.problems.is_empty() {
             tried = self.try_workload(samples).await?;
         }
@@ -199,7 +199,7 @@ impl Check<'_> {
     }
 
     /// Sends the operations of the workload, and prints one of each kind.
-    async fn try_workload(&mut self, samples: &SampleRequests) -> Result<Tried, RunError> {
+    async fn try_workload(&mut self, samples: &SampleRequests) -> Result<ExchangeLog, RunError> {
         let operations = self.operations;
         let serving: Vec<NodeId> = self.live.clients().into_iter().map(|(node, _)| node).collect();
         let addresses: BTreeMap<_, _> =
@@ -231,7 +231,7 @@ impl Check<'_> {
 
     /// Prints the best attempt for an operation type. Reports a problem if tests require a response to this
     /// type and none arrived.
-    fn report_kind(&mut self, kind: &Kind) {
+    fn report_kind(&mut self, kind: &OperationKindResult) {
         const REMEDY: &str =
             "check the node's log, and compare what the client sends with what the server expects";
         let Attempt { node, request, reply, took, .. } = &kind.best;
@@ -256,7 +256,7 @@ impl Check<'_> {
     }
 
     /// Names the rare operations and the types of request that were not sent.
-    fn note_untried(&self, samples: &SampleRequests, tried: &Tried) {
+    fn note_untried(&self, samples: &SampleRequests, tried: &ExchangeLog) {
         for f in self.operations.rare.iter().filter(|f| !tried.has(f)) {
             line(
                 "note",

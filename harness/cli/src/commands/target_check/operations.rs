@@ -49,17 +49,17 @@ pub(super) struct Attempt {
 }
 
 /// What the operations of one kind have shown.
-pub(super) struct Kind {
+pub(super) struct OperationKindResult {
     /// The operation with the best outcome. If several received a response, this is the fastest.
     pub best: Attempt,
-    pub outcome: Served,
+    pub outcome: ServiceLevel,
     /// Whether a test requires a response to this operation type in order to pass.
     pub is_required: bool,
 }
 
 /// How far the system has served an operation, from worst to best.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Served {
+pub(super) enum ServiceLevel {
     Unanswered,
     /// It was refused because of the data, as a cas may be.
     Refused,
@@ -68,9 +68,9 @@ pub(super) enum Served {
 
 /// What was sent, and what came back.
 #[derive(Default)]
-pub(super) struct Tried {
+pub(super) struct ExchangeLog {
     /// The kinds of operation, by their names.
-    pub kinds: BTreeMap<&'static str, Kind>,
+    pub kinds: BTreeMap<&'static str, OperationKindResult>,
     /// The types of all requests.
     pub requests: BTreeSet<String>,
 }
@@ -101,7 +101,7 @@ impl Operations {
         addresses: BTreeMap<NodeId, SocketAddr>,
         timeout: Duration,
         patience: Duration,
-    ) -> Result<Tried, TargetError> {
+    ) -> Result<ExchangeLog, TargetError> {
         let workload = self.workload.as_ref();
         let is_program =
             |node: &NodeId| matches!(target.inspector().client_kind(*node), ClientKind::Program { .. });
@@ -119,12 +119,12 @@ impl Operations {
             begun: Instant::now(),
             progressed: Instant::now(),
             invoked: 0,
-            tried: Tried::default(),
+            tried: ExchangeLog::default(),
         };
         load.run_phase(workload.load(), Load::has_seen_enough).await?;
 
         // If nothing works, the final operations would only fail for the same reason.
-        if load.tried.kinds.values().any(Kind::is_answered) {
+        if load.tried.kinds.values().any(OperationKindResult::is_answered) {
             while !workload.poll_final_phase() {
                 sleep(LONGEST_WAIT).await;
             }
@@ -137,16 +137,16 @@ impl Operations {
     }
 }
 
-impl Kind {
+impl OperationKindResult {
     pub fn is_answered(&self) -> bool {
-        self.outcome != Served::Unanswered
+        self.outcome != ServiceLevel::Unanswered
     }
 }
 
-impl Tried {
+impl ExchangeLog {
     /// An operation that has succeeded. One with arguments is preferred, because that is the most likely to be an update.
     pub fn likely_update(&self) -> Option<&Attempt> {
-        let succeeded = self.kinds.values().filter(|kind| kind.outcome == Served::Succeeded);
+        let succeeded = self.kinds.values().filter(|kind| kind.outcome == ServiceLevel::Succeeded);
         let likelihood = |op: &Op| (!only_reads(op.f, &op.value), !op.value.is_null());
         succeeded.map(|kind| &kind.best).max_by_key(|attempt| likelihood(&attempt.op))
     }
@@ -193,7 +193,7 @@ struct Load<'a> {
     progressed: Instant,
     /// The number of operations so far.
     invoked: u64,
-    tried: Tried,
+    tried: ExchangeLog,
 }
 
 impl<'a> Load<'a> {
@@ -267,15 +267,15 @@ impl<'a> Load<'a> {
         }
         let completion = self.operations.workload.complete(&op, &request, reply.clone());
         let outcome = match self.interpreter.complete(now_ns, thread, completion) {
-            Some(event) if event.kind == EventType::Ok => Served::Succeeded,
-            Some(event) if event.is_response() => Served::Refused,
-            _ => Served::Unanswered,
+            Some(event) if event.kind == EventType::Ok => ServiceLevel::Succeeded,
+            Some(event) if event.is_response() => ServiceLevel::Refused,
+            _ => ServiceLevel::Unanswered,
         };
         self.note(Attempt { node, op, request, reply, took }, outcome);
     }
 
     /// Keeps an attempt if it is the best of its kind so far.
-    fn note(&mut self, attempt: Attempt, outcome: Served) {
+    fn note(&mut self, attempt: Attempt, outcome: ServiceLevel) {
         let name = operation_kind(attempt.op.f, &attempt.op.value);
         match self.tried.kinds.get_mut(name) {
             Some(known) if outcome <= known.outcome => {
@@ -286,7 +286,7 @@ impl<'a> Load<'a> {
             }
             _ => {
                 let is_required = self.checkers.iter().any(|checker| checker.requires(attempt.op.f));
-                self.tried.kinds.insert(name, Kind { best: attempt, outcome, is_required });
+                self.tried.kinds.insert(name, OperationKindResult { best: attempt, outcome, is_required });
                 self.progressed = Instant::now();
             }
         }

@@ -26,7 +26,7 @@ impl Observer for Lines {
 }
 
 /// What the calibration means for the check.
-pub(super) enum Checked {
+pub(super) enum CalibrationCheck {
     /// There is no problem.
     Fine,
     /// The description works, but the system has violated its claim. The run is kept.
@@ -36,11 +36,11 @@ pub(super) enum Checked {
 }
 
 /// Calibrates the system with its default faults, and prints the timing or the problem.
-pub(super) fn print(catalog: &Catalog, test: &RealTest) -> Result<Checked, Error> {
+pub(super) fn print(catalog: &Catalog, test: &RealTest) -> Result<CalibrationCheck, Error> {
     // A check injects no faults into a system that was already running.
     let info = test.target().info();
     if is_turned_off() || info.skips_calibration || matches!(info.site, Site::Running(_)) {
-        return Ok(Checked::Fine);
+        return Ok(CalibrationCheck::Fine);
     }
     let interrupted = interrupt::flag("stopping the calibration")?;
     let test = test.with_plan(catalog, &TestPlan { faults: None, ..test.given().clone() })?;
@@ -55,31 +55,31 @@ pub(super) fn print(catalog: &Catalog, test: &RealTest) -> Result<Checked, Error
         }
         line("", format!("to reproduce it: {}", violation.command));
         if !is_complete {
-            return Ok(Checked::Problem(Verdict::Invalid));
+            return Ok(CalibrationCheck::Problem(Verdict::Invalid));
         }
         if violation.verdict.checkers.contains_key(RESPONSES) {
             line(
                 "PROBLEM",
                 "some responses could not be interpreted; if they are legitimate, list them in [errors]",
             );
-            return Ok(Checked::Problem(Verdict::Invalid));
+            return Ok(CalibrationCheck::Problem(Verdict::Invalid));
         }
     }
     if let Some(problem) = calibration.problem {
         line("PROBLEM", problem);
-        return Ok(Checked::Problem(Verdict::Unknown));
+        return Ok(CalibrationCheck::Problem(Verdict::Unknown));
     }
     if calibration.lacks_failover {
         line(
             "PROBLEM",
             "no failover was observed, so no test can pass; set failover-time in [defaults], or \"none\" if there is no failover",
         );
-        return Ok(Checked::Problem(Verdict::Unknown));
+        return Ok(CalibrationCheck::Problem(Verdict::Unknown));
     }
     line("timing", "add these lines to the target file to skip calibration in future tests:");
     line("", "[defaults]");
     for text in lines(&calibration.timing) {
         line("", text);
     }
-    Ok(if calibration.violation.is_some() { Checked::Violation } else { Checked::Fine })
+    Ok(if calibration.violation.is_some() { CalibrationCheck::Violation } else { CalibrationCheck::Fine })
 }

@@ -13,7 +13,7 @@ use crate::run::generator::Generator;
 use crate::run::scope::lacks_packet_queue;
 
 /// The faults that a target claims to tolerate, and that are possible in its cluster.
-pub(super) struct Allowed<'a> {
+pub(super) struct ToleratedFaults<'a> {
     pub target: &'a dyn Target,
     pub plan: &'a TestPlan,
     pub cluster: Cluster,
@@ -24,7 +24,7 @@ pub(super) struct Allowed<'a> {
     unrestricted: Cluster,
 }
 
-impl<'a> Allowed<'a> {
+impl<'a> ToleratedFaults<'a> {
     pub fn new(target: &'a dyn Target, entry: &RunnableTarget, plan: &'a TestPlan) -> Self {
         let nodes = plan.nodes.unwrap_or(entry.nodes());
         Self::within(target, Cluster::real(target, nodes, entry.nodes(), plan), nodes, plan)

@@ -6,7 +6,7 @@ use ordalia_history::FaultEffect;
 use ordalia_nemesis::{AllowedFaults, FaultKind, FaultSelection, Preset};
 use ordalia_store::plan::{Concurrency, DEFAULT_LOAD, HOT_LOAD, LoadProfile, TestPlan, ValueSize, span};
 
-use super::allowed::Allowed;
+use super::allowed::ToleratedFaults;
 use super::sampler::SettingSampler;
 use super::scenarios::STALLS;
 use crate::catalog::WorkloadDescriptor;
@@ -91,7 +91,7 @@ pub(super) fn sample_load(
     plan: &mut TestPlan,
     load: &LoadProfile,
     workload: &WorkloadDescriptor,
-    allowed: &Allowed<'_>,
+    allowed: &ToleratedFaults<'_>,
     draws: SettingSampler,
 ) {
     let info = allowed.target.info();

@@ -13,7 +13,7 @@ mod workloads;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use allowed::Allowed;
+use allowed::ToleratedFaults;
 use loads::{load_for, sample_load};
 use ordalia_nemesis::Schedule;
 use ordalia_runner::placement::Site;
@@ -89,7 +89,7 @@ impl TestSpace {
         let sized = TestPlan { nodes: resolved.nodes, ..given.clone() };
         let cluster = SampledCluster::new(catalog, &entry, &sized, given.seeds.get(0).unwrap_or_default())?;
         let SampledCluster { plan, target, workloads } = cluster;
-        let allowed = Allowed::new(target.as_ref(), &entry, &plan);
+        let allowed = ToleratedFaults::new(target.as_ref(), &entry, &plan);
         let info = target.info();
 
         let mut space = Self { scenarios: vec![Scenario::given(plan.faults.as_deref())], ..Self::default() };
@@ -129,7 +129,7 @@ pub(crate) fn vary_cluster(catalog: &Catalog, plan: &mut TestPlan) -> Result<(),
     let entry = catalog.startable_with(&plan.target, &plan.options)?;
     let target = entry.make(plan)?;
     let cluster = plan.clone();
-    let allowed = Allowed::new(target.as_ref(), &entry, &cluster);
+    let allowed = ToleratedFaults::new(target.as_ref(), &entry, &cluster);
     let draws = SettingSampler(plan.seeds.get(0).unwrap_or_default());
     let load = load_for(plan, &allowed.cluster.scope, draws);
 
@@ -153,7 +153,7 @@ pub(super) fn sample_plan(
     let draws = SettingSampler(seed);
     let SampledCluster { plan: cluster, target, mut workloads } =
         SampledCluster::new(catalog, entry, given, seed)?;
-    let allowed = Allowed::new(target.as_ref(), entry, &cluster);
+    let allowed = ToleratedFaults::new(target.as_ref(), entry, &cluster);
     let mut plan = cluster.clone();
 
     // Half of the tests leave out the workloads that only some bugs need.
@@ -188,7 +188,7 @@ pub(crate) fn sample_schedule(
     seed: u64,
 ) -> Result<Schedule, Error> {
     let nodes = plan.nodes.expect("the caller has chosen the size of the cluster");
-    let allowed = Allowed::within(target, cluster.clone(), nodes, plan);
+    let allowed = ToleratedFaults::within(target, cluster.clone(), nodes, plan);
     let mut sampled = plan.clone();
     sample_faults(&mut sampled, &allowed, seed);
     Generator { cluster, is_sampled: true }.generate(&sampled, seed)
@@ -199,7 +199,7 @@ fn has_given_faults(plan: &TestPlan) -> bool {
 }
 
 /// Samples the faults and their interval, unless the plan has them. Consecutive seeds take turns with the scenarios.
-fn sample_faults(plan: &mut TestPlan, allowed: &Allowed<'_>, seed: u64) {
+fn sample_faults(plan: &mut TestPlan, allowed: &ToleratedFaults<'_>, seed: u64) {
     let draws = SettingSampler(seed);
     if plan.schedule.is_none() {
         // Long intervals give a new leader time to settle. A quick system has done so when it has recovered.
@@ -230,7 +230,12 @@ pub(crate) fn fault_list<'a>(names: impl IntoIterator<Item = &'a String>) -> Str
 }
 
 /// Lets some tests end by making each node the leader in turn. That cuts links, so it is never added to the user's faults.
-fn sample_rotation(plan: &mut TestPlan, load: &LoadProfile, allowed: &Allowed<'_>, draws: SettingSampler) {
+fn sample_rotation(
+    plan: &mut TestPlan,
+    load: &LoadProfile,
+    allowed: &ToleratedFaults<'_>,
+    draws: SettingSampler,
+) {
     // A slow system would spend most of the test with it.
     let is_quick = plan
         .failover_time

@@ -8,7 +8,7 @@ use std::time::Duration;
 use ordalia_nemesis::{FaultKind, Preset};
 use ordalia_store::plan::FailoverExpectation;
 
-use super::allowed::Allowed;
+use super::allowed::ToleratedFaults;
 use crate::run::fitting::is_replicated;
 
 /// The faults that end a process. The first one that a target tolerates leads its scenario.
@@ -119,7 +119,7 @@ impl Scenario {
 }
 
 /// Returns the scenarios of a cluster, in the order in which a search first runs them.
-pub(super) fn scenarios(allowed: &Allowed<'_>) -> Vec<Scenario> {
+pub(super) fn scenarios(allowed: &ToleratedFaults<'_>) -> Vec<Scenario> {
     let plan = allowed.plan;
     let slowest = plan.failover_time.and_then(FailoverExpectation::time).max(plan.recovery_time);
     let tolerated = allowed.names();
@@ -148,7 +148,7 @@ fn add_companions(scenarios: &mut [Scenario], companions: &[String]) {
 }
 
 /// One scenario for each preset that suits the cluster. `slowest` is its failover or recovery time.
-fn dense(allowed: &Allowed<'_>, slowest: Option<Duration>) -> Vec<Scenario> {
+fn dense(allowed: &ToleratedFaults<'_>, slowest: Option<Duration>) -> Vec<Scenario> {
     let is_slow = slowest > Some(MAX_DENSE_TIME);
     let fails_over = allowed.plan.failover_time != Some(FailoverExpectation::Never)
         && is_replicated(&allowed.cluster.under_test.groups, allowed.cluster.is_external);
@@ -196,7 +196,7 @@ fn dense(allowed: &Allowed<'_>, slowest: Option<Duration>) -> Vec<Scenario> {
 }
 
 /// The scenarios with one or two faults at a time. Together they have all `tolerated` faults.
-fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
+fn sparse(allowed: &ToleratedFaults<'_>, tolerated: &[String]) -> Vec<Scenario> {
     let mut scenarios = storage(allowed, tolerated);
 
     // These tests have no restart, which could repair what a partition has broken.
@@ -245,12 +245,12 @@ fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
     scenarios
 }
 
-fn first_allowed<'n>(allowed: &Allowed<'_>, names: &[&'n str]) -> Option<&'n str> {
+fn first_allowed<'n>(allowed: &ToleratedFaults<'_>, names: &[&'n str]) -> Option<&'n str> {
     names.iter().copied().find(|name| allowed.has(name))
 }
 
 /// The scenarios in which nodes recover from their files.
-fn storage(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
+fn storage(allowed: &ToleratedFaults<'_>, tolerated: &[String]) -> Vec<Scenario> {
     let mut scenarios = Vec::new();
     if let Some(main) = first_allowed(allowed, &RESTARTS) {
         let scenario = Scenario::new("restarts", Focus::Storage, &[main]).required();
@@ -274,7 +274,7 @@ fn storage(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
 }
 
 /// Whether the target claims to tolerate damage to its stored data.
-pub(super) fn declares_corruption(allowed: &Allowed<'_>) -> bool {
+pub(super) fn declares_corruption(allowed: &ToleratedFaults<'_>) -> bool {
     allowed.variants().get(FaultKind::Disk.name()).into_iter().flatten().any(|name| name == CORRUPTION)
 }
 
@@ -288,7 +288,7 @@ fn led_by(name: &str, tolerated: &[String]) -> Scenario {
 
 /// The scenario with the target's one-off events, such as shard moves, and no fault that takes a node away. During such a fault,
 /// a system rejects most administrative operations. `None` if the target has no events.
-fn events(allowed: &Allowed<'_>) -> Option<Scenario> {
+fn events(allowed: &ToleratedFaults<'_>) -> Option<Scenario> {
     let needs = allowed.custom_events();
     // The second test gets the workload with the requests that the first one lacks.
     let scenario = Scenario { needs, first_tests: 2, ..Scenario::new("events", Focus::Protocol, &[]) };
@@ -296,7 +296,7 @@ fn events(allowed: &Allowed<'_>) -> Option<Scenario> {
 }
 
 /// The scenario with faults on client connections. `None` unless the nodes are local, because a proxy changes their address.
-fn client_faults(allowed: &Allowed<'_>) -> Option<Scenario> {
+fn client_faults(allowed: &ToleratedFaults<'_>) -> Option<Scenario> {
     let info = allowed.target.info();
     let is_possible = info.site.is_here() && CLIENT_FAULTS.iter().all(|name| allowed.has_optional(name));
     // The built-in clients never retry, so without a client library only the nodes are tested.
@@ -305,7 +305,7 @@ fn client_faults(allowed: &Allowed<'_>) -> Option<Scenario> {
 }
 
 /// The scenario in which nodes stay away for long. `None` if nothing could notice that.
-fn outages(allowed: &Allowed<'_>) -> Option<Scenario> {
+fn outages(allowed: &ToleratedFaults<'_>) -> Option<Scenario> {
     if allowed.nodes < 2 && !allowed.target.info().has_client_programs {
         return None;
     }

@@ -18,7 +18,7 @@ const SUBMITTER: &str = "submitter";
 const FILE: &str = "state.json";
 
 #[derive(Serialize, Deserialize)]
-struct Stored {
+struct SubmissionRecord {
     submission: Submission,
     /// The version of the system on the submitter's machine.
     system: Fingerprint,
@@ -32,7 +32,7 @@ struct Stored {
 /// The state of a submission, locked against other submitters.
 pub struct State {
     file: ConfinedPath,
-    stored: Stored,
+    stored: SubmissionRecord,
     is_resumed: bool,
     _lock: DirectoryLock,
 }
@@ -50,7 +50,7 @@ impl State {
         // The same directory of results has many paths, but its state is found only in it.
         let results = if crate::storage::is_url(Path::new(results)) { results } else { "" };
         let unfinished = |name: &String| {
-            let stored: Stored =
+            let stored: SubmissionRecord =
                 read_json(&shards_directory.join(name).join(SUBMITTER).join(FILE), "a submission").ok()?;
             let is_own = *name == definition.directory(Some(&stored.submission));
             (is_own && stored.scheduler == scheduler && stored.results == results && !stored.finished)
@@ -67,7 +67,13 @@ impl State {
             let scheduler = scheduler.to_owned();
             let results = results.to_owned();
             let system = definition.system().clone();
-            Stored { submission: definition.submission(), system, scheduler, results, finished: false }
+            SubmissionRecord {
+                submission: definition.submission(),
+                system,
+                scheduler,
+                results,
+                finished: false,
+            }
         });
         let directory = shards_directory.join(definition.directory(Some(&stored.submission))).join(SUBMITTER);
         directory.create_dir_all().map_err(RecordError::at(&directory))?;
@@ -87,6 +93,6 @@ impl State {
 
     /// Records that all shards were merged.
     pub fn finish(self) -> Result<(), RecordError> {
-        write_json(&self.file, &Stored { finished: true, ..self.stored })
+        write_json(&self.file, &SubmissionRecord { finished: true, ..self.stored })
     }
 }
