@@ -60,7 +60,7 @@ pub fn clock(directory: &std::path::Path) -> Diagnosis {
     }
 }
 
-/// The output of a script under a supervisor.
+/// Runs a shell script under the supervisor and returns its standard output.
 fn shell(supervisor: &Supervisor, directory: &std::path::Path, script: &str) -> Diagnosis {
     let mut command = Command::new("/bin/sh");
     supervisor.entrance().admit(command.args(["-c", script]).current_dir(directory));
@@ -109,7 +109,8 @@ pub async fn commands() -> Diagnosis {
     Ok(format!("a command {exit}; the target file must define the commands"))
 }
 
-/// Cuts one direction between two namespaces with each kind of rule, and heals it. The thread stays in their network.
+/// Tests a one-way cut between two namespaces with each kind of rule, then heals it. The calling thread remains in the
+/// test network.
 pub async fn namespaces() -> Diagnosis {
     acquire()?;
     let router = Router::enter(&[ONE, TWO])?;

@@ -40,7 +40,7 @@ pub fn dry_run(
     let _companion = companion.map_err(RunError::system("cannot start the nodes' companion service"))?;
     let has_link_faults = settings.schedule.faults.iter().any(|timed| timed.fault.kind().is_of_links());
 
-    // Each node gets a section: how it is started at its site, and then the other commands that concern it.
+    // Each node gets a section that shows how it is started, followed by its auxiliary commands.
     let node_section = |environment: &NodeEnvironment| {
         let node = environment.node;
         let index = environment.node.index();
@@ -67,7 +67,7 @@ pub fn dry_run(
         }
     };
 
-    // The schedule gets a section with one line for each fault.
+    // The schedule gets a section with one line per fault.
     let fault = |timed: &ordalia_nemesis::TimedFault| {
         let [at, lasting] =
             [timed.at_ms, timed.for_ms].map(|ms| span::text(std::time::Duration::from_millis(ms)));
@@ -76,7 +76,7 @@ pub fn dry_run(
     let faults =
         Section { heading: "faults".to_owned(), lines: settings.schedule.faults.iter().map(fault).collect() };
 
-    // The notes and the hazards of the site get sections only if there are any.
+    // The site's notes and hazards get sections only if there are any.
     let mut sections = Vec::from_iter(places.iter().map(node_section));
     let notes = site.notes();
     if !notes.is_empty() {
@@ -95,7 +95,8 @@ pub fn dry_run(
     Ok(sections)
 }
 
-/// The places of the nodes. Addresses that only a real run knows are from a block for documentation (RFC 5737).
+/// Builds an environment for each node. Addresses that are only known at run time get placeholders from the RFC 5737
+/// documentation range.
 fn stand_ins(target: &dyn Target, site: &Site, nodes: &[NodeId]) -> Vec<NodeEnvironment> {
     let address = |node: NodeId| {
         let unknown = Ipv4Addr::new(192, 0, 2, 100 + node.number() as u8);
@@ -121,7 +122,7 @@ fn stand_ins(target: &dyn Target, site: &Site, nodes: &[NodeId]) -> Vec<NodeEnvi
     nodes.iter().map(place).collect()
 }
 
-/// Replaces the stand-ins.
+/// Replaces the placeholder paths and addresses in a line with readable names.
 fn with_names(line: &str, environments: &[NodeEnvironment], site: &Site) -> String {
     let unknown = environments.iter().filter(|place| place.listen.ip().to_string().starts_with("192.0.2.1"));
     unknown.fold(line.replace("/dev/null/RUN", "RUN"), |line, place| {

@@ -72,13 +72,13 @@ pub enum RunError {
 }
 
 impl RunError {
-    /// Converts an error of the operating system. `what` says what the test lacks because of it.
+    /// Returns a function that wraps an OS error in [`Self::System`]. `what` describes the operation that failed.
     pub(crate) fn system(what: &'static str) -> impl Fn(io::Error) -> Self + Copy {
         move |source| Self::System { what, source }
     }
 }
 
-/// Why a node did not come up. The text continues the sentence of [`RunError::NotReady`].
+/// The reason a node did not start. Its message is appended to the [`RunError::NotReady`] message.
 #[derive(Debug, Error)]
 pub enum NotReadyReason {
     /// The node's process exited.
@@ -94,7 +94,7 @@ pub enum NotReadyReason {
     },
 }
 
-/// The last lines of a log, to be printed below an error.
+/// Formats a log tail for appending to an error message.
 fn log_lines(tail: &[String]) -> String {
     if tail.is_empty() {
         return "; its log is empty".to_owned();

@@ -58,7 +58,7 @@ pub use target::builtin::BuiltInTarget;
 pub use world::PANICKED;
 pub use world::live::LiveCluster;
 
-/// Locks a mutex, and ignores poisoning: the data is consistent after every statement.
+/// Locks a mutex, ignoring poisoning. Callers must keep the data consistent after every statement.
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -6,14 +6,14 @@ use crate::placement::{MachineRequest, MachineResponse};
 use crate::world::World;
 
 impl World<'_> {
-    /// What has happened to each such node, by its name.
+    /// Returns a description of the interference for each affected node, keyed by node name.
     pub(crate) async fn interference(&self) -> BTreeMap<String, String> {
         let mut reasons = BTreeMap::new();
         if !self.is_supervised {
             return reasons;
         }
         for &node in &self.nodes {
-            // A machine that cannot be reached ends the run without a verdict anyway.
+            // Errors are ignored: an unreachable machine aborts the run without a verdict anyway.
             if let Ok(MachineResponse::Interference(why)) =
                 self.placement.order(node, MachineRequest::AskInterference).await
             {

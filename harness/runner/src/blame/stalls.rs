@@ -1,7 +1,7 @@
-//! Measures when the controller itself did not run.
+//! Detects stalls of the controller itself.
 //!
-//! Clients, proxies and probes share one runtime. While it is stopped or overloaded, requests time out and links are silent,
-//! and none of that is the fault of the system under test.
+//! Clients, proxies and probes share one runtime. While it is suspended or overloaded, requests time out and links go
+//! silent, through no fault of the system under test.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -13,12 +13,12 @@ use tokio::time::sleep;
 
 use crate::{Recorder, lock};
 
-/// The time between two looks at the clock.
+/// How long the task sleeps between wake-ups.
 const PERIOD_NS: u64 = 20_000_000;
-/// A shorter delay is ordinary scheduling.
+/// The minimum delay that is recorded as a stall. Shorter delays are normal scheduling jitter.
 const SHORTEST_NS: u64 = 50_000_000;
 
-/// A task that notes when it wakes up late. Dropping this ends it.
+/// Detects stalls with a background task that records its late wake-ups. Dropping the meter aborts the task.
 pub(crate) struct StallMeter {
     log: Arc<Mutex<Log>>,
     recorder: Arc<Recorder>,
@@ -29,9 +29,8 @@ pub(crate) struct StallMeter {
 struct Log {
     /// When the task should run next, in nanoseconds since the start of the load.
     due_ns: u64,
-    /// The number of times that the task has run.
     wakes: u64,
-    /// The sum of its delays, in nanoseconds.
+    /// The total delay across all wake-ups.
     delay_ns: u64,
     stalls: Vec<Interval>,
 }
@@ -52,7 +51,7 @@ impl StallMeter {
         Self { log, recorder: Arc::clone(recorder), _task: task }
     }
 
-    /// Records the stalls, including one that has just ended, and the mean delay.
+    /// Stores the stalls and the mean delay in `info`. Includes a stall that the task has not yet noticed.
     pub(crate) fn finish(self, info: &mut RunInfo) {
         let mut log = lock(&self.log);
         log.wake(self.recorder.now_ns());

@@ -20,7 +20,7 @@ use crate::world::World;
 /// A signal takes a moment to reach all threads and children of a process, so earlier requests prove nothing.
 pub(crate) const GRACE: Duration = Duration::from_millis(100);
 
-/// After this time a stopped node has been probed, if it can be.
+/// How long a node must stay stopped to guarantee that it is probed.
 const ENOUGH_TIME: Duration = GRACE.saturating_mul(3);
 
 /// Responses from a stopped node.
@@ -39,15 +39,15 @@ struct Stop {
     answers: ResponseCounts,
 }
 
-/// The nodes of an external system whose processes are stopped now. Clones share their state.
+/// Tracks which nodes of an external system are currently killed or paused. Clones share their state.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Stopped {
     stops: Arc<Mutex<BTreeMap<NodeId, Stop>>>,
-    /// The nodes that have outlived a kill.
+    /// Nodes that kept responding after they were killed.
     survivors: Arc<Mutex<BTreeSet<NodeId>>>,
-    /// The nodes that a client program can use in place of the one that it was given.
+    /// The nodes that a client program might contact instead of its assigned node.
     alternatives: Vec<NodeId>,
-    /// Built-in nodes report their process, so they cannot hide behind a wrapper.
+    /// Only external nodes are tracked. Built-in nodes report their PID, so a wrapper cannot hide them.
     is_external: bool,
 }
 
@@ -59,7 +59,7 @@ impl Stopped {
         Self { alternatives, is_external: kind != ClientKind::BuiltIn, ..Self::default() }
     }
 
-    /// Call this when the signal has had its effect.
+    /// Marks a node as stopped. Call this once the signal has taken effect.
     pub(crate) fn begin(&self, node: NodeId) {
         if self.is_external {
             let stop = Stop { since: Instant::now(), was_probed: false, answers: ResponseCounts::default() };
@@ -87,12 +87,12 @@ impl Stopped {
         lock(&self.survivors).insert(node);
     }
 
-    /// The names of the nodes that have outlived a kill.
+    /// Returns the names of the nodes that survived a kill.
     pub(crate) fn survivors(&self) -> Vec<String> {
         lock(&self.survivors).iter().map(NodeId::to_string).collect()
     }
 
-    /// How much longer a node must stay stopped until it has certainly been probed. `None` if there is nothing to wait for.
+    /// Returns how much longer a node must stay stopped to guarantee a probe, or `None` if no wait is needed.
     fn time_until_probed(&self, node: NodeId, now: Instant) -> Option<Duration> {
         ENOUGH_TIME.checked_sub(now.saturating_duration_since(lock(&self.stops).get(&node)?.since))
     }
@@ -101,7 +101,7 @@ impl Stopped {
         lock(&self.stops).remove(&node).map(|stop| stop.answers).unwrap_or_default()
     }
 
-    /// The nodes that have not been probed since their stop, each with the time of that stop.
+    /// Returns the stopped nodes that are due for a probe, with their stop times, and marks them as probed.
     fn take_unprobed(&self) -> Vec<(NodeId, Instant)> {
         let due = |(node, stop): (&NodeId, &mut Stop)| {
             let is_due = stop.since.elapsed() >= GRACE && !std::mem::replace(&mut stop.was_probed, true);
@@ -112,7 +112,7 @@ impl Stopped {
 }
 
 impl World<'_> {
-    /// Probes each stopped node once, because clients may not use it.
+    /// Probes each stopped node once, because the clients might never contact it.
     pub(crate) async fn probe_stopped(&self) -> Infallible {
         let probe = async |(node, since): (NodeId, Instant)| {
             if self.answers_probes(node).await
@@ -131,7 +131,7 @@ impl World<'_> {
     /// Call this before starting or resuming a node. Returns the number of requests that it responded to
     /// while stopped.
     pub(crate) async fn end_stop(&self, node: NodeId) -> u64 {
-        // A short fault ends before any request can prove anything. If the node still listens, it gets the time for that.
+        // A short fault can end before any request tests it. If the port is still open, allow time for a probe.
         if let Some(rest) = self.stopped.time_until_probed(node, Instant::now())
             && self.has_foreign_listener(node).await
         {
@@ -142,7 +142,7 @@ impl World<'_> {
         own + if is_its_own { unattributed } else { 0 }
     }
 
-    /// Whether a process that the fault has not stopped listens at the address of a stopped node.
+    /// Returns whether a process that escaped the fault is listening on a stopped node's address.
     async fn has_foreign_listener(&self, node: NodeId) -> bool {
         match self.placement.pid(node).is_some() {
             true => self.placement.has_running_listener(node, self.addresses[&node]).await,
@@ -195,7 +195,7 @@ mod tests {
         let since = lock(&external.stops)[&ONE].since;
         let short = Duration::from_millis(10);
         let rest = external.time_until_probed(ONE, since + short).unwrap();
-        // A probe is due after one period of grace, and the runner looks for due probes once in each period.
+        // A probe becomes due after one grace period, and the runner checks for due probes once per period.
         assert!(short + rest > 2 * GRACE && rest < ENOUGH_TIME, "{rest:?}");
         assert_eq!(external.time_until_probed(ONE, since + ENOUGH_TIME + short), None);
         assert_eq!(external.time_until_probed(TWO, since), None);

@@ -33,15 +33,15 @@ const EARLY_PATIENCE: Duration = Duration::from_secs(3_600);
 pub(crate) struct Timeouts {
     timeout: Duration,
     requests: BTreeMap<(NodeId, &'static str), Body>,
-    /// For each node and kind of operation, the first request that got a response.
+    /// The first request that received a response, per node and operation type.
     controls: BTreeMap<(NodeId, &'static str), Body>,
-    /// For each node, the retry of a read that timed out after the node's last response to a client.
+    /// At most one retry per node, for a read that timed out after the node's last response.
     early: BTreeMap<NodeId, EarlyRetry>,
     /// Whether any request in the run received a response.
     pub(crate) has_answers: bool,
 }
 
-/// A retry that runs beside the load. Dropping it gives up.
+/// A retry that runs concurrently with the load. Dropping it cancels the request.
 #[derive(Debug)]
 enum EarlyRetry {
     Waiting(JoinHandle<Retry>),

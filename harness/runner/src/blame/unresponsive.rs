@@ -19,13 +19,13 @@ impl World<'_> {
         matches!(timeout(CONNECT_TIMEOUT, TcpStream::connect(self.addresses[&node])).await, Ok(Ok(_)))
     }
 
-    /// Whether a socket listens at the address of a node. If the node has not accepted its earlier connections, their queue
-    /// is full, and a new one is neither opened nor refused.
+    /// Returns whether anything is listening on the node's address. A timeout implies a listener: when a hung node's
+    /// accept queue is full, new connections are neither accepted nor refused.
     async fn listens(&self, node: NodeId) -> bool {
         !matches!(timeout(CONNECT_TIMEOUT, TcpStream::connect(self.addresses[&node])).await, Ok(Err(_)))
     }
 
-    /// Replaces a startup error with its cause if nodes do not respond to probes.
+    /// Replaces a startup error with [`RunError::Unresponsive`] if any node is listening but its probes hang.
     pub(crate) async fn explain(&self, error: RunError) -> RunError {
         let Some(probes) = self.target.probes() else { return error };
         let hangs = async |node: &NodeId| {
@@ -38,7 +38,7 @@ impl World<'_> {
         }
     }
 
-    /// Returns the nodes that responded to none of their retries.
+    /// Returns the logs of the nodes that are listening but responded to none of their retries.
     pub(crate) async fn unresponsive_to(&self, retries: &[Retry]) -> Vec<NodeLog> {
         let hangs = |node: &NodeId| {
             let mut own = retries.iter().filter(|retry| retry.node == node.to_string()).peekable();

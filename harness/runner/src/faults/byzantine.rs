@@ -11,7 +11,7 @@ use crate::placement::{self, LaunchHook};
 use crate::world::World;
 use ordalia_nemesis::Outcome;
 
-/// Tells each node the file in which it finds its orders.
+/// Returns a launch hook that tells each node where to find its directive file.
 pub(super) fn amendment(world: &World<'_>) -> LaunchHook {
     let directories = world.directories.clone();
     Box::new(move |node, launch| {

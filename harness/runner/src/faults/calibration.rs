@@ -16,16 +16,16 @@ use crate::world::POLL_INTERVAL;
 
 /// The progress of a calibration.
 pub(crate) struct Calibration {
-    /// The longest wait for a recovery.
+    /// The timeout for each recovery.
     limit: Duration,
-    /// The number of faults that have left a record.
+    /// The number of faults recorded so far.
     begun: Cell<u64>,
     has_missed_failover: Cell<bool>,
     has_missed_recovery: Cell<bool>,
 }
 
 impl Calibration {
-    /// A calibration that waits up to `limit` for each recovery.
+    /// Creates a calibration that waits up to `limit` for each recovery.
     pub(crate) fn new(limit: Duration) -> Self {
         Self {
             limit,
@@ -47,7 +47,7 @@ impl Calibration {
         self.has_missed_failover.get() || self.has_missed_recovery.get()
     }
 
-    /// The schedule without the faults that never began.
+    /// Returns the planned schedule without the faults that never started.
     pub(crate) fn injected(&self, planned: &Schedule) -> Schedule {
         let mut schedule = planned.clone();
         schedule.faults.retain(|timed| timed.id < self.begun.get());
@@ -56,7 +56,8 @@ impl Calibration {
 }
 
 impl FaultInjector<'_> {
-    /// Whether a calibration has waited too long for the recovery that began at `since_ns`. No later fault is injected then.
+    /// Returns whether a calibration has timed out waiting for the recovery that began at `since_ns`. After a timeout,
+    /// no more faults are injected.
     pub(super) fn gives_up_recovery(&self, since_ns: u64) -> bool {
         let Some(calibration) = &self.calibration else { return false };
         if nanos(self.start.elapsed()).saturating_sub(since_ns) >= nanos(calibration.limit) {
@@ -65,17 +66,17 @@ impl FaultInjector<'_> {
         calibration.has_missed_recovery.get()
     }
 
-    /// Waits until the cluster of a calibration has recovered from its last fault. Returns at once in any other test.
+    /// Waits for the cluster to recover from a calibration's last fault. Does nothing outside calibration.
     pub(crate) async fn wait_for_last_recovery(&self, stop: &watch::Receiver<bool>) {
         if let Some(calibration) = &self.calibration
             && !calibration.has_missed_recovery.get()
         {
-            // The length of the load shows whether the wait has timed out.
+            // The result is not needed, because a timeout is evident from the duration of the load phase.
             self.wait_for_recovery(calibration.limit, stop).await;
         }
     }
 
-    /// Waits until a node has exited by itself.
+    /// Waits until a node exits unexpectedly.
     pub(crate) async fn wait_for_crash(&self) {
         while !self.world.nodes.iter().any(|node| self.world.has_crashed(*node)) {
             sleep(5 * POLL_INTERVAL).await;

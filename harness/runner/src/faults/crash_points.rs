@@ -19,17 +19,17 @@ use super::supervised;
 use crate::placement::{MachineRequest, MachineResponse};
 use crate::world::World;
 
-/// The time between two checks of whether a node has stopped.
+/// How often to check whether a node has stopped at its crash point.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
-/// The longest wait for any step of a ready node that has reached no rare point.
+/// How long to wait for a ready node to reach any crash point, if it never reached a rare one.
 const LAST_CHANCE: Duration = Duration::from_secs(1);
 
-/// A crash that has begun.
+/// The state of an active crash fault.
 #[derive(Default)]
 struct Armed {
-    /// The nodes that have not reached their point yet.
+    /// The nodes that have not yet reached a crash point.
     waiting: Vec<NodeId>,
-    /// Whether any point will do at the end of the fault.
+    /// Whether to fall back to any crash point when the fault ends.
     takes_any_point: bool,
     loses: Option<UnsyncedDataLoss>,
     outcomes: Vec<Outcome>,
@@ -38,7 +38,7 @@ struct Armed {
 /// Injects crashes at crash points.
 pub(super) struct CrashPoints<'a> {
     world: &'a World<'a>,
-    /// The current faults by their numbers. It is never borrowed across an `await`.
+    /// The active faults, keyed by fault number. Never borrowed across an `await`.
     armed: RefCell<BTreeMap<u64, Armed>>,
 }
 
@@ -74,7 +74,7 @@ impl<'a> CrashPoints<'a> {
         self.armed.borrow().get(&fault).map(|armed| armed.waiting.clone()).unwrap_or_default()
     }
 
-    /// A node of this fault that has stopped at its point, if there is one.
+    /// Returns a node that this fault has stopped at a crash point, if any.
     async fn stopped(&self, fault: u64) -> Option<CrashPointHit> {
         for node in self.waiting(fault) {
             if let Ok(MachineResponse::Effect(effect)) =
@@ -87,7 +87,7 @@ impl<'a> CrashPoints<'a> {
         None
     }
 
-    /// Waits until a node of this fault stops. Returns `None` at once if the fault waits for no node. This is cancel safe.
+    /// Waits until this fault stops a node, or returns `None` if no nodes are pending. Cancel safe.
     pub(super) async fn next_stopped(&self, fault: u64) -> Option<CrashPointHit> {
         while !self.waiting(fault).is_empty() {
             if let Some(reached) = self.stopped(fault).await {
@@ -98,8 +98,8 @@ impl<'a> CrashPoints<'a> {
         None
     }
 
-    /// Like [`Self::next_stopped`], but gives up shortly after the nodes are ready. A node that is still starting
-    /// may take no step for a long time.
+    /// Like [`Self::next_stopped`], but times out shortly after the nodes are ready. The timer waits for readiness
+    /// because a starting node may not reach a crash point for a long time.
     async fn last_chance(&self, fault: u64) -> Option<CrashPointHit> {
         let expired = async {
             // A failed start is reported by the fault that started the node.
@@ -113,8 +113,8 @@ impl<'a> CrashPoints<'a> {
         }
     }
 
-    /// Kills a stopped node and starts it again. It does not wait until the node is ready, because that may take a peer that has
-    /// stopped in the meantime.
+    /// Kills a stopped node and restarts it. Does not wait for readiness, which may depend on a peer that has since
+    /// stopped at a crash point too.
     pub(super) async fn crash(&self, fault: u64, reached: &CrashPointHit) {
         let node = reached.node;
         let processes = Processes::new(self.world);
@@ -148,7 +148,7 @@ impl<'a> CrashPoints<'a> {
         }
         let mut outcomes = Vec::new();
         if self.armed.borrow().get(&fault).is_some_and(|armed| armed.takes_any_point) {
-            // Successive faults take turns with the steps of a typical append: write, sync and send.
+            // Successive faults cycle through the steps of a typical append: write, sync and send.
             let anywhere =
                 SyscallFault::Stop(CrashCountdown { points: CrashPointFilter::All, skip: fault % 3 });
             outcomes.push(supervised::begin(self.world, fault, &self.waiting(fault), anywhere).await);

@@ -32,24 +32,24 @@ const EFFECT_LIMIT: Duration = Duration::from_secs(3);
 /// change afterwards. This exceeds one second because a response may contain a time in seconds.
 const STEADY: Duration = Duration::from_millis(1100);
 
-/// The time between two looks at a proof.
+/// How often to poll the proof probe.
 const PERIOD: Duration = Duration::from_millis(200);
 
-/// The time between two events of a burst.
+/// The delay between events in a burst.
 const REPEAT_DELAY: Duration = Duration::from_millis(40);
 
-/// No event of a burst starts after this time, so that a slow command does not hold up the schedule.
+/// A burst is cut short after this long, so that a slow command does not delay the schedule.
 const BURST_LIMIT: Duration = Duration::from_millis(500);
 
 /// The maximum length of a response quoted as evidence, in characters.
 const SHOWN: usize = 200;
 
-/// The custom faults of a test.
+/// The state of a test's custom faults.
 #[derive(Debug, Default)]
 pub(super) struct Started {
-    /// For each name and node, the number of the fault that has started it.
+    /// The number of the active fault, keyed by fault name and node.
     active: Mutex<BTreeMap<(String, NodeId), u64>>,
-    /// The names whose proof has been seen to be stable without the fault.
+    /// The faults whose proof is known to be stable while the fault is inactive.
     stable_proofs: Mutex<BTreeSet<String>>,
 }
 
@@ -71,7 +71,7 @@ impl Started {
         let Some(faults) = world.target.custom_faults() else {
             return Outcome::failed("this target defines no faults");
         };
-        // A slow burst is not overtaken by the next one, which could also change its proof.
+        // Skip this burst if a slow earlier one is still running, because overlapping could change its proof.
         if repeats > 0 && lock(&self.active).keys().any(|(active, _)| active == name) {
             return Outcome::gather(
                 nodes.iter().map(|node| superseded(*node, "an earlier burst is in progress")).collect(),
@@ -85,13 +85,14 @@ impl Started {
                 Entry::Vacant(free) => free.insert(fault),
                 Entry::Occupied(_) => return superseded(node, "already has this fault"),
             };
-            // Another fault may be in its way. If none of this name has an effect, the run is unknown.
+            // A miss is not a failure, because another fault may have interfered. If no fault with this name takes
+            // effect, the verdict is unknown.
             let missed = |why| Outcome { error: Some(format!("{node}: {why}")), ..Outcome::default() };
             let instance = Instance { world, faults, name, node };
             if faults.shape(name) == CustomFaultEffect::Exit {
                 world.note_death(node).await;
                 world.holds.excuse(fault, &[node]);
-                // The command may fail because of its own effect.
+                // The command may report an error because it terminated the node.
                 return instance.run_start().await.map_or_else(missed, |()| Outcome::default());
             }
             match instance.before(&self.stable_proofs).await {
@@ -132,7 +133,7 @@ impl Started {
             };
             lock(&self.active).remove(&key);
             stopped.unwrap_or_else(|why| {
-                // The system would be blamed for what the fault still does to it.
+                // Abort the run. Otherwise the system would be blamed for the fault's lingering effects.
                 Outcome::failed(
                     world.client_error.get_or_init(|| format!("cannot stop {name} on {node}: {why}")),
                 )
@@ -155,7 +156,8 @@ impl Instance<'_> {
         stopped
     }
 
-    /// The supervisor does not see the syncs of a command, so a power loss would take back the files that it has created.
+    /// Marks the node's data as durable. The supervisor cannot see a command's syncs, so a power loss would otherwise
+    /// discard the files that the command created.
     async fn declare_durable(&self) -> Result<(), TargetError> {
         if self.world.is_supervised {
             let declared = self.world.placement.order(self.node, MachineRequest::DeclareDurable).await;
@@ -173,9 +175,9 @@ impl Instance<'_> {
             .map_err(|why| TargetError::caused(format!("proof: {why}"), why))
     }
 
-    /// The proof before the start. Fails if no later one could show anything.
+    /// Runs the proof before the fault starts, as a baseline. Fails if the proof cannot detect the fault's effect.
     async fn before(&self, stable_proofs: &Mutex<BTreeSet<String>>) -> Result<FaultProbeResult, TargetError> {
-        // A node that is still starting passes no proof, whatever it will say later.
+        // A starting node fails every proof, so its result would be a misleading baseline.
         self.world
             .is_ready(self.node)
             .await
@@ -223,7 +225,7 @@ impl Instance<'_> {
         }
     }
 
-    /// Runs the start command again and again. The first occurrence is the evidence, so these need no proof.
+    /// Reruns the start command up to `repeats` times. Only the first occurrence needs a proof.
     async fn repeat(&self, repeats: u64) {
         let begun = Instant::now();
         for _ in 0..repeats {
@@ -252,7 +254,7 @@ impl Instance<'_> {
         }
         let stopped = self.run_stop().await.map_err(|why| TargetError::caused(format!("stop: {why}"), why));
         if pid.is_none() {
-            // Nothing starts it before the heal, and its exit is judged by itself.
+            // The node stays down until the heal phase, and its exit is judged separately.
             return Ok(());
         }
         let ready = world.is_ready(node).await;
@@ -267,12 +269,13 @@ impl Instance<'_> {
         }
     }
 
-    /// Starts a new process, also if the old one has not reached its failpoint. Otherwise it could end later without an excuse.
+    /// Restarts the node even if it never reached its failpoint. Otherwise it could exit after the fault has ended,
+    /// which would be reported as a crash.
     async fn restart(&self, fault: u64) -> Outcome {
         let processes = Processes::new(self.world);
         let node = self.node;
         let exit = self.world.placement.try_exit(node).filter(|exit| !exit.asked);
-        // The command may fail because the node has ended.
+        // The command may fail because the node has exited.
         let _ = self.run_stop().await;
         let restarted = processes.restart_now(fault, &[node]).await;
         Outcome::gather(vec![shown(node, exit.is_some(), &json!({ "exit": exit })), restarted])

@@ -113,7 +113,7 @@ async fn use_working_copy(world: &World<'_>, node: NodeId) -> io::Result<()> {
     world.placement.order(node, MachineRequest::UseWorkingCopy(data)).await.map(drop)
 }
 
-/// The data directories that were not created for this run, each with the first node that uses it.
+/// Returns the data directories outside the run directory, each with the first node that uses it.
 fn custom_directories<'w>(world: &'w World<'_>) -> Vec<(NodeId, &'w Path)> {
     let mut directories = Vec::new();
     for (&node, launch) in &world.launches {

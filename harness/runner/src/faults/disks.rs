@@ -6,8 +6,8 @@
 //! node's later writes.
 //!
 //! # A node that may not have recovered from a transient error is restarted
-//! It may rightly have stopped writing, even if it still serves requests by forwarding them. A needless restart is harmless,
-//! whereas a node that is left in that state would be blamed for it later.
+//! The node may legitimately have stopped writing, even if it still serves requests by forwarding them. An unnecessary
+//! restart is harmless, whereas a node left in that state would later be blamed for it.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -23,13 +23,13 @@ use super::supervised::{self, order, order_all, shown};
 use crate::placement::{MachineRequest, MachineResponse};
 use crate::world::World;
 
-/// How long writes are short.
+/// How long a short-write fault lasts.
 const SHORT_WRITES: Duration = Duration::from_millis(250);
 
-/// A node that has synced new data this often since an error is doing more than cleaning up.
+/// The number of syncs of new data after an error that shows a node is working again, not just cleaning up.
 const SYNCS_AFTER_RECOVERY: u64 = 5;
 
-/// Says whether a node has served its clients within a period that ends now.
+/// Returns whether a node has served clients within the given period before now.
 type HasServed<'a> = &'a dyn Fn(NodeId, Duration) -> bool;
 
 pub(super) async fn begin(
@@ -100,8 +100,8 @@ pub(super) async fn end(
     }
 }
 
-/// After an error of its disk a node may rightly end, or serve nothing until it is restarted. It is killed before the disk works
-/// again, so that no later sync saves what a failed one has lost.
+/// Ends a persistent disk error and restarts the affected nodes, which may legitimately have exited or stopped serving.
+/// They are killed before the disk recovers, so that a later sync cannot save the data that a failed sync lost.
 async fn end_errors(processes: &Processes<'_>, fault: u64, nodes: &[NodeId]) -> Outcome {
     let world = processes.world;
     let killed = supervised::hit(world, fault, nodes).await;
@@ -148,12 +148,12 @@ async fn end_transient(
     Outcome::gather(vec![outcome, processes.restart_now(fault, &[node]).await])
 }
 
-/// A directory for a copy of the data of a node.
+/// Returns the directory for a copy of a node's data.
 fn copy(world: &World<'_>, node: NodeId, fault: u64, purpose: &str) -> PathBuf {
     world.directories[&node].join(format!("data-{purpose}-{fault}"))
 }
 
-/// Copies the data while the nodes are down, so that the copy is one from which they can start.
+/// Restarts the nodes and copies their data while they are down, so that the copy is crash-consistent.
 async fn keep_copies(processes: &Processes<'_>, fault: u64, nodes: &[NodeId]) -> Outcome {
     let world = processes.world;
     let killed = processes.kill(fault, nodes).await;
@@ -163,7 +163,7 @@ async fn keep_copies(processes: &Processes<'_>, fault: u64, nodes: &[NodeId]) ->
     Outcome::gather(failures.chain([without_proof(killed), processes.restart(fault, nodes).await]).collect())
 }
 
-/// Kills the nodes, and damages their data.
+/// Kills the nodes and corrupts their data.
 async fn damage(processes: &Processes<'_>, fault: u64, nodes: &[NodeId], what: DiskFault) -> Outcome {
     let killed = processes.kill(fault, nodes).await;
     let damages = join_all(nodes.iter().map(|node| damage_one(processes.world, fault, *node, what))).await;
@@ -207,7 +207,7 @@ async fn damage_one(
     Ok(shown(node, true, &json!({ "damaged": damaged })))
 }
 
-/// Starts nodes on their damaged data. One that refuses it is right, and gets its data repaired.
+/// Starts nodes with corrupt data. A node may legitimately reject the data, which is then repaired.
 async fn start_damaged(processes: &Processes<'_>, fault: u64, nodes: &[NodeId]) -> Outcome {
     let world = processes.world;
     let start = async |node: NodeId| {
@@ -229,7 +229,7 @@ async fn start_damaged(processes: &Processes<'_>, fault: u64, nodes: &[NodeId]) 
     Outcome::gather(join_all(nodes.iter().map(|node| start(*node))).await)
 }
 
-/// Whether a node that has just been started hangs, or ends soon.
+/// Returns whether a node that was just started hangs or exits shortly afterwards.
 async fn refuses(world: &World<'_>, node: NodeId, started: &Outcome) -> bool {
     started.error.is_some() && world.placement.pid(node).is_some() || world.dies_soon(node).await
 }

@@ -1,7 +1,7 @@
 //! Crashes an unmodified program while it initializes its data directory, and checks that it can start again.
 //!
-//! This happens before the cluster starts, to one node alone, and its data is removed afterwards. Few systems claim that a cluster
-//! still forms after an interrupted bootstrap, so the rest of the test must not depend on that.
+//! The check runs on a single node before the cluster starts, and the node's data is removed afterwards. Few systems
+//! claim that a cluster can form after an interrupted bootstrap, so the rest of the test must not rely on it.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -23,28 +23,28 @@ use crate::placement::{
 };
 use crate::world::{POLL_INTERVAL, World};
 
-/// The number of points that one test tries, among the first [`MAX_POINTS`].
+/// The number of crash points tried per test, chosen from the first [`MAX_POINTS`].
 const ATTEMPTS: u64 = 5;
 const MAX_POINTS: u64 = 16;
-/// The longest wait for a process to open its port, unless it has been killed before.
+/// How long to wait for a node to open its port when it starts with no data.
 const START_LIMIT: Duration = Duration::from_secs(8);
-/// How long a process is watched after it has opened its port. Many servers read their data only then.
+/// How long to watch a process after it opens its port. Many servers listen before they read their data.
 const GRACE: Duration = Duration::from_millis(200);
-/// The same, as long as it is not known when the node first uses its data.
+/// The grace period to use until we know when the node first accesses its data.
 const LONG_GRACE: Duration = Duration::from_secs(1);
-/// The most time that one poll can use up. If the controller is suspended or overloaded, the node probably is too.
+/// The maximum time charged to a single poll. If the controller is suspended or overloaded, the node probably is too.
 const MAX_POLL_TIME: Duration = Duration::from_millis(500);
-/// How often a node that counts on a watchdog may exit before it runs.
+/// The number of extra restarts allowed for a node that relies on a watchdog.
 const WATCHDOG_RETRIES: usize = 3;
-/// The number of the only fault of each supervisor here.
+/// The fault number. Each supervisor in this module injects only one fault.
 const FAULT: u64 = 0;
 
-/// What the crashes during the first start have shown.
+/// The result of crashing a node during its first start.
 #[derive(Debug, Default)]
 pub(crate) struct Crashed {
     /// The number of points at which the node was killed.
     pub points: u64,
-    /// Describes the crash after which it could not start again, if there was one.
+    /// Describes the crash that prevented the node from restarting, if any.
     pub violation: Option<String>,
 }
 
@@ -67,11 +67,11 @@ pub(crate) enum NotTested {
     Io(#[from] io::Error),
 }
 
-/// Crashes the first node at a few points of its first start, if the schedule leaves the choice of crash points to Ordalia.
-/// After each crash, the node has the `liveness` limit or its start timeout, whichever is longer, to open its port.
+/// Crashes the first node at a few points during its first start, if the schedule lets Ordalia choose the crash points.
+/// After each crash, the node must open its port within `liveness` or its startup timeout, whichever is longer.
 ///
 /// # Errors
-/// Fails if that is not possible with this node.
+/// Fails if this node's first start cannot be tested.
 pub(crate) async fn crash(
     world: &World<'_>,
     schedule: &Schedule,
@@ -89,18 +89,18 @@ pub(crate) async fn crash(
     }
 }
 
-/// The first start of one node.
+/// Tests one node's first start.
 struct FirstStart {
     node: NodeId,
     address: SocketAddr,
     launch: LaunchSpec,
     seed: u64,
     retries: usize,
-    /// The longest wait for the node to open its port after a crash.
+    /// How long to wait for the node to open its port after a crash.
     restart_limit: Duration,
 }
 
-/// How the wait for a starting process has ended.
+/// The result of watching a process start.
 #[derive(PartialEq)]
 enum Seen {
     Stopped(String),
@@ -141,7 +141,7 @@ impl FirstStart {
             Err(error) => Err(error),
         };
         remove(&self.launch.data_directory)?;
-        // A node that has registered itself elsewhere can only continue with the data of that registration.
+        // A node that has registered with an outside service needs the data from that registration to start again.
         if matches!(crashed, Err(NotTested::Remembers)) {
             fs::rename(&saved, &self.launch.data_directory)?;
         }
@@ -149,7 +149,7 @@ impl FirstStart {
         crashed
     }
 
-    /// Lets the node start without an interruption, and moves its data to `saved`.
+    /// Lets the node start uninterrupted, then moves its data to `saved`.
     async fn save_complete_start(&self, saved: &Path) -> Result<(), NotTested> {
         let placement = self.start_empty(u64::MAX).await?;
         if self.watch(&placement, START_LIMIT, LONG_GRACE).await? != Seen::Listening {
@@ -159,14 +159,14 @@ impl FirstStart {
         Ok(fs::rename(&self.launch.data_directory, saved)?)
     }
 
-    /// Tries a few points, until the node fails to start again.
+    /// Crashes the node at up to [`ATTEMPTS`] points, stopping early if it fails to restart.
     async fn try_points(&self) -> Result<Crashed, NotTested> {
         let mut crashed = Crashed::default();
         let mut grace = LONG_GRACE;
-        // The point before the first step is left out, because nothing has been written then.
+        // Skip point 0, because nothing has been written before the first step.
         let mut untried = Vec::from_iter(1..=MAX_POINTS);
         while !untried.is_empty() && crashed.points < ATTEMPTS {
-            // The first attempt shows whether the node has any point.
+            // Try the earliest point first, to find out whether the node reaches any.
             let position = if crashed.points == 0 { 0 } else { self.seed % untried.len() as u64 };
             let skip = untried.remove(position as usize);
             let begun = Instant::now();
@@ -196,7 +196,7 @@ impl FirstStart {
         Ok(crashed)
     }
 
-    /// Checks that the node does start again if it is killed only after its first start.
+    /// Runs a control experiment: the node must be able to restart if it is killed after its first start completes.
     async fn run_control(&self) -> Result<(), NotTested> {
         let placement = self.start_empty(u64::MAX).await?;
         if self.watch(&placement, START_LIMIT, LONG_GRACE).await? != Seen::Listening {
@@ -208,7 +208,7 @@ impl FirstStart {
         Ok(())
     }
 
-    /// Kills the node, and watches its next start.
+    /// Kills the node and watches it restart.
     async fn restart(&self, placement: LocalPlacement, grace: Duration) -> Result<Seen, NotTested> {
         placement.kill(self.node).await?;
         placement.order(self.node, MachineRequest::End(FAULT)).await?;
@@ -223,13 +223,15 @@ impl FirstStart {
         Ok(seen)
     }
 
-    /// Starts the node without data. It stops after `skip` points, and is killed when the placement is dropped.
+    /// Starts the node with no data. It stops after passing `skip` crash points, and is killed when the returned
+    /// placement is dropped.
     async fn start_empty(&self, skip: u64) -> Result<LocalPlacement, NotTested> {
         remove(&self.launch.data_directory)?;
         fs::create_dir_all(&self.launch.data_directory)?;
         let placement = LocalPlacement::new()?;
         placement.entrance(self.node, &self.launch).map_err(io::Error::other)?;
-        // Every new file operation is rare to a new supervisor. Sends are not, and a launcher may make many of them.
+        // A new supervisor treats each new file operation as rare. This filter excludes sends, which a launcher may
+        // make in large numbers.
         let stop = SyscallFault::Stop(CrashCountdown { points: CrashPointFilter::Rare, skip });
         placement.order(self.node, MachineRequest::Disturb(FAULT, stop)).await?;
         placement.start(self.node, &self.launch).await?;
@@ -270,13 +272,13 @@ fn remove(directory: &Path) -> io::Result<()> {
     }
 }
 
-/// Whether a shell script starts the node. Such a script usually installs the system, and is not part of it.
+/// Returns whether a shell script starts the node. Such scripts usually install the system and are not under test.
 fn uses_shell(launch: &LaunchSpec) -> bool {
     let program = launch.program.to_string_lossy();
     let path = if program.contains('/') {
         Some(launch.working_directory.clone().unwrap_or_default().join(&launch.program))
     } else {
-        // The shim of a version manager only chooses an interpreter.
+        // Ignore a version manager's shim, which only selects an interpreter.
         installed_program(&program)
             .filter(|path| !path.parent().is_some_and(|parent| parent.ends_with("shims")))
     };
@@ -286,7 +288,7 @@ fn uses_shell(launch: &LaunchSpec) -> bool {
     words.any(|word| word.ends_with(".sh") || SHELLS.iter().any(|shell| Path::new(word).ends_with(shell)))
 }
 
-/// The `#!` line of a script, without those two characters.
+/// Returns the rest of a script's `#!` line, if it has one.
 fn interpreter(path: &Path) -> Option<String> {
     let mut head = Vec::new();
     File::open(path).ok()?.take(256).read_to_end(&mut head).ok()?;

@@ -16,7 +16,7 @@ use crate::world::World;
 
 const FILE: &str = "faults.json";
 
-/// Tells each node the file in which it finds its faults.
+/// Returns a launch hook that tells each node where to find its fault file.
 pub(super) fn amendment(world: &World<'_>) -> LaunchHook {
     let files = BTreeMap::from_iter(world.nodes.iter().map(|node| (*node, file(world, *node))));
     Box::new(move |node, launch| {
@@ -28,7 +28,7 @@ fn file(world: &World<'_>, node: NodeId) -> PathBuf {
     world.directories[&node].join(FILE)
 }
 
-/// The current faults of each node, by their numbers.
+/// Each node's active faults, keyed by fault number.
 #[derive(Debug, Default)]
 pub(super) struct HostFaults(Mutex<BTreeMap<NodeId, BTreeMap<u64, HostFault>>>);
 
@@ -43,7 +43,7 @@ impl HostFaults {
         self.change(world, nodes, |faults| _ = faults.insert(fault, what)).await.err().unwrap_or_default()
     }
 
-    /// Ends a fault, and returns the nodes on which it has had its effect.
+    /// Ends a fault and returns the nodes on which it took effect.
     pub(super) async fn end(
         &self,
         world: &World<'_>,

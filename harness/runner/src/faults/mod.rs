@@ -1,7 +1,7 @@
-//! The injectors for real processes, and the driver that connects them and the clock to the [`Nemesis`].
+//! Fault injectors for real processes, and the [`FaultInjector`] that drives the [`Nemesis`] with them in real time.
 //!
-//! All faults run concurrently in one task. They may overlap: a node that two faults have killed is restarted when the
-//! second one ends, and the changes of a link add up.
+//! All faults run concurrently in one task, and may overlap. A node killed by two faults restarts when both have ended,
+//! and changes to the same link are cumulative.
 
 mod byzantine;
 mod calibration;
@@ -56,17 +56,18 @@ use crate::world::events::TriggerEvent;
 use crate::world::{POLL_INTERVAL, World};
 use crate::{RunError, TestSettings, lock};
 
-/// The timeout of a status request for a role or a trigger.
+/// The timeout for status requests that determine the nodes' roles.
 const ROLE_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// The role timeout for remote nodes, where a request may need several round trips. It also applies to local
 /// nodes if no leader responded in time: on a busy machine, the leader is the slowest node.
 const PATIENT_ROLE_TIMEOUT: Duration = Duration::from_millis(400);
 
-/// How long before its time a fault gets its first step, so that its own timer decides when it begins.
+/// How early a fault takes its first step, so that its start time is set by the fault's timer.
 const LEAD_TIME: Duration = Duration::from_millis(10);
 
-/// Lets the injectors amend the launch of every node. Fails if the faults could harm files that are not data.
+/// Installs the launch hooks that the scheduled faults need. Fails if the faults could damage files other than the
+/// nodes' data.
 pub(crate) async fn prepare(world: &mut World<'_>, settings: &TestSettings) -> Result<(), RunError> {
     let schedule = &settings.schedule;
     let mut amendments = vec![byzantine::amendment(world)];
@@ -78,7 +79,7 @@ pub(crate) async fn prepare(world: &mut World<'_>, settings: &TestSettings) -> R
     }
     let mut intercept = supervised::intercept_options(schedule, world);
     if settings.plan.capture && world.info.site.is_here() {
-        // Watching the steps shows the writes, and never changes a file.
+        // Intercepting steps makes writes visible to the capture, and never modifies a file.
         intercept.get_or_insert_default().steps = true;
     }
     if data::is_modified(world, schedule) {
@@ -94,7 +95,7 @@ pub(crate) async fn prepare(world: &mut World<'_>, settings: &TestSettings) -> R
     Ok(())
 }
 
-/// Checks what the faults need of a cluster that has just started.
+/// Checks that a newly started cluster meets the scheduled faults' prerequisites.
 pub(crate) async fn check_cluster(world: &World<'_>, schedule: &Schedule) -> Result<(), RunError> {
     let kinds = Vec::from_iter(schedule.faults.iter().map(|timed| timed.fault.kind()));
     world.network.prepare(&kinds).await.map_err(|why| RunError::Settings(why.to_string()))?;
@@ -108,7 +109,7 @@ fn has(schedule: &Schedule, is_meant: impl Fn(&Fault) -> bool) -> bool {
     schedule.faults.iter().any(|timed| is_meant(&timed.fault))
 }
 
-/// Runs faults until all are over, also after an error, so that each is healed. `outcome` keeps the first error.
+/// Runs all faults to completion, even after an error, so that each is healed. Stores the first error in `outcome`.
 async fn finish_all(
     running: &mut FuturesUnordered<impl Future<Output = io::Result<()>>>,
     outcome: &mut io::Result<()>,
@@ -120,8 +121,8 @@ async fn finish_all(
     }
 }
 
-/// Sleeps until [`LEAD_TIME`] before a fault's start. It does not read the clock, because each reading advances the time in the
-/// deterministic engine, and a fault must not affect what precedes it.
+/// Sleeps until [`LEAD_TIME`] before a fault starts. Avoids reading the clock, because each read advances virtual time
+/// in the deterministic engine, and a fault must not affect earlier events.
 async fn sleep_until_lead_time(load_start: Instant, at_ms: u64) {
     let offset = Duration::from_millis(at_ms).saturating_sub(LEAD_TIME);
     // Even a sleep that is already due may last until the next millisecond.
@@ -130,7 +131,7 @@ async fn sleep_until_lead_time(load_start: Instant, at_ms: u64) {
     }
 }
 
-/// Carries out what the nemesis of a real run decides.
+/// Executes the nemesis's decisions against real processes.
 pub(crate) struct FaultInjector<'a> {
     pub world: &'a World<'a>,
     /// The state machine that schedules faults. It is never borrowed across an `await`.
@@ -141,11 +142,12 @@ pub(crate) struct FaultInjector<'a> {
     pub steady_time: Duration,
     /// How long recovery waits for a node that accepted writes before the first fault but no longer does.
     pub rejoin_time: Duration,
-    /// Whether the latest audit has failed. It has then decided the verdict, and each further one could take as long.
+    /// Whether the cluster failed to recover before the latest series of rounds. That decides the verdict, so later
+    /// faults are skipped rather than waiting just as long again.
     pub has_failed_audit: Cell<bool>,
     /// Present during a calibration.
     pub calibration: Option<Calibration>,
-    /// What the clients have got. `None` if they send nothing.
+    /// Tracks which nodes are serving clients. `None` if there is no load.
     service: Option<&'a RefCell<Service>>,
     processes: Processes<'a>,
     hosts: HostFaults,
@@ -153,20 +155,20 @@ pub(crate) struct FaultInjector<'a> {
     membership: Membership<'a>,
     restarts: upgrades::Restarts,
     custom: custom::Started,
-    /// The number of faults whose end waits for the cluster.
+    /// The number of faults that cannot end until the cluster makes progress.
     waiting: Cell<usize>,
 }
 
-/// Where a fault stands when the driver has nothing more to do for it.
+/// The result of advancing a fault as far as currently possible.
 pub(crate) struct Rest {
-    /// The time until its next step, with the alarm for that step. `None` if it is over.
+    /// The delay before the fault's next step and the reason for waking it, or `None` if it has finished.
     wait: Option<(Duration, WakeReason)>,
-    /// What went wrong in the steps that led here.
+    /// The first error in the steps just taken, if any.
     pub problem: Option<String>,
 }
 
 impl<'a> FaultInjector<'a> {
-    /// The times of the schedule count from `start`.
+    /// Creates an injector. Times in the schedule are relative to `start`.
     pub(crate) fn new(
         world: &'a World<'a>,
         journal: &'a Journal,
@@ -207,7 +209,8 @@ impl<'a> FaultInjector<'a> {
         self.administrating(self.run_fault(fault, stop)).await
     }
 
-    /// Waits until the cluster works and acknowledges a write. Returns false after `limit`, or when `stop` becomes true.
+    /// Waits until the cluster is healthy and acknowledges a write. Returns false after `limit`, or when `stop` becomes
+    /// true.
     pub(crate) async fn wait_for_recovery(&self, limit: Duration, stop: &watch::Receiver<bool>) -> bool {
         let begun = self.start.elapsed();
         while !*stop.borrow() && self.start.elapsed() - begun < limit {
@@ -219,7 +222,7 @@ impl<'a> FaultInjector<'a> {
         false
     }
 
-    /// Runs faults, and meanwhile carries out the membership changes that they request.
+    /// Runs `faults` concurrently with the task that applies their membership changes.
     async fn administrating(&self, faults: impl Future<Output = io::Result<()>>) -> io::Result<()> {
         let is_disturbed = || self.is_disturbed();
         tokio::select! {
@@ -229,9 +232,10 @@ impl<'a> FaultInjector<'a> {
         }
     }
 
-    /// Starts each planned fault when it is its turn, and returns when all are over.
+    /// Starts each planned fault when it is due, and returns once all have finished.
     ///
-    /// Until its turn, a fault has no memory and no timer. So in the deterministic engine it cannot change what happens before.
+    /// A fault allocates no memory and sets no timer until it is due, so it cannot affect earlier events in the
+    /// deterministic engine.
     async fn run_planned(&self, mut stop: watch::Receiver<bool>) -> io::Result<()> {
         let planned = self.nemesis.borrow().planned();
         let mut running = FuturesUnordered::new();
@@ -264,12 +268,14 @@ impl<'a> FaultInjector<'a> {
         outcome
     }
 
-    /// Whether a fault is in force that will end whatever the cluster does. Others may wait for its end.
+    /// Returns whether any active fault will end regardless of the cluster's progress. Other faults can safely wait for
+    /// such a fault to end.
     fn is_disturbed(&self) -> bool {
         self.nemesis.borrow().in_force().count() > self.waiting.get()
     }
 
-    /// Awaits the end of a fault that waits for the cluster. Two of them must not wait for each other for ever.
+    /// Ends a fault that depends on the cluster's progress. Meanwhile, [`Self::is_disturbed`] ignores the fault, so
+    /// that two such faults cannot wait for each other forever.
     async fn patiently(&self, end: impl Future<Output = Outcome>) -> Outcome {
         self.waiting.update(|count| count + 1);
         let outcome = end.await;
@@ -307,8 +313,8 @@ impl<'a> FaultInjector<'a> {
         }
     }
 
-    /// Waits until a trigger of a fault fires. `None` if there is nothing to wait for. `events` keeps the fault's subscription
-    /// between calls, so that it misses none that it must count.
+    /// Waits until one of a fault's triggers fires. Returns `None` if there is nothing to wait for. `events` holds the
+    /// subscription between calls, so that no counted event is missed.
     async fn fired(
         &self,
         listener: Option<&Listener>,
@@ -339,7 +345,7 @@ impl<'a> FaultInjector<'a> {
             else => return None,
         };
 
-        // Asking for the leader takes time, in which the moment would pass.
+        // Look up the leader only if necessary, because the delay could make the fault miss its moment.
         let view = match listener.timed.fault.role() {
             Some(Role::Leader) if receiver.is_none() && listener.timed.round.is_none() => {
                 self.observe(listener.timed.group.as_deref()).await
@@ -349,7 +355,8 @@ impl<'a> FaultInjector<'a> {
         Some(Input::Fired { trigger: trigger.to_owned(), node, receiver, view })
     }
 
-    /// Polls until a trigger fires. Returns its node, and for a message also the receiver. `None` if it never can fire.
+    /// Polls until a trigger fires. Returns the node that fired it and, for a message, the receiver. Returns `None` if
+    /// the trigger can never fire.
     async fn poll_trigger(&self, trigger: Option<&str>) -> Option<(NodeId, Option<NodeId>)> {
         Some(match trigger? {
             TimedFault::MESSAGE => {
@@ -361,21 +368,21 @@ impl<'a> FaultInjector<'a> {
         })
     }
 
-    /// Waits until some links carry data, and returns one of them.
+    /// Waits for traffic on any link, and returns one of the active links.
     async fn wait_for_traffic(&self) -> Link {
         let before = self.world.network.activity().await;
         loop {
             sleep(POLL_INTERVAL).await;
             let mut busy = self.world.network.activity().await;
             busy.retain(|link, count| before.get(link).is_some_and(|earlier| *count > *earlier));
-            // The counters are as good as a random number, and keep a deterministic run repeatable.
+            // The counters serve as a source of randomness that keeps deterministic runs reproducible.
             if let Some(index) = busy.values().sum::<u64>().checked_rem(busy.len() as u64) {
                 return Vec::from_iter(busy.into_keys())[index as usize];
             }
         }
     }
 
-    /// Waits until a node serves that no fault affects, and returns that node.
+    /// Waits until a node that is unaffected by faults serves clients, and returns that node.
     async fn wait_until_served(&self, service: &RefCell<Service>) -> NodeId {
         let since_ns = nanos(self.start.elapsed());
         loop {
@@ -399,7 +406,7 @@ impl<'a> FaultInjector<'a> {
     fn serves_again(&self, since_ns: u64, rejoin_time: Duration) -> bool {
         let Some(service) = self.service else { return true };
         let service = service.borrow();
-        // If the next fault came before a node has rejoined, it could take the quorum away.
+        // Injecting the next fault before a node has rejoined could cost the cluster its quorum.
         let waited = self.start.elapsed().saturating_sub(Duration::from_nanos(since_ns));
         if waited < rejoin_time && service.lacks_writer_since(since_ns) {
             return false;
@@ -407,18 +414,18 @@ impl<'a> FaultInjector<'a> {
         service.has_write_since(since_ns)
     }
 
-    /// True if the cluster works, and has acknowledged a write that was invoked from `since_ns` on. Until `rejoin_time`
-    /// has passed, each node that usually takes writes must have acknowledged one.
+    /// Returns whether the cluster is healthy and has acknowledged a write invoked at or after `since_ns`. Until
+    /// `rejoin_time` has elapsed, every node that normally accepts writes must have acknowledged one.
     async fn has_recovered(&self, since_ns: u64, rejoin_time: Duration) -> bool {
         if !self.serves_again(since_ns, rejoin_time) {
             return false;
         }
         if !works(self.world).await {
-            // Probes may start programs, which must not slow the recovery down.
+            // Back off, because probes may spawn processes that would slow down the recovery.
             sleep(5 * POLL_INTERVAL).await;
             return false;
         }
-        // A node may pass its probes for a moment, before it finds out that it must repair its data.
+        // A node may pass its probes briefly before it discovers that its data needs repair.
         if self.steady_time.is_zero() {
             return true;
         }
@@ -426,7 +433,8 @@ impl<'a> FaultInjector<'a> {
         works(self.world).await
     }
 
-    /// Returns whether the cluster has recovered. If so, aims the stage that begins with this fault at the current leader.
+    /// Returns whether the cluster has recovered. If it has, retargets the stage that starts with this fault at the
+    /// current leader.
     async fn prepare_stage(&self, fault: FaultHandle, since_ns: u64, rejoin_time: Duration) -> bool {
         if !self.has_recovered(since_ns, rejoin_time).await {
             return false;
@@ -448,7 +456,7 @@ impl<'a> FaultInjector<'a> {
         self.world.group_view(group, PATIENT_ROLE_TIMEOUT).await
     }
 
-    /// Passes an input to the nemesis, and does what it says until the fault must wait or is over.
+    /// Passes an input to the nemesis and executes the resulting actions until the fault finishes or has to wait.
     pub(crate) async fn advance(&self, fault: FaultHandle, mut input: Input) -> io::Result<Rest> {
         let mut problem = None;
         let is_series = self.nemesis.borrow().is_series(fault);
@@ -509,7 +517,7 @@ impl<'a> FaultInjector<'a> {
         ordalia_store::plan::span::in_ms(self.start.elapsed())
     }
 
-    /// The labels of the current faults, and their injections in the same order.
+    /// Returns the labels of the active faults, and their injections in the same order.
     pub(crate) fn in_force(&self) -> (Vec<String>, Vec<Injection>) {
         self.nemesis
             .borrow()
@@ -518,7 +526,7 @@ impl<'a> FaultInjector<'a> {
             .unzip()
     }
 
-    /// Notes that a fault begins. Only the requests before the first one show how a healthy cluster serves.
+    /// Records that a fault is starting. Only requests before the first fault show how a healthy cluster behaves.
     fn note_fault(&self) {
         lock(&self.world.followers).freeze();
         if let Some(service) = self.service {
@@ -576,7 +584,8 @@ impl<'a> FaultInjector<'a> {
         }
     }
 
-    /// Restarts the nodes that have crashed. One that has read its order may still crash until it reads the file again.
+    /// Ends a crash fault and restarts the nodes that crashed. Checks twice, because a node can still crash until it
+    /// rereads its fault file.
     async fn end_crash(&self, fault: u64, nodes: &[NodeId]) -> Result<Outcome, Outcome> {
         self.hosts.end(self.world, fault, nodes).await?;
         sleep(POLL_INTERVAL).await;

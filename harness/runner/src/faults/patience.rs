@@ -1,4 +1,4 @@
-//! How long an injector waits for a cluster that other faults disturb.
+//! Retries for injectors whose requests may fail while other faults are active.
 
 use std::time::{Duration, Instant};
 
@@ -6,10 +6,9 @@ use tokio::time::sleep;
 
 use crate::target::TargetError;
 
-/// The time between two attempts.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Retries for a limited time, measured from the end of all faults that might interfere.
+/// Retries until a timeout expires. The timeout restarts as long as faults that might interfere are active.
 pub(super) struct Patience<'a> {
     is_disturbed: &'a dyn Fn() -> bool,
     limit: Duration,
@@ -26,7 +25,7 @@ impl<'a> Patience<'a> {
         self.calm_since = Instant::now();
     }
 
-    /// Takes the failure of an attempt, and waits until the next one is due. Returns the failure if the time is over.
+    /// Sleeps before the next attempt, or returns `failure` if the timeout has expired.
     pub(super) async fn bear(&mut self, failure: TargetError) -> Result<(), TargetError> {
         if (self.is_disturbed)() {
             self.renew();

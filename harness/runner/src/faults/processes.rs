@@ -16,7 +16,7 @@ use crate::world::World;
 use crate::world::holds::Hold;
 use ordalia_nemesis::Outcome;
 
-/// The longest wait for a restarted node while the same fault still keeps some of its peers down.
+/// How long to wait for a restarted node while the same fault still keeps some of its peers down.
 const WAIT_WITHOUT_PEERS: Duration = Duration::from_secs(5);
 
 /// Injects process faults.
@@ -35,7 +35,7 @@ impl<'a> Processes<'a> {
         Outcome::gather(join_all(kills).await)
     }
 
-    /// Asks a node to end, and kills it after the grace period. It stays down like a killed one.
+    /// Asks a node to shut down, and kills it after the grace period. It then stays down, as after [`Self::kill`].
     pub(super) async fn stop(&self, fault: u64, node: NodeId, grace: Duration) -> Outcome {
         self.take_down(fault, node, self.world.placement.stop(node, grace)).await
     }
@@ -49,7 +49,7 @@ impl<'a> Processes<'a> {
         if !self.hold(node, |holds| first(&mut holds.killed_by, fault)) {
             return superseded(node, "already killed by another fault");
         }
-        // The next process will run, so a later pause must stop it.
+        // The restarted process will not be paused, so a later pause must signal it again.
         self.hold(node, |holds| holds.paused_by.clear());
         self.world.note_death(node).await;
         let stopped = signal.await.inspect(|_| self.world.stopped.begin(node));
@@ -62,7 +62,8 @@ impl<'a> Processes<'a> {
         Outcome::gather(join_all(nodes.iter().map(|node| self.restart_one(fault, *node, false))).await)
     }
 
-    /// Like [`Self::restart`], for a fault that may restart its nodes one after the other. The last call waits for all of them.
+    /// Like [`Self::restart`], but for a fault that may restart its nodes one at a time. The last call waits until all
+    /// of them are ready.
     pub(super) async fn restart_in_turn(&self, fault: u64, nodes: &[NodeId]) -> Outcome {
         let is_held = |node: &NodeId| self.hold(*node, |holds| holds.killed_by.contains(&fault));
         let has_more = self.world.nodes.iter().filter(|node| !nodes.contains(node)).any(is_held);
@@ -79,7 +80,7 @@ impl<'a> Processes<'a> {
         Outcome::gather(outcomes)
     }
 
-    /// Waits for a node that was not ready without its peers. If it has given up on them, it is started once more.
+    /// Waits for a node that could not become ready without its peers. If it exited in the meantime, starts it again.
     async fn await_with_peers(&self, fault: u64, node: NodeId) -> Outcome {
         let mut ready = self.world.wait_ready(node).await;
         if self.world.has_died(node) && !self.world.holds.is_down(node) {
@@ -92,7 +93,8 @@ impl<'a> Processes<'a> {
         Outcome { error: ready.err().map(|error| error.to_string()), ..Outcome::default() }
     }
 
-    /// Restarts a node. If the fault `has_more` nodes to restart, this one may become ready only with them, so the wait is short.
+    /// Restarts a node. If the fault `has_more` nodes to restart, waits only briefly, because this node may need them
+    /// to become ready.
     async fn restart_one(&self, fault: u64, node: NodeId, has_more: bool) -> Outcome {
         let mut outcome = self.start(fault, node).await;
         if self.world.holds.is_down(node) {
@@ -107,7 +109,7 @@ impl<'a> Processes<'a> {
             return outcome;
         }
         let error = self.world.wait_ready(node).await.err().map(|error| error.to_string());
-        // The error of a refuted kill explains why the node did not start.
+        // If the node survived its kill, keep that error, because it explains the failure to start.
         if outcome.effective.is_none() {
             outcome.error = error.or(outcome.error);
         }
@@ -129,14 +131,14 @@ impl<'a> Processes<'a> {
         ended(node, "killed", answers, done(node, self.world.start_node(node).await))
     }
 
-    /// Starts new processes for nodes that may have ended, or may still run.
+    /// Restarts the nodes, first killing any that are still running.
     pub(super) async fn restart_now(&self, fault: u64, nodes: &[NodeId]) -> Outcome {
         let killed = self.kill(fault, nodes).await;
         let failure = (killed.effective == Some(false)).then_some(killed);
         Outcome::gather(failure.into_iter().chain([self.restart(fault, nodes).await]).collect())
     }
 
-    /// Pauses the nodes that run, except those that another fault has paused already.
+    /// Pauses the nodes, except those that another fault has already killed or paused.
     pub(super) async fn pause(&self, fault: u64, nodes: &[NodeId]) -> Outcome {
         let pauses = nodes.iter().map(|node| async move {
             let is_down = self.hold(*node, |holds| !holds.killed_by.is_empty());
@@ -152,7 +154,7 @@ impl<'a> Processes<'a> {
         Outcome::gather(join_all(pauses).await)
     }
 
-    /// Continues the nodes that no other fault keeps paused.
+    /// Resumes the nodes that no other fault keeps paused.
     pub(super) async fn resume(&self, fault: u64, nodes: &[NodeId]) -> Outcome {
         let resumes = nodes.iter().map(|node| async move {
             if !self.hold(*node, |holds| last(&mut holds.paused_by, fault)) {
@@ -160,7 +162,7 @@ impl<'a> Processes<'a> {
             }
             let answers = self.world.end_stop(*node).await;
             match self.world.placement.resume(*node).await {
-                // The process has ended by itself.
+                // The process exited on its own.
                 Err(PlacementError::NotRunning { .. }) => superseded(*node, "is down"),
                 outcome => ended(*node, "paused", answers, done(*node, outcome)),
             }
@@ -173,23 +175,24 @@ impl<'a> Processes<'a> {
     }
 }
 
-/// Adds a fault to the holders. True if it is the first.
+/// Adds a fault to the holders, and returns whether it is the only one.
 fn first(holders: &mut BTreeSet<u64>, fault: u64) -> bool {
     holders.insert(fault);
     holders.len() == 1
 }
 
-/// Removes a fault from the holders. True if it was the last.
+/// Removes a fault from the holders, and returns whether it was the last one.
 fn last(holders: &mut BTreeSet<u64>, fault: u64) -> bool {
     holders.remove(&fault) && holders.is_empty()
 }
 
-/// Nothing was done because of another fault. Whether this fault is effective is unknown.
+/// Returns the outcome for a node that was skipped because of another fault. This fault's effect is unknown.
 pub(super) fn superseded(node: NodeId, why: &str) -> Outcome {
     Outcome { effective: None, evidence: json!({"node": node, "left_alone": why}), error: None }
 }
 
-/// The outcome of a kill that is only a step of another fault. It does not show that this fault had its effect.
+/// Adapts the outcome of a kill that is only one step of a larger fault. A successful kill does not prove that the
+/// larger fault took effect.
 pub(super) fn without_proof(killed: Outcome) -> Outcome {
     Outcome { effective: killed.effective.filter(|is| !is), ..killed }
 }
@@ -212,7 +215,7 @@ fn ended(node: NodeId, state: &str, answers: u64, effect: Outcome) -> Outcome {
     }
 }
 
-/// The effect of an operation on a process.
+/// Converts the result of a process operation into an outcome.
 fn done(node: NodeId, outcome: Result<impl Serialize, PlacementError>) -> Outcome {
     match outcome {
         Ok(evidence) => Outcome {
@@ -220,7 +223,7 @@ fn done(node: NodeId, outcome: Result<impl Serialize, PlacementError>) -> Outcom
             evidence: serde_json::to_value(evidence).unwrap_or_default(),
             error: None,
         },
-        // The process ended by itself. This is judged separately. The fault is not possible any more.
+        // The process had already exited, so the fault does not apply. The exit is judged separately.
         Err(error @ PlacementError::NotRunning { .. }) => {
             Outcome { error: Some(error.to_string()), ..superseded(node, "is down") }
         }

@@ -1,4 +1,4 @@
-//! What a series of rounds does differently: it audits the cluster first, and its crashes wait for nothing.
+//! Fault handling for a series of rounds, which audits the cluster first and does not wait on kills or restarts.
 
 use std::time::Duration;
 
@@ -9,10 +9,10 @@ use super::{FaultInjector, supervised};
 use crate::world::signals::LoadSignal;
 
 impl FaultInjector<'_> {
-    /// Returns whether the cluster has recovered, and each node that took writes takes them again. If so, lets the clients read
-    /// back the earlier writes.
+    /// Returns whether the cluster has recovered and every node that accepted writes accepts them again. If so, signals
+    /// the clients to read back their earlier writes.
     pub(super) async fn audit(&self, series: FaultHandle, since_ns: u64) -> bool {
-        // A target that explicitly lets any node refuse requests does not promise that.
+        // If the target declares that followers may reject requests, not every node has to accept writes again.
         let may_refuse = !self.world.info.infers_follower_service
             && self.world.groups.iter().any(|group| group.followers_refuse);
         let rejoin_time = if may_refuse { self.rejoin_time } else { Duration::MAX };
@@ -26,13 +26,13 @@ impl FaultInjector<'_> {
 
     pub(super) async fn begin_in_round(&self, fault: u64, injection: &Injection) -> Outcome {
         match *injection {
-            // The round has chosen its moment, and its links are held, so no write is on its way.
+            // The round has already timed the power loss and its links are held, so there is no write to wait for.
             Injection::PowerLoss { ref nodes, loses, directories } if loses != UnsyncedDataLoss::Torn => {
                 let directories = supervised::loses_names(directories, &self.world.info.data);
                 supervised::cut_power_now(&self.processes, fault, nodes, (loses, directories)).await
             }
-            // The leader of a round may step down before the next regular poll. The hold and the next partition each cause a
-            // poll, so the second one confirms that the leader has had its term.
+            // Poll early, because a round's leader may step down before the next regular poll. Both the hold and the
+            // following partition trigger a poll, so the second poll confirms the leader's term.
             Injection::Links { change: LinkChange::Cut(_), .. } => {
                 let outcome = self.begin(fault, injection).await;
                 self.world.early_poll.notify_one();
@@ -44,7 +44,7 @@ impl FaultInjector<'_> {
 
     pub(super) async fn end_in_round(&self, fault: u64, injection: &Injection) -> Outcome {
         match injection {
-            // The event of the round may come before the node is ready. The next audit waits for it.
+            // Do not wait for readiness, because the round's trigger may fire first. The next audit does the waiting.
             Injection::Kill(nodes) | Injection::PowerLoss { nodes, .. } => {
                 Outcome::gather(join_all(nodes.iter().map(|node| self.processes.start(fault, *node))).await)
             }

@@ -22,17 +22,18 @@ use crate::world::{POLL_INTERVAL, World};
 /// than only by chance.
 const LAST_MOMENTS: Duration = Duration::from_millis(50);
 
-/// The longest wait for that sync.
+/// How long to wait for the first sync to block before a power loss.
 const FIRST_SYNC: Duration = Duration::from_millis(200);
 
-/// The longest wait for a file to grow. Databases extend their files in large steps, so a random moment rarely follows one.
+/// How long to wait for a file to grow. Databases extend their files in large, infrequent steps, so a randomly timed
+/// power loss would rarely follow one.
 const FIRST_GROWTH: Duration = Duration::from_secs(3);
 
-/// Longer than any kill takes.
+/// A sync delay that outlasts any kill.
 const FOR_GOOD: Duration = Duration::from_secs(3600);
 
-/// What the faults of a schedule need to be watched; `None` if the nodes need no supervisor. A built-in node changes its
-/// clock itself.
+/// Returns the system calls to intercept for a schedule's faults, or `None` if the nodes need no supervisor. Built-in
+/// nodes inject clock skew and crashes themselves.
 pub(super) fn intercept_options(schedule: &Schedule, world: &World<'_>) -> Option<InterceptOptions> {
     let faults = || schedule.faults.iter().map(|timed| &timed.fault);
     let has = |effect| faults().any(|fault| fault.effects().contains(&effect));
@@ -50,19 +51,20 @@ pub(super) fn intercept_options(schedule: &Schedule, world: &World<'_>) -> Optio
     (intercept != InterceptOptions::default()).then_some(intercept)
 }
 
-/// Whether a power loss also takes the unsynced names in directories. `directories` is what the fault itself says.
+/// Returns whether a power loss also discards unsynced directory entries. The fault's `directories` setting, if
+/// present, overrides the target's policy.
 pub(super) fn loses_names(directories: Option<bool>, data: &DataFaultPolicy) -> bool {
     directories.unwrap_or(!data.keeps_names)
 }
 
-/// Whether a power loss of a schedule keeps these names only because the target asks for that.
+/// Returns whether any scheduled power loss keeps unsynced directory entries only because of the target's policy.
 pub(crate) fn keeps_names(schedule: &Schedule, data: &DataFaultPolicy) -> bool {
     let leaves_it_open =
         |fault: &Fault| matches!(fault, Fault::PowerLoss(loss) if loss.directories.is_none());
     data.keeps_names && schedule.faults.iter().any(|timed| leaves_it_open(&timed.fault))
 }
 
-/// Has something done on the machine of a node. The error is the outcome of the fault that needs it.
+/// Sends a request to a node's machine. An error is converted into a failed fault outcome.
 pub(super) async fn order(
     world: &World<'_>,
     node: NodeId,
@@ -71,7 +73,7 @@ pub(super) async fn order(
     world.placement.order(node, order).await.map_err(|error| Outcome::failed(&format!("{node}: {error}")))
 }
 
-/// The same for several nodes at once, without their reports.
+/// Sends a request to each node's machine concurrently, and discards the responses.
 pub(super) async fn order_all(
     world: &World<'_>,
     nodes: &[NodeId],
@@ -81,7 +83,7 @@ pub(super) async fn order_all(
     reports.into_iter().try_for_each(|report| report.map(drop))
 }
 
-/// The nodes that have created the file with which they confirm a fault.
+/// Returns the nodes that have confirmed a fault by creating `file`.
 pub(super) async fn confirmed(
     world: &World<'_>,
     nodes: &[NodeId],
@@ -101,7 +103,7 @@ pub(super) fn shown(node: NodeId, is_effective: bool, evidence: &impl Serialize)
     Outcome { effective: is_effective.then_some(true), evidence, error: None }
 }
 
-/// Begins to disturb the calls of some nodes.
+/// Starts injecting a system call fault into the nodes.
 pub(super) async fn begin(
     world: &World<'_>,
     fault: u64,
@@ -111,7 +113,7 @@ pub(super) async fn begin(
     order_all(world, nodes, |_| MachineRequest::Disturb(fault, disturbance)).await.err().unwrap_or_default()
 }
 
-/// Begins to stall the threads of some nodes, each for at most `longest` at a time.
+/// Starts stalling the nodes' threads, for at most `longest` at a time.
 pub(super) async fn begin_stalls(
     world: &World<'_>,
     fault: u64,
@@ -125,7 +127,7 @@ pub(super) async fn begin_stalls(
         .unwrap_or_default()
 }
 
-/// The nodes of which a disturbance has changed a call so far.
+/// Returns the nodes on which the fault has affected at least one system call so far.
 pub(super) async fn hit(world: &World<'_>, fault: u64, nodes: &[NodeId]) -> Vec<NodeId> {
     let reports =
         join_all(nodes.iter().map(|node| order(world, *node, MachineRequest::Observe(fault)))).await;
@@ -133,7 +135,7 @@ pub(super) async fn hit(world: &World<'_>, fault: u64, nodes: &[NodeId]) -> Vec<
     nodes.iter().zip(reports).filter(|(_, report)| is_hit(report)).map(|(node, _)| *node).collect()
 }
 
-/// Ends a disturbance. It was effective for a node if it has changed one of its calls.
+/// Ends a system call fault. It took effect on a node if it affected at least one call.
 pub(super) async fn end(world: &World<'_>, fault: u64, nodes: &[NodeId]) -> Vec<Outcome> {
     let end = async |node: NodeId| match order(world, node, MachineRequest::End(fault)).await {
         Ok(MachineResponse::Effect(effect)) => shown(node, effect.calls > 0, &effect),
@@ -142,7 +144,7 @@ pub(super) async fn end(world: &World<'_>, fault: u64, nodes: &[NodeId]) -> Vec<
     join_all(nodes.iter().map(|node| end(*node))).await
 }
 
-/// Stalls the syncs of the nodes for their last moments, and then cuts their power. [`Processes::restart`] ends the fault.
+/// Briefly stalls the nodes' syncs, then cuts their power. [`Processes::restart`] ends the fault.
 pub(super) async fn cut_power(
     processes: &Processes<'_>,
     fault: u64,
@@ -151,12 +153,12 @@ pub(super) async fn cut_power(
 ) -> Outcome {
     let world = processes.world;
     if loses == UnsyncedDataLoss::Growth && world.is_external() {
-        // If this fails, so does the next order, which replaces it.
+        // The outcome can be ignored: the next request replaces this one, and would fail in the same way.
         begin(world, fault, nodes, SyscallFault::HeldGrowth).await;
         wait_for_hit(world, fault, nodes, FIRST_GROWTH).await;
     }
     let begun = begin(world, fault, nodes, SyscallFault::SlowSyncs(FOR_GOOD)).await;
-    // The host of a built-in node sends nothing during a sync, and its events end with the start of the fault.
+    // Built-in nodes get no delay: their host sends nothing during a sync, and their events stop when the fault starts.
     if world.is_external() {
         wait_for_hit(world, fault, nodes, FIRST_SYNC).await;
         sleep(LAST_MOMENTS).await;
@@ -166,7 +168,7 @@ pub(super) async fn cut_power(
     Outcome::gather([begun, cut].into_iter().chain(failures).collect())
 }
 
-/// Kills the nodes, and then lets their disks lose data.
+/// Kills the nodes, then discards their unsynced data.
 pub(super) async fn cut_power_now(
     processes: &Processes<'_>,
     fault: u64,
@@ -199,7 +201,7 @@ pub(super) async fn kill_silently(processes: &Processes<'_>, fault: u64, nodes: 
     }
 }
 
-/// Waits until a disturbance has changed a call of one of the nodes, but no longer than `limit`.
+/// Waits up to `limit` for the fault to affect a system call on any of the nodes.
 async fn wait_for_hit(world: &World<'_>, fault: u64, nodes: &[NodeId], limit: Duration) {
     let begun = Instant::now();
     while hit(world, fault, nodes).await.is_empty() && begun.elapsed() < limit {
@@ -207,7 +209,7 @@ async fn wait_for_hit(world: &World<'_>, fault: u64, nodes: &[NodeId], limit: Du
     }
 }
 
-/// Lets the disk of a node that is down lose unsynced data.
+/// Discards the unsynced data of a node that is down.
 pub(super) async fn lose(
     world: &World<'_>,
     fault: u64,
@@ -237,7 +239,8 @@ pub(super) async fn lose(
     })
 }
 
-/// Why a power loss may have kept unsynced data of a node. Then it does not show that the node syncs what it must.
+/// Explains why a power loss may have preserved unsynced data, if it may have. Such a power loss does not show that the
+/// node syncs correctly.
 fn shortcoming(node: NodeId, lost: &PowerLossReport) -> Option<String> {
     if let Some(why) = &lost.unseen {
         return Some(format!(

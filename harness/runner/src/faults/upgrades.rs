@@ -15,17 +15,17 @@ use crate::placement::{LaunchSpec, MachineRequest, MachineResponse};
 use crate::target::{NodeEnvironment, TargetError};
 use crate::world::{POLL_INTERVAL, World};
 
-/// How long a node may take to shut down. Many systems can change their version only after a clean shutdown. This is
-/// the default of Kubernetes; some servers drain their connections for 15 s.
+/// How long a node may take to shut down. Many systems can only change versions after a clean shutdown. The value is
+/// the Kubernetes default; some servers take 15 s to drain their connections.
 const GRACE: Duration = Duration::from_secs(30);
 
-/// How long a node gets no requests before it counts as idle.
+/// How long a node must go without requests to be considered idle.
 const IDLE_TIME: Duration = Duration::from_millis(300);
 
 /// How long to keep querying an unresponsive node for its version.
 const PATIENCE: Duration = Duration::from_secs(3);
 
-/// Checks that the new version exists, and is another one.
+/// Checks that the new version exists and differs from the old one.
 pub(super) async fn check(world: &World<'_>) -> Result<(), RunError> {
     let mut has_two_versions = false;
     for &node in &world.nodes {
@@ -48,7 +48,7 @@ pub(super) async fn check(world: &World<'_>) -> Result<(), RunError> {
                 new.program.display()
             ))));
         }
-        // A copy under another name is no other version.
+        // Compare contents, because a renamed copy is not a different version.
         has_two_versions = has_two_versions
             || old.args != new.args
             || old.env != new.env
@@ -63,12 +63,12 @@ fn launch(world: &World<'_>, node: NodeId, version: Version) -> LaunchSpec {
     world.target.launch_spec(&NodeEnvironment { version, ..world.place(node) })
 }
 
-/// Restarts one node at a time, also if a slow restart makes two faults overlap.
+/// Serializes restarts, even if a slow restart causes two faults to overlap.
 #[derive(Debug, Default)]
 pub(super) struct Restarts(Mutex<()>);
 
 impl Restarts {
-    /// Stops and starts the nodes, one after the other.
+    /// Restarts the nodes one at a time.
     pub(super) async fn run(
         &self,
         processes: &Processes<'_>,
@@ -76,7 +76,7 @@ impl Restarts {
         nodes: &[NodeId],
         (to, when): (Option<Version>, Option<ShutdownMoment>),
     ) -> Outcome {
-        // The wait is limited, so that the restarts of a slow system do not pile up.
+        // Bound the wait, so that restarts do not pile up on a slow system.
         let limit = if to.is_some() { processes.world.info.timing.start } else { Duration::ZERO };
         let mut outcomes = Vec::new();
         for &node in nodes {
@@ -108,8 +108,8 @@ async fn restart_cleanly(processes: &Processes<'_>, fault: u64, node: NodeId) ->
     Outcome::gather(vec![stopped, processes.restart(fault, &[node]).await])
 }
 
-/// Restarts a node, and then shuts it down cleanly before it has received a request. Such a process has all its data from
-/// recovery, and may fail to store it again.
+/// Restarts a node, then restarts it again cleanly before it receives any request. The intermediate process has only
+/// recovered data, which it may fail to persist on shutdown.
 async fn restart_twice(processes: &Processes<'_>, fault: u64, node: NodeId, when: ShutdownMoment) -> Outcome {
     let _paused = processes.world.pause_load();
     let first = match when {
@@ -141,7 +141,7 @@ async fn change_version(processes: &Processes<'_>, fault: u64, node: NodeId, ver
     Outcome::gather(vec![stopped, started, shown])
 }
 
-/// The evidence of a node that is ready with another version. `before` is what it said of its version until then.
+/// Verifies that a restarted node is running `version`. `before` is the version that it reported before the restart.
 async fn prove(
     world: &World<'_>,
     node: NodeId,
@@ -171,7 +171,8 @@ async fn prove(
     }
 }
 
-/// What a node says of its version, if the target can ask. A node that is ready may still need a moment for that.
+/// Queries a node's version, if the target supports that. Retries briefly, because the query may fail just after the
+/// node becomes ready.
 async fn ask_version(world: &World<'_>, node: NodeId) -> Option<Result<String, TargetError>> {
     let probes = world.target.probes()?;
     let begun = Instant::now();

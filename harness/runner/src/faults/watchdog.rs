@@ -11,7 +11,7 @@ use super::processes::Processes;
 use crate::world::World;
 use crate::world::holds::WATCHDOG;
 
-/// The time between two looks at a node. It also slows down a node that ends again at once.
+/// How often to check each node. This also throttles restarts of a node that keeps exiting.
 const PERIOD: Duration = Duration::from_millis(100);
 
 /// Watches all nodes until the future is dropped.
@@ -24,7 +24,7 @@ async fn watch(world: &World<'_>, node: NodeId) -> Infallible {
         sleep(PERIOD).await;
         world.note_death(node).await;
         if world.is_watched(node) {
-            // If this start fails too, the next look finds that.
+            // If the restart fails, the next check tries again.
             Processes::new(world).restart_now(WATCHDOG, &[node]).await;
         }
     }

@@ -17,12 +17,12 @@ pub(crate) struct Calls<'a> {
     pub workload: &'a dyn Workload,
     pub recorder: &'a Recorder,
     pub timeout: Duration,
-    /// The processes with an operation that is open, or whose outcome is unknown.
+    /// The processes whose last operation is in flight or has an unknown outcome.
     pub busy: RefCell<BTreeSet<u64>>,
 }
 
 impl Calls<'_> {
-    /// Asks a node for its state machine and the length of its log. This is not an operation, so it is not recorded.
+    /// Queries a node's state machine and log length. This is not an operation, so it is not recorded.
     pub async fn inspect(&self, node: NodeId) -> Result<Option<ReplicaDump>, InteractiveError> {
         let address = self
             .world
@@ -36,7 +36,7 @@ impl Calls<'_> {
     pub async fn call(&self, node: NodeId, op: &Op) -> Result<Event, InteractiveError> {
         let World { target, info, addresses, for_clients, .. } = self.world;
         let request = self.workload.request(op, 0);
-        // Other objects have a request `read` too.
+        // Also require `write`, because data types other than registers support `read` too.
         let is_missing = |kind: &&str| !info.supports.iter().any(|known| known == kind);
         if let Some(kind) = [request.kind(), "write"].into_iter().find(is_missing) {
             let name = &info.settings.name;

@@ -8,7 +8,7 @@ use crate::faults::FaultInjector;
 
 pub(crate) struct Faults<'a> {
     pub driver: &'a FaultInjector<'a>,
-    /// The end of the load in milliseconds. A fault lasts until then unless it is healed.
+    /// When the load phase ends, in milliseconds. A fault lasts until then unless it is healed.
     pub limit_ms: u64,
     /// Saves the schedule after each change, so that it matches the records even if the controller is killed.
     pub changed: &'a dyn Fn(&Schedule) -> std::io::Result<()>,
@@ -46,7 +46,7 @@ impl Faults<'_> {
         problem.map_or(Ok(label), |why| Err(Failed(why)))
     }
 
-    /// Stores the changed schedule, and then begins or ends a fault. Returns what went wrong with the fault.
+    /// Saves the updated schedule, then starts or ends a fault. Returns the fault's error, if any.
     async fn advance(&self, handle: FaultHandle, input: Input) -> Result<Option<String>, InteractiveError> {
         (self.changed)(&self.driver.nemesis.borrow().schedule())?;
         Ok(self.driver.advance(handle, input).await?.problem)

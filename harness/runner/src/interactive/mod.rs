@@ -67,7 +67,7 @@ pub enum InteractiveError {
     Ended,
 }
 
-/// An order, and where its result or the reason for its refusal goes.
+/// A command and the channel for its result.
 type Posted = (InteractiveCommand, oneshot::Sender<Result<InteractiveResponse, InteractiveError>>);
 
 /// A handle for sending commands to a running test.
@@ -105,7 +105,8 @@ impl CommandSender {
 }
 
 impl CommandReceiver {
-    /// Carries out orders until one ends the load, or `stopped` is true. Then heals their faults.
+    /// Executes commands until `stopped` becomes true, then heals the faults that they injected. The `End` command
+    /// calls `end`.
     pub(crate) async fn obey(
         mut self,
         faults: Faults<'_>,

@@ -1,4 +1,4 @@
-//! One checker that follows a running test.
+//! Runs one checker against a history as it grows.
 
 use std::collections::HashSet;
 use std::io;
@@ -11,16 +11,17 @@ use ordalia_history::{Operation, Value};
 use super::tail::Tail;
 use super::{LiveCheck, REST};
 
-/// The time limit for the check of one prefix.
+/// The time limit for checking one prefix.
 const PREFIX_TIME: Duration = Duration::from_secs(10);
 
-/// The shortest time between the checks of two prefixes.
+/// The minimum interval between prefix checks.
 const PREFIX_PERIOD: Duration = Duration::from_millis(500);
 
-/// A history in memory is about so many times as large as its lines.
+/// The approximate ratio of a history's size in memory to its size on disk.
 const EXPANSION: u64 = 8;
 
-/// Follows a history with the online form of a checker. What that does not decide is checked in ever longer prefixes.
+/// Feeds a history to a checker's online form, if it has one. Anything that the online form cannot decide is checked in
+/// successively longer prefixes of the history.
 pub(super) struct Follower<'a> {
     checker: &'a dyn Checker,
     online: Option<Box<dyn OnlineChecker + 'a>>,
@@ -28,9 +29,9 @@ pub(super) struct Follower<'a> {
     budget: Budget,
     status: OnlineCheckerStatus,
     completed: u64,
-    /// The index of the last event of a client.
+    /// The index of the latest client event.
     last_index: u64,
-    /// When the next prefix is due; `None` if none is checked.
+    /// When the next prefix check is due, or `None` if prefix checks are disabled.
     prefix_due: Option<Instant>,
 }
 
@@ -68,7 +69,7 @@ impl<'a> Follower<'a> {
         }
     }
 
-    /// Lets the online checker decide all that it has seen.
+    /// Lets the online checker process the operations that it has received, and stores its status.
     pub(super) fn catch_up(&mut self) {
         if let Some(online) = &mut self.online {
             self.status = online.status();
@@ -109,7 +110,7 @@ impl<'a> Follower<'a> {
         Ok(())
     }
 
-    /// The events so far that the online checker does not decide; `None` if they do not fit into the memory.
+    /// Reads the events so far that the online checker cannot decide. Returns `None` if they exceed the memory budget.
     fn read_prefix(&self) -> io::Result<Option<History>> {
         let deferred: HashSet<&Option<Value>> = self.status.deferred.iter().collect();
         let mut tail = Tail::open(self.history)?;

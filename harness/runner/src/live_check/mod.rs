@@ -1,7 +1,7 @@
 //! Checks the history while the test runs.
 //!
-//! A thread reads `history.jsonl` as it is written. So the clients never wait for the checkers, and a check that falls behind
-//! needs no memory for its backlog. The verdict does not come from here: the stored history is judged after the run, as always.
+//! A background thread tails `history.jsonl`, so clients never wait for the checkers and a backlog uses no memory. The
+//! live check does not determine the verdict: the stored history is always judged after the run.
 
 mod follower;
 mod tail;
@@ -16,14 +16,14 @@ use ordalia_history::{EventPairer, PairingUpdate};
 use tail::Tail;
 use tokio::sync::watch;
 
-/// The bounds of the pause between two reports of the thread.
+/// The minimum and maximum pause between status reports.
 const MIN_PERIOD: Duration = Duration::from_millis(100);
 const MAX_PERIOD: Duration = Duration::from_secs(1);
 
 /// The maximum number of events between two reports.
 const BATCH: usize = 10_000;
 
-/// Work that is repeated is followed by a rest that is so many times as long, which leaves the processors to the nodes.
+/// After each check, the thread sleeps for this multiple of the check's duration, to leave CPU time for the nodes.
 const REST: u32 = 4;
 
 /// The progress of the live check during a test.
@@ -40,23 +40,24 @@ pub struct LiveCheck {
 /// How much work the live check does.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Effort {
-    /// Only online checkers, once per second. In the deterministic engine, each poll costs intercepted calls, and virtual time
-    /// cannot limit the check of a prefix.
+    /// Runs only online checkers, once per second. Used in the deterministic engine, where each poll costs intercepted
+    /// system calls and virtual time cannot bound a prefix check.
     Minimal,
-    /// Only online checkers.
+    /// Runs only online checkers.
     Online,
-    /// What no online checker decides is checked too, in growing prefixes of the history.
+    /// Also checks growing prefixes of the history for anything that the online checkers cannot decide.
     Thorough,
 }
 
-/// Whether a checker can judge a test that is still running. The events of nodes join the history only at its end.
+/// Returns whether a checker can judge a running test. Node events are merged into the history only at the end, so the
+/// checker must not need them.
 fn is_live(checker: &dyn Checker) -> bool {
     checker.judges_prefixes() && checker.scope() == CheckerScope::Clients
 }
 
-/// Starts to follow a history. The thread ends at the first violation, or when all receivers are dropped.
+/// Spawns a thread that checks a growing history. It exits at the first violation, or when all receivers are dropped.
 ///
-/// Returns `None` if no checker can follow a history with this effort.
+/// Returns `None` if no checker can run at this effort level.
 ///
 /// # Errors
 /// Fails if the thread cannot be started.
@@ -116,7 +117,7 @@ fn follow(
     Ok(())
 }
 
-/// Passes a batch of new events to the followers. Returns whether there are no more.
+/// Passes a batch of new events to the followers. Returns true if it reached the end of the file.
 fn feed(followers: &mut [Follower<'_>], tail: &mut Tail, pairing: &mut EventPairer) -> io::Result<bool> {
     for _ in 0..BATCH {
         let Some((event, _)) = tail.next_event()? else { return Ok(true) };

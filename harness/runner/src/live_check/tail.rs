@@ -6,10 +6,10 @@ use std::path::Path;
 
 use ordalia_history::Event;
 
-/// The events of a file, as far as their lines are complete.
+/// Reads events from a growing file, one complete line at a time.
 pub(super) struct Tail {
     reader: BufReader<File>,
-    /// The beginning of a line whose end is not yet written.
+    /// The partial line read so far.
     line: Vec<u8>,
 }
 
@@ -18,7 +18,7 @@ impl Tail {
         Ok(Self { reader: BufReader::with_capacity(1 << 16, File::open(path)?), line: Vec::new() })
     }
 
-    /// The next event with the length of its line in bytes; `None` if it is not yet written.
+    /// Returns the next event and its line's length in bytes, or `None` if no complete line is available yet.
     pub(super) fn next_event(&mut self) -> io::Result<Option<(Event, usize)>> {
         self.reader.read_until(b'\n', &mut self.line)?;
         if !self.line.ends_with(b"\n") {

@@ -8,7 +8,7 @@ use ordalia_history::{Event, EventType, Operation, Process, Value, jsonl};
 
 use super::*;
 
-/// Objects to the result `"wrong"`. Its online form decides nothing, and defers the key 1.
+/// A checker that rejects the result `"wrong"`. Its online form decides nothing and defers key 1.
 struct Objects {
     is_online: bool,
 }
@@ -51,7 +51,7 @@ impl OnlineChecker for Defers {
     }
 }
 
-/// The lines of one operation for each result. The key of each is its number.
+/// Serializes a history with one read per result, using each result's position as its key.
 fn lines(results: &[&str]) -> Vec<u8> {
     let mut lines = Vec::new();
     for (number, result) in (0..).zip(results) {

@@ -1,4 +1,4 @@
-//! The clients: one task for each thread, which runs one operation at a time.
+//! The clients. Each logical thread is a task that runs one operation at a time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -25,28 +25,28 @@ pub(crate) struct Job {
     pub(crate) timeout: Duration,
 }
 
-/// What a thread is asked to do.
+/// A unit of work for a client thread.
 #[derive(Debug)]
 enum Task {
-    /// Start its client program for this node.
+    /// Starts the thread's client program for this node.
     Start(NodeId),
     Call(Box<Job>),
 }
 
-/// A task that a thread has completed.
+/// The result of a [`Task`].
 #[derive(Debug)]
 pub(crate) enum Done {
-    /// Its client program for a node runs.
+    /// The thread's client program has started.
     Started(Thread),
-    /// An operation has its reply.
+    /// The thread's request has completed.
     Called(Thread, Box<Job>, Reply),
 }
 
-/// All client tasks. Dropping it ends them.
+/// The client tasks. Dropping this aborts them.
 pub(crate) struct Clients {
     tasks: Vec<mpsc::Sender<Task>>,
     done: mpsc::UnboundedReceiver<Done>,
-    /// The clients whose programs are not known to run.
+    /// The client programs that may need to be started.
     unstarted: BTreeSet<(Thread, NodeId)>,
     /// The nodes whose clients are programs.
     with_programs: BTreeSet<NodeId>,
@@ -91,8 +91,8 @@ impl Clients {
         !self.with_programs.is_empty()
     }
 
-    /// Starts the client program of an idle thread for a node, unless there is none to start. If this returns true,
-    /// [`Done::Started`] follows.
+    /// Starts an idle thread's client program for a node, if necessary. If this returns true, a [`Done::Started`]
+    /// result follows.
     pub(crate) fn start_program(&mut self, thread: Thread, node: NodeId) -> bool {
         let is_needed = self.unstarted.remove(&(thread, node));
         if is_needed {
@@ -109,17 +109,17 @@ impl Clients {
         }
     }
 
-    /// Gives a job to a thread, which must be idle.
+    /// Assigns a job to a thread, which must be idle.
     pub(crate) fn send(&self, thread: Thread, job: Job) {
         self.assign(thread, Task::Call(Box::new(job)));
     }
 
     fn assign(&self, thread: Thread, task: Task) {
-        // The channel of an idle thread is empty, and its task runs as long as `self` exists.
+        // This cannot fail: an idle thread's channel is empty, and its task lives as long as `self`.
         let _ = self.tasks[thread].try_send(task);
     }
 
-    /// From now on, patient clients wait no longer than the others.
+    /// Limits long-timeout requests to the regular timeout, measured from now.
     pub(crate) fn hurry(&self) {
         self.is_hurried.send_replace(true);
     }
@@ -129,18 +129,18 @@ impl Clients {
         self.done.recv().await
     }
 
-    /// A completed task, if there is one already.
+    /// Returns a completed task, if one is available, without waiting.
     pub(crate) fn done_now(&mut self) -> Option<Done> {
         self.done.try_recv().ok()
     }
 }
 
-/// One client thread, with a client for each node.
+/// A client thread, with one client per node.
 struct Worker {
     thread: Thread,
     clients: BTreeMap<NodeId, Box<dyn Client>>,
     stopped: Stopped,
-    /// The timeout of a client that is not patient.
+    /// The regular request timeout, as opposed to the long timeout.
     timeout: Duration,
     is_hurried: watch::Receiver<bool>,
 }
@@ -165,7 +165,8 @@ impl Worker {
         }
     }
 
-    /// Runs a job. The load waits for its open operations, so a patient one is given up soon after the time limit.
+    /// Runs a job. The load phase waits for all operations in flight, so a long-timeout request is abandoned soon after
+    /// the time limit.
     async fn call_until_hurried(&mut self, job: &mut Job) -> Option<Reply> {
         if job.timeout <= self.timeout {
             return self.call(job).await;
@@ -173,7 +174,7 @@ impl Worker {
         let mut is_hurried = self.is_hurried.clone();
         let grace = self.timeout;
         let give_up = async move {
-            // Without a sender, the test is over too.
+            // A dropped sender also means that the test is over.
             let _ = is_hurried.wait_for(|is_hurried| *is_hurried).await;
             sleep(grace).await;
         };

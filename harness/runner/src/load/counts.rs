@@ -1,4 +1,4 @@
-//! The outcomes of the operations so far, for the progress of a test.
+//! Operation counts for progress reports.
 
 use ordalia_history::EventType;
 

@@ -1,4 +1,4 @@
-//! Runs the operations of one phase of a workload.
+//! Runs a workload's operations, one phase at a time.
 
 pub(crate) mod clients;
 pub(crate) mod counts;
@@ -32,7 +32,7 @@ use crate::world::monitor::SharedView;
 use crate::world::signals::LoadSignal;
 use crate::{Observer, Recorder, lock};
 
-/// The clients of a test. They are used for all phases.
+/// A test's clients and their state, shared by all phases.
 pub(crate) struct Load<'a> {
     pub(crate) world: &'a World<'a>,
     pub(crate) view: &'a SharedView,
@@ -52,7 +52,7 @@ pub(crate) struct Load<'a> {
     /// heals, which is when many systems acknowledge operations that they should not. `None` after the load
     /// phase.
     pub(crate) patient: Option<(Range<Thread>, Duration)>,
-    /// The operations that wait until the client program of their thread has started, each with its node.
+    /// Operations waiting for their thread's client program to start, each with its target node.
     pub(crate) waiting: BTreeMap<Thread, (Invocation, NodeId)>,
     /// Operations invoked so far, excluding targeted reads.
     pub(crate) invoked: u64,
@@ -62,11 +62,11 @@ pub(crate) struct Load<'a> {
     pub(crate) largest_value_bytes: u64,
 }
 
-/// What a phase does after all due operations are invoked.
+/// What to do once all due operations have been invoked.
 enum Next {
-    /// Waits for a completion, but not beyond this time if there is one.
+    /// Wait for a completion, or until the deadline if there is one.
     Wait { until: Option<Instant> },
-    /// The phase is over, and no operation is open.
+    /// The phase is over, and no operations are in flight.
     Finished,
 }
 
@@ -81,8 +81,8 @@ fn longest_string(value: &Value) -> u64 {
 }
 
 impl Load<'_> {
-    /// Runs the operations that the interpreter has begun, until they are finished, the time limit is over or `stop` becomes true.
-    /// Then waits for the operations in progress, which end at their timeout at the latest.
+    /// Runs the interpreter's current phase until it finishes, `limit` elapses or `stop` becomes true. Then waits for
+    /// the operations in flight to complete or time out.
     ///
     /// # Errors
     /// Fails if the history cannot be written.
@@ -116,8 +116,8 @@ impl Load<'_> {
         }
     }
 
-    /// Invokes all operations that are due, and flushes the history before any wait. So a killed controller loses no
-    /// recorded operation.
+    /// Invokes all operations that are due. Flushes the history before returning, so that no recorded operation is lost
+    /// if the controller is killed while it waits.
     fn invoke_all(&mut self) -> io::Result<Next> {
         loop {
             let now_ns = self.recorder.now_ns();
@@ -138,7 +138,7 @@ impl Load<'_> {
         }
     }
 
-    /// Chooses the node of an operation, and sends the operation as soon as its client can take it.
+    /// Chooses an operation's node, and sends the operation as soon as its client is ready.
     fn invoke(&mut self, invocation: Invocation) -> io::Result<()> {
         let thread = invocation.thread;
         // Targeted reads and final reads specify their node. Routing chooses the node for all other
@@ -159,7 +159,7 @@ impl Load<'_> {
             }
         };
 
-        // The start of a client program is not the system's time, so the operation begins after it.
+        // Start the client program first, so that its startup time is not part of the operation.
         if self.clients.start_program(thread, node) {
             self.waiting.insert(thread, (invocation, node));
             return Ok(());
@@ -167,7 +167,7 @@ impl Load<'_> {
         self.send(invocation, node)
     }
 
-    /// Records an invocation, and hands its request to the client of its thread.
+    /// Records an invocation and passes its request to the thread's client.
     fn send(&mut self, invocation: Invocation, node: NodeId) -> io::Result<()> {
         let Invocation { thread, process, op, event, .. } = invocation;
         // The invocation is recorded before the request is sent, so the operation cannot take effect before its recorded start.
@@ -269,12 +269,12 @@ impl Load<'_> {
         }
     }
 
-    /// The leader at the last poll of the status.
+    /// Returns the leader as of the latest status poll.
     pub(crate) fn leader(&self) -> Option<NodeId> {
         lock(&self.view.electing).roles().leader
     }
 
-    /// Converts a time of the history into an instant.
+    /// Converts a history timestamp into an instant.
     fn instant(&self, ns: u64) -> Instant {
         Instant::from_std(self.recorder.start()) + Duration::from_nanos(ns)
     }

@@ -8,25 +8,25 @@ use ordalia_node::NodeId;
 /// This many consecutive requests must receive a response. With fewer, a node could appear available while
 /// only some of its keys have a leader.
 const STREAK: usize = 20;
-/// A streak of this length is no coincidence, even at a node that fails only one request in ten.
+/// A streak this long is unlikely to be luck, even if a node fails only one request in ten.
 const LONG_STREAK: usize = 150;
-/// The number of requests that are remembered for each node.
+/// The number of requests retained per node.
 const REMEMBERED: usize = 10 * STREAK;
 
-/// What has become of a request.
+/// The status of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fate {
     /// The request is in flight or received no response.
     Unanswered,
     Answered,
-    /// The request was not a read, and has succeeded.
+    /// The request was a successful write, meaning any operation other than a read.
     Acknowledged,
 }
 
 /// The latest client requests. Times are invocation times, in nanoseconds since the load started.
 #[derive(Debug, Default)]
 pub(crate) struct Service {
-    /// The operation type and the fate of each request.
+    /// Each node's requests by invocation time, with their operation type and status.
     requests: BTreeMap<NodeId, BTreeMap<u64, (&'static str, Fate)>>,
     /// The operation types that the nodes served shortly before the first fault.
     usual_types: BTreeSet<&'static str>,
@@ -34,11 +34,11 @@ pub(crate) struct Service {
     unreliable: BTreeSet<NodeId>,
     /// The nodes that failed any request before the first fault.
     failing: BTreeSet<NodeId>,
-    /// The latest operation of each thread.
+    /// Each thread's latest operation.
     previous: BTreeMap<Thread, Op>,
-    /// The latest acknowledged write of each node.
+    /// The time of each node's latest acknowledged write.
     last_writes_ns: BTreeMap<NodeId, u64>,
-    /// The nodes that are expected to take writes again after a fault. `None` before the first fault.
+    /// The nodes that are expected to accept writes again after a fault. `None` before the first fault.
     writers: Option<Vec<NodeId>>,
 }
 
@@ -51,7 +51,7 @@ impl Service {
         }
     }
 
-    /// Notes how a request has ended.
+    /// Records a request's completion.
     pub(crate) fn note_end(&mut self, node: NodeId, invoked_ns: u64, f: &'static str, fate: Fate) {
         if fate != Fate::Unanswered {
             self.note(node, invoked_ns, f, fate);
@@ -75,13 +75,14 @@ impl Service {
         }
     }
 
-    /// Notes that a fault begins. The requests before the first fault show how a healthy cluster serves.
+    /// Records that a fault is starting. The requests before the first fault are the baseline for a healthy cluster.
     pub(crate) fn note_fault(&mut self) {
         if self.writers.is_some() {
             return;
         }
-        // If only some nodes take writes, these have a role that a fault may pass to other nodes for good. At a low
-        // rate, a node may also just have got no write yet.
+        // If some nodes rejected all writes, then writing depends on a role that a fault may move permanently, so no
+        // particular node is expected to accept writes. A node with no failures may simply not have received a write
+        // yet.
         let mut writers = Vec::new();
         if self.failing.iter().all(|node| self.last_writes_ns.contains_key(node)) {
             writers.extend(self.last_writes_ns.keys());
@@ -93,14 +94,14 @@ impl Service {
         }
     }
 
-    /// True if no node refused writes before the first fault, and one that took them has acknowledged none from this time on.
+    /// Returns whether a node that is expected to accept writes has acknowledged none since `since_ns`.
     pub(crate) fn lacks_writer_since(&self, since_ns: u64) -> bool {
-        // A single node may be a primary, whose clients have never had to try another node.
+        // A lone writer may be a primary whose clients never had to try another node.
         let Some(writers @ [_, _, ..]) = self.writers.as_deref() else { return false };
         writers.iter().any(|node| self.last_writes_ns.get(node) < Some(&since_ns))
     }
 
-    /// True if a write that was invoked from this time on is acknowledged.
+    /// Returns whether any write invoked at or after `since_ns` has been acknowledged.
     pub(crate) fn has_write_since(&self, since_ns: u64) -> bool {
         self.last_writes_ns.values().any(|last_ns| *last_ns >= since_ns)
     }
@@ -113,8 +114,9 @@ impl Service {
 
     /// Whether a node has a streak of responses that is unlikely to be a coincidence.
     ///
-    /// A node that fails only some operation types or keys has short streaks by chance. So a short streak must contain each usual
-    /// type, and be much longer than the streaks that a failure has ended.
+    /// A node that fails only some operation types or keys can have short streaks by chance. A short streak must
+    /// therefore include every usual operation type, and be much longer than any earlier streak that ended in a
+    /// failure.
     pub(crate) fn serves(&self, node: NodeId, since_ns: u64) -> bool {
         let Some(requests) = self.requests.get(&node) else { return false };
         let mut streak = Streak::default();
@@ -156,7 +158,7 @@ struct Streak {
 mod tests {
     use super::*;
 
-    /// A service whose first node has had 100 requests, at the times 0 to 99.
+    /// Simulates 100 requests to the first node, at times 0 to 99.
     fn service(fate_at: impl Fn(u64) -> Fate) -> Service {
         let mut service = Service::default();
         for time in 0..100 {
@@ -217,7 +219,7 @@ mod tests {
         assert_eq!(service(|_| Fate::Answered).serving_node(0, &[]), None);
     }
 
-    /// A service whose nodes have had these fates before a fault. After the fault, the first node has acknowledged a write at time 10.
+    /// Simulates one request per node with the given status, then a fault, then a write to the first node at time 10.
     fn after_fault(fates: &[Fate]) -> Service {
         let mut service = Service::default();
         for (number, fate) in (1..).zip(fates) {

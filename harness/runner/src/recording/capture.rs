@@ -9,7 +9,7 @@ use crate::lock;
 use crate::placement::{MachineRequest, MachineResponse};
 use crate::world::World;
 
-/// The traffic of a run so far. Clones share one log.
+/// The network traffic captured so far. Clones share the same log.
 #[derive(Clone, Debug)]
 pub struct TrafficCapture(Arc<Mutex<CaptureLog<Transfer>>>);
 
@@ -34,12 +34,12 @@ impl TrafficCapture {
     }
 }
 
-/// The file operations of one node so far.
+/// One node's file operations captured so far.
 #[derive(Debug)]
 pub(crate) struct FileCapture(Arc<Mutex<CaptureLog<FileEvent>>>);
 
 impl FileCapture {
-    /// Starts to log what a supervisor sees.
+    /// Starts capturing the file operations that a supervisor observes.
     pub(crate) fn start(supervisor: &Supervisor) -> Self {
         let log = Arc::new(Mutex::new(CaptureLog::new(FileEvent::CAPACITY)));
         let shared = Arc::clone(&log);
@@ -69,12 +69,12 @@ fn file_event(call: ObservedCall, time_ns: u64) -> FileEvent {
 }
 
 impl World<'_> {
-    /// Drains all that has been captured. `load_start_ns` is on the monotonic clock.
+    /// Drains everything captured so far. `load_start_ns` is a monotonic clock reading.
     pub(crate) async fn take_capture(&self, load_start_ns: u64) -> Capture {
         let mut capture = Capture::new(load_start_ns);
         capture.traffic = self.traffic.take();
         capture.has_peer_traffic = self.has_peer_traffic;
-        // The times of another machine would not fit those of the history.
+        // Skip remote nodes, because their timestamps are not comparable with the history's.
         if self.is_supervised && self.info.site.is_here() {
             for &node in &self.nodes {
                 let response = self.placement.order(node, MachineRequest::TakeFileEvents).await;

@@ -1,7 +1,7 @@
-//! Writes `controller.log`: what the controller has done during a run, and what it got back.
+//! Writes `controller.log`, which records the controller's actions during a run and their results.
 //!
-//! Each test has a thread of its own, so the log is that thread's [`tracing`] subscriber. The `INFO` level is for decisions and
-//! changes. `DEBUG` is for whatever is polled or retried: such a line is not repeated for a while.
+//! Each test runs on a dedicated thread, so the log is installed as that thread's [`tracing`] subscriber. Use `INFO`
+//! for decisions and state changes, and `DEBUG` for polls and retries. Identical `DEBUG` lines are rate-limited.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -20,15 +20,15 @@ use tracing_subscriber::layer::SubscriberExt;
 use crate::lock;
 use crate::target::Target;
 
-/// A `DEBUG` line is written at most once in this time.
+/// The minimum interval between identical `DEBUG` lines.
 const REPEAT_PERIOD: Duration = Duration::from_secs(5);
 
-/// `DEBUG` lines end when they have filled this many bytes.
+/// The maximum total size of `DEBUG` lines. Later ones are dropped.
 const MAX_DEBUG_BYTES: usize = 1 << 20;
 
 static IS_ECHOED: AtomicBool = AtomicBool::new(false);
 
-/// Sends the events of the current thread to the log of a run, until it is dropped.
+/// Writes the current thread's tracing events to a run's log until dropped.
 pub struct ControllerLog {
     sink: Arc<Sink>,
     _subscription: DefaultGuard,
@@ -38,12 +38,12 @@ impl ControllerLog {
     /// The name of the file in the run directory.
     pub const FILE: &str = "controller.log";
 
-    /// Copies the logs of all further runs of this process to its standard error.
+    /// Also writes the logs of all subsequent runs in this process to standard error.
     pub fn echo_to_stderr() {
         IS_ECHOED.store(true, Relaxed);
     }
 
-    /// Adds a decision to the log of a run that has ended. The log is no evidence, so a failure to write it is ignored.
+    /// Appends a message to a finished run's log. Errors are ignored, because no verdict depends on the log.
     pub fn append(run: &RunDirectory, target: &dyn Target, text: &str) {
         if let Ok(_log) = Self::open(run, Redactor::new(target.inspector().secrets())) {
             tracing::info!("{text}");
@@ -54,13 +54,13 @@ impl ControllerLog {
         let file = run.file(Self::FILE).open_to_append()?;
         let sink = Arc::new(Sink(Mutex::new(Output { file, redactor, repeats: RepeatFilter::default() })));
         let layer = tracing_subscriber::fmt::layer().with_target(false).with_writer(Arc::clone(&sink));
-        // Libraries would log every request.
+        // Exclude other crates, some of which log every request.
         let filter = Targets::new().with_target("ordalia", LevelFilter::DEBUG);
         let subscriber = tracing_subscriber::registry().with(layer).with(filter);
         Ok(Self { sink, _subscription: tracing::subscriber::set_default(subscriber) })
     }
 
-    /// Replaces the secrets, of which a target may know more after its build.
+    /// Replaces the redactor. A target may know additional secrets once it has been built.
     pub(crate) fn set_redactor(&self, redactor: Redactor) {
         lock(&self.sink.0).redactor = redactor;
     }
@@ -72,7 +72,7 @@ impl fmt::Debug for ControllerLog {
     }
 }
 
-/// Receives each formatted event in one write.
+/// The log's writer. It expects one complete, formatted event per `write` call.
 struct Sink(Mutex<Output>);
 
 struct Output {
@@ -87,7 +87,7 @@ impl Write for &Sink {
         let line = String::from_utf8_lossy(bytes);
         if output.repeats.admits(&line, Instant::now()) {
             let line = output.redactor.redact(line.into_owned());
-            // A full disk is reported by the writers of the evidence.
+            // Errors are ignored. If the disk is full, writing the history will report it.
             let _ = output.file.write_all(line.as_bytes());
             if IS_ECHOED.load(Relaxed) {
                 let _ = io::stderr().write_all(line.as_bytes());

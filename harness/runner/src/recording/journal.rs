@@ -26,7 +26,7 @@ impl Journal {
         Ok(Self { recorder, file })
     }
 
-    /// Sets the time of a record, writes its event to the history and the record to `faults.jsonl`, and flushes both.
+    /// Timestamps a record, writes it to both the history and `faults.jsonl`, and flushes them.
     ///
     /// # Errors
     /// Fails if a file cannot be written.
@@ -41,7 +41,7 @@ impl Journal {
         lock(&self.file).write_all(&line)
     }
 
-    /// Makes everything durable.
+    /// Syncs `faults.jsonl` to disk.
     ///
     /// # Errors
     /// Fails if the file cannot be written.

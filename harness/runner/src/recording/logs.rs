@@ -1,4 +1,4 @@
-//! Closes the holes that the cap has left in the logs of a run, so that they are small in an archive too.
+//! Removes the holes that size capping leaves in a run's logs, so that the logs stay small when archived.
 
 use ordalia_node::NodeId;
 use ordalia_store::record::{
@@ -7,7 +7,7 @@ use ordalia_store::record::{
 
 use crate::placement::{LogGaps, copy_log, is_capped};
 
-/// Compacts all logs, and moves the [`LogSizeSample`]s with their lines. All processes must have ended.
+/// Compacts all logs and adjusts the [`LogSizeSample`] offsets to match. All processes must have exited.
 pub(crate) fn compact_logs(directory: &RunDirectory, nodes: u16) -> Result<(), RecordError> {
     compact_others(&directory.file(""))?;
     for node in NodeId::all(nodes) {
@@ -25,7 +25,7 @@ pub(crate) fn compact_logs(directory: &RunDirectory, nodes: u16) -> Result<(), R
     Ok(())
 }
 
-/// Compacts the logs of commands and clients in a directory. They have no marks.
+/// Compacts the command and client logs in a directory. These have no size samples to adjust.
 fn compact_others(directory: &ConfinedPath) -> Result<(), RecordError> {
     let entries = directory.entries().map_err(RecordError::at(directory))?;
     let mut logs = entries.iter().filter(|(name, _)| name.ends_with(".log"));

@@ -51,7 +51,7 @@ impl Recorder {
         self.start
     }
 
-    /// Sets the index and the time of an event, writes it to the buffer, and returns its time.
+    /// Assigns an event its index and timestamp, appends it to the buffer, and returns the timestamp.
     ///
     /// # Errors
     /// Fails if the file cannot be written.
@@ -79,7 +79,7 @@ impl Recorder {
         self.now_ns().max(stream.last_time)
     }
 
-    /// Flushes the buffer to the operating system, so that the events survive the end of this process.
+    /// Flushes the buffer to the operating system, so that the events survive if this process is killed.
     ///
     /// # Errors
     /// Fails if the file cannot be written.
@@ -87,7 +87,7 @@ impl Recorder {
         lock(&self.file).writer.flush()
     }
 
-    /// Makes everything recorded durable.
+    /// Flushes the history and syncs it to disk.
     ///
     /// # Errors
     /// Fails if the file cannot be written.

@@ -44,7 +44,7 @@ pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), Ru
     Ok(())
 }
 
-/// Checks that the path of the results is UTF-8, because nodes get the paths of their files as text.
+/// Checks that the results path is valid UTF-8, because nodes receive their file paths as strings.
 fn check_results(settings: &TestSettings) -> Result<(), String> {
     match std::path::absolute(&settings.results) {
         Ok(path) if path.to_str().is_none() => {
@@ -81,11 +81,11 @@ fn check_fault(target: &TargetInfo, fault: &TimedFault, is_direct: bool) -> Resu
     let triggers = target.triggers();
     let mut observable: Vec<&str> = triggers.iter().map(String::as_str).collect();
     observable.extend([TimedFault::NEW_LEADER, TimedFault::SERVED, TimedFault::ACKNOWLEDGED]);
-    // A round whose disk writes cannot be seen ends at an acknowledged write instead.
+    // If disk writes cannot be observed, a round ends at an acknowledged write instead.
     if target.site.is_here() || fault.round.is_some() {
         observable.push(TimedFault::DISK_WRITE);
     }
-    // Real networks only count the traffic on each link, which is too coarse for a fault in a node.
+    // Real networks only count traffic per link, which is too coarse to trigger a node fault.
     if kind.is_of_links() {
         observable.push(TimedFault::MESSAGE);
     }

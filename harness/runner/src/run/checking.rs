@@ -1,4 +1,4 @@
-//! Connects a test to the check of its growing history.
+//! Integrates the live check into a test.
 
 use std::path::Path;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use super::Test;
 use crate::live_check::{self, Effort};
 use crate::{LiveCheck, Recorder, RunError};
 
-/// The operations in this time after a violation show whether a write was lost or a read was stale.
+/// How long the load continues after a violation. The extra operations distinguish a lost write from a stale read.
 const LOAD_AFTER_VIOLATION: Duration = Duration::from_secs(1);
 
 impl Test<'_> {
@@ -17,7 +17,7 @@ impl Test<'_> {
     pub(super) fn start_live_check(&mut self, history: &Path) -> Result<(), RunError> {
         let plan = &self.settings.plan;
         let effort = if plan.is_deterministic() {
-            // The check is part of the execution, which must not depend on whether the test fails fast.
+            // The check is part of the deterministic execution, which must not depend on `fail_fast`.
             Effort::Minimal
         } else if plan.fail_fast {
             Effort::Thorough
@@ -32,7 +32,7 @@ impl Test<'_> {
         Ok(())
     }
 
-    /// Asks the judge whether the records so far prove an outage. If they cannot be read, the final verdict reports that.
+    /// Asks the judge whether the records so far prove an outage. Read errors are left for the final verdict to report.
     pub(super) async fn find_outage(&self, recorder: &Recorder) -> std::io::Result<Option<Finding>> {
         recorder.flush()?;
         let directory = self.directory.clone();
@@ -48,7 +48,7 @@ impl Test<'_> {
         self.live_check.as_ref().map(|check| check.borrow().clone())
     }
 
-    /// Tells the observer what the live check finds. Returns only if a violation must end the load.
+    /// Reports the live check's findings to the observer. Returns only if a violation should end the load.
     pub(super) async fn wait_for_violation(&self) {
         if let Some(violation) = self.follow_live_check().await {
             self.observer.note(&format!("{} is violated", violation.property));
@@ -60,7 +60,8 @@ impl Test<'_> {
         std::future::pending().await
     }
 
-    /// Shows each new note of the live check, until it finds a violation. Returns `None` if no check runs, or if it stops.
+    /// Shows the live check's notes until it finds a violation. Returns `None` if there is no live check or it stops
+    /// early.
     async fn follow_live_check(&self) -> Option<Finding> {
         let mut receiver = self.live_check.clone()?;
         let mut shown_notes = 0;

@@ -18,10 +18,10 @@ use crate::world::POLL_INTERVAL;
 use crate::world::heal::heal;
 use crate::{RunError, lock};
 
-/// A time limit that is never reached, and that can still be added to an instant.
+/// An effectively infinite time limit that does not overflow when added to an instant.
 const NO_LIMIT: Duration = Duration::from_secs(u32::MAX as u64);
 
-/// A test whose cluster has started, with its clients.
+/// Executes the driver's phases against a running cluster.
 pub(super) struct ProcessEngine<'e, 't, 'a> {
     test: &'e mut Test<'t>,
     load: Load<'a>,
@@ -32,17 +32,17 @@ impl<'e, 't, 'a> ProcessEngine<'e, 't, 'a> {
         Self { test, load }
     }
 
-    /// Scales the liveness limit of a calibration to the system, which has now shown how quickly it recovers. Otherwise missing
-    /// data would get the time that was reserved for the slowest of systems.
+    /// Shortens a calibration's liveness limit, now that the system has shown how quickly it recovers. Otherwise,
+    /// waiting for missing data would use a limit intended for the slowest systems.
     fn shorten_liveness(&mut self) {
         let Some(shortest) = self.test.settings.min_liveness else { return };
-        // The time so far includes each failover and recovery.
+        // The elapsed time includes every failover and recovery so far.
         let elapsed = Duration::from_secs(self.now_ns().div_ceil(1_000_000_000));
         let plan = &mut self.test.info.plan;
         plan.set_default_liveness(plan.liveness().min(shortest.max(3 * elapsed)));
     }
 
-    /// Records the violations that the target has seen by itself.
+    /// Records the violations that the target detected itself.
     fn take_findings(&mut self) {
         self.test.info.findings.extend(self.test.target.inspector().findings());
     }
@@ -84,7 +84,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
     }
 
     fn has_found_violation(&self) -> bool {
-        // A test of real processes continues until its deadline for wrapping up.
+        // With real processes, a test continues after a violation until its wrap-up deadline.
         false
     }
 
@@ -105,7 +105,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
     }
 
     async fn run_operations(&mut self, limit: Duration) -> Result<(), RunError> {
-        // An interrupt does not end the final operations: without them the load has little meaning.
+        // Ignore interrupts here, because the history is of little use without the final operations.
         let (_sender, mut never) = watch::channel(false);
         let outcome = self.load.run(limit, &mut never).await;
         outcome.map_err(recording(self.test.directory.history().path()))
@@ -115,7 +115,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         if self.is_stopping() {
             return self.run_operations(limit).await;
         }
-        // The wait for convergence can take minutes, so an interrupt that comes during it ends it.
+        // Waiting for convergence can take minutes, so a new interrupt cancels it.
         let mut interrupt = self.test.interrupt.clone();
         let outcome = self.load.run(limit, &mut interrupt).await;
         outcome.map_err(recording(self.test.directory.history().path()))
@@ -166,7 +166,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         self.test.note_interrupt();
         self.load.audit.end_final_phase();
         world.check_target()?;
-        // The target counts requests too, and the probe and the retries are not part of the test.
+        // Collect findings now. The target counts requests too, and must not include the probe or the retries.
         self.take_findings();
         self.test.end_records(world, self.load.recorder).await?;
 
@@ -176,7 +176,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         }
         self.test.info.states = states;
         self.test.info.state_error = error;
-        // If the user has interrupted the wait for the states, the probe is skipped.
+        // If the user interrupted the state queries, skip the probe.
         self.test.note_interrupt();
         Ok(())
     }
@@ -184,7 +184,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
     async fn retry_timeouts(&mut self) -> Result<(), RunError> {
         let world = self.load.world;
         let info = &mut self.test.info;
-        // Built-in nodes are left alone, because they could add the effect of a repeated request to the history.
+        // Skip built-in nodes, because their node events could add a retry's effects to the history.
         if world.is_external() && info.ended_early.is_none() {
             info.retries = self.load.timeouts.retry(world, info.plan.liveness()).await;
         }

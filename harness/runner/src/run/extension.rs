@@ -1,9 +1,10 @@
 //! Extends a test without an explicit time limit until it has met its requirements.
 //!
-//! After the last planned fault, the judge reads the records so far. If a requested fault missed or no failover happened, the
-//! fault that was meant to provide that evidence is injected again, for twice as long. If there are too few operations, the load
-//! continues. If a failover was due and writes stopped, the fault instead lasts until another node serves or the failover limit
-//! expires. The extension is bounded in rounds and in time, and ends as soon as the cluster does not recover.
+//! After the last planned fault, the judge reads the records so far. If a requested fault had no effect or no failover
+//! happened, the relevant fault is injected again for twice as long. If there are too few operations, the load
+//! continues. If a failover was due and writes stopped, the fault instead lasts until another node serves clients or
+//! the failover limit expires. The extension has a round limit and a time limit, and stops as soon as the cluster fails
+//! to recover.
 
 use std::io;
 use std::time::Duration;
@@ -22,9 +23,9 @@ use crate::faults::FaultInjector;
 
 /// The maximum number of extensions.
 const MAX_ROUNDS: usize = 3;
-/// The minimum length of a repeated fault, in milliseconds.
+/// The minimum duration of a repeated fault.
 const MIN_FAULT_MS: u64 = 1_500;
-/// The load after a repeated fault, and the minimum load of a round without faults.
+/// How long the load runs after a repeated fault. Also the minimum duration of a round without faults.
 const ROUND_LOAD: Duration = Duration::from_secs(2);
 
 impl Test<'_> {
@@ -41,7 +42,7 @@ impl Test<'_> {
             return Ok(());
         }
 
-        // Evidence only accumulates. So a test that has enough of it early in its tail ends on time.
+        // Check early in the tail. Evidence only accumulates, so a test that already has enough can end on time.
         let check_early = async {
             wait(ROUND_LOAD.min(tail / 2), stop).await;
             self.shortfall(driver, recorder, stop).await
@@ -53,7 +54,7 @@ impl Test<'_> {
 
         for round in 0..MAX_ROUNDS {
             let mut shortfall = self.shortfall(driver, recorder, stop).await?;
-            // A randomized test is one of many, and the others can make up for a fault that has missed twice.
+            // A randomized test is part of a batch, so other runs can make up for a fault that had no effect twice.
             if self.settings.plan.randomize && round > 0 {
                 shortfall.faults.clear();
             }
@@ -64,7 +65,7 @@ impl Test<'_> {
         Ok(())
     }
 
-    /// What the test still lacks. It is empty if the verdict no longer depends on that.
+    /// Returns the evidence that is still missing. The result is empty after a violation or once the load has stopped.
     async fn shortfall(
         &self,
         driver: &FaultInjector<'_>,
@@ -85,11 +86,11 @@ impl Test<'_> {
         let found =
             tokio::task::spawn_blocking(move || find_shortfall(&directory, &info, &schedule, &criteria))
                 .await?;
-        // If the records cannot be read, the final verdict reports that.
+        // Read errors are left for the final verdict to report.
         let mut shortfall = found.unwrap_or_default();
         shortfall.faults.retain(|timed| self.can_repeat(timed));
         if self.settings.plan.randomize {
-            // These have run in the background all along, so one more would miss too.
+            // Clock faults have run in the background throughout, so another one would have no effect either.
             shortfall.faults.retain(|timed| timed.fault.kind() != FaultKind::Clock);
         }
         for timed in &mut shortfall.faults {
@@ -101,7 +102,7 @@ impl Test<'_> {
         Ok(shortfall)
     }
 
-    /// Whether one more such fault stays within what the target is assumed to tolerate.
+    /// Returns whether repeating a fault stays within the target's fault model.
     fn can_repeat(&self, timed: &TimedFault) -> bool {
         let effects = timed.fault.kind().effects();
         let has_crash_limit = self.target.info().fault_model.assumes.crash_limit().is_some();
@@ -109,9 +110,9 @@ impl Test<'_> {
         !is_limited && !timed.fault.is_lasting() && !effects.contains(&FaultEffect::ChangesVersion)
     }
 
-    /// Returns the faults of the next round.
+    /// Returns the faults to inject in the next round.
     fn added_faults(&self, shortfall: &CoverageShortfall) -> Vec<TimedFault> {
-        // These faults may decide the verdict, which makes the others unnecessary.
+        // Failover tests may decide the verdict, which would make the other faults unnecessary.
         if !shortfall.failover_tests.is_empty() {
             return shortfall.failover_tests.clone();
         }
@@ -138,7 +139,7 @@ impl Test<'_> {
             if !driver.wait_for_recovery(recovery_limit, stop).await {
                 return Ok(false);
             }
-            // A failover test usually ends early, so it is worth starting even if its limit does not fit.
+            // A failover test usually ends early, so start it even if its full duration exceeds the remaining time.
             if !shortfall.failover_tests.is_empty() {
                 let available_ms = span::in_ms(remaining().saturating_sub(2 * ROUND_LOAD));
                 timed.for_ms = timed.for_ms.min(available_ms.max(MIN_FAULT_MS));
@@ -168,7 +169,7 @@ impl Test<'_> {
     }
 }
 
-/// Makes a repeated crash brief, and lets it hit any crash point. The operation that it has waited for may never occur.
+/// Shortens a repeated crash and lets it hit any crash point, because the original point may never be reached.
 fn accept_any_crash_point(timed: &mut TimedFault) {
     if let Fault::Crash(crash) = &mut timed.fault
         && crash.point.is_some()
@@ -178,7 +179,7 @@ fn accept_any_crash_point(timed: &mut TimedFault) {
     }
 }
 
-/// Waits for a time, or until the load has ended.
+/// Sleeps for `time`, or until the load ends.
 async fn wait(time: Duration, stop: &watch::Receiver<bool>) {
     // Either outcome ends the wait.
     let _ = timeout(time, stop.clone().wait_for(|is_stopped| *is_stopped)).await;

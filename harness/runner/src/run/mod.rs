@@ -1,4 +1,4 @@
-//! Runs one test: starts the cluster, lets the driver run the phases, stops the cluster, and records all of it.
+//! Runs and records one test: starts the cluster, lets the driver run the phases, and stops the cluster.
 
 pub(crate) mod check;
 mod checking;
@@ -51,11 +51,11 @@ use crate::world::wires::has_router;
 use crate::world::{POLL_INTERVAL, World};
 use crate::{ControllerLog, LiveCheck, Recorder, RunError, TestSettings};
 
-/// How long nodes may take to stop by themselves.
+/// How long nodes may take to shut down before they are killed.
 const STOP_GRACE: Duration = Duration::from_secs(2);
 const STOP_GRACE_AFTER_INTERRUPT: Duration = Duration::from_millis(300);
 
-/// The inputs of one test, and its record as it grows.
+/// A running test's inputs and accumulated results.
 struct Test<'a> {
     target: &'a dyn Target,
     workload: &'a dyn Workload,
@@ -63,14 +63,14 @@ struct Test<'a> {
     observer: &'a dyn Observer,
     directory: RunDirectory,
     info: RunInfo,
-    /// The schedule of the settings, fitted to the node that leads.
+    /// The schedule from the settings, remapped to the actual leader.
     schedule: Schedule,
     node_events: NodeEventsInfo,
     interrupt: watch::Receiver<bool>,
     live_check: Option<watch::Receiver<LiveCheck>>,
-    /// Becomes true when each scheduled fault has been undone.
+    /// Becomes true once all scheduled faults have been healed.
     has_healed: watch::Sender<bool>,
-    /// The violation of liveness that an audit has shown. The test then wraps up, as after one that the live check has found.
+    /// The liveness violation found by an audit, if any. It ends the test early, like a violation from the live check.
     outage: watch::Sender<Option<Finding>>,
 }
 
@@ -100,7 +100,7 @@ pub async fn run_test(
     let observer = &LoggingObserver(observer);
     tracing::info!("the test is: {}", info.command);
 
-    // Tell the user where the test runs and what it leaves out.
+    // Tell the user where the test runs and what it does not cover.
     observer.directory(directory.root());
     if let Some(placed) = &info.placed {
         observer.note(&placed.to_string());
@@ -163,7 +163,7 @@ pub fn create_run(
     Ok((directory, info))
 }
 
-/// Redacts the failure of a custom program to start, which quotes that program's output.
+/// Converts a custom program's startup failure into a run error, redacting secrets from the output that it quotes.
 fn preparation_error(target: &dyn Target, why: BoxError) -> RunError {
     let original = why.to_string();
     let shown = Redactor::new(target.inspector().secrets()).redact(original.clone());
@@ -171,7 +171,7 @@ fn preparation_error(target: &dyn Target, why: BoxError) -> RunError {
 }
 
 impl Test<'_> {
-    /// Runs the test, from the start of the cluster to its end.
+    /// Runs the whole test, including setup and cleanup.
     async fn run(&mut self, log: &ControllerLog) -> Result<(), RunError> {
         self.observer.phase(if self.is_adopted() {
             "connecting to the cluster"
@@ -181,7 +181,7 @@ impl Test<'_> {
         let events = ServiceEvents::default();
         let service = self.start_service(&events).await?;
         let url = service.as_ref().map(|server| format!("http://{}", server.address()));
-        // Creating the world includes the build of the target, which can take minutes.
+        // Creating the world also builds the target, which can take minutes.
         let mut world = tokio::select! {
             biased;
             () = wrap_up::interrupted(self.interrupt.clone()) => {
@@ -198,7 +198,8 @@ impl Test<'_> {
         if let Err(error) = world.placement.release().await {
             self.observer.note(&error.to_string());
         }
-        // Staged nodes keep their data in $TMPDIR, and dropping the world frees that space again.
+        // Staged nodes keep their data in $TMPDIR. Check for a full disk now, before dropping the world frees the
+        // space.
         if world.staging.is_some() {
             let room = DiskFull::check(&std::env::temp_dir());
             room.map_err(|full| RunError::Target(TargetError::other(full)))?;
@@ -211,7 +212,7 @@ impl Test<'_> {
         self.info.placed.as_ref().is_some_and(|placed| placed.kind == PlacementKind::Running)
     }
 
-    /// Starts the nodes of a world, runs the phases, and stops the nodes.
+    /// Starts the nodes, runs the phases, and stops the nodes.
     async fn run_in(
         &mut self,
         world: &mut World<'_>,
@@ -242,16 +243,15 @@ impl Test<'_> {
         let clients = self.start_clients(world).await;
         self.fit_schedule(world).await?;
 
-        // Begin the history. Its start on the monotonic clock is saved, to put the events of the nodes on the same time axis.
+        // Start the history. Save its monotonic start time, so that node events can be placed on the same timeline.
         let path = self.directory.history().path().to_owned();
         let recorder = Arc::new(Recorder::create(&path).map_err(recording(&path))?);
-        // Virtual time stands still while the controller does not run.
-        let stalls =
-            if self.settings.plan.is_deterministic() { None } else { Some(StallMeter::start(&recorder)) };
+        // A deterministic run has no stalls, because virtual time does not advance while the controller is descheduled.
+        let stalls = if self.settings.plan.is_deterministic() { None } else { Some(StallMeter::start(&recorder)) };
         self.node_events.load_start_ns = ordalia_host::monotonic_ns().saturating_sub(recorder.now_ns());
         write_json(&self.directory.node_events_json(), &self.node_events)?;
         if self.settings.plan.is_deterministic() {
-            // The controller of the engine needs this time even if the engine fails.
+            // Write the start time now, because the engine's controller needs it even if the engine fails.
             let load_start_ns = Some(self.node_events.load_start_ns);
             self.info.determinism =
                 Some(DeterministicRunInfo { load_start_ns, ..DeterministicRunInfo::default() });
@@ -260,7 +260,7 @@ impl Test<'_> {
         events.begin(&recorder);
         self.start_live_check(&path)?;
 
-        // An error of the phases is returned only at the end, so that the nodes are still stopped and the record is completed.
+        // Defer any error until the end, so that the nodes are still stopped and the record is completed.
         let outcome = self.run_phases(world, clients, &recorder, &preloaded).await;
         let violation = self.live_check.take().and_then(|check| check.borrow().violation.clone());
         self.info.live_violation = violation.or(self.outage.send_replace(None));
@@ -303,9 +303,9 @@ impl Test<'_> {
         outcome
     }
 
-    /// Records the nodes that exited by themselves.
+    /// Records the nodes that exited on their own.
     async fn record_exits(&mut self, world: &World<'_>, recorder: &Recorder) {
-        // An exit after which the node is expected to be restarted is recorded apart from the other deaths.
+        // Exits that a service manager would handle by restarting the node are recorded separately.
         for death in world.deaths(recorder.start()).await {
             if world.is_restart_expected(&death) {
                 self.info.restarts.push(death);
@@ -350,7 +350,7 @@ impl Test<'_> {
         }
     }
 
-    /// Starts the client threads, and for each the program with which it will send its first request.
+    /// Starts the client threads, and the client program that each needs for its first request.
     async fn start_clients(&self, world: &World<'_>) -> Clients {
         let threads = self.settings.threads();
         let mut clients = Clients::start(world, threads, self.settings.plan.real_client_timeout());
@@ -365,7 +365,7 @@ impl Test<'_> {
         clients
     }
 
-    /// If the schedule assumes a leader, adapts it to the node that really leads.
+    /// If the schedule assumes a leader, remaps it to the actual leader.
     async fn fit_schedule(&mut self, world: &World<'_>) -> Result<(), RunError> {
         let Some(assumed) = self.schedule.leader else { return Ok(()) };
         let leader = world.cluster_view().await.roles().leader;
@@ -391,7 +391,7 @@ impl Test<'_> {
         Ok(())
     }
 
-    /// Ends the history, and records the capture and the totals of the messages, links and disks for the same time.
+    /// Closes the history, and records the capture and the message, link and disk totals for the same period.
     async fn end_records(&mut self, world: &World<'_>, recorder: &Recorder) -> Result<(), RunError> {
         self.node_events.end_ns = Some(recorder.close());
         write_json(&self.directory.node_events_json(), &self.node_events)?;
@@ -438,8 +438,8 @@ impl Test<'_> {
         Ok(Some(server))
     }
 
-    /// Runs the load with faults, the heal, the final phase and the probe, and reads the `preloaded` keys, while the nodes are
-    /// monitored.
+    /// Runs the load, heal, final and probe phases, then reads back the `preloaded` keys. Monitors the nodes
+    /// throughout.
     async fn run_phases(
         &mut self,
         world: &World<'_>,
@@ -463,7 +463,7 @@ impl Test<'_> {
             service: &service,
             clients,
             timeout,
-            // Threads take turns with the nodes, so the last third has a thread for each node.
+            // Threads are assigned to nodes round-robin, so the last third of the threads is spread across the nodes.
             patient: self
                 .settings
                 .plan
@@ -516,7 +516,7 @@ impl Test<'_> {
             outcome = phases => outcome.and_then(|()| check_programs(world, workload)),
         }?;
 
-        // A run can end between two polls, just after the last fault has brought a new leader.
+        // Poll once more, in case the last fault caused a leader change since the previous poll.
         monitor.poll().await.map_err(recording(&path))
     }
 }
@@ -527,7 +527,7 @@ fn recording(path: &Path) -> impl Fn(std::io::Error) -> RunError + use<> {
     move |source| RunError::Recording { path: path.clone(), source }
 }
 
-/// Fails if a program or a command that the user has supplied does not work. This is no failure of the system under test.
+/// Fails if a user-supplied program or command is broken. The system under test is not to blame for such errors.
 fn check_programs(world: &World<'_>, workload: &dyn Workload) -> Result<(), RunError> {
     world.check_target()?;
     match workload.failure() {
@@ -563,7 +563,7 @@ pub fn requirements(
     ordalia_judge::requirements(&info, &settings.schedule, &criteria)
 }
 
-/// The record of the run, as far as it is known before the run.
+/// Builds the initial run record from what is known before the test starts.
 fn describe(target: &dyn Target, settings: &TestSettings) -> RunInfo {
     let plan = &settings.plan;
     let seed = settings.seed();

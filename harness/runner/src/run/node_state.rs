@@ -1,4 +1,4 @@
-//! The state of a node, as it is shown to the user.
+//! Node state, as shown to the user.
 
 use ordalia_nemesis::Injection;
 use ordalia_node::{NodeId, Status};
@@ -24,7 +24,7 @@ pub enum Health {
 pub struct NodeState {
     /// The node's ID.
     pub node: NodeId,
-    /// Whether the node works, and if not, which fault is the cause.
+    /// Whether the node is up and, if not, which fault is responsible.
     pub health: Health,
     /// The node's self-reported status, or `None` if it is not responding.
     pub status: Option<Status>,
@@ -34,7 +34,7 @@ impl NodeState {
     /// The column headings for [`cells`](Self::cells).
     pub const HEADS: [&str; 5] = ["node", "health", "role", "term", "state"];
 
-    /// The state of each node, from its latest status and the faults that are in force.
+    /// Derives each node's state from its latest status and the active faults.
     pub(crate) fn all(
         statuses: impl IntoIterator<Item = (NodeId, Option<Status>)>,
         injections: &[Injection],

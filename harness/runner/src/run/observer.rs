@@ -84,7 +84,7 @@ pub struct NoopObserver;
 
 impl Observer for NoopObserver {}
 
-/// Passes everything on to an observer, and also writes the phases and the notes to the controller's log.
+/// Forwards all calls to another observer, and also writes phases and notes to the controller log.
 pub(super) struct LoggingObserver<'a>(pub &'a dyn Observer);
 
 impl Observer for LoggingObserver<'_> {

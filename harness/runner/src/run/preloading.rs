@@ -1,4 +1,4 @@
-//! The steps of a test that concern its preloaded data.
+//! The test steps that preload data and read it back.
 
 use std::time::Duration;
 
@@ -14,20 +14,21 @@ use crate::{RunError, lock};
 
 /// The minimum timeout of a preload request. Preloaded values are larger than the workload's.
 const PRELOAD_TIMEOUT: Duration = Duration::from_secs(3);
-/// The longest wait for the first write of a preload.
+/// How long to wait for the first preload write to succeed.
 const WARM_UP_LIMIT: Duration = Duration::from_secs(120);
-/// Before the load, the wait for the replicas ends when no key has arrived for this long.
+/// Before the load starts, stop waiting for replication once no new key has arrived for this long.
 const REPLICATION_PATIENCE: Duration = Duration::from_secs(2);
-/// The number of keys that show whether the replicas have caught up.
+/// The number of keys read to check whether the replicas have caught up.
 const SAMPLED_KEYS: usize = 8;
 
 impl Test<'_> {
-    /// Writes the data that the plan asks for before the load. Returns the numbers of the keys whose write was acknowledged.
+    /// Writes the preload that the plan requests, if any. Returns the keys whose writes were acknowledged.
     pub(super) async fn preload(&mut self, world: &World<'_>) -> Result<Vec<u64>, RunError> {
         let plan = &self.settings.plan;
         let Some(PreloadSize(bytes @ 1..)) = plan.preload else { return Ok(Vec::new()) };
         self.observer.phase("loading data");
-        // A calibrated system is known to serve in the end, and its calibration may have waited this long.
+        // A calibrated system is known to become available eventually, but may have needed this long during
+        // calibration.
         let warm_up = if plan.system_timing().is_some() {
             WARM_UP_LIMIT
         } else {
@@ -44,7 +45,7 @@ impl Test<'_> {
             self.info.preload_rate = rate;
         }
 
-        // The test continues after a failure, because its load may show the cause. Its verdict cannot be valid.
+        // Continue after a failure, because the load may reveal the cause. The verdict can no longer be valid.
         if let Err(error) = written {
             if matches!(error, PreloadError::Stuck(_)) {
                 self.info.findings.push(Finding::violation(
@@ -67,7 +68,7 @@ impl Test<'_> {
         Ok(numbers)
     }
 
-    /// Reads the preloaded keys with these numbers, unless the run has ended early or its cluster has not recovered.
+    /// Reads back the given preloaded keys, unless the run ended early or the cluster did not recover.
     pub(super) async fn read_preload(&mut self, world: &World<'_>, numbers: &[u64]) -> Result<(), RunError> {
         let has_recovered = self.info.heal.as_ref().is_some_and(|heal| heal.problems.is_empty());
         let is_silent = self.info.final_reads.as_ref().is_some_and(|reads| {
@@ -96,7 +97,8 @@ impl Test<'_> {
         world.check_target()
     }
 
-    /// Whether the final reads have already timed out waiting for missing data. The preload is older, so it has had that time too.
+    /// Returns whether the final reads already timed out waiting for missing data. If so, the preloaded data, which is
+    /// older, has also had enough time to replicate.
     fn has_waited_for_data(&self) -> bool {
         let Some(reads) = &self.info.final_reads else { return false };
         !reads.was_cut_off && reads.nodes.iter().any(|node| node.behind > 0)
@@ -122,7 +124,7 @@ impl Test<'_> {
         self.settings.plan.real_client_timeout().max(PRELOAD_TIMEOUT)
     }
 
-    /// False for a node that may refuse reads, and for one that the probe has already found not to serve.
+    /// Returns false if the node may reject reads or has already failed the probe.
     fn must_serve_preload(&self, world: &World<'_>, node: NodeId) -> bool {
         let may_refuse = !world.follower_service().reads
             && world.groups.iter().any(|group| group.followers_refuse && group.nodes.contains(&node));
@@ -133,8 +135,8 @@ impl Test<'_> {
         !may_refuse && !has_failed_probe
     }
 
-    /// What a missing key means under the test's claim. Claims that are weaker than the workload's default allow a client never to
-    /// see the write of another one, and a user's model may.
+    /// Returns how to treat a missing key under the test's claim. A claim weaker than the workload's default allows a
+    /// client never to see another client's write, and a custom model might too.
     fn absence(&self, world: &World<'_>) -> Absence {
         let criteria = self.workload.criteria(self.settings.plan.claim.as_deref(), &self.info.target.options);
         let is_linearizable = criteria.checkers.iter().any(|checker| checker.name() == "linearizable");
@@ -158,14 +160,14 @@ fn reader(world: &World<'_>, node: NodeId, must_serve: bool) -> Reader {
     Reader::new(node, world.target.client(node, world.addresses[&node], "c0"), must_serve)
 }
 
-/// Waits while asynchronous replicas apply the preload. Otherwise the workload's writes would queue behind it, and the final reads
-/// would see no progress. Nothing is judged here.
+/// Waits for asynchronous replicas to apply the preload. Otherwise the workload's writes would queue behind it, and the
+/// final reads would see no progress. The results do not affect the verdict.
 async fn wait_for_replicas(world: &World<'_>, numbers: &[u64], timeout: Duration) {
     let readers = || Vec::from_iter(world.for_clients.iter().map(|node| reader(world, *node, false)));
     let once = ReadBack { timeout, patience: Duration::ZERO, absence: Absence::Allowed };
     let latest = once.run(&numbers[numbers.len().saturating_sub(SAMPLED_KEYS)..], readers()).await;
 
-    // Some workloads do not read during the load, so this is the only sign that their followers serve reads.
+    // Some workloads do not read during the load, so this may be the only evidence that followers serve reads.
     if latest.nodes.iter().all(|reads| reads.last_error.is_none()) {
         for &node in &world.for_clients {
             lock(&world.followers).note(node, true, true);

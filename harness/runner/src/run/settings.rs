@@ -25,15 +25,15 @@ pub struct TestSettings {
     pub has_drawn_kinds: bool,
     /// Whether the target declares that it has no failover, regardless of the plan.
     pub lacks_failover: bool,
-    /// The types of request that the target file declares, but that the workload does not send.
+    /// The request types that the target file declares but the workload does not send.
     #[serde(default)]
     pub unsent_requests: Vec<String>,
     /// Whether the run is a calibration. If so, it waits up to the plan's `recovery-time` for the cluster to
     /// recover from each fault, and the load phase ends as soon as a wait times out, a node exits or the
     /// preload fails.
     pub is_calibration: bool,
-    /// If present, the liveness limit is only an upper bound for a system of unknown speed. Once the system has recovered, the
-    /// limit is scaled to the time that it took, but not below this value.
+    /// If set, the liveness limit is only an upper bound, because the system's speed is unknown. Once the system has
+    /// recovered, the limit is scaled to the observed recovery time, but not below this value.
     #[serde(default)]
     pub min_liveness: Option<Duration>,
 }
@@ -55,8 +55,8 @@ impl TestSettings {
         }
     }
 
-    /// Whether the load may continue beyond its planned length to meet the test's requirements. An explicit time limit rules
-    /// that out, and so does a calibration.
+    /// Returns whether the load may run longer than planned to meet the test's requirements. Calibrations and tests
+    /// with an explicit time limit are never extended.
     pub(crate) fn is_extensible(&self) -> bool {
         let is_users = self.schedule.request.is_some() || self.plan.schedule.is_some();
         self.schedule.tail_ms.is_some() && is_users && !self.is_calibration
@@ -67,6 +67,6 @@ impl TestSettings {
         self.plan.real_concurrency().total(self.schedule.nodes)
     }
 
-    /// The longest wait for a leader before the load begins.
+    /// How long to wait for a leader before starting the load.
     pub(crate) const SETTLE_LIMIT: Duration = Duration::from_secs(10);
 }

@@ -1,4 +1,4 @@
-//! The main phase of a test: the load, the faults, and interactive orders, all at once.
+//! The main phase of a test, which runs the load, the faults and any interactive commands concurrently.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -26,33 +26,32 @@ use crate::{NodeState, Progress, Recorder, RunError, lock};
 /// Clients briefly avoid a node after a failure, so responses cannot show it rejoining any faster than this.
 const MIN_REJOIN_TIME: Duration = Duration::from_secs(1);
 
-/// The minimum time that is available for extending a test. A longer test gets its own planned length.
+/// The minimum time budget for extending a test. A longer test may be extended by its planned duration.
 const MIN_EXTENSION: Duration = Duration::from_secs(60);
 
-/// The time between two progress reports.
 const PROGRESS_PERIOD: Duration = Duration::from_millis(250);
 
-/// How the concurrent parts of the main phase end each other.
+/// Coordinates shutdown among the concurrent parts of the main phase.
 #[derive(Default)]
 struct Ending {
-    /// Ends the faults and the orders.
+    /// Stops the faults and the interactive commands.
     stop_faults: watch::Sender<bool>,
     /// Ends the load before its time limit.
     end_load: watch::Sender<bool>,
-    /// The time at which an order has ended the load, if one has.
+    /// When an interactive command ended the load, if one did.
     ordered_ms: Cell<Option<u64>>,
-    /// The time at which the load has ended after the last fault, if it has.
+    /// When the load ended because the schedule's tail had elapsed, if it did.
     tail_end_ms: Cell<Option<u64>>,
 }
 
 impl Test<'_> {
-    /// How long a recovery waits until each node takes writes again.
+    /// Returns how long recovery waits for every node to accept writes again.
     fn rejoin_time(&self, world: &World<'_>) -> Duration {
-        // Where there is a leader, the status of a node says whether the node has rejoined.
+        // In a system with a leader, a node's status already shows whether it has rejoined.
         if !NodeGroup::electing(&world.groups).is_empty() {
             return Duration::ZERO;
         }
-        // A calibration never continues without a node.
+        // A calibration always waits for every node.
         if self.settings.is_calibration {
             return Duration::MAX;
         }
@@ -85,7 +84,8 @@ impl Test<'_> {
         let mut driver = FaultInjector::new(world, &journal, &planned, recorder.start(), service);
         self.configure_waits(&mut driver);
         if self.settings.is_calibration {
-            // The calibration starts over without a preload, unless the failure turns out to be a finding.
+            // If the preload failed, end immediately. Calibration starts over without a preload, unless the failure
+            // turns out to be a finding.
             ending.end_load.send_replace(self.info.preload_error.is_some());
         }
         self.observer.schedule(&self.schedule);
@@ -112,14 +112,14 @@ impl Test<'_> {
             obeyed.await.map_err(recording(&faults))
         };
 
-        // An early end stops only the load, which then ends the faults.
+        // An early end stops the load, which in turn stops the faults.
         let interrupting = async {
             self.wait_for_early_end(&driver).await;
             ending.end_load.send_replace(true);
         };
 
-        // The progress is reported for ever, so only the last branch can complete. The load comes last, because at a high
-        // rate it can use up tokio's budget for one poll.
+        // Progress reporting never finishes, so only the last branch can complete. The load is polled last, because at
+        // high rates it can exhaust tokio's cooperative scheduling budget.
         let reporting = self.report_progress(&recorder, counts, &driver, view);
         tokio::select! {
             biased;
@@ -142,10 +142,10 @@ impl Test<'_> {
         driver.rejoin_time = self.rejoin_time(driver.world);
     }
 
-    /// Returns when an interrupt, a crash or a violation must end the load.
+    /// Waits for an interrupt, crash or violation that should end the load.
     async fn wait_for_early_end(&self, driver: &FaultInjector<'_>) {
         let plan = &self.settings.plan;
-        // The polling is part of a deterministic execution, so it happens even if a crash does not end the load.
+        // Poll even if a crash would not end the load, because polling is part of the deterministic execution.
         let crashing = async {
             driver.wait_for_crash().await;
             self.settings.is_calibration || plan.randomize || plan.fail_fast
@@ -159,7 +159,7 @@ impl Test<'_> {
         }
     }
 
-    /// Records how long the load has lasted within its `limit`, and which faults it has had.
+    /// Records the load's actual duration, capped at `limit`, and the faults that were injected.
     fn record_load(
         &mut self,
         driver: &FaultInjector<'_>,
@@ -173,17 +173,17 @@ impl Test<'_> {
             self.info.load_ms = Some(ending.tail_end_ms.get().unwrap_or(latest_ms));
         }
         if let Some(calibration) = &driver.calibration {
-            // The stored schedule reproduces the run, so it has only the faults that were injected.
+            // The stored schedule must reproduce the run, so omit the faults that were never injected.
             write_json(&self.directory.schedule(), &calibration.injected(&schedule))?;
         } else if schedule.faults.iter().any(|timed| timed.leader.is_some()) {
-            // These stages have followed the leader, and the record must name the nodes that they hit.
+            // Some stages were retargeted at the current leader, so store the nodes that they actually affected.
             write_json(&self.directory.schedule(), &schedule)?;
         }
         self.record_changes(schedule, ending.ordered_ms.get())
     }
 
-    /// Runs the schedule. If it has a tail, the faults decide when the load ends, because their waits take a time that is not
-    /// known before.
+    /// Runs the schedule. If it has a tail, the load ends that long after the last fault, because the faults' waits
+    /// take an unpredictable amount of time.
     async fn run_faults(
         &self,
         driver: &FaultInjector<'_>,
@@ -211,7 +211,8 @@ impl Test<'_> {
         Ok(())
     }
 
-    /// Lets the user of an interactive test add faults, send requests and end the load. Other tests have no orders.
+    /// Executes commands that inject faults, send requests or end the load. Does nothing unless the test is
+    /// interactive.
     async fn obey_orders<'a>(
         &self,
         world: &'a World<'a>,
@@ -248,7 +249,8 @@ impl Test<'_> {
         Box::pin(obeyed).await.map_err(std::io::Error::other)
     }
 
-    /// The longest duration of the load. If the faults decide when it ends, the time limit of the plan is only an estimate.
+    /// Returns the maximum load duration. If the faults determine when the load ends, the plan's time limit is only an
+    /// estimate.
     pub(super) fn load_limit(&self) -> Duration {
         let planned = self.settings.plan.time_limit();
         if self.settings.is_extensible() {
@@ -257,7 +259,8 @@ impl Test<'_> {
         if self.schedule.tail_ms.is_some() { planned.saturating_mul(2) } else { planned }
     }
 
-    /// Updates the record if faults were added or the user has ended the load, so that the test can be judged and repeated.
+    /// Updates the record if faults were added or the user ended the load, so that the test can be judged and
+    /// reproduced.
     fn record_changes(&mut self, mut schedule: Schedule, ended_ms: Option<u64>) -> Result<(), RunError> {
         if let Some(ended_ms) = ended_ms {
             self.info.plan.time_limit = Some(Duration::from_millis(ended_ms + 1));
@@ -326,14 +329,14 @@ impl Test<'_> {
     }
 }
 
-/// Whether a fault waits for a disk write. A round that waits for a new leader looks for one after each of them.
+/// Returns whether the schedule needs disk write events. Rounds also use them to check for a new leader.
 fn needs_disk_writes(schedule: &Schedule) -> bool {
     let mut triggers = schedule.faults.iter().flat_map(TimedFault::triggers);
     schedule.has_rounds() || triggers.any(|trigger| trigger == TimedFault::DISK_WRITE)
 }
 
-/// Lets each generated restart or series of rounds wait at least `liveness` for the cluster to recover from the earlier faults. A restart would
-/// repair a hung cluster before the verdict can hold that against it.
+/// Makes each generated restart or series of rounds wait at least `liveness` for recovery from earlier faults.
+/// Otherwise a restart could revive a hung cluster before the hang can be reported.
 fn with_patient_restarts(schedule: &Schedule, liveness: Duration) -> Schedule {
     let mut patient = schedule.clone();
     for timed in patient.faults.iter_mut().skip(1) {
@@ -347,7 +350,7 @@ fn with_patient_restarts(schedule: &Schedule, liveness: Duration) -> Schedule {
     patient
 }
 
-/// The operations per second between the first and the last reading. A reading is a time and the completions until then.
+/// Returns the operations per second across a window of `(time, total completions)` samples.
 fn rate(window: &VecDeque<(Duration, u64)>) -> f64 {
     match (window.front(), window.back()) {
         (Some((first_time, first_count)), Some((last_time, last_count))) if last_time > first_time => {

@@ -1,7 +1,7 @@
-//! Bounds the time that a test takes after an interrupt or a violation.
+//! Bounds how long a test continues after an interrupt or a violation.
 //!
-//! Either one ends the load, and the remaining phases get a few seconds. A quick system completes them, which gives better
-//! evidence. For a slow system they are abandoned, and the run is judged without its recovery and its final phase.
+//! Either event ends the load and gives the remaining phases a few seconds. A fast system completes them, which yields
+//! better evidence. With a slow system they are abandoned, and the run is judged without its recovery and final phase.
 
 use std::future::pending;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use super::Test;
 const AFTER_INTERRUPT: Duration = Duration::from_secs(2);
 const AFTER_VIOLATION: Duration = Duration::from_secs(6);
 
-/// Returns when the user has interrupted the test.
+/// Waits until the user interrupts the test.
 pub(super) async fn interrupted(mut interrupt: watch::Receiver<bool>) {
     if interrupt.wait_for(|is_interrupted| *is_interrupted).await.is_err() {
         pending().await
@@ -65,7 +65,7 @@ impl Test<'_> {
         }
     }
 
-    /// Makes the run unknown if the user has interrupted it.
+    /// Marks the run as ended early if the user has interrupted it, so that it cannot pass.
     pub(super) fn note_interrupt(&mut self) {
         if *self.interrupt.borrow() {
             self.info.ended_early.get_or_insert_with(|| "it was interrupted".to_owned());
@@ -82,7 +82,7 @@ impl Test<'_> {
             self.info.phases.push(Phase { name: "load".to_owned(), start_ns: 0, end_ns: now_ns });
             self.info.load_ms = Some(now_ns / 1_000_000);
         }
-        // The cluster has not had the time that liveness allows it.
+        // The cluster did not get its full liveness limit to recover, so discard the incomplete results.
         self.info.was_cut_short = true;
         self.info.heal = None;
         self.info.final_reads = None;

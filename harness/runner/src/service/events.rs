@@ -1,4 +1,4 @@
-//! Records the events of an external service in the history.
+//! Records an external service's events in the history.
 
 use std::sync::{Arc, Mutex};
 
@@ -8,7 +8,7 @@ use ordalia_store::record::{NodeEventConverter, NodeEventSource};
 
 use crate::{Recorder, lock};
 
-/// Records the events of an external service. Those before the load are written when it begins.
+/// Records an external service's events, buffering those that occur before the load starts.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ServiceEvents(Arc<Mutex<State>>);
 
@@ -20,7 +20,7 @@ struct State {
 }
 
 impl ServiceEvents {
-    /// Writes the events so far to the history of the load, and later ones at once.
+    /// Writes the buffered events to the history. Later events are written immediately.
     pub(crate) fn begin(&self, recorder: &Arc<Recorder>) {
         let mut state = lock(&self.0);
         state.recorder = Some(Arc::clone(recorder));

@@ -1,12 +1,11 @@
 //! The HTTP server for an [`ExternalService`].
 //!
-//! The simulator passes HTTP calls to the same service in virtual time. Here each connection is a task. It
-//! reads a request and passes it to the service under a lock, so the history has the events in the order of the
-//! requests. Then it replies after the delay that the service has chosen. If the service gives no reply, the
-//! connection is closed.
+//! The simulator passes HTTP calls to the same service in virtual time. Here, each connection is a task that passes
+//! requests to the service under a lock, so events are recorded in request order. The task responds after the delay
+//! that the service chose, or closes the connection if the service gives no response.
 //!
-//! This uses hyper and no web framework: there is only one route, and a framework cannot close a connection without a
-//! reply.
+//! The server uses hyper directly, because there is only one route and web frameworks cannot close a connection without
+//! responding.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -27,7 +26,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use super::ServiceEvents;
 use crate::lock;
 
-/// The largest body that is read, in bytes.
+/// The maximum request body size, in bytes.
 const MAX_BODY: usize = 1024 * 1024;
 
 /// A running server. Dropping it stops it and closes all connections.
@@ -38,8 +37,7 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// Listens on 127.0.0.1 at a free port. The server runs in the current tokio runtime. `seed` is the seed of its
-    /// random numbers.
+    /// Starts a server on a free loopback port in the current tokio runtime. `seed` seeds the service's RNG.
     ///
     /// # Errors
     /// Fails if no port is available.
@@ -56,7 +54,6 @@ impl Server {
         Ok(Self { address, task })
     }
 
-    /// The address at which it listens.
     pub(crate) fn address(&self) -> SocketAddr {
         self.address
     }
@@ -68,7 +65,7 @@ impl Drop for Server {
     }
 }
 
-/// The service with its random numbers and its history.
+/// The state shared by all connections.
 struct State {
     service: Box<dyn ExternalService>,
     rng: ChaCha8Rng,
@@ -86,7 +83,7 @@ impl State {
     }
 }
 
-/// Closes a connection without a reply.
+/// The error that makes hyper close a connection without responding.
 #[derive(Debug, thiserror::Error)]
 #[error("this request has no reply")]
 struct Broken;
@@ -94,7 +91,7 @@ struct Broken;
 async fn accept(listener: TcpListener, state: Arc<Mutex<State>>) {
     let mut connections = JoinSet::new();
     loop {
-        // A connection that cannot be accepted is an error of the client.
+        // A failed accept affects only that client, so keep listening.
         if let Ok((stream, _)) = listener.accept().await {
             connections.spawn(serve(stream, Arc::clone(&state)));
         } else {
@@ -143,7 +140,7 @@ mod tests {
 
     use super::*;
 
-    /// Replies with the status in the body. For 0 there is no reply.
+    /// Responds with the status code given in the request body, or not at all if it is 0.
     #[derive(Debug)]
     struct Echo;
 
@@ -171,7 +168,7 @@ mod tests {
         let mut stream = TcpStream::connect(server.address()).await.unwrap();
         stream.write_all(text.as_bytes()).await.unwrap();
         let mut answer = Vec::new();
-        // A reset connection is closed too.
+        // Treat a connection reset like a normal close.
         let _ = stream.read_to_end(&mut answer).await;
         String::from_utf8(answer).unwrap()
     }

@@ -1,4 +1,4 @@
-//! The built-in targets. This executable runs their nodes, and clients use the wire protocol of `ordalia-host`.
+//! Built-in targets, whose nodes run in this executable and whose clients use the `ordalia-host` wire protocol.
 
 use std::io;
 use std::net::SocketAddr;
@@ -45,7 +45,7 @@ pub struct BuiltInTarget {
     pub test_function: Option<String>,
 }
 
-/// The name that another build has on a host.
+/// The file name of the other build when it is uploaded to a remote host.
 const OTHER_BUILD: &str = "other-build";
 
 impl BuiltInTarget {
@@ -58,7 +58,7 @@ impl BuiltInTarget {
         }
     }
 
-    /// The executable of a node. If there are two, the new one is the running one.
+    /// Returns a node's executable. In an upgrade test, the controller itself runs the new version.
     fn program(&self, environment: &NodeEnvironment) -> PathBuf {
         match (&environment.host_directory, &self.new_executable, environment.version) {
             (Some(directory), Some(_), Version::Old) => directory.uploads().join(OTHER_BUILD),
@@ -68,7 +68,7 @@ impl BuiltInTarget {
         }
     }
 
-    /// Changes a launch so that it runs a test function.
+    /// Modifies a launch spec to run the node inside a test function.
     fn in_test_function(
         &self,
         name: &str,
@@ -95,7 +95,7 @@ impl BuiltInTarget {
             reuse_port: true,
             exit_on_stdin_eof: true,
         };
-        // A path that is not UTF-8 has no JSON. The node then ends, and its log says that it has no settings.
+        // Serialization fails on a non-UTF-8 path. The node then exits and logs that its settings are missing.
         let settings = serde_json::to_string(&settings).unwrap_or_default();
         launch.env.extend([(HostSettings::VARIABLE.to_owned(), settings)]);
         launch.args = [name, "--exact", "--include-ignored", "--nocapture"].map(str::to_owned).into();
@@ -144,7 +144,7 @@ impl Target for BuiltInTarget {
             [Injector::BUILT_IN, if has_members { &[Injector::Administrator] } else { &[] }].concat();
         let mut faults = Injector::kinds(&injectors);
         faults.retain(|kind| self.topology.has_records || !kind.is_of_disks());
-        // The proxies cannot tell the messages of another protocol apart.
+        // Proxies cannot find message boundaries in a custom transport.
         let (transport, injectors): (_, &[Injector]) = match (self.hosts.is_empty(), self.own_transport) {
             (false, _) => (Transport::Packets, &[Injector::PacketFilter, Injector::PacketQueue]),
             (true, Some(_)) => (Transport::Streams, &[Injector::StreamProxy]),
@@ -152,10 +152,10 @@ impl Target for BuiltInTarget {
         };
         faults
             .retain(|kind| !kind.is_of_links() || injectors.iter().any(|injector| injector.supports(*kind)));
-        // The clients of another protocol derive their port from the node's, so they cannot use a proxy.
+        // A custom transport's clients derive their port from the node's, so they cannot use a proxy.
         faults.retain(|kind| *kind != FaultKind::ClientCut || self.own_transport.is_none());
         let support = match self.new_executable {
-            // What the other build claims is not known.
+            // The other build's claims are unknown.
             Some(_) => {
                 FaultCapabilities { versions: UpgradeSupport::UpAndDown, ..FaultCapabilities::default() }
             }
@@ -243,7 +243,7 @@ impl Target for BuiltInTarget {
     ) -> BoxedFuture<'a, Result<NodeReport, TargetError>> {
         Box::pin(async move {
             let mut report = request_status(kept, address, timeout).await;
-            // A kept connection may lead to an earlier process of the node.
+            // The cached connection may predate a restart, so retry with a new one.
             if matches!(report, Err(ClientError::Closed | ClientError::Io(_))) {
                 report = request_status(kept, address, timeout).await;
             }
@@ -273,7 +273,7 @@ async fn request_status(
     Ok(NodeReport { pid: Some(body.pid), status: body.status, fsyncs: body.fsyncs })
 }
 
-/// A client that connects with the first call, and again after every failure.
+/// A client that connects on its first call and reconnects after every failure.
 struct Caller {
     node: NodeId,
     address: SocketAddr,
@@ -288,7 +288,7 @@ impl Caller {
             None => WireClient::connect(self.address, self.node, self.name.clone(), timeout).await?,
         };
         let result = connection.call(request, timeout).await;
-        // After any other failure, a late reply could still arrive on the connection. So it is not used again.
+        // After any other failure, discard the connection, because a late reply could still arrive on it.
         if matches!(result, Ok(_) | Err(ClientError::Refused(_))) {
             self.connection = Some(connection);
         }

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-/// Up to this size, every integer is exact as a floating-point number.
+/// The magnitude up to which `f64` represents every integer exactly.
 const EXACT: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
 
 /// Converts a value to its canonical form. Many stores hold only strings, and many languages have only

@@ -1,4 +1,4 @@
-//! The result of the asynchronous methods of targets, placements and networks.
+//! The return type of asynchronous methods on targets, placements and networks.
 
 use std::pin::Pin;
 

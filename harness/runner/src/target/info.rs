@@ -1,4 +1,4 @@
-//! The facts about a target that are known before a run.
+//! Static information about a target.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::FilePatterns;
 use crate::placement::Site;
 use crate::target::Wiring;
 
-/// The facts about a [`Target`](crate::target::Target) that are known before a run.
+/// Information about a [`Target`](crate::target::Target) that is known before a run.
 #[derive(Clone, Debug, Default)]
 pub struct TargetInfo {
     /// The target's name, options and bugs, as they are stored in `run.json`.
@@ -27,7 +27,7 @@ pub struct TargetInfo {
     pub support: FaultCapabilities,
     /// What faults may do to the target's files.
     pub data: DataFaultPolicy,
-    /// The target's assumptions, and its triggers for faults.
+    /// The target's fault assumptions and triggers.
     pub fault_model: FaultModel,
     /// The names of additional triggers that the target [detects
     /// itself](crate::target::Probes::wait_for_trigger).
@@ -67,7 +67,7 @@ impl TargetInfo {
     }
 }
 
-/// What faults may do to the files of a target.
+/// Restrictions on what faults may do to a target's files.
 #[derive(Clone, Debug, Default)]
 pub struct DataFaultPolicy {
     /// The files in a data directory that may be damaged.

@@ -58,9 +58,9 @@ pub struct NodeEnvironment {
     pub nodes: Vec<NodeId>,
     /// The reserved address at which the node must listen for peers and clients.
     pub listen: SocketAddr,
-    /// The proxy through which the workload's clients reach the node, in a test with faults on client connections.
+    /// The proxy through which the workload's clients reach the node, if the test uses client proxies.
     pub client_proxy: Option<SocketAddr>,
-    /// The address at which the node reaches each neighbour: the proxy of that link, or the peer itself.
+    /// The address that the node uses for each neighbour: either the link's proxy or the peer itself.
     pub peers: BTreeMap<NodeId, SocketAddr>,
     /// Each node's listen address. Traffic sent to these addresses bypasses the proxies.
     pub addresses: BTreeMap<NodeId, SocketAddr>,
@@ -91,7 +91,7 @@ pub struct NodeEnvironment {
 }
 
 impl NodeEnvironment {
-    /// The place of a node at its first start, without what belongs to the whole run.
+    /// Creates the environment for a node's first start. The caller fills in the run-wide fields, such as the token.
     pub(crate) fn new(
         node: NodeId,
         addresses: &BTreeMap<NodeId, SocketAddr>,
@@ -121,7 +121,7 @@ impl NodeEnvironment {
         }
     }
 
-    /// The name of the file of its events.
+    /// The name of the node event file.
     pub(crate) const EVENTS: &str = "events.jsonl";
 
     /// Returns the directory that contains the target's files on the node's remote host, if any.
@@ -174,7 +174,7 @@ pub type CompanionHandle = Box<dyn Any + Send + Sync>;
 pub type BackingStoreFactory =
     for<'a> fn(Box<dyn ExternalService>, &'a Path) -> BoxedFuture<'a, io::Result<Box<dyn ExternalService>>>;
 
-/// A system under test, instantiated for one run. String errors are shown to the user.
+/// A system under test, instantiated for one run. Error messages are shown to the user.
 pub trait Target: Send + Sync {
     /// Returns the target's name, options, capabilities and wiring.
     fn info(&self) -> TargetInfo;

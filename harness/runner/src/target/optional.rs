@@ -1,4 +1,4 @@
-//! The optional parts of a [`Target`](crate::target::Target). `()` stands for a part that a target does not have.
+//! The optional parts of a [`Target`](crate::target::Target). `()` provides the default implementations.
 
 use std::io;
 use std::net::SocketAddr;
@@ -35,8 +35,8 @@ pub trait Layout: Sync {
     }
 }
 
-/// Steps that run before and after the nodes first start. The runner calls each method once, in declaration
-/// order. String errors are shown to the user.
+/// Steps that run before and after the nodes first start. The runner calls each method once, in declaration order.
+/// Error messages are shown to the user.
 pub trait Setup: Sync {
     /// Creates the external service that the nodes call over HTTP, if any. The service may store files in
     /// `directory`.

@@ -36,7 +36,7 @@ pub trait System: Debug + Send + Sync {
         self.defaults().workload.iter().cloned().collect()
     }
 
-    /// Returns the types of request that a search must send to be valid, because the description lists them explicitly.
+    /// Returns the request types that the description lists explicitly. A search is valid only if it sends them all.
     fn required_requests(&self) -> Vec<String> {
         Vec::new()
     }
@@ -60,8 +60,8 @@ pub trait System: Debug + Send + Sync {
     /// Fails with an explanation if the options or hosts are not supported.
     fn target(&self, plan: &TestPlan) -> Result<Box<dyn Target>, TargetError>;
 
-    /// Adds the programs and files that the system uses with the options of a plan. By default its version is unknown, so no
-    /// stored results are reused.
+    /// Adds the programs and files that the system uses under `plan` to a fingerprint. By default, the system's version
+    /// is unknown, so stored results are never reused.
     fn add_to_fingerprint(&self, _plan: &TestPlan, fingerprint: &mut Fingerprint) {
         fingerprint.mark_unverifiable(&self.info().name);
     }

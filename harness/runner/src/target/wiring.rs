@@ -1,4 +1,4 @@
-//! How the nodes of a target are connected.
+//! How a target's nodes are connected.
 
 /// How traffic is carried between nodes, which determines what link faults can do.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -31,12 +31,12 @@ impl Ports {
     pub const DEFAULT: u16 = 7_000;
 }
 
-/// How the nodes of a target are connected.
+/// How a target's nodes are connected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Wiring {
     /// How traffic is carried between nodes.
     pub transport: Transport,
-    /// The ports of a node. Clients use the first one.
+    /// How each node's ports are allocated. Clients use the first port.
     pub ports: Ports,
     /// Whether peers use the second port.
     pub has_peer_port: bool,

@@ -4,15 +4,15 @@ use super::World;
 use crate::target::{TargetError, Transport};
 use crate::{NotReadyReason, RunError};
 
-/// A proxy has another address than its node. Nodes that know each other by address then take a peer for a stranger.
+/// Nodes that identify each other by address reject proxied peers, because a proxy's address differs from its node's.
 const PROXIES: &str = "the nodes reach each other through proxies; if they identify each other by address, set `network \
      = \"userns\"` at the top of the target file or pass --network userns";
-/// The supervisor could not see the syncs of this interface.
+/// The supervisor rejects io_uring because it cannot observe syncs made through it.
 const SUPERVISOR: &str = "the node ran under the supervisor for disk and clock faults, which rejects io_uring_setup; if it \
      starts with --faults kill,partition, check whether the system can run without io_uring";
 
 impl World<'_> {
-    /// Adds the hint at the supervisor to the error of a foreign program that has ended under it at its first start.
+    /// Adds the supervisor hint to the error if an external program exited during its first start under a supervisor.
     pub(super) fn with_supervisor_hint(&self, error: RunError) -> RunError {
         let has_exited = matches!(error, RunError::NotReady { why: NotReadyReason::Exited(_), .. });
         if has_exited && self.is_supervised && self.is_external() {
@@ -21,14 +21,14 @@ impl World<'_> {
         error
     }
 
-    /// The hint at network namespaces, if the nodes are foreign programs with proxies between them.
+    /// Returns a hint to use network namespaces, if the nodes are external programs connected through proxies.
     pub(super) fn proxy_hint(&self) -> Option<&'static str> {
         let is_described = self.target.probes().is_some() && self.is_external();
         let has_proxies = self.info.wiring.transport == Transport::Streams && !self.is_direct;
         (is_described && has_proxies && self.nodes.len() > 1).then_some(PROXIES)
     }
 
-    /// The error for a cluster whose probes never pass, with the path of a log and what may help. `why` is the last failure.
+    /// Describes a cluster whose probes never pass, with a log path and any applicable hint. `why` is the last failure.
     pub(super) fn describe_unhealthy(&self, why: &str) -> String {
         let mut lines =
             vec![format!("the cluster is unhealthy even though no fault has been injected: {why}")];

@@ -1,4 +1,4 @@
-//! Notices whether a durable system ever compacts or rotates its files. If it does not, that code is not tested.
+//! Detects whether a durable system ever compacts or rotates its files. If not, the run did not test that code.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -16,16 +16,16 @@ use tokio::time::sleep;
 
 use super::World;
 
-/// The time between two listings of a small data directory.
+/// The minimum interval between directory listings.
 const PERIOD: Duration = Duration::from_millis(200);
 
 /// The pause after a listing is at least this multiple of its duration, so that large directories stay cheap.
 const PAUSE_FACTOR: u32 = 50;
 
-/// A smaller file is taken for a lock or for metadata.
+/// Smaller files are assumed to be lock files or metadata.
 const MIN_DATA_BYTES: u64 = 256;
 
-/// The inode and the length of each file, by its path.
+/// Each file's inode and length, keyed by path.
 type Listing = BTreeMap<PathBuf, (u64, u64)>;
 
 /// Whether a compaction has been seen.
@@ -33,7 +33,8 @@ type Listing = BTreeMap<PathBuf, (u64, u64)>;
 pub(super) struct Compaction(AtomicBool);
 
 impl World<'_> {
-    /// Whether a running node has removed, replaced or shortened a data file. `None` if its files are not watched.
+    /// Returns whether a running node has removed, replaced or truncated a data file, or `None` if files are not
+    /// watched.
     pub(crate) fn has_compacted(&self) -> Option<bool> {
         let is_durable = self.info.support.declared.contains(&FaultKind::PowerLoss);
         // A guest of the deterministic engine must not depend on real inode numbers.
@@ -47,15 +48,15 @@ impl World<'_> {
             let begun = Instant::now();
             for (&node, launch) in &self.launches {
                 let Some(pid) = self.placement.pid(node) else { continue };
-                // Recovery may rewrite files too, but that is not the code in question.
+                // Wait until a new process is ready, because files rewritten during recovery are not a compaction.
                 let is_new = earlier.get(&node).is_none_or(|(earlier_pid, _)| *earlier_pid != pid);
                 if is_new && self.is_ready(node).await.is_err() {
                     continue;
                 }
                 let directory = launch.data_directory.clone();
                 let Ok(listing) = spawn_blocking(move || list(&directory)).await else { continue };
-                // Faults change the files of a node that is down, so both listings must belong to one process. A
-                // snapshot during a shutdown is not the code in question either.
+                // Both listings must come from the same running process. Faults modify a node's files while it is down,
+                // and a snapshot taken during shutdown is not a compaction either.
                 if let Some((earlier_pid, before)) = earlier.get(&node)
                     && *earlier_pid == pid
                     && self.placement.pid(node) == Some(pid)
@@ -72,7 +73,7 @@ impl World<'_> {
     }
 }
 
-/// Lists the regular files below a directory, except for those that vanish meanwhile.
+/// Recursively lists the regular files in a directory, skipping any that are deleted concurrently.
 fn list(root: &Path) -> Listing {
     let mut listing = Listing::new();
     let mut directories = vec![root.to_owned()];
@@ -89,8 +90,8 @@ fn list(root: &Path) -> Listing {
     listing
 }
 
-/// Whether a file with data was removed, replaced or halved between two listings. A file that loses less may just have had a
-/// failed write undone.
+/// Returns whether a data file was removed, replaced or at least halved between two listings. A smaller truncation may
+/// just be the rollback of a failed write.
 fn has_discarded_data(before: &Listing, after: &Listing) -> bool {
     before.iter().any(|(path, &(inode, length))| {
         let is_kept = after

@@ -1,7 +1,7 @@
-//! The nodes whose data a fault has damaged.
+//! Tracks the nodes whose data has been corrupted by a fault.
 //!
-//! Such a node is right to stop as soon as it notices. Then the damage is undone, as far as the node has not written over it,
-//! and the node is started again. So the rest of the run shows whether the cluster recovers.
+//! Such a node may legitimately exit when it detects the corruption. The runner then undoes any corruption that the
+//! node has not overwritten and restarts it, so that the rest of the run shows whether the cluster recovers.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -18,9 +18,9 @@ pub(crate) struct Damages(Mutex<BTreeMap<NodeId, Node>>);
 
 #[derive(Debug, Default)]
 struct Node {
-    /// Whether there is a damage for which no repair was tried yet.
+    /// Whether the node has damage that no repair has been attempted on.
     is_untried: bool,
-    /// Whether a damage could not be undone.
+    /// Whether some damage could not be undone.
     is_for_good: bool,
 }
 
@@ -29,17 +29,17 @@ impl Damages {
         lock(&self.0).entry(node).or_default().is_untried = true;
     }
 
-    /// Notes that a repair may not have helped. A node can remember that it has seen damage.
+    /// Marks a node as damaged even after a repair, because the node may remember that it detected corruption.
     pub(crate) fn keep(&self, node: NodeId) {
         lock(&self.0).entry(node).or_default().is_for_good = true;
     }
 
-    /// Notes that all data of a node was removed.
+    /// Clears a node's damage after its data has been wiped.
     pub(crate) fn forget(&self, node: NodeId) {
         lock(&self.0).remove(&node);
     }
 
-    /// Whether the data of a node may be damaged now.
+    /// Returns whether a node's data may currently be damaged.
     pub(crate) fn has(&self, node: NodeId) -> bool {
         lock(&self.0).get(&node).is_some_and(|node| node.is_for_good || node.is_untried)
     }
@@ -48,7 +48,7 @@ impl Damages {
         lock(&self.0).get(&node).is_some_and(|node| node.is_untried)
     }
 
-    /// Undoes the damages of a node that is down. Returns whether none is left.
+    /// Undoes the damage to a stopped node's data. Returns true if no damage remains.
     pub(crate) async fn repair(&self, placement: &dyn Placement, node: NodeId) -> io::Result<bool> {
         if placement.pid(node).is_some() {
             return Ok(false);

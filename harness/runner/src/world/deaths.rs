@@ -16,21 +16,21 @@ use crate::lock;
 use crate::placement::{Exit, Site};
 use crate::world::{POLL_INTERVAL, World};
 
-/// Many servers open their port before they read their data or reach their peers. So a node has started only if it still runs
-/// so long after it was ready.
+/// How long a node must keep running after it becomes ready for its start to succeed. Many servers open their port
+/// before they read their data or contact their peers.
 const TRIAL: Duration = Duration::from_millis(500);
 
-/// Only so many deaths keep the end of their log, because a watchdog may see thousands.
+/// The maximum number of exits recorded with a log tail. A watchdog may see thousands.
 const WITH_LOG: usize = 20;
 
-/// The deaths of a test.
+/// Tracks a test's unexpected process exits.
 #[derive(Debug, Default)]
 pub(crate) struct Deaths {
-    /// Each with the time at which it was noticed.
+    /// The recorded exits, each with the time at which it was detected.
     noted: Mutex<Vec<(Instant, NodeDeath)>>,
-    /// The nodes whose latest process has ended, and is among them unless a fault explains that.
+    /// The nodes whose latest process has exited. The exit has been recorded, unless a fault explains it.
     dead: Mutex<BTreeSet<NodeId>>,
-    /// The nodes whose latest process has kept running after a disk error. It may still decide to exit.
+    /// The nodes whose latest process survived a disk error. Such a process may still exit later.
     after_disk_error: Mutex<BTreeSet<NodeId>>,
 }
 
@@ -47,18 +47,19 @@ impl Deaths {
 }
 
 impl World<'_> {
-    /// Whether the latest process of a node has ended by itself.
+    /// Returns whether a node's latest process exited on its own.
     pub(crate) fn has_died(&self, node: NodeId) -> bool {
         self.placement.try_exit(node).is_some_and(|exit| !exit.asked)
     }
 
-    /// Allows the current process of a node to exit at any later time, because it has had a disk error. It is then restarted.
+    /// Allows a node's current process to exit at any later time because of a disk error. The watchdog then restarts
+    /// it.
     pub(crate) fn allow_late_exit(&self, node: NodeId) {
         lock(&self.deaths.after_disk_error).insert(node);
     }
 
-    /// Whether a node has exited by itself, and neither a fault nor a watchdog accounts for that. It is a finding, and waiting for
-    /// the node is pointless.
+    /// Returns whether a node exited on its own and neither a fault nor a watchdog accounts for it. Such an exit is a
+    /// finding, and there is no point in waiting for the node.
     pub(crate) fn has_crashed(&self, node: NodeId) -> bool {
         self.has_died(node)
             && !self.info.has_watchdog
@@ -67,13 +68,13 @@ impl World<'_> {
             && !self.deaths.may_exit(node)
     }
 
-    /// Whether a node has ended by itself, and it is the watchdog's task to start it.
+    /// Returns whether a node has exited and the watchdog is responsible for restarting it.
     pub(crate) fn is_watched(&self, node: NodeId) -> bool {
         let is_of_fault = self.holds.is_down(node) || self.holds.is_excused(node) || self.damages.has(node);
         (self.info.has_watchdog || self.deaths.may_exit(node)) && self.has_died(node) && !is_of_fault
     }
 
-    /// Returns true if the service manager of the real system would start a node again that has ended like this.
+    /// Returns whether the system's service manager would restart a node after this exit.
     pub(crate) fn is_restart_expected(&self, death: &NodeDeath) -> bool {
         let stays_down = match &self.info.site {
             Site::Containers(project) => {
@@ -84,7 +85,7 @@ impl World<'_> {
         self.info.has_watchdog && !stays_down
     }
 
-    /// Whether a node that has just become ready ends by itself soon.
+    /// Waits briefly and returns whether a node that has just become ready exits on its own.
     pub(crate) async fn dies_soon(&self, node: NodeId) -> bool {
         let begun = Instant::now();
         while !self.has_died(node) && begun.elapsed() < TRIAL {
@@ -93,8 +94,8 @@ impl World<'_> {
         self.has_died(node)
     }
 
-    /// Notes the end of the latest process of a node, unless a fault explains it. On a bad disk a node may exit or abort.
-    /// Neither a request to stop nor a change of the members explains a crash such as a segmentation fault.
+    /// Records the exit of a node's latest process, unless a fault explains it. A disk fault explains an exit or an
+    /// abort. Neither a shutdown request nor a membership change explains a crash such as a segmentation fault.
     pub(crate) async fn note_death(&self, node: NodeId) {
         let Some(exit) = self.placement.try_exit(node) else { return };
         let signal = exit.signal.as_deref();
@@ -103,7 +104,7 @@ impl World<'_> {
         let is_explained = exit.asked || refuses_data || self.holds.is_excused(node);
         let is_crash =
             matches!(signal, Some("SIGSEGV" | "SIGILL" | "SIGFPE")) && !self.holds.allows_crash(node);
-        // Each end is judged once. Another fault may keep the node down until the one that explains its end is over.
+        // Classify each exit only once, because another fault may keep the node down after its excuse has expired.
         if !lock(&self.deaths.dead).insert(node) || is_explained && !is_crash {
             return;
         }
@@ -114,7 +115,7 @@ impl World<'_> {
         lock(&self.deaths.noted).push((Instant::now(), death));
     }
 
-    /// The node that the watchdog has restarted last, and the times of all its exits.
+    /// Returns the node that the watchdog restarted most recently, and the times of all its exits.
     pub(super) fn last_restarted(&self) -> Option<(String, Vec<Instant>)> {
         let noted = lock(&self.deaths.noted);
         let (_, last) = noted.iter().rfind(|(_, death)| self.is_restart_expected(death))?;
@@ -122,7 +123,7 @@ impl World<'_> {
         Some((last.node.clone(), exits.map(|(time, _)| *time).collect()))
     }
 
-    /// All deaths so far. Their times count from `start`.
+    /// Returns all unexpected exits so far, with times relative to `start`.
     pub(crate) async fn deaths(&self, start: Instant) -> Vec<NodeDeath> {
         for &node in &self.nodes {
             self.note_death(node).await;

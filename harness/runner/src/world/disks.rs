@@ -1,7 +1,7 @@
-//! Counts the fsync calls of each node over all its incarnations.
+//! Counts each node's fsync calls across all of its incarnations.
 //!
-//! The count of a process ends with it. The latest report is kept, which is at most a fraction of a second old. So
-//! the total of a killed node is a lower bound, and is marked as such.
+//! A process's counter is lost when it exits, so the runner keeps its latest report, which is at most a fraction of a
+//! second old. A killed node's total is therefore a lower bound, and is marked as such.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -12,12 +12,12 @@ use ordalia_store::record::DiskTotals;
 use crate::lock;
 use crate::target::NodeReport;
 
-/// The latest count of each process, by node and process id.
+/// The latest fsync count per process, keyed by node and PID.
 #[derive(Debug, Default)]
 pub(crate) struct DiskCounts(Mutex<BTreeMap<(NodeId, u32), u64>>);
 
 impl DiskCounts {
-    /// Stores the report of a node.
+    /// Records the fsync count from a node's status report.
     pub(crate) fn note(&self, node: NodeId, report: &NodeReport) {
         let (Some(pid), Some(fsyncs)) = (report.pid, report.fsyncs) else { return };
         let mut known = lock(&self.0);
@@ -25,7 +25,7 @@ impl DiskCounts {
         *count = fsyncs.max(*count);
     }
 
-    /// The totals of the nodes. `heard_last` says whether a node responded to the last poll.
+    /// Returns each node's total. `heard_last` reports whether a node responded to the last poll.
     pub(crate) fn totals(&self, heard_last: impl Fn(NodeId) -> bool) -> Vec<DiskTotals> {
         let known = lock(&self.0);
         let mut nodes: BTreeMap<NodeId, (u64, usize)> = BTreeMap::new();

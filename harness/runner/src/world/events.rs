@@ -1,4 +1,4 @@
-//! The events that fire the triggers `acknowledged` and `disk-write`.
+//! The events that fire the `acknowledged` and `disk-write` triggers.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -18,22 +18,22 @@ use super::World;
 use crate::Recorder;
 use crate::network::Traffic;
 
-/// The number of events that a fault can fall behind. It then misses the oldest ones.
+/// How many events a fault can lag behind before it misses the oldest ones.
 const CAPACITY: usize = 1_024;
 
-/// If the network does not report traffic, a node's writes within this time count as one, in nanoseconds.
+/// If the network does not report traffic, a node's writes within this interval are coalesced into one event.
 const SAME_WRITE_NS: u64 = 3_000_000;
 
-/// A node has fired a trigger.
+/// One firing of a trigger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TriggerEvent {
     pub trigger: &'static str,
     pub node: NodeId,
-    /// When the request or the message was sent that has caused it, in nanoseconds since the start of the load.
+    /// When the request or message that caused the event was sent, in nanoseconds since the load started.
     pub cause_ns: u64,
 }
 
-/// Passes events to the faults that wait for them.
+/// Broadcasts trigger events to the faults that are waiting for them.
 #[derive(Debug)]
 pub(crate) struct TriggerEvents(broadcast::Sender<TriggerEvent>);
 
@@ -70,8 +70,8 @@ impl World<'_> {
         }
     }
 
-    /// Fires when a node that has received something and then written to its disk sends its next bytes. A write without such a
-    /// cause, such as a candidate's vote for itself, promises nothing to another node.
+    /// Fires when a node receives data, writes to disk, and then sends data. Writes that no message prompted, such as a
+    /// candidate's vote for itself, are ignored because they promise nothing to other nodes.
     async fn fire_at_outputs(
         &self,
         mut disks: DiskWatch,
@@ -80,7 +80,7 @@ impl World<'_> {
     ) -> io::Result<Infallible> {
         let mut reactions = Reactions::default();
         loop {
-            // A delivery is reported before the write that it causes, so it must be taken first.
+            // Poll traffic first, so that a delivery is handled before the write that it causes.
             let next = tokio::select! {
                 biased;
                 Some(next) = traffic.recv() => Some(next),
@@ -101,7 +101,7 @@ impl World<'_> {
         }
     }
 
-    /// Fires at the writes themselves, because the output that follows them cannot be seen.
+    /// Fires on the writes themselves, for networks that cannot report the traffic that follows them.
     async fn fire_at_writes(&self, mut disks: DiskWatch, recorder: &Recorder) -> io::Result<Infallible> {
         let mut latest_ns = BTreeMap::new();
         loop {
@@ -117,11 +117,11 @@ impl World<'_> {
     }
 }
 
-/// For each node, the time of its latest receipt, and whether it has written since it last reacted.
+/// Tracks each node's progress through the sequence receive, write, send.
 #[derive(Debug, Default)]
 struct Reactions {
     received_ns: BTreeMap<NodeId, u64>,
-    /// The time of the receipt that has preceded the node's latest write.
+    /// When each node received the data that preceded its latest write.
     cause_ns: BTreeMap<NodeId, u64>,
 }
 
@@ -136,17 +136,17 @@ impl Reactions {
         }
     }
 
-    /// Returns the time of the cause if an output of this node is its first after a receipt and a write.
+    /// Called when a node sends data. If this is its first send after a receive and a write, returns the receive time.
     fn take(&mut self, node: NodeId) -> Option<u64> {
         self.cause_ns.remove(&node)
     }
 }
 
-/// Watches directory trees for writes. It does not see writes through a memory mapping.
+/// Watches directory trees for writes. Writes through a memory mapping are not detected.
 struct DiskWatch {
-    /// Not a pipe, but tokio polls it in the same way.
+    /// The inotify descriptor. It is not a pipe, but tokio can poll it like one.
     inotify: pipe::Receiver,
-    /// The node and the path of each watched directory, by its watch descriptor.
+    /// Each watched directory's node and path, keyed by watch descriptor.
     directories: BTreeMap<i32, (NodeId, Box<Path>)>,
 }
 
@@ -156,7 +156,7 @@ impl DiskWatch {
         Ok(Self { inotify: pipe::Receiver::from_owned_fd_unchecked(inotify)?, directories: BTreeMap::new() })
     }
 
-    /// Watches a directory and those below it, except for any that vanish meanwhile.
+    /// Watches a directory recursively, skipping any directory that is deleted concurrently.
     fn add(&mut self, node: NodeId, directory: &Path) {
         let flags = WatchFlags::MODIFY | WatchFlags::CREATE | WatchFlags::MOVED_TO | WatchFlags::ONLYDIR;
         let Ok(descriptor) = inotify::add_watch(&self.inotify, directory, flags) else { return };
@@ -171,7 +171,7 @@ impl DiskWatch {
     /// Waits until there may be new writes. This is cancel safe.
     async fn wait(&self) -> io::Result<()> {
         self.inotify.readable().await?;
-        // This error clears the readiness. The caller then takes all events, so none is missed.
+        // Returning `WouldBlock` clears tokio's readiness flag. The caller then drains all events, so none is missed.
         let _ = self.inotify.try_io(|| Err::<(), _>(io::ErrorKind::WouldBlock.into()));
         Ok(())
     }

@@ -1,14 +1,15 @@
 //! Observes whether followers serve clients while the cluster is healthy.
 //!
-//! A target that has a leader need not say whether its followers refuse requests. If they all served before the first fault, a
-//! refusal at the end of the run does not come from the node's role: the node has not rejoined, or cannot read its data.
+//! A target with a leader need not declare whether its followers reject requests. If they all served requests before
+//! the first fault, then a rejection at the end of the run is not due to the node's role: either it has not rejoined,
+//! or it cannot read its data.
 
 use std::collections::BTreeSet;
 
 use ordalia_driver::FollowerCapabilities;
 use ordalia_node::NodeId;
 
-/// The responses of the nodes before the first fault.
+/// Tracks which nodes served requests before the first fault.
 #[derive(Debug, Default)]
 pub(crate) struct Followers {
     reads: Responses,
@@ -20,7 +21,7 @@ pub(crate) struct Followers {
 #[derive(Debug, Default)]
 struct Responses {
     serving: BTreeSet<NodeId>,
-    /// Whether a request failed after the cluster had begun to serve. In a sharded system, each node serves only some keys.
+    /// Whether a request failed after the cluster started serving, as happens when each node serves only some shards.
     has_failures: bool,
 }
 
@@ -49,7 +50,7 @@ impl Followers {
         self.is_frozen = true;
     }
 
-    /// What all of these nodes have served.
+    /// Returns the kinds of request that all of `nodes` have served.
     pub(crate) fn service(&self, nodes: &[NodeId]) -> FollowerCapabilities {
         let reads = self.reads.are_served_by(nodes);
         let has_no_reads = self.reads.serving.is_empty();

@@ -14,14 +14,14 @@ use crate::RunError;
 use crate::placement::PlacementError;
 use crate::world::{POLL_INTERVAL, World};
 
-/// Heals all links, and continues or starts all nodes. Then waits until every node responds, all agree on a leader
-/// and every link works, until the missing nodes have exited again, or until the time limit is over.
+/// Heals all links and resumes or restarts all nodes, then waits up to `limit` for the cluster to recover: every node
+/// responds, they agree on a leader, and every link works. Gives up early if all unready nodes have crashed.
 pub(crate) async fn heal(world: &World<'_>, limit: Duration) -> Result<HealInfo, RunError> {
     world.network.heal().await;
     let begun = Instant::now();
     repair_refused(world).await?;
     start_all(world).await?;
-    // The links belong to the harness, so the wait for them is not the cluster's time.
+    // Measure the cluster's recovery separately from the wait for the links, which are the harness's responsibility.
     let mut ready_after = None;
     loop {
         repair_refused(world).await?;
@@ -29,7 +29,8 @@ pub(crate) async fn heal(world: &World<'_>, limit: Duration) -> Result<HealInfo,
         ready_after = problems.is_empty().then(|| ready_after.unwrap_or_else(|| begun.elapsed()));
         let mut broken = world.network.broken_links().await;
         if !world.info.site.is_here() {
-            // There the test of a link needs its nodes, and it must not excuse one that stays down.
+            // On other sites, testing a link requires both of its nodes. Do not blame the network for a node that is
+            // down.
             broken.retain(|link| !absent.contains(&link.from) && !absent.contains(&link.to));
         }
         let is_hopeless = !absent.is_empty() && absent.iter().all(|node| world.has_crashed(*node));
@@ -45,20 +46,20 @@ pub(crate) async fn heal(world: &World<'_>, limit: Duration) -> Result<HealInfo,
     }
 }
 
-/// One sentence for all links that deliver nothing; `None` if there are none.
+/// Describes the broken links in one sentence, or returns `None` if there are none.
 fn describe(links: &[Link]) -> Option<String> {
     let names = listed(links.iter().map(|Link { from, to }| format!("{from}→{to}"))).text();
     (!links.is_empty())
         .then(|| format!("no messages are getting through on {}: {names}", many(links.len(), "link")))
 }
 
-/// Continues all nodes that run, and starts those that are down, whether or not a fault was the cause.
-/// Nodes that the watchdog starts are left to it.
+/// Resumes all running nodes and starts those that are down, except those that an active fault or the watchdog will
+/// restart.
 async fn start_all(world: &World<'_>) -> Result<(), RunError> {
     for &node in world.nodes.iter().filter(|node| !world.holds.is_down(**node)) {
         if world.placement.pid(node).is_some() {
             match world.placement.resume(node).await {
-                // It has just ended by itself.
+                // The process has just exited.
                 Err(PlacementError::NotRunning { .. }) => {}
                 resumed => _ = resumed?,
             }
@@ -69,11 +70,11 @@ async fn start_all(world: &World<'_>) -> Result<(), RunError> {
     Ok(())
 }
 
-/// Starts the nodes again that have ended on damaged data, after its repair.
+/// Repairs and restarts the nodes that exited because their data was corrupt.
 async fn repair_refused(world: &World<'_>) -> Result<(), RunError> {
     for &node in world.nodes.iter().filter(|node| world.has_died(**node) && world.damages.can_repair(**node))
     {
-        // Before the repair, so that its exit is not taken for a death in the meantime.
+        // Mark the node first, so that its exit is not recorded as a crash during the repair.
         world.damages.keep(node);
         world
             .damages
@@ -91,7 +92,7 @@ pub(crate) async fn works(world: &World<'_>) -> bool {
     problems.is_empty()
 }
 
-/// Why the cluster has not recovered yet, and the nodes that are not ready.
+/// Returns the reasons the cluster has not recovered, and the nodes that are not ready.
 pub(super) async fn problems(world: &World<'_>) -> (Vec<String>, Vec<NodeId>) {
     let mut problems = Vec::new();
     let mut absent = Vec::new();

@@ -1,4 +1,4 @@
-//! What the current faults do to the process of each node.
+//! Tracks which active faults are holding each node down or paused, or allow it to exit.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -7,13 +7,13 @@ use ordalia_node::NodeId;
 
 use crate::lock;
 
-/// The number under which the watchdog kills and starts nodes. Faults are numbered from 0.
+/// The pseudo fault number that the watchdog uses to restart nodes. Real faults are numbered from 0.
 pub(crate) const WATCHDOG: u64 = u64::MAX;
 
-/// The same for changes of the members, which belong to no single fault.
+/// The pseudo fault number for membership changes, which do not belong to any single fault.
 pub(crate) const ADMINISTRATOR: u64 = u64::MAX - 1;
 
-/// The numbers of the faults that concern one node.
+/// The faults that currently affect one node, by fault number.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Hold {
     /// The faults that are keeping the node down.
@@ -23,11 +23,11 @@ pub(crate) struct Hold {
     /// The faults that restarted the node without waiting for it to become ready, because they are still
     /// keeping its peers down.
     pub awaited_by: BTreeSet<u64>,
-    /// Those during which it may rightly end by itself.
+    /// The faults that allow the node to exit on its own.
     excused_by: BTreeSet<u64>,
 }
 
-/// The holds of all nodes.
+/// Each node's [`Hold`].
 #[derive(Debug, Default)]
 pub(crate) struct Holds(Mutex<BTreeMap<NodeId, Hold>>);
 
@@ -36,7 +36,7 @@ impl Holds {
         change(lock(&self.0).entry(node).or_default())
     }
 
-    /// Whether a fault keeps the node down, and will start it again.
+    /// Returns whether a fault is keeping the node down. That fault will restart it.
     pub(crate) fn is_down(&self, node: NodeId) -> bool {
         self.change(node, |hold| !hold.killed_by.is_empty())
     }
@@ -46,7 +46,8 @@ impl Holds {
         self.change(node, |hold| !hold.paused_by.is_empty())
     }
 
-    /// Lets nodes end by themselves until [`Self::end_excuse`]. Before that, the fault must start those that it has ended.
+    /// Allows nodes to exit on their own until [`Self::end_excuse`]. The fault must restart any that exit before it
+    /// ends the excuse.
     pub(crate) fn excuse(&self, fault: u64, nodes: &[NodeId]) {
         for node in nodes {
             _ = self.change(*node, |hold| hold.excused_by.insert(fault));
@@ -59,7 +60,8 @@ impl Holds {
         }
     }
 
-    /// Whether a fault excuses any kind of end. A failpoint may crash on purpose, and the cause may be a damaged file.
+    /// Returns whether a fault excuses even a crash. A failpoint may crash deliberately, and so may a node with a
+    /// corrupt file.
     pub(crate) fn allows_crash(&self, node: NodeId) -> bool {
         self.change(node, |hold| hold.excused_by.iter().any(|fault| *fault != ADMINISTRATOR))
     }

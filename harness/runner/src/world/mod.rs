@@ -1,4 +1,4 @@
-//! The processes and the network of one test.
+//! The running cluster: a test's processes and network.
 
 mod advice;
 mod compaction;
@@ -56,10 +56,10 @@ use crate::world::signals::LoadSignal;
 use crate::world::wires::Wires;
 use crate::{NotReadyReason, RunError, TestSettings, lock};
 
-/// The time between two checks of a condition.
+/// The default polling interval.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The time before a node is started again that has ended at the start of the test.
+/// The delay before restarting a node that exited during cluster startup.
 const RESTART_DELAY: Duration = Duration::from_millis(500);
 
 /// The timeout of a status request in a readiness check.
@@ -68,10 +68,10 @@ const STATUS_TIMEOUT: Duration = Duration::from_millis(300);
 /// The exit status of a node that panicked, which is the same as for any Rust program.
 pub const PANICKED: u8 = 101;
 
-/// The processes and the network of one test. Dropping it ends all of them.
+/// A test's processes and network. Dropping it terminates all of them.
 pub(crate) struct World<'t> {
     pub(crate) target: &'t dyn Target,
-    /// The facts about the target. Its faults are only those that are possible in this test.
+    /// The target's description, with its fault list restricted to those that this test can inject.
     pub(crate) info: TargetInfo,
     pub(crate) nodes: Vec<NodeId>,
     pub(crate) addresses: BTreeMap<NodeId, SocketAddr>,
@@ -84,19 +84,19 @@ pub(crate) struct World<'t> {
     /// Present if the schedule has faults on client connections that the network cannot inject.
     pub(crate) client_proxies: Option<ClientProxies>,
     pub(crate) traffic: TrafficCapture,
-    /// Whether that capture includes the links between the nodes.
+    /// Whether `traffic` includes the links between nodes.
     pub(crate) has_peer_traffic: bool,
     pub(crate) stopped: Stopped,
-    /// The first sign that the description of the system is wrong, so that clients or faults cannot work. It ends the run.
+    /// The first configuration error that prevents the clients or faults from working. Setting it aborts the run.
     pub(crate) client_error: OnceLock<String>,
     pub(crate) disks: DiskCounts,
     pub(crate) damages: Damages,
     pub(crate) holds: Holds,
-    /// The number of faults that currently keep the clients from invoking operations.
+    /// The number of faults that are currently pausing the load.
     pub(crate) load_pauses: watch::Sender<usize>,
-    /// What the rounds have last asked of the clients.
+    /// The latest signal from a series of rounds to the clients.
     pub(crate) load_signals: watch::Sender<LoadSignal>,
-    /// Makes the monitor poll the nodes ahead of its time.
+    /// Makes the monitor poll the nodes immediately.
     pub(crate) early_poll: Notify,
     pub(crate) trigger_events: TriggerEvents,
     pub(crate) followers: Mutex<Followers>,
@@ -112,13 +112,13 @@ pub(crate) struct World<'t> {
     status_connections: Mutex<BTreeMap<NodeId, CachedConnection>>,
     /// The absolute path of each node's directory on its machine.
     pub(crate) directories: BTreeMap<NodeId, PathBuf>,
-    /// What the next launch of each node depends on.
+    /// The environment for each node's next launch.
     places: Mutex<BTreeMap<NodeId, NodeEnvironment>>,
-    /// How each node is started at first. Its data directory and its log stay the same.
+    /// Each node's initial launch spec. The data directory and log path do not change in later launches.
     pub(crate) launches: BTreeMap<NodeId, LaunchSpec>,
-    /// What the injectors add to each launch.
+    /// The hooks that the injectors apply to every launch.
     pub(crate) amendments: Vec<LaunchHook>,
-    /// Whether they give each node a supervisor.
+    /// Whether each node runs under a supervisor.
     pub(crate) is_supervised: bool,
     /// Dropped before the placement, because it may save a log from a working copy that the placement discards.
     _companion: Option<CompanionHandle>,
@@ -159,7 +159,7 @@ impl<'t> World<'t> {
         if !settings.plan.is_deterministic() {
             target.setup().build(directory.root()).await.map_err(RunError::Target)?;
         }
-        // Only now does the target know all files that its hosts need.
+        // Read the info after the build, which determines the files that remote hosts need.
         let mut info = target.info();
         info.data.foreign.push(directory.root().to_owned());
         let output = OutputDirectory::new(target, settings, directory)?;
@@ -234,7 +234,7 @@ impl<'t> World<'t> {
         })
     }
 
-    /// Keeps the clients from invoking further operations. Those in progress complete as usual.
+    /// Stops the clients from invoking new operations. Operations in flight complete as usual.
     pub(crate) fn pause_load(&self) -> LoadPause<'_> {
         self.load_pauses.send_modify(|count| *count += 1);
         LoadPause(&self.load_pauses)
@@ -253,7 +253,7 @@ impl<'t> World<'t> {
         }
     }
 
-    /// Changes a launch so that its processes run in the network of a node.
+    /// Modifies a launch spec so that its processes run in a node's network.
     pub(crate) fn join_network(&self, node: NodeId, launch: &mut LaunchSpec) {
         self.network.amend(node, launch);
         if self.is_guest {
@@ -266,7 +266,7 @@ impl<'t> World<'t> {
         self.target.setup().reset().await.map_err(RunError::Target)
     }
 
-    /// Starts all nodes and waits until each responds. Then waits a limited time until they agree on a leader.
+    /// Starts all nodes and waits until they are ready. Then waits a limited time for them to agree on a leader.
     pub(crate) async fn start(&self) -> Result<(), RunError> {
         for stage in self.target.layout().start_order(self.nodes.len() as u16) {
             for node in &stage {
@@ -296,7 +296,7 @@ impl<'t> World<'t> {
         }
         self.target.setup().set_up().await.map_err(RunError::Target)?;
         let begun = Instant::now();
-        // A cluster that does not agree is tested too: that is a finding, not an error of the test.
+        // Continue even if no leader emerges. That is a finding about the system, not a test error.
         while !self.is_settled().await && begun.elapsed() < TestSettings::SETTLE_LIMIT {
             sleep(POLL_INTERVAL).await;
         }
@@ -310,7 +310,8 @@ impl<'t> World<'t> {
         Ok(())
     }
 
-    /// Waits until a node responds for the first time. A node that counts on a watchdog may end until what it needs is there.
+    /// Waits until a node is ready for the first time. A node that relies on a watchdog may exit until its dependencies
+    /// are available, so it is restarted.
     async fn wait_first_ready(&self, node: NodeId) -> Result<(), RunError> {
         let begun = Instant::now();
         loop {
@@ -320,7 +321,7 @@ impl<'t> World<'t> {
                 return outcome;
             }
             sleep(RESTART_DELAY).await;
-            // The node may be waiting for a peer that has ended too.
+            // Restart every exited node, because this one may be waiting for a peer.
             for &dead in &self.nodes {
                 if self.has_died(dead) {
                     self.start_node(dead).await?;
@@ -329,7 +330,7 @@ impl<'t> World<'t> {
         }
     }
 
-    /// What the followers must serve at the end of the run, because they served it at the start.
+    /// Returns the requests that followers served before the first fault, and so must serve at the end of the run.
     pub(crate) fn follower_service(&self) -> FollowerCapabilities {
         if !self.info.infers_follower_service {
             return FollowerCapabilities::default();
@@ -337,27 +338,27 @@ impl<'t> World<'t> {
         lock(&self.followers).service(&self.for_clients)
     }
 
-    /// The seed for the random choices of a fault on a node.
+    /// Returns the seed for a fault's random choices on one node.
     pub(crate) fn seed_of(&self, fault: u64, node: NodeId) -> u64 {
         self.seed ^ fault.rotate_left(32) ^ u64::from(node.number()) << 16
     }
 
-    /// What the next launch of a node of this world depends on.
+    /// Returns the environment for a node's next launch.
     pub(crate) fn place(&self, node: NodeId) -> NodeEnvironment {
         lock(&self.places)[&node].clone()
     }
 
-    /// The next launch of a node, without amendments.
+    /// Returns a node's next launch spec, before any launch hooks are applied.
     pub(crate) fn launch(&self, node: NodeId) -> LaunchSpec {
         self.target.launch_spec(&self.place(node))
     }
 
-    /// Changes all later launches of a node.
+    /// Replaces a node's environment for all later launches.
     pub(crate) fn set_place(&self, environment: NodeEnvironment) {
         lock(&self.places).insert(environment.node, environment);
     }
 
-    /// Starts the next incarnation of a node of this world, and does not wait until it is ready.
+    /// Starts a node's next incarnation without waiting for it to become ready.
     pub(crate) async fn start_node(&self, node: NodeId) -> Result<StartEvidence, PlacementError> {
         self.note_death(node).await;
         let mut launch = self.launch(node);
@@ -371,7 +372,7 @@ impl<'t> World<'t> {
         self.deaths.note_start(node);
         self.refresh_port(node);
         lock(&self.status_connections).remove(&node);
-        // A node that has ended again has no network that could need its faults.
+        // Ignore the error if the node has already exited, since it then has no network to apply faults to.
         if let Err(error) = self.network.follow_start(node).await
             && !self.dies_soon(node).await
             && self.placement.pid(node).is_some()
@@ -391,7 +392,7 @@ impl<'t> World<'t> {
         self.without_secrets(self.placement.log_tail(node, &self.launches[&node].log_file).await)
     }
 
-    /// Lines of a node's log as they may be shown.
+    /// Redacts secrets from log lines.
     pub(crate) fn without_secrets(&self, lines: Vec<String>) -> Vec<String> {
         lines.into_iter().map(|line| self.redactor.redact(line)).collect()
     }
@@ -422,18 +423,19 @@ impl<'t> World<'t> {
         probes.health().await
     }
 
-    /// Whether the node itself responds to a probe. False if the target has no probes.
+    /// Returns whether the node itself responds to a probe, or false if the target has no probes.
     pub(crate) async fn answers_probes(&self, node: NodeId) -> bool {
         let Some(probes) = self.target.probes() else { return false };
         probes.is_answering(node).await
     }
 
-    /// Whether the nodes are programs that were not built with their clients.
+    /// Returns whether the nodes are external programs rather than built-in targets.
     pub(crate) fn is_external(&self) -> bool {
         self.nodes.iter().any(|node| self.target.inspector().client_kind(*node) != ClientKind::BuiltIn)
     }
 
-    /// Fails if a node on another host has recorded an event. The history has only times of the controller.
+    /// Fails if a remote node has recorded an event, because all history timestamps must come from the controller's
+    /// clock.
     pub(crate) fn check_clocks(&self) -> Result<(), RunError> {
         let has_events = |environment: &&NodeEnvironment| {
             environment.host_directory.is_some() && environment.records.join(NodeEnvironment::EVENTS).exists()
@@ -485,8 +487,8 @@ impl<'t> World<'t> {
         view
     }
 
-    /// Waits until the latest process of the node responds. Also returns if another fault has killed it again: then
-    /// that fault restarts it.
+    /// Waits until the node's latest process is ready. Also returns if another fault kills the node, since that fault
+    /// will restart it.
     pub(crate) async fn wait_ready(&self, node: NodeId) -> Result<(), RunError> {
         let mut limit = start_limit::StartLimit::new(Instant::now());
         loop {
@@ -527,12 +529,13 @@ impl<'t> World<'t> {
         error
     }
 
-    /// Notes that a node has started with the new version, so its command is right.
+    /// Records that a node has started with the new version, which shows that its command is correct.
     pub(crate) fn trust_new_version(&self) {
         self.new_version_works.store(true, Relaxed);
     }
 
-    /// Ends the run if a node has failed with a new version that has never worked. That may be no fault of the system.
+    /// Aborts the run if a node fails on a new version that has never worked, since the cause may be a
+    /// misconfiguration.
     pub(crate) fn doubt_new_version(&self, node: NodeId, failure: &dyn Display) {
         let is_new = self.place(node).version == Version::New;
         if is_new
@@ -547,7 +550,7 @@ impl<'t> World<'t> {
         }
     }
 
-    /// Checks that the latest process of the node responds. The error says why not.
+    /// Checks that the node's latest process is ready. The error explains why it is not.
     pub(crate) async fn is_ready(&self, node: NodeId) -> Result<(), TargetError> {
         let Some(pid) = self.placement.pid(node) else {
             return Err(TargetError::Unavailable("it is down".to_owned()));
@@ -563,8 +566,8 @@ impl<'t> World<'t> {
         }
     }
 
-    /// The number of fsync calls of each node; empty if no node reports it. Polls the nodes once more, so they must
-    /// still run.
+    /// Returns each node's fsync count, or nothing if no node reports one. This polls the nodes, so they must still be
+    /// running.
     pub(crate) async fn disk_totals(&self) -> Vec<DiskTotals> {
         let last = self.reports(&self.addresses, STATUS_TIMEOUT).await;
         for (node, report) in &last {
@@ -577,7 +580,7 @@ impl<'t> World<'t> {
     }
 }
 
-/// The addresses and files of each node.
+/// Builds each node's environment.
 fn places(
     wires: &Wires,
     records: BTreeMap<NodeId, PathBuf>,

@@ -1,4 +1,4 @@
-//! Polls the status of each node several times per second, and keeps the latest.
+//! Polls and records each node's status several times per second.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -16,10 +16,10 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 use crate::world::World;
 use crate::{Recorder, lock};
 
-/// The usual time between two polls of a node.
+/// The default polling interval.
 const PERIOD: Duration = Duration::from_millis(200);
 
-/// The longest pause after a costly poll.
+/// The maximum back-off after an expensive poll.
 const MAX_PAUSE: Duration = Duration::from_secs(1);
 
 /// The timeout of a status request.
@@ -34,18 +34,17 @@ pub(crate) struct SharedView {
     pub statuses: Mutex<BTreeMap<NodeId, Option<Status>>>,
 }
 
-/// Polls the nodes, keeps their status and writes it to `status.jsonl`.
+/// Polls the nodes' statuses, publishes them to a [`SharedView`] and appends them to `status.jsonl`.
 pub(crate) struct Monitor<'a> {
     world: &'a World<'a>,
     view: &'a SharedView,
     recorder: &'a Recorder,
     file: BufWriter<File>,
-    /// The time between two polls.
     period: Duration,
 }
 
 impl<'a> Monitor<'a> {
-    /// Creates the file.
+    /// Creates a monitor that writes to a new file at `path`.
     pub(crate) fn new(
         world: &'a World<'a>,
         view: &'a SharedView,
@@ -68,8 +67,8 @@ impl<'a> Monitor<'a> {
             }
             let begun = Instant::now();
             self.poll().await?;
-            // A probe that starts a program may be costly, and must leave the processors to the system. A poll with a silent
-            // node is slow only because it waits.
+            // Back off after an expensive poll, such as one that spawns a process, to leave CPU time for the system. A
+            // poll that was slow because a node did not respond was only waiting.
             let have_all_answered = lock(&self.view.statuses).values().all(Option::is_some);
             if have_all_answered && begun.elapsed() > PERIOD / 2 {
                 sleep((2 * begun.elapsed()).min(MAX_PAUSE)).await;
@@ -80,7 +79,7 @@ impl<'a> Monitor<'a> {
     /// Polls each node once.
     pub(crate) async fn poll(&mut self) -> io::Result<()> {
         let world = self.world;
-        // The nodes of a system that was already running have 0 in place of an id.
+        // The nodes of an already running system have the placeholder PID 0.
         let pid_of = |node| world.placement.pid(node).filter(|pid| *pid > 0);
         let before = Vec::from_iter(world.addresses.keys().map(|node| pid_of(*node)));
         let reports = world.reports(&world.addresses, STATUS_TIMEOUT).await;
@@ -114,9 +113,10 @@ fn describe_role(status: Option<&Status>) -> String {
     }
 }
 
-/// The time between two polls of a node in a test.
+/// Returns the polling interval for a test.
 ///
-/// In the deterministic engine, the polls would be most of the system calls of a slow system. Twenty for each failover are enough.
+/// In the deterministic engine, polling would account for most of a slow system's system calls, so the interval is
+/// scaled to about twenty polls per failover.
 fn period(plan: &TestPlan) -> Duration {
     match plan.failover_time.and_then(FailoverExpectation::time) {
         Some(failover) if plan.is_deterministic() => (failover / 20).clamp(PERIOD, MAX_PAUSE),
@@ -124,7 +124,7 @@ fn period(plan: &TestPlan) -> Duration {
     }
 }
 
-/// Records how the logs grow, until the future is dropped.
+/// Samples the size of each node's log until the future is dropped.
 pub(crate) async fn mark_logs(
     world: &World<'_>,
     recorder: &Recorder,
@@ -135,7 +135,7 @@ pub(crate) async fn mark_logs(
     let mut lengths = BTreeMap::new();
     loop {
         for &(node, ref log) in &logs {
-            // The log is not opened, because that takes many more system calls.
+            // Use the metadata, because opening the log would take many more system calls.
             let bytes = log.symlink_metadata().map_or(0, |metadata| metadata.len());
             if lengths.insert(node, bytes) != Some(bytes) {
                 file.write_all(

@@ -11,7 +11,7 @@ use crate::{RunError, TestSettings};
 
 /// The run directory itself, or a [`Staging`] directory if the target has secrets.
 pub(super) struct OutputDirectory {
-    /// The run directory. The path is absolute, because a node may have another working directory.
+    /// The run directory. The path is absolute, because nodes may have a different working directory.
     run: PathBuf,
     scratch: Option<ScratchDirectory>,
 }
@@ -24,7 +24,8 @@ impl OutputDirectory {
     ) -> Result<Self, RunError> {
         let run =
             std::path::absolute(run.root()).map_err(RunError::system("cannot find the run directory"))?;
-        // In the deterministic engine, the whole run is already private, and the controller redacts it on the way out.
+        // A deterministic run needs no staging: its files are already private, and the controller redacts them on
+        // export.
         let is_staged = target.inspector().has_secrets() && !settings.plan.is_deterministic();
         let scratch = is_staged.then(ScratchDirectory::new).transpose();
         Ok(Self { run, scratch: scratch.map_err(RunError::system("cannot create a directory in $TMPDIR"))? })

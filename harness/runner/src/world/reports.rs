@@ -1,4 +1,4 @@
-//! The nodes' responses to status requests.
+//! Queries the nodes' statuses.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -12,7 +12,7 @@ use crate::lock;
 use crate::target::NodeReport;
 
 impl World<'_> {
-    /// Requests the status of these nodes at once, with this timeout for each.
+    /// Requests the given nodes' statuses concurrently. A report is `None` if its request failed or timed out.
     pub(crate) async fn reports(
         &self,
         addresses: &BTreeMap<NodeId, SocketAddr>,

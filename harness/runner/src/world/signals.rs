@@ -1,12 +1,12 @@
-//! The signals from the faults to the clients.
+//! Signals that faults send to the clients.
 
 use ordalia_node::NodeId;
 
-/// What a series of rounds asks of the clients.
+/// An instruction from a series of rounds to the clients.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum LoadSignal {
     /// Read back the acknowledged writes, because the cluster has recovered.
     Audit,
-    /// Invoke so many operations at once, at this node or at any.
+    /// Invoke `count` operations immediately, on `node` if it is given and otherwise on any node.
     Burst { node: Option<NodeId>, count: u64 },
 }

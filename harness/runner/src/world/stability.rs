@@ -1,4 +1,5 @@
-//! Finds nodes that never settle: they keep restarting or resynchronizing after all faults are healed, while others serve clients.
+//! Detects nodes that keep restarting or resynchronizing after all faults have healed, even though the cluster serves
+//! clients.
 
 use std::time::{Duration, Instant};
 
@@ -9,16 +10,16 @@ use tokio::time::sleep;
 use super::heal::problems;
 use super::{POLL_INTERVAL, World};
 
-/// A cluster is stable after this time without an exit or a failed probe.
+/// A cluster is considered stable after this long without an exit or a failed probe.
 const QUIET_TIME: Duration = Duration::from_secs(5);
-/// A `healthy` probe is watched for at least this long, because one that flaps may pass at any single moment.
+/// The minimum time to watch a `healthy` probe, because a flapping probe may pass any single check.
 const MIN_WATCH_TIME: Duration = Duration::from_secs(2);
 
 /// A sign that the cluster is not stable.
 #[derive(Clone)]
 struct Symptom {
     seen: Instant,
-    /// How long it must not recur.
+    /// How long the symptom must be absent before the cluster is considered stable.
     quiet_time: Duration,
     description: String,
 }
@@ -29,7 +30,7 @@ pub(crate) async fn wait_until_stable(world: &World<'_>, limit: Duration) -> Opt
     let has_health_probe = world.target.probes().is_some_and(|probes| probes.has_health_probe());
     let mut failed_probe = None;
     loop {
-        // A node that stays down is a finding of its own.
+        // A node that stays down is reported separately.
         if world.nodes.iter().any(|node| world.has_crashed(*node) || world.damages.has(*node)) {
             return None;
         }
@@ -52,7 +53,8 @@ pub(crate) async fn wait_until_stable(world: &World<'_>, limit: Duration) -> Opt
     }
 }
 
-/// The latest restart by the watchdog. A slow restart loop needs a quiet time that is longer than its period.
+/// Returns the watchdog's latest restart as a symptom. Its quiet time exceeds the restart period, so that slow crash
+/// loops are detected too.
 fn last_restart(world: &World<'_>) -> Option<Symptom> {
     let (node, exits) = world.last_restarted()?;
     let period = exits.last_chunk().map_or(Duration::ZERO, |[previous, last]| *last - *previous);

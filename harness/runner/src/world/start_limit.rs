@@ -1,4 +1,4 @@
-//! How long the controller waits for nodes to start.
+//! Determines how long the controller waits for nodes to start.
 //!
 //! A database may take a minute to start, but a misconfigured probe should be reported quickly. A node that
 //! is still starting writes to its log or at least uses CPU time, whereas a started node that is failing a
@@ -11,21 +11,21 @@ use tokio::time::Instant;
 use super::World;
 use crate::placement::proc_stat;
 
-/// A flexible limit ends at this multiple of the default.
+/// The maximum timeout, as a multiple of the default.
 const MAX_EXTENSION: u32 = 6;
-/// The time between two looks at the nodes.
+/// How often to check the nodes for progress.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 /// The nodes are considered busy if this many consecutive checks find one working. A single check may just
 /// catch a probe response.
 const BUSY_LOOKS: u32 = 6;
 
-/// The limit of one wait.
+/// The timeout for one wait, which may be extended while the nodes make progress.
 pub(super) struct StartLimit {
     begun: Instant,
     last_look: Instant,
-    /// The total length of the logs at the last look.
+    /// The total size of the logs at the last check.
     log_bytes: u64,
-    /// The number of looks since all nodes were last found idle.
+    /// The number of consecutive checks that found a busy node.
     busy_looks: u32,
     last_progress: Instant,
 }
@@ -51,13 +51,13 @@ impl StartLimit {
         is_over.then_some(Duration::from_secs(waited.as_secs()))
     }
 
-    /// Notes whether the nodes have made progress. One node may wait silently for another one, so all of them count.
+    /// Checks whether any node has made progress. All nodes are included, because one may be waiting idly for another.
     fn look(&mut self, world: &World<'_>) {
         self.last_look = Instant::now();
         let logs = world.launches.values().filter_map(|launch| std::fs::metadata(&launch.log_file).ok());
         let log_bytes = logs.map(|log| log.len()).sum();
 
-        // The processes of other hosts cannot be seen from here.
+        // Processes on remote hosts cannot be inspected.
         let local = world.nodes.iter().filter(|node| world.placement.host_directory(**node).is_none());
         let is_busy = local.filter_map(|node| world.placement.pid(*node)).any(proc_stat::is_busy);
         self.busy_looks = if is_busy { self.busy_looks + 1 } else { 0 };

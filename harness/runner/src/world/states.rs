@@ -11,14 +11,16 @@ use tokio::time::sleep;
 
 use crate::world::World;
 
-/// The longest wait for all replicas to reach the same index.
+/// How long to wait for all replicas to reach the same index.
 const LIMIT: Duration = Duration::from_secs(2);
 const PERIOD: Duration = Duration::from_millis(50);
 
 impl World<'_> {
-    /// The states that were seen until all nodes had the same index, and the last error if that never happened.
+    /// Polls state hashes until all nodes are at the same index or [`LIMIT`] expires. Returns every state observed, and
+    /// an error if a node failed the last poll.
     ///
-    /// A state counts only if the node gives it twice in a row, because it may apply an entry between reading the index and the hash.
+    /// A state is accepted only if the node reports it twice in a row, because the node may apply an entry between
+    /// reading its index and computing its hash.
     pub(crate) async fn states(&self) -> (Vec<StateHash>, Option<String>) {
         let Some(probes) = self.target.probes() else { return (Vec::new(), None) };
         let begun = Instant::now();

@@ -1,4 +1,4 @@
-//! The addresses of the nodes of one test, and the choice of the network between them.
+//! Assigns the nodes' addresses and chooses the network that connects them.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -14,7 +14,7 @@ use crate::placement::{Placement, allow_many_files};
 use crate::target::{Ports, Target, Transport};
 use crate::{RunError, TestSettings};
 
-/// The addresses of the nodes, and their network.
+/// The nodes' addresses and the network between them.
 pub(crate) struct Wires {
     /// Where each node listens for clients.
     pub addresses: BTreeMap<NodeId, SocketAddr>,
@@ -24,7 +24,7 @@ pub(crate) struct Wires {
 }
 
 impl Wires {
-    /// Reserves the addresses, and opens the network that the target needs. With a direct plan it has no proxies.
+    /// Reserves the addresses and opens the network that the target needs. With `--direct`, there are no proxies.
     pub fn lay(
         target: &dyn Target,
         settings: &TestSettings,
@@ -46,7 +46,7 @@ impl Wires {
         let mut peers = Self::direct_peers(target, &addresses);
         let listening = addresses.iter().map(|(node, first)| (*node, for_peers(*first))).collect();
 
-        // For faults of packets, a placement that has a network of its own comes first.
+        // For packet-level faults, prefer the placement's network if it provides one.
         if wiring.transport == Transport::Packets
             && let Some(network) = placement.network(&listening, settings.seed())
         {
@@ -65,7 +65,7 @@ impl Wires {
             return Ok(Self { addresses, peers, network: Arc::new(network) });
         }
 
-        // Otherwise, packets pass a router between network namespaces.
+        // Otherwise, packets pass through a router that connects the network namespaces.
         if has_router {
             let failed = RunError::system("cannot create the network namespaces; see `ordalia doctor`");
             let mut network = NamespaceNetwork::enter(&nodes).map_err(failed)?;
@@ -79,7 +79,7 @@ impl Wires {
             return Ok(Self { addresses, peers, network: Arc::new(network) });
         }
 
-        // In all other cases, each link gets a proxy, and a node is told the address of that proxy instead of its peer's.
+        // In all other cases, each link gets a proxy, whose address the node uses instead of its peer's.
         allow_many_files();
         let has_proxy = |from: NodeId, to: NodeId| !settings.plan.direct && peers[&from].contains_key(&to);
         let proxies = Proxies::start_where(&nodes, settings.seed(), has_proxy)?;
@@ -90,8 +90,7 @@ impl Wires {
         Ok(Self { addresses, peers, network: Arc::new(ProxyNetwork::new(proxies, wiring)) })
     }
 
-    /// Opens the proxies in front of the nodes, if the schedule has a fault that needs them, or the clients' traffic is
-    /// to be captured.
+    /// Opens a client proxy in front of each node, if a scheduled fault or the traffic capture needs one.
     pub fn open_client_proxies(
         &self,
         target: &dyn Target,
@@ -121,14 +120,15 @@ impl Wires {
     }
 }
 
-/// The address at which peers reach the node whose first port is at this one.
+/// Returns a node's peer address, given the address of its first port.
 fn for_peers(target: &dyn Target, first: SocketAddr) -> SocketAddr {
     let default_address =
         SocketAddr::new(first.ip(), first.port().saturating_add(target.info().wiring.has_peer_port.into()));
     target.layout().address_for_peers(first).unwrap_or(default_address)
 }
 
-/// Whether the engine's relays replace the proxies. They cannot drop, duplicate or reorder single messages.
+/// Returns whether the deterministic engine's relays replace the proxies. Relays cannot drop, duplicate or reorder
+/// individual messages.
 fn has_relays(transport: Transport, settings: &TestSettings) -> bool {
     let mut kinds = settings.schedule.faults.iter().map(|timed| timed.fault.kind());
     settings.plan.is_deterministic()

@@ -17,7 +17,8 @@ use crate::target::{MembershipAdmin, NodeEnvironment, TargetError};
 use crate::world::World;
 use crate::world::holds::ADMINISTRATOR;
 
-/// Checks that each node is listed as a member before the first fault. Otherwise a list without it would prove nothing.
+/// Checks that every node is listed as a member before the first fault. Otherwise, a node's absence from the list would
+/// not prove that it was removed.
 pub(in crate::faults) async fn check_members(world: &World<'_>) -> Result<(), RunError> {
     let (Some(administrator), nodes) = (world.target.administrator(), super::candidates(world)) else {
         return Ok(());
@@ -32,7 +33,7 @@ pub(in crate::faults) async fn check_members(world: &World<'_>) -> Result<(), Ru
     Ok(())
 }
 
-/// Checks that all these members list a node, or that none does.
+/// Checks that all of `members` list `node` as a member or, if `expected` is false, that none does.
 async fn demand(
     administrator: &dyn MembershipAdmin,
     node: NodeId,
@@ -52,7 +53,7 @@ pub(super) struct Commands<'a> {
     processes: Processes<'a>,
     administrator: &'a dyn MembershipAdmin,
     patience: Patience<'a>,
-    /// Whether any node has left, and whether any has joined. From then on, the commands for that are known to be right.
+    /// Whether a removal, or an addition, has ever succeeded, which shows that its command is correct.
     has_removed: bool,
     has_added: bool,
 }
@@ -72,14 +73,14 @@ impl<'a> Commands<'a> {
         }
     }
 
-    /// Removes a node, and keeps it down. `members` are those that stay. Many programs end when they learn of their removal.
+    /// Removes a node from the cluster and keeps it down. `members` are the remaining nodes.
     ///
-    /// Fails if the removal is not confirmed in time. If no removal has worked before, that also ends the run.
+    /// Fails if the removal is not confirmed in time. This also aborts the run if no removal has ever succeeded.
     pub(super) async fn remove(&mut self, node: NodeId, members: &[NodeId]) -> Result<(), TargetError> {
         let world = self.processes.world;
         let administrator = self.administrator;
-        // If the node has died already, record that now, because the excuse would hide it. While it is excused, the node may
-        // exit without being reported, unless it crashes, for example with a segmentation fault.
+        // Many programs exit when they are removed, so excuse any exit other than a crash such as a segmentation fault.
+        // Record an earlier exit first, because the excuse would hide it.
         world.note_death(node).await;
         world.holds.excuse(ADMINISTRATOR, &[node]);
         let removed =
@@ -92,7 +93,7 @@ impl<'a> Commands<'a> {
         Ok(())
     }
 
-    /// Lets a node that was removed join these members, as a new machine would.
+    /// Adds a removed node back to the cluster with an empty data directory, as if it were a new machine.
     pub(super) async fn add(&mut self, node: NodeId, members: &[NodeId]) -> Result<(), TargetError> {
         let joined = self.join(node, members).await;
         joined.map_err(|why| {
@@ -120,7 +121,7 @@ impl<'a> Commands<'a> {
             administrator.add(node, via).await
         };
         self.change(node, members, true, add).await?;
-        // It may end again and again while it cannot reach the members.
+        // The node may exit repeatedly while it cannot reach the other members.
         let start = async |_| {
             keep_running(world, node).await?;
             demand(administrator, node, &[node], true).await?;
@@ -132,16 +133,16 @@ impl<'a> Commands<'a> {
         };
         self.patience.retry(start).await?;
 
-        // Like each node at the start of the test, a new one keeps the directories that it has created without a sync. If another
-        // fault has just ended the node, there is no supervisor to tell.
+        // As at the start of the test, treat the node's initial directories as durable even if it has not synced them.
+        // Errors are ignored: if another fault has just killed the node, there is no supervisor to notify.
         if world.is_supervised {
             let _ = world.placement.order(node, MachineRequest::DeclareDurable).await;
         }
         Ok(())
     }
 
-    /// Runs a command at one member after the other, until the node is listed as wanted. One member may be out of date. So it
-    /// is believed only after a command has succeeded; otherwise all must agree.
+    /// Runs a command on each member in turn until the node's membership matches `is_member`. A member's view may be
+    /// stale, so a single confirmation suffices only after a command has succeeded. Otherwise, all members must agree.
     async fn change(
         &mut self,
         node: NodeId,
@@ -167,7 +168,7 @@ impl<'a> Commands<'a> {
         self.patience.retry(attempt).await
     }
 
-    /// Ends the run if such a change has never worked, because its command may be wrong.
+    /// Aborts the run if this kind of change has never succeeded, because its command may be incorrect.
     fn failure(&self, has_worked: bool, why: TargetError) -> TargetError {
         if !has_worked {
             let error = format!(
@@ -180,7 +181,7 @@ impl<'a> Commands<'a> {
     }
 }
 
-/// Starts a node that is joining, unless it runs or another fault keeps it down. Fails until it is ready.
+/// Starts a joining node, unless it is already running or another fault keeps it down. Fails if it is not ready yet.
 async fn keep_running(world: &World<'_>, node: NodeId) -> Result<(), TargetError> {
     let processes = Processes::new(world);
     let was_removed = world.holds.change(node, |hold| hold.killed_by.contains(&ADMINISTRATOR));
@@ -196,7 +197,7 @@ async fn ended(world: &World<'_>, node: NodeId) -> String {
     format!("it exited; the last lines of its log:\n    {}", world.log_tail(node).await.join("\n    "))
 }
 
-/// Empties the data directory of a node that is down, and writes the files of its next launch.
+/// Empties a stopped node's data directory and writes the files for its next launch.
 async fn clear_data(world: &World<'_>, node: NodeId) -> io::Result<()> {
     let LaunchSpec { data_directory: data, files, .. } = world.launch(node);
     world.placement.order(node, MachineRequest::ClearData { data, files }).await?;

@@ -27,16 +27,17 @@ use crate::lock;
 use crate::target::TargetError;
 use crate::world::{POLL_INTERVAL, World};
 
-/// The timeout of a request to a built-in node. It is short, so that the next change need not wait for a leader that is cut off.
+/// The request timeout for built-in nodes. It is short so that a partitioned leader cannot delay the next change.
 const TIMEOUT: Duration = Duration::from_millis(200);
 
-/// The membership faults of a test.
+/// Injects membership faults.
 pub(super) struct Membership<'a> {
     world: &'a World<'a>,
-    /// The nodes that can be members: the first group.
+    /// The nodes that are eligible for membership: those in the first replica set.
     nodes: Vec<NodeId>,
     state: Mutex<State>,
-    /// Tells the administrator of a new change. Polling would make a deterministic run depend on its later faults.
+    /// Wakes the administrator task when a change is requested. With polling, later faults would affect the earlier
+    /// part of a deterministic run.
     changed: Notify,
 }
 
@@ -48,9 +49,9 @@ struct State {
     complete: u64,
     /// The nodes that are confirmed not to be members.
     absent: BTreeSet<NodeId>,
-    /// For each current fault, its nodes that were confirmed to leave since it began.
+    /// The nodes confirmed to have left since each fault began, keyed by fault number.
     left: BTreeMap<u64, BTreeSet<NodeId>>,
-    /// Why the members cannot be changed any more.
+    /// The error that stopped the administrator task, if any. No further changes are possible.
     stuck: Option<String>,
 }
 
@@ -99,7 +100,7 @@ impl<'a> Membership<'a> {
         Some(Outcome { effective: (!left.is_empty()).then_some(true), evidence, error: None })
     }
 
-    /// Changes the members until the future is dropped. `is_disturbed` says whether other faults are in force.
+    /// Applies membership changes until the future is dropped. `is_disturbed` reports whether other faults are active.
     pub(super) async fn administrate(&self, is_disturbed: &dyn Fn() -> bool) -> Infallible {
         let patience = Patience::new(self.world.info.timing.start, is_disturbed);
         let Err(why) = match self.world.target.administrator() {
@@ -112,7 +113,7 @@ impl<'a> Membership<'a> {
         std::future::pending().await
     }
 
-    /// Removes and adds one node at a time. It adds first, so that the cluster is not smaller than it must be.
+    /// Adds or removes one node at a time. Additions come first, to keep the cluster as large as possible.
     async fn run_commands(&self, mut commands: Commands<'_>) -> Result<Infallible, TargetError> {
         loop {
             let (number, wanted) = self.wait_for_change().await;
@@ -128,7 +129,8 @@ impl<'a> Membership<'a> {
         }
     }
 
-    /// Sends the wanted members to all nodes, because any may be the leader. The cluster itself makes the steps.
+    /// Sends the desired membership to every node, since any of them may be the leader. The cluster performs the
+    /// intermediate steps itself.
     async fn send_requests(&self, mut patience: Patience<'_>) -> Result<Infallible, TargetError> {
         let mut latest = 0;
         loop {
@@ -162,7 +164,7 @@ impl<'a> Membership<'a> {
         }
     }
 
-    /// The number of the latest change and the nodes that it wants absent, as soon as there is one that is not complete.
+    /// Waits for a pending change. Returns its sequence number and the nodes that should be absent.
     async fn wait_for_change(&self) -> (u64, BTreeSet<NodeId>) {
         let absence_limit = max_absent(self.nodes.len(), self.world.target.administrator().is_some());
         let open = |state: &State| {
@@ -176,7 +178,7 @@ impl<'a> Membership<'a> {
         }
     }
 
-    /// Notes which nodes are absent now, and which change is complete with that.
+    /// Records which nodes are now absent and, if this completes a change, that change's sequence number.
     fn confirm(&self, number: Option<u64>, absent: BTreeSet<NodeId>) {
         let state = &mut *lock(&self.state);
         for left in state.left.values_mut() {
@@ -191,15 +193,16 @@ impl<'a> Membership<'a> {
     }
 }
 
-/// How many of these nodes may be absent at once.
+/// Returns the maximum number of nodes that may be absent at the same time.
 ///
-/// A system with commands for its members keeps two, if it has more. If one of two is removed, and the other is killed before it
-/// learns that, it may wait for ever for the vote of a node that has left. Systems document that, so it would be no finding.
+/// If membership is changed by commands, a cluster of three or more nodes keeps at least two members. Suppose that one
+/// of two members is removed and the other is killed before it learns of the removal: it may then wait forever for the
+/// removed node's vote. Systems document this limitation, so it is not a finding.
 fn max_absent(nodes: usize, has_commands: bool) -> usize {
     nodes.saturating_sub(if has_commands && nodes > 2 { 2 } else { 1 })
 }
 
-/// The nodes that can be members.
+/// Returns the nodes that are eligible for membership.
 fn candidates(world: &World<'_>) -> Vec<NodeId> {
     ordalia_node::NodeGroup::replica_sets(&world.groups)
         .into_iter()

@@ -1,6 +1,7 @@
-//! Writes data before the load, so that the system has snapshots that are large enough to be sent in parts.
+//! Preloads data before the load phase, so that the system's snapshots are large enough to be sent in chunks.
 //!
-//! The data has keys that no workload uses, and it is not part of the history. It is [read back](read_back) at the end of the run.
+//! The data uses keys that no workload touches, and is not part of the history. It is [read back](read_back) at the end
+//! of the run.
 
 pub(crate) mod read_back;
 
@@ -18,42 +19,42 @@ use tokio::time::{Instant, sleep};
 use crate::target::Client;
 use crate::world::World;
 
-/// The length of each value, in bytes. It fits into a URL, and into the default limits of common stores.
+/// The size of each large value. It fits in a URL and within the default limits of common stores.
 const VALUE_BYTES: u64 = 4_000;
-/// The length of the first text value, in bytes. Any system that stores text can store it.
+/// The size of the first string value, which any system that stores strings can handle.
 const SHORT_VALUE_BYTES: u64 = 8;
 /// The key whose value is a small number. It is written first.
 const NUMBER_KEY: u64 = 0;
-/// The key whose value is a short text.
+/// The key whose value is a short string.
 const SHORT_KEY: u64 = 1;
 /// The first of the keys with large values.
 const FIRST_LARGE_KEY: u64 = 2;
-/// The number of writes that are under way at a time.
+/// The number of concurrent writers.
 const WRITERS: u64 = 6;
-/// The longest time for which one request is repeated, once the cluster has acknowledged a write.
+/// How long to retry a request once the cluster has acknowledged its first write.
 const PATIENCE: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Why the data could not be written.
 #[derive(Debug, Error)]
 pub(crate) enum PreloadError {
-    /// The system does not store such values.
+    /// The system rejected a request or did not respond as expected.
     #[error("a {request} for the preload failed: {cause}")]
     Failed { request: String, cause: String },
-    /// A node exited by itself.
+    /// A node exited unexpectedly.
     #[error("{0} exited during the preload, which writes values of 4,000 bytes")]
     Exited(NodeId),
-    /// After a large value, the system no longer serves a request that it has served before.
+    /// After a large write, the system stopped serving a request that previously succeeded.
     #[error("after a write of 4,000 bytes, the system stopped serving: {0}")]
     Stuck(Box<PreloadError>),
 }
 
-/// The data that is written before the load. Each key has a number.
+/// Writes the preloaded data. Keys are identified by number.
 pub(crate) struct Preloader<'w> {
     world: &'w World<'w>,
     /// The timeout of each request.
     timeout: Duration,
-    /// The numbers of the keys whose write was acknowledged.
+    /// The keys whose writes were acknowledged.
     acknowledged: RefCell<Vec<u64>>,
 }
 
@@ -62,20 +63,20 @@ impl<'w> Preloader<'w> {
         Self { world, timeout, acknowledged: RefCell::default() }
     }
 
-    /// Writes about `bytes` of values that do not compress. `limit` is the longest wait for a cluster that does not serve.
-    /// Returns the rate at which the system accepted them, in bytes per second.
+    /// Writes about `bytes` of incompressible values, and returns the throughput in bytes per second. Waits up to
+    /// `limit` for an unavailable cluster.
     ///
     /// # Errors
-    /// Fails if the system does not store such values.
+    /// Fails if the system cannot store the values.
     pub(crate) async fn write(&self, bytes: u64, limit: Duration) -> Result<u64, PreloadError> {
-        // A small number comes first, so that a cluster that does not serve yet is not taken for one that refuses large values.
-        // A short text then shows that the client and the system preserve text, so that a changed value is the system's fault.
+        // Write a small number first, to distinguish a cluster that is still starting from one that rejects large
+        // values. Then check that a short string round-trips, so that later corruption can be blamed on the system.
         let mut first = Writer::new(self.world, self.timeout);
         first.call(&write(NUMBER_KEY), limit, is_ok).await?;
         first.call(&write(SHORT_KEY), PATIENCE, is_ok).await?;
         first.call(&read(SHORT_KEY), PATIENCE, |reply| has_value(reply, SHORT_KEY)).await?;
         self.acknowledged.borrow_mut().push(SHORT_KEY);
-        // A client that returns numbers as text would make this value look changed.
+        // Track the number only if it round-trips. A client that returns numbers as strings would make it look corrupt.
         if first.call(&read(NUMBER_KEY), Duration::ZERO, |reply| has_value(reply, NUMBER_KEY)).await.is_ok() {
             self.acknowledged.borrow_mut().push(NUMBER_KEY);
         }
@@ -84,7 +85,7 @@ impl<'w> Preloader<'w> {
         let Err(error) = self.write_large(&mut first, bytes, limit).await else {
             return Ok((bytes as f64 / begun.elapsed().as_secs_f64()) as u64);
         };
-        // The watchdog does not run yet, so even a node that counts on it stays down.
+        // The watchdog is not running yet, so even a node that relies on it stays down.
         if let Some(node) = self.world.nodes.iter().find(|node| self.world.has_died(**node)) {
             return Err(PreloadError::Exited(*node));
         }
@@ -103,7 +104,8 @@ impl<'w> Preloader<'w> {
         limit: Duration,
     ) -> Result<(), PreloadError> {
         first.call(&write(FIRST_LARGE_KEY), PATIENCE, is_ok).await?;
-        // The client may be unable to read such a value. Any response is judged at the end, even an error.
+        // The client may be unable to read a large value. Accept any response here, even an error, and judge it at the
+        // end.
         let is_response = |reply: &Reply| matches!(reply, Reply::Response(_) | Reply::Refused(_));
         first.call(&read(FIRST_LARGE_KEY), PATIENCE, is_response).await?;
         self.acknowledged.borrow_mut().push(FIRST_LARGE_KEY);
@@ -124,7 +126,7 @@ impl<'w> Preloader<'w> {
         try_join_all((0..WRITERS).map(write_some)).await.map(drop)
     }
 
-    /// The numbers of the keys whose write was acknowledged, in ascending order.
+    /// Returns the keys whose writes were acknowledged, in ascending order.
     pub(crate) fn into_acknowledged(self) -> Vec<u64> {
         let mut numbers = self.acknowledged.into_inner();
         numbers.sort_unstable();
@@ -136,7 +138,7 @@ fn key(number: u64) -> String {
     format!("preload-{number}")
 }
 
-/// The only value that a key ever has. No write is overwritten, so the loss of any of them can be detected.
+/// Returns a key's value. Keys are never overwritten, so every lost write is detectable.
 fn value(number: u64) -> Value {
     match number {
         NUMBER_KEY => 0.into(),
@@ -165,7 +167,7 @@ fn has_value(reply: &Reply, number: u64) -> bool {
     matches!(reply, Reply::Response(response) if response.get("value") == Some(&value(number)))
 }
 
-/// Says why a reply is not the expected one.
+/// Describes an unexpected reply.
 fn describe(reply: &Reply) -> String {
     match reply {
         Reply::Response(_) => "it did not return the value that was written".to_owned(),
@@ -174,11 +176,11 @@ fn describe(reply: &Reply) -> String {
     }
 }
 
-/// Sends requests to one node until it fails, and then to the next one.
+/// Sends requests to one node, and moves on to the next node after a failure.
 struct Writer<'w> {
     world: &'w World<'w>,
     clients: Vec<Box<dyn Client>>,
-    /// The position of the client that has succeeded last.
+    /// The index of the client in use.
     position: usize,
     timeout: Duration,
 }
@@ -200,7 +202,7 @@ impl<'w> Writer<'w> {
     ) -> Result<(), PreloadError> {
         let begun = Instant::now();
         let mut attempts = 0;
-        // The other nodes may only say that they are not the leader.
+        // Report the first node's error, because the others may only say that they are not the leader.
         let trusted = self.position;
         let mut cause = String::new();
         loop {

@@ -1,7 +1,7 @@
-//! Reads the preloaded data from each serving node, after the faults.
+//! Reads back the preloaded data from every serving node after the faults have healed.
 //!
-//! If the claim allows a replica to lag, a missing key is read again until it has its value or the cluster stops making progress.
-//! A wrong value is final: a later read that happens to succeed must not hide it.
+//! If the claim allows replicas to lag, a missing key is reread until it appears or the cluster stops making progress.
+//! An incorrect value is final, so that a later successful read cannot hide it.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 use super::{RETRY_DELAY, describe, key, read, value};
 use crate::target::Client;
 
-/// The latest result of one node for one key.
+/// The latest result of reading a key from a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Found {
     Unread,
@@ -25,20 +25,20 @@ enum Found {
     Changed,
 }
 
-/// The reads at one node.
+/// Reads the preloaded keys from one node.
 pub(crate) struct Reader {
     node: NodeId,
     client: Box<dyn Client>,
-    /// Whether the node must return a result for each key. Otherwise it may leave keys to other nodes, as a follower does.
+    /// Whether the node must return a result for every key. If not, it may reject reads, as some followers do.
     must_serve: bool,
-    /// The result for each key, by its number.
+    /// The latest result per key.
     found: BTreeMap<u64, Found>,
     /// The number of the key that was read last.
     last_read: u64,
     last_error: Option<String>,
 }
 
-/// The settings of the reads.
+/// Settings for reading back the preloaded data.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ReadBack {
     /// The timeout of each read.
@@ -48,26 +48,26 @@ pub(crate) struct ReadBack {
     pub absence: Absence,
 }
 
-/// What it means if a node lacks a key.
+/// How to treat a missing key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Absence {
     /// The claim allows the key to stay missing.
     Allowed,
     /// The key may be late, so it is read again.
     Awaited,
-    /// The claim forbids stale reads, or the key has had its time, so the first such result is a violation.
+    /// The claim forbids stale reads, or the replica has had enough time to catch up, so a missing key is a violation.
     Forbidden,
 }
 
 impl ReadBack {
-    /// Reads the keys with these numbers until each reader is done or the patience is over.
+    /// Reads the given keys until every reader is done, or no progress is made for [`Self::patience`].
     pub(crate) async fn run(self, numbers: &[u64], mut readers: Vec<Reader>) -> PreloadCheck {
         for reader in &mut readers {
             reader.found = numbers.iter().map(|number| (*number, Found::Unread)).collect();
         }
         let last_progress = Cell::new(Instant::now());
         loop {
-            // The last round begins after the patience is over, so that its results are as late as the limit allows.
+            // Run one more round after the timeout, so that the replicas get the full time to catch up.
             let is_last = last_progress.get().elapsed() >= self.patience;
             let before = last_progress.get();
             join_all(readers.iter_mut().map(|reader| reader.read_round(self, &last_progress))).await;
@@ -89,7 +89,7 @@ impl ReadBack {
         }
     }
 
-    /// Whether a key with this result is not read again.
+    /// Returns whether a result is final, so that the key need not be reread.
     fn is_final(self, found: Found) -> bool {
         match found {
             Found::Intact | Found::Changed => true,
@@ -104,7 +104,8 @@ impl Reader {
         Self { node, client, must_serve, found: BTreeMap::new(), last_read: 0, last_error: None }
     }
 
-    /// Reads each open key once. A slow failure ends the round, and the next round continues after that key.
+    /// Reads each unresolved key once. The round ends early once failed reads have taken a full timeout, and the next
+    /// round resumes from there.
     async fn read_round(&mut self, settings: ReadBack, last_progress: &Cell<Instant>) {
         let mut open = Vec::from_iter(
             self.found.keys().copied().filter(|number| !settings.is_final(self.found[number])),
@@ -177,7 +178,7 @@ mod tests {
     use super::*;
     use crate::target::BoxedFuture;
 
-    /// A node whose reply depends on how many reads it has received before. It has only the key with the number 1.
+    /// A node that stores only key 1, and whose reply depends on how many reads it has received.
     struct Scripted {
         replies: fn(u32) -> Reply,
         reads: u32,
@@ -202,7 +203,7 @@ mod tests {
         Reply::Refused(ErrorReply::new(ErrorCode::Crash, ""))
     }
 
-    /// Reads from an intact first node and from a second one. Returns the results of the second.
+    /// Reads from an intact node and a scripted node, and returns the scripted node's results.
     async fn second_node(replies: fn(u32) -> Reply, must_serve: bool, patience: Duration) -> PreloadReads {
         let settings = ReadBack { timeout: Duration::from_secs(1), patience, absence: Absence::Awaited };
         second_node_with(settings, replies, must_serve).await
