@@ -11,7 +11,7 @@ use crate::placement::{
     ExistingClusterPlan, HostDirectory, HostsPlan, LEASE, LaunchSpec, Project, Site, split_host,
 };
 use crate::target::{NodeEnvironment, Ports, Target};
-use crate::world::wires::Wires;
+use crate::world::cluster_network::Wires;
 use crate::{RunError, TestSettings};
 
 /// The actions that a test would perform in one location.

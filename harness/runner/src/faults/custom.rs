@@ -17,8 +17,8 @@ use ordalia_node::NodeId;
 use serde_json::json;
 use tokio::time::sleep;
 
-use super::patience::Patience;
 use super::processes::{Processes, superseded};
+use super::retry::Patience;
 use super::supervised::shown;
 use crate::lock;
 use crate::placement::MachineRequest;

@@ -12,14 +12,14 @@ mod disks;
 pub(crate) mod first_start;
 mod host;
 mod membership;
-mod patience;
 mod processes;
+mod retry;
 mod rounds;
 mod supervised;
 mod upgrades;
 mod watchdog;
 
-use crate::load::service::Service;
+use crate::load::availability::Service;
 use crate::world::heal::works;
 use crate::world::signals::LoadSignal;
 use std::cell::{Cell, RefCell};

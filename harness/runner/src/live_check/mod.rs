@@ -3,14 +3,14 @@
 //! A background thread tails `history.jsonl`, so clients never wait for the checkers and a backlog uses no memory. The
 //! live check does not determine the verdict: the stored history is always judged after the run.
 
-mod follower;
+mod checker;
 mod tail;
 
 use std::path::Path;
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
-use follower::Follower;
+use checker::Follower;
 use ordalia_history::verdict::{Budget, Checker, CheckerScope, Finding};
 use ordalia_history::{EventPairer, PairingUpdate};
 use tail::Tail;

@@ -1,9 +1,9 @@
 //! Runs a workload's operations, one phase at a time.
 
+pub(crate) mod availability;
 pub(crate) mod clients;
 pub(crate) mod counts;
 pub(crate) mod preload;
-pub(crate) mod service;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -24,9 +24,9 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::blame::audit::Audit;
 use crate::blame::timeouts::Timeouts;
+use crate::load::availability::{Fate, Service};
 use crate::load::clients::{Clients, Done, Job};
 use crate::load::counts::Counts;
-use crate::load::service::{Fate, Service};
 use crate::world::World;
 use crate::world::monitor::SharedView;
 use crate::world::signals::LoadSignal;

@@ -5,7 +5,7 @@
 //! deterministic engine emulates both proxies and namespaces.
 //!
 //! # All link faults go through a `Network`
-//! A `Network` modifies links, heals faults and returns evidence. Only `world/wires.rs` chooses between proxies,
+//! A `Network` modifies links, heals faults and returns evidence. Only `world/cluster_network.rs` chooses between proxies,
 //! namespaces and the placement's own network. A test without link faults uses an empty proxy network.
 //!
 //! Faults on client connections use `ClientProxies`. A router cuts clients off by itself, which also works if

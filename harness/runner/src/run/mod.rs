@@ -1,9 +1,9 @@
 //! Runs and records one test: starts the cluster, lets the driver run the phases, and stops the cluster.
 
 pub(crate) mod check;
-mod checking;
 mod engine;
 mod extension;
+mod live_check;
 pub(crate) mod node_state;
 pub(crate) mod observer;
 mod preloading;
@@ -45,9 +45,9 @@ use crate::run::engine::ProcessEngine;
 use crate::run::observer::{LoggingObserver, Observer};
 use crate::service::{Server, ServiceEvents};
 use crate::target::{Target, TargetError, Transport};
+use crate::world::cluster_network::has_router;
 use crate::world::monitor::{Monitor, SharedView, mark_logs};
 use crate::world::stability::wait_until_stable;
-use crate::world::wires::has_router;
 use crate::world::{POLL_INTERVAL, World};
 use crate::{ControllerLog, LiveCheck, Recorder, RunError, TestSettings};
 

@@ -1,6 +1,6 @@
 //! The running cluster: a test's processes and network.
 
-mod advice;
+pub(crate) mod cluster_network;
 mod compaction;
 mod damages;
 mod deaths;
@@ -8,6 +8,7 @@ mod disks;
 pub(crate) mod events;
 mod followers;
 pub(crate) mod heal;
+mod hints;
 pub(crate) mod holds;
 pub(crate) mod live;
 pub(crate) mod monitor;
@@ -17,7 +18,6 @@ pub(crate) mod signals;
 pub(crate) mod stability;
 mod start_limit;
 mod states;
-pub(crate) mod wires;
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -44,6 +44,7 @@ use crate::placement::{
 use crate::target::{
     CachedConnection, ClientKind, CompanionHandle, NodeEnvironment, Target, TargetError, TargetInfo,
 };
+use crate::world::cluster_network::Wires;
 use crate::world::compaction::Compaction;
 use crate::world::damages::Damages;
 use crate::world::deaths::Deaths;
@@ -53,7 +54,6 @@ use crate::world::followers::Followers;
 use crate::world::holds::Holds;
 use crate::world::output::OutputDirectory;
 use crate::world::signals::LoadSignal;
-use crate::world::wires::Wires;
 use crate::{NotReadyReason, RunError, TestSettings, lock};
 
 /// The default polling interval.

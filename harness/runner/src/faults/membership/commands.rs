@@ -10,8 +10,8 @@ use futures_util::future::join_all;
 use ordalia_node::NodeId;
 
 use crate::RunError;
-use crate::faults::patience::Patience;
 use crate::faults::processes::Processes;
+use crate::faults::retry::Patience;
 use crate::placement::{LaunchSpec, MachineRequest};
 use crate::target::{MembershipAdmin, NodeEnvironment, TargetError};
 use crate::world::World;

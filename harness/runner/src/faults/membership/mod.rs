@@ -22,7 +22,7 @@ use serde_json::json;
 use tokio::sync::Notify;
 use tokio::time::sleep;
 
-use super::patience::Patience;
+use super::retry::Patience;
 use crate::lock;
 use crate::target::TargetError;
 use crate::world::{POLL_INTERVAL, World};
