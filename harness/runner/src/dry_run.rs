@@ -11,7 +11,7 @@ use crate::placement::{
     ExistingClusterPlan, HostDirectory, HostsPlan, LEASE, LaunchSpec, Project, Site, split_host,
 };
 use crate::target::{NodeEnvironment, Ports, Target};
-use crate::world::cluster_network::Wires;
+use crate::world::cluster_network::ClusterNetwork;
 use crate::{RunError, TestSettings};
 
 /// The actions that a test would perform in one location.
@@ -35,8 +35,8 @@ pub fn dry_run(
 ) -> Result<Vec<Section>, RunError> {
     let site = target.info().site;
     let nodes = NodeId::all(settings.schedule.nodes);
-    let places = stand_ins(target, &site, &nodes);
-    let companion = target.setup().start_companion(&places, None);
+    let environments = placeholder_environments(target, &site, &nodes);
+    let companion = target.setup().start_companion(&environments, None);
     let _companion = companion.map_err(RunError::system("cannot start the nodes' companion service"))?;
     let has_link_faults = settings.schedule.faults.iter().any(|timed| timed.fault.kind().is_of_links());
 
@@ -63,7 +63,11 @@ pub fn dry_run(
         };
         Section {
             heading,
-            lines: lines.into_iter().chain(commands).map(|line| with_names(&line, &places, &site)).collect(),
+            lines: lines
+                .into_iter()
+                .chain(commands)
+                .map(|line| replace_placeholders(&line, &environments, &site))
+                .collect(),
         }
     };
 
@@ -77,7 +81,7 @@ pub fn dry_run(
         Section { heading: "faults".to_owned(), lines: settings.schedule.faults.iter().map(fault).collect() };
 
     // The site's notes and hazards get sections only if there are any.
-    let mut sections = Vec::from_iter(places.iter().map(node_section));
+    let mut sections = Vec::from_iter(environments.iter().map(node_section));
     let notes = site.notes();
     if !notes.is_empty() {
         sections.push(Section { heading: "before the test".to_owned(), lines: notes });
@@ -97,7 +101,7 @@ pub fn dry_run(
 
 /// Builds an environment for each node. Addresses that are only known at run time get placeholders from the RFC 5737
 /// documentation range.
-fn stand_ins(target: &dyn Target, site: &Site, nodes: &[NodeId]) -> Vec<NodeEnvironment> {
+fn placeholder_environments(target: &dyn Target, site: &Site, nodes: &[NodeId]) -> Vec<NodeEnvironment> {
     let address = |node: NodeId| {
         let unknown = Ipv4Addr::new(192, 0, 2, 100 + node.number() as u8);
         match site {
@@ -109,28 +113,30 @@ fn stand_ins(target: &dyn Target, site: &Site, nodes: &[NodeId]) -> Vec<NodeEnvi
         }
     };
     let addresses = BTreeMap::from_iter(nodes.iter().map(|node| (*node, address(*node))));
-    let peers = Wires::direct_peers(target, &addresses);
+    let peers = ClusterNetwork::direct_peers(target, &addresses);
     let host_directory =
         matches!(site, Site::Hosts(_)).then(|| HostDirectory("/var/tmp/ordalia.XXXXXXXX".into()));
-    let place = |node: &NodeId| {
+    let environment = |node: &NodeId| {
         let records = format!("/dev/null/RUN/nodes/{node}").into();
         NodeEnvironment {
             token: "TOKEN".to_owned(),
             ..NodeEnvironment::new(*node, &addresses, &peers, records, host_directory.clone())
         }
     };
-    nodes.iter().map(place).collect()
+    nodes.iter().map(environment).collect()
 }
 
 /// Replaces the placeholder paths and addresses in a line with readable names.
-fn with_names(line: &str, environments: &[NodeEnvironment], site: &Site) -> String {
-    let unknown = environments.iter().filter(|place| place.listen.ip().to_string().starts_with("192.0.2.1"));
-    unknown.fold(line.replace("/dev/null/RUN", "RUN"), |line, place| {
+fn replace_placeholders(line: &str, environments: &[NodeEnvironment], site: &Site) -> String {
+    let unknown = environments
+        .iter()
+        .filter(|environment| environment.listen.ip().to_string().starts_with("192.0.2.1"));
+    unknown.fold(line.replace("/dev/null/RUN", "RUN"), |line, environment| {
         let name = match site {
-            Site::Hosts(plan) => split_host(&plan.hosts[place.node.index()]).0.to_owned(),
-            _ => place.node.to_string(),
+            Site::Hosts(plan) => split_host(&plan.hosts[environment.node.index()]).0.to_owned(),
+            _ => environment.node.to_string(),
         };
-        line.replace(&place.listen.ip().to_string(), &format!("<{name}>"))
+        line.replace(&environment.listen.ip().to_string(), &format!("<{name}>"))
     })
 }
 
@@ -169,21 +175,21 @@ fn in_container(project: &Project, node: NodeId, has_link_faults: bool) -> (Stri
         has_link_faults.then(|| "as root or with sudo, add nft tables in its network namespace".to_owned()),
     );
     lines.push("at the end: remove these new containers, their new volumes and the network".to_owned());
-    let own = &project.settings.nodes[node.index()];
-    lines.extend(own.port.map(|port| format!("send requests to port {port}")));
-    (format!("{node} as the service {}", own.service), lines)
+    let settings = &project.settings.nodes[node.index()];
+    lines.extend(settings.port.map(|port| format!("send requests to port {port}")));
+    (format!("{node} as the service {}", settings.service), lines)
 }
 
 fn at_address(plan: &ExistingClusterPlan, node: NodeId) -> (String, Vec<String>) {
-    let own = &plan.nodes[node.index()];
+    let settings = &plan.nodes[node.index()];
     let line =
         |what: &str, words: &[String]| format!("{what}: {}", Command::new(words.iter().map(String::as_str)));
     let stops =
-        own.stop_and_start.iter().flat_map(|(stop, start)| [line("stop", stop), line("start", start)]);
+        settings.stop_and_start.iter().flat_map(|(stop, start)| [line("stop", stop), line("start", start)]);
     let cuts = plan.links.iter().filter(|(link, _)| link.to == node).flat_map(|(link, commands)| {
         [("cut", &commands.cut), ("heal", &commands.heal), ("test", &commands.reaches)]
             .map(|(what, words)| line(&format!("{what} {link}"), words))
     });
     let clients = "send requests with keys that only this run uses".to_owned();
-    (format!("{node} at {}", own.name), [clients].into_iter().chain(stops).chain(cuts).collect())
+    (format!("{node} at {}", settings.name), [clients].into_iter().chain(stops).chain(cuts).collect())
 }

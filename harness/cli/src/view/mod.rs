@@ -137,7 +137,7 @@ impl Observer for View {
         self.count(BatchProgress { findings, ..BatchProgress::new(done, total, "run") });
     }
 
-    fn orders(&self) -> Option<CommandReceiver> {
+    fn commands(&self) -> Option<CommandReceiver> {
         lock(&self.orders).take()
     }
 }

@@ -362,7 +362,7 @@ impl Probes for External {
         self.deployment().members.values().any(|member| member.role.healthy.is_some())
     }
 
-    fn is_answering(&self, node: NodeId) -> BoxedFuture<'_, bool> {
+    fn is_responding(&self, node: NodeId) -> BoxedFuture<'_, bool> {
         Box::pin(self.deployment().answers_probes(&self.deployment().members[&node], PROBE_TIMEOUT))
     }
 

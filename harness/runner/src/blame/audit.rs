@@ -135,6 +135,6 @@ impl<'a> Audit<'a> {
         };
         let request = shorten(&job.request.to_string(), SHOWN);
         let text = error.text.as_ref().unwrap_or(&error.kind);
-        self.world.client_error.get_or_init(|| format!("{request} to {}: {text}; {remedy}", job.node));
+        self.world.config_error.get_or_init(|| format!("{request} to {}: {text}; {remedy}", job.node));
     }
 }

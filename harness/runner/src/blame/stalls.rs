@@ -16,17 +16,17 @@ use crate::{Recorder, lock};
 /// How long the task sleeps between wake-ups.
 const PERIOD_NS: u64 = 20_000_000;
 /// The minimum delay that is recorded as a stall. Shorter delays are normal scheduling jitter.
-const SHORTEST_NS: u64 = 50_000_000;
+const MIN_STALL_NS: u64 = 50_000_000;
 
 /// Detects stalls with a background task that records its late wake-ups. Dropping the meter aborts the task.
 pub(crate) struct StallMeter {
-    log: Arc<Mutex<Log>>,
+    log: Arc<Mutex<WakeLog>>,
     recorder: Arc<Recorder>,
     _task: JoinSet<()>,
 }
 
 #[derive(Debug, Default)]
-struct Log {
+struct WakeLog {
     /// When the task should run next, in nanoseconds since the start of the load.
     due_ns: u64,
     wakes: u64,
@@ -37,7 +37,7 @@ struct Log {
 
 impl StallMeter {
     pub(crate) fn start(recorder: &Arc<Recorder>) -> Self {
-        let log = Arc::new(Mutex::new(Log { due_ns: recorder.now_ns(), ..Log::default() }));
+        let log = Arc::new(Mutex::new(WakeLog { due_ns: recorder.now_ns(), ..WakeLog::default() }));
         let shared = Arc::clone(&log);
         let clock = Arc::clone(recorder);
         let mut task = JoinSet::new();
@@ -60,12 +60,12 @@ impl StallMeter {
     }
 }
 
-impl Log {
+impl WakeLog {
     fn wake(&mut self, now_ns: u64) {
         let due_ns = std::mem::replace(&mut self.due_ns, now_ns + PERIOD_NS);
         self.wakes += 1;
         self.delay_ns += now_ns.saturating_sub(due_ns);
-        if now_ns < due_ns + SHORTEST_NS {
+        if now_ns < due_ns + MIN_STALL_NS {
             return;
         }
         match self.stalls.last_mut() {
@@ -88,7 +88,7 @@ mod tests {
 
     #[test]
     fn short_delays_count_for_the_mean() {
-        let mut log = Log::default();
+        let mut log = WakeLog::default();
         for ms in [0, 21, 46] {
             log.wake(ms * MS);
         }
@@ -97,7 +97,7 @@ mod tests {
 
     #[test]
     fn short_delays_are_no_stalls_and_consecutive_stalls_are_joined() {
-        let mut log = Log::default();
+        let mut log = WakeLog::default();
         for ms in [0, 21, 80, 400, 700, 720, 5_000] {
             log.wake(ms * MS);
         }

@@ -21,28 +21,28 @@ use crate::world::World;
 pub(crate) const GRACE: Duration = Duration::from_millis(100);
 
 /// How long a node must stay stopped to guarantee that it is probed.
-const ENOUGH_TIME: Duration = GRACE.saturating_mul(3);
+const PROBE_DEADLINE: Duration = GRACE.saturating_mul(3);
 
 /// Responses from a stopped node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct ResponseCounts {
     /// Requests and probes that this node definitely responded to.
-    own: u64,
+    attributed: u64,
     /// Requests for which a client program may have asked another node.
     unattributed: u64,
 }
 
 #[derive(Debug)]
-struct Stop {
+struct StoppedNode {
     since: Instant,
     was_probed: bool,
-    answers: ResponseCounts,
+    responses: ResponseCounts,
 }
 
 /// Tracks which nodes of an external system are currently killed or paused. Clones share their state.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Stopped {
-    stops: Arc<Mutex<BTreeMap<NodeId, Stop>>>,
+pub(crate) struct StoppedNodes {
+    stops: Arc<Mutex<BTreeMap<NodeId, StoppedNode>>>,
     /// Nodes that kept responding after they were killed.
     survivors: Arc<Mutex<BTreeSet<NodeId>>>,
     /// The nodes that a client program might contact instead of its assigned node.
@@ -51,7 +51,7 @@ pub(crate) struct Stopped {
     is_external: bool,
 }
 
-impl Stopped {
+impl StoppedNodes {
     pub(crate) fn new(target: &dyn Target, for_clients: &[NodeId]) -> Self {
         let kind = for_clients.first().map(|node| target.inspector().client_kind(*node)).unwrap_or_default();
         let is_program = matches!(kind, ClientKind::Program { .. });
@@ -62,23 +62,27 @@ impl Stopped {
     /// Marks a node as stopped. Call this once the signal has taken effect.
     pub(crate) fn begin(&self, node: NodeId) {
         if self.is_external {
-            let stop = Stop { since: Instant::now(), was_probed: false, answers: ResponseCounts::default() };
+            let stop = StoppedNode {
+                since: Instant::now(),
+                was_probed: false,
+                responses: ResponseCounts::default(),
+            };
             lock(&self.stops).entry(node).or_insert(stop);
         }
     }
 
     /// Records that a node has just responded to a request sent at `sent`.
-    pub(crate) fn note_answer(&self, node: NodeId, request: &Body, sent: Instant) {
+    pub(crate) fn note_response(&self, node: NodeId, request: &Body, sent: Instant) {
         // The harness responds to a repeated topology request on a Maelstrom program's behalf.
         if !self.is_external || request.kind() == "topology" {
             return;
         }
         let mut stops = lock(&self.stops);
-        let is_stopped = |stop: &Stop| stop.since + GRACE <= sent;
-        let is_own = self.alternatives.iter().all(|other| stops.get(other).is_some_and(is_stopped));
+        let is_stopped = |stop: &StoppedNode| stop.since + GRACE <= sent;
+        let is_attributed = self.alternatives.iter().all(|other| stops.get(other).is_some_and(is_stopped));
         match stops.get_mut(&node).filter(|stop| is_stopped(stop)) {
-            Some(stop) if is_own => stop.answers.own += 1,
-            Some(stop) => stop.answers.unattributed += 1,
+            Some(stop) if is_attributed => stop.responses.attributed += 1,
+            Some(stop) => stop.responses.unattributed += 1,
             None => {}
         }
     }
@@ -94,16 +98,16 @@ impl Stopped {
 
     /// Returns how much longer a node must stay stopped to guarantee a probe, or `None` if no wait is needed.
     fn time_until_probed(&self, node: NodeId, now: Instant) -> Option<Duration> {
-        ENOUGH_TIME.checked_sub(now.saturating_duration_since(lock(&self.stops).get(&node)?.since))
+        PROBE_DEADLINE.checked_sub(now.saturating_duration_since(lock(&self.stops).get(&node)?.since))
     }
 
     fn take(&self, node: NodeId) -> ResponseCounts {
-        lock(&self.stops).remove(&node).map(|stop| stop.answers).unwrap_or_default()
+        lock(&self.stops).remove(&node).map(|stop| stop.responses).unwrap_or_default()
     }
 
     /// Returns the stopped nodes that are due for a probe, with their stop times, and marks them as probed.
     fn take_unprobed(&self) -> Vec<(NodeId, Instant)> {
-        let due = |(node, stop): (&NodeId, &mut Stop)| {
+        let due = |(node, stop): (&NodeId, &mut StoppedNode)| {
             let is_due = stop.since.elapsed() >= GRACE && !std::mem::replace(&mut stop.was_probed, true);
             is_due.then_some((*node, stop.since))
         };
@@ -115,11 +119,11 @@ impl World<'_> {
     /// Probes each stopped node once, because the clients might never contact it.
     pub(crate) async fn probe_stopped(&self) -> Infallible {
         let probe = async |(node, since): (NodeId, Instant)| {
-            if self.answers_probes(node).await
+            if self.responds_to_probes(node).await
                 && let Some(stop) =
                     lock(&self.stopped.stops).get_mut(&node).filter(|stop| stop.since == since)
             {
-                stop.answers.own += 1;
+                stop.responses.attributed += 1;
             }
         };
         loop {
@@ -132,18 +136,18 @@ impl World<'_> {
     /// while stopped.
     pub(crate) async fn end_stop(&self, node: NodeId) -> u64 {
         // A short fault can end before any request tests it. If the port is still open, allow time for a probe.
-        if let Some(rest) = self.stopped.time_until_probed(node, Instant::now())
-            && self.has_foreign_listener(node).await
+        if let Some(remaining) = self.stopped.time_until_probed(node, Instant::now())
+            && self.has_surviving_listener(node).await
         {
-            sleep(rest).await;
+            sleep(remaining).await;
         }
-        let ResponseCounts { own, unattributed } = self.stopped.take(node);
-        let is_its_own = unattributed > 0 && self.has_foreign_listener(node).await;
-        own + if is_its_own { unattributed } else { 0 }
+        let ResponseCounts { attributed, unattributed } = self.stopped.take(node);
+        let is_still_listening = unattributed > 0 && self.has_surviving_listener(node).await;
+        attributed + if is_still_listening { unattributed } else { 0 }
     }
 
     /// Returns whether a process that escaped the fault is listening on a stopped node's address.
-    async fn has_foreign_listener(&self, node: NodeId) -> bool {
+    async fn has_surviving_listener(&self, node: NodeId) -> bool {
         match self.placement.pid(node).is_some() {
             true => self.placement.has_running_listener(node, self.addresses[&node]).await,
             false => self.accepts_connections(node).await,
@@ -158,46 +162,47 @@ mod tests {
     const ONE: NodeId = NodeId::new(1);
     const TWO: NodeId = NodeId::new(2);
 
-    fn answer(stopped: &Stopped, node: NodeId, sent: Instant) {
-        stopped.note_answer(node, &Body::new(&serde_json::json!({"type": "read"})), sent);
+    fn respond(stopped: &StoppedNodes, node: NodeId, sent: Instant) {
+        stopped.note_response(node, &Body::new(&serde_json::json!({"type": "read"})), sent);
     }
 
     #[test]
     fn only_requests_that_were_sent_to_a_stopped_node_count() {
-        let stopped = Stopped { is_external: true, ..Stopped::default() };
+        let stopped = StoppedNodes { is_external: true, ..StoppedNodes::default() };
         let before = Instant::now();
         stopped.begin(ONE);
         let later = Instant::now() + GRACE;
         for (node, sent) in [(ONE, before), (TWO, later), (ONE, later)] {
-            answer(&stopped, node, sent);
+            respond(&stopped, node, sent);
         }
-        assert_eq!(stopped.take(ONE), ResponseCounts { own: 1, unattributed: 0 });
-        answer(&stopped, ONE, later);
+        assert_eq!(stopped.take(ONE), ResponseCounts { attributed: 1, unattributed: 0 });
+        respond(&stopped, ONE, later);
         assert_eq!(stopped.take(ONE), ResponseCounts::default(), "it runs again");
     }
 
     #[test]
     fn a_client_program_may_have_asked_a_node_that_runs() {
-        let stopped = Stopped { is_external: true, alternatives: vec![ONE, TWO], ..Stopped::default() };
+        let stopped =
+            StoppedNodes { is_external: true, alternatives: vec![ONE, TWO], ..StoppedNodes::default() };
         for node in [ONE, TWO] {
             stopped.begin(node);
-            answer(&stopped, ONE, Instant::now() + GRACE);
+            respond(&stopped, ONE, Instant::now() + GRACE);
         }
-        assert_eq!(stopped.take(ONE), ResponseCounts { own: 1, unattributed: 1 });
+        assert_eq!(stopped.take(ONE), ResponseCounts { attributed: 1, unattributed: 1 });
     }
 
     #[test]
     fn only_a_short_stop_of_an_external_node_is_prolonged() {
-        let external = Stopped { is_external: true, ..Stopped::default() };
-        let built_in = Stopped::default();
+        let external = StoppedNodes { is_external: true, ..StoppedNodes::default() };
+        let built_in = StoppedNodes::default();
         external.begin(ONE);
         built_in.begin(ONE);
         let since = lock(&external.stops)[&ONE].since;
         let short = Duration::from_millis(10);
-        let rest = external.time_until_probed(ONE, since + short).unwrap();
+        let remaining = external.time_until_probed(ONE, since + short).unwrap();
         // A probe becomes due after one grace period, and the runner checks for due probes once per period.
-        assert!(short + rest > 2 * GRACE && rest < ENOUGH_TIME, "{rest:?}");
-        assert_eq!(external.time_until_probed(ONE, since + ENOUGH_TIME + short), None);
+        assert!(short + remaining > 2 * GRACE && remaining < PROBE_DEADLINE, "{remaining:?}");
+        assert_eq!(external.time_until_probed(ONE, since + PROBE_DEADLINE + short), None);
         assert_eq!(external.time_until_probed(TWO, since), None);
         assert_eq!(built_in.time_until_probed(ONE, since), None);
     }

@@ -26,7 +26,7 @@ use crate::target::Client;
 use crate::world::World;
 
 /// An early retry costs no time, because the run continues concurrently.
-const EARLY_PATIENCE: Duration = Duration::from_secs(3_600);
+const EARLY_RETRY_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// The last timed-out request per node and operation type, unless a later one received a response.
 #[derive(Debug)]
@@ -38,31 +38,31 @@ pub(crate) struct Timeouts {
     /// At most one retry per node, for a read that timed out after the node's last response.
     early: BTreeMap<NodeId, EarlyRetry>,
     /// Whether any request in the run received a response.
-    pub(crate) has_answers: bool,
+    pub(crate) has_responses: bool,
 }
 
 /// A retry that runs concurrently with the load. Dropping it cancels the request.
 #[derive(Debug)]
 enum EarlyRetry {
-    Waiting(JoinHandle<Retry>),
-    Answered(Retry),
+    InFlight(JoinHandle<Retry>),
+    Responded(Retry),
 }
 
 impl EarlyRetry {
     /// Collects the result, if any. Returns false if the retry finished without a response.
     fn update(&mut self) -> bool {
-        let Self::Waiting(task) = self else { return true };
+        let Self::InFlight(task) = self else { return true };
         if !task.is_finished() {
             return true;
         }
         let answered = task.now_or_never().and_then(Result::ok).filter(|retry| retry.answered);
-        answered.map(|retry| *self = Self::Answered(retry)).is_some()
+        answered.map(|retry| *self = Self::Responded(retry)).is_some()
     }
 }
 
 impl Drop for EarlyRetry {
     fn drop(&mut self) {
-        if let Self::Waiting(task) = self {
+        if let Self::InFlight(task) = self {
             task.abort();
         }
     }
@@ -75,13 +75,13 @@ impl Timeouts {
             requests: BTreeMap::new(),
             controls: BTreeMap::new(),
             early: BTreeMap::new(),
-            has_answers: false,
+            has_responses: false,
         }
     }
 
-    pub(crate) fn note(&mut self, world: &World<'_>, job: &Job, is_answered: bool, latency_ns: u64) {
-        self.has_answers |= is_answered;
-        if is_answered {
+    pub(crate) fn note(&mut self, world: &World<'_>, job: &Job, is_handled: bool, latency_ns: u64) {
+        self.has_responses |= is_handled;
+        if is_handled {
             self.requests.remove(&(job.node, job.op.f));
             self.early.remove(&job.node);
             self.controls.entry((job.node, job.op.f)).or_insert_with(|| job.request.clone());
@@ -97,26 +97,26 @@ impl Timeouts {
         self.early.retain(|_, retry| retry.update());
         self.early.entry(job.node).or_insert_with(|| {
             let retry =
-                repeat(client(world, job.node), job.node, job.op.f, job.request.clone(), EARLY_PATIENCE);
-            EarlyRetry::Waiting(tokio::spawn(retry))
+                resend(client(world, job.node), job.node, job.op.f, job.request.clone(), EARLY_RETRY_TIMEOUT);
+            EarlyRetry::InFlight(tokio::spawn(retry))
         });
     }
 
     /// Retries the requests with ten times the client timeout, capped at `limit`. The result includes early
     /// retries that received a response.
     pub(crate) async fn retry(&mut self, world: &World<'_>, limit: Duration) -> Vec<Retry> {
-        let patience = self.timeout.saturating_mul(10).min(limit).max(self.timeout);
+        let timeout = self.timeout.saturating_mul(10).min(limit).max(self.timeout);
         let never_served = self.requests.keys().filter(|kind| !self.controls.contains_key(kind));
         let suspects: BTreeSet<NodeId> = never_served.map(|(node, _)| *node).collect();
         let is_control =
             |kind: &(NodeId, &'static str)| suspects.contains(&kind.0) && !self.requests.contains_key(kind);
         let requests = self.requests.iter().chain(self.controls.iter().filter(|(kind, _)| is_control(kind)));
         let retries =
-            requests.map(|((node, f), body)| repeat(client(world, *node), *node, f, body.clone(), patience));
+            requests.map(|((node, f), body)| resend(client(world, *node), *node, f, body.clone(), timeout));
         let mut retries = join_all(retries).await;
         for early in self.early.values_mut() {
             early.update();
-            if let EarlyRetry::Answered(retry) = early {
+            if let EarlyRetry::Responded(retry) = early {
                 retries.push(Retry { early: true, ..retry.clone() });
             }
         }
@@ -128,16 +128,16 @@ fn client(world: &World<'_>, node: NodeId) -> Box<dyn Client> {
     world.target.client(node, world.addresses[&node], "c0")
 }
 
-async fn repeat(
+async fn resend(
     mut client: Box<dyn Client>,
     node: NodeId,
     f: &'static str,
     request: Body,
-    patience: Duration,
+    timeout: Duration,
 ) -> Retry {
     let begun = Instant::now();
-    let answered = client.call(&request, patience).await.is_handled();
-    tracing::info!(answered, "retried {f} at {node} with a timeout of {patience:?}");
+    let answered = client.call(&request, timeout).await.is_handled();
+    tracing::info!(answered, "retried {f} at {node} with a timeout of {timeout:?}");
     Retry {
         node: node.to_string(),
         f: f.to_owned(),

@@ -41,8 +41,8 @@ impl World<'_> {
     /// Returns the logs of the nodes that are listening but responded to none of their retries.
     pub(crate) async fn unresponsive_to(&self, retries: &[Retry]) -> Vec<NodeLog> {
         let hangs = |node: &NodeId| {
-            let mut own = retries.iter().filter(|retry| retry.node == node.to_string()).peekable();
-            own.peek().is_some() && own.all(|retry| !retry.answered)
+            let mut node_retries = retries.iter().filter(|retry| retry.node == node.to_string()).peekable();
+            node_retries.peek().is_some() && node_retries.all(|retry| !retry.answered)
         };
         self.logs_of_listening(self.nodes.iter().copied().filter(hangs).collect()).await
     }
@@ -51,7 +51,7 @@ impl World<'_> {
     async fn logs_of_listening(&self, nodes: Vec<NodeId>) -> Vec<NodeLog> {
         let listening = join_all(nodes.iter().map(|node| self.listens(*node))).await;
         let mut logs = Vec::new();
-        for (node, _) in nodes.into_iter().zip(listening).filter(|(_, is)| *is) {
+        for (node, _) in nodes.into_iter().zip(listening).filter(|(_, is_listening)| *is_listening) {
             let log = self.placement.fetch(node, &self.launches[&node].log_file).await;
             let traceback = self.without_secrets(log.map(|log| first_traceback(&log)).unwrap_or_default());
             logs.push(NodeLog { node: node.to_string(), traceback, tail: self.log_tail(node).await });

@@ -12,7 +12,7 @@ use crate::world::World;
 use ordalia_nemesis::Outcome;
 
 /// Returns a launch hook that tells each node where to find its directive file.
-pub(super) fn amendment(world: &World<'_>) -> LaunchHook {
+pub(super) fn launch_hook(world: &World<'_>) -> LaunchHook {
     let directories = world.directories.clone();
     Box::new(move |node, launch| {
         launch
@@ -25,18 +25,19 @@ fn file(world: &World<'_>, node: NodeId) -> PathBuf {
     world.directories[&node].join(ORDER_FILE)
 }
 
-pub(super) async fn begin(world: &World<'_>, nodes: &[NodeId], order: ByzantineDirective) -> Outcome {
-    let write = |node| placement::MachineRequest::Write(file(world, node), json!(order).to_string());
+pub(super) async fn begin(world: &World<'_>, nodes: &[NodeId], directive: ByzantineDirective) -> Outcome {
+    let write = |node| placement::MachineRequest::Write(file(world, node), json!(directive).to_string());
     order_all(world, nodes, write).await.err().unwrap_or_default()
 }
 
-pub(super) async fn end(world: &World<'_>, nodes: &[NodeId], order: ByzantineDirective) -> Outcome {
-    let withdraw = |node| placement::MachineRequest::Withdraw(file(world, node), json!(order).to_string());
+pub(super) async fn end(world: &World<'_>, nodes: &[NodeId], directive: ByzantineDirective) -> Outcome {
+    let withdraw =
+        |node| placement::MachineRequest::Withdraw(file(world, node), json!(directive).to_string());
     if let Err(failure) = order_all(world, nodes, withdraw).await {
         return failure;
     }
     let confirmed =
-        confirmed(world, nodes, |node| file(world, node).with_extension(order.fault.to_string())).await;
+        confirmed(world, nodes, |node| file(world, node).with_extension(directive.fault.to_string())).await;
     Outcome {
         effective: (!confirmed.is_empty()).then_some(true),
         evidence: json!({ "byzantine": confirmed }),

@@ -22,11 +22,11 @@ use crate::world::World;
 /// How often to check whether a node has stopped at its crash point.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// How long to wait for a ready node to reach any crash point, if it never reached a rare one.
-const LAST_CHANCE: Duration = Duration::from_secs(1);
+const FALLBACK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The state of an active crash fault.
 #[derive(Default)]
-struct Armed {
+struct ArmedCrash {
     /// The nodes that have not yet reached a crash point.
     waiting: Vec<NodeId>,
     /// Whether to fall back to any crash point when the fault ends.
@@ -39,7 +39,7 @@ struct Armed {
 pub(super) struct CrashPoints<'a> {
     world: &'a World<'a>,
     /// The active faults, keyed by fault number. Never borrowed across an `await`.
-    armed: RefCell<BTreeMap<u64, Armed>>,
+    armed: RefCell<BTreeMap<u64, ArmedCrash>>,
 }
 
 impl<'a> CrashPoints<'a> {
@@ -56,8 +56,12 @@ impl<'a> CrashPoints<'a> {
         skip: u64,
         loses: Option<UnsyncedDataLoss>,
     ) -> Outcome {
-        let armed =
-            Armed { waiting: nodes.to_vec(), takes_any_point: point.is_none(), loses, outcomes: Vec::new() };
+        let armed = ArmedCrash {
+            waiting: nodes.to_vec(),
+            takes_any_point: point.is_none(),
+            loses,
+            outcomes: Vec::new(),
+        };
         self.armed.borrow_mut().insert(fault, armed);
         let points = match point {
             None | Some(CrashPoint::Rare) => CrashPointFilter::Rare,
@@ -100,11 +104,11 @@ impl<'a> CrashPoints<'a> {
 
     /// Like [`Self::next_stopped`], but times out shortly after the nodes are ready. The timer waits for readiness
     /// because a starting node may not reach a crash point for a long time.
-    async fn last_chance(&self, fault: u64) -> Option<CrashPointHit> {
+    async fn next_stopped_or_timeout(&self, fault: u64) -> Option<CrashPointHit> {
         let expired = async {
             // A failed start is reported by the fault that started the node.
             join_all(self.waiting(fault).into_iter().map(|node| self.world.wait_ready(node))).await;
-            sleep(LAST_CHANCE).await;
+            sleep(FALLBACK_TIMEOUT).await;
         };
         tokio::select! {
             biased;
@@ -152,7 +156,7 @@ impl<'a> CrashPoints<'a> {
             let anywhere =
                 SyscallFault::Stop(CrashCountdown { points: CrashPointFilter::All, skip: fault % 3 });
             outcomes.push(supervised::begin(self.world, fault, &self.waiting(fault), anywhere).await);
-            while let Some(reached) = self.last_chance(fault).await {
+            while let Some(reached) = self.next_stopped_or_timeout(fault).await {
                 self.crash(fault, &reached).await;
             }
         }

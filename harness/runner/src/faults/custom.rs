@@ -18,7 +18,7 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use super::processes::{Processes, superseded};
-use super::retry::Patience;
+use super::retry::RetryTimer;
 use super::supervised::shown;
 use crate::lock;
 use crate::placement::MachineRequest;
@@ -30,7 +30,7 @@ const EFFECT_LIMIT: Duration = Duration::from_secs(3);
 
 /// How long an already passing proof must be stable before the fault starts, and how long it may take to
 /// change afterwards. This exceeds one second because a response may contain a time in seconds.
-const STEADY: Duration = Duration::from_millis(1100);
+const STABILITY_WINDOW: Duration = Duration::from_millis(1100);
 
 /// How often to poll the proof probe.
 const PERIOD: Duration = Duration::from_millis(200);
@@ -42,11 +42,11 @@ const REPEAT_DELAY: Duration = Duration::from_millis(40);
 const BURST_LIMIT: Duration = Duration::from_millis(500);
 
 /// The maximum length of a response quoted as evidence, in characters.
-const SHOWN: usize = 200;
+const MAX_QUOTED_CHARS: usize = 200;
 
 /// The state of a test's custom faults.
 #[derive(Debug, Default)]
-pub(super) struct Started {
+pub(super) struct CustomFaultInjector {
     /// The number of the active fault, keyed by fault name and node.
     active: Mutex<BTreeMap<(String, NodeId), u64>>,
     /// The faults whose proof is known to be stable while the fault is inactive.
@@ -54,14 +54,14 @@ pub(super) struct Started {
 }
 
 /// A custom fault on one node.
-struct Instance<'a> {
+struct FaultInstance<'a> {
     world: &'a World<'a>,
     faults: &'a dyn CustomFaults,
     name: &'a str,
     node: NodeId,
 }
 
-impl Started {
+impl CustomFaultInjector {
     pub(super) async fn begin(
         &self,
         world: &World<'_>,
@@ -88,7 +88,7 @@ impl Started {
             // A miss is not a failure, because another fault may have interfered. If no fault with this name takes
             // effect, the verdict is unknown.
             let missed = |why| Outcome { error: Some(format!("{node}: {why}")), ..Outcome::default() };
-            let instance = Instance { world, faults, name, node };
+            let instance = FaultInstance { world, faults, name, node };
             if faults.shape(name) == CustomFaultEffect::Exit {
                 world.note_death(node).await;
                 world.holds.excuse(fault, &[node]);
@@ -124,18 +124,18 @@ impl Started {
             if lock(&self.active).get(&key) != Some(&fault) {
                 return Outcome::default();
             }
-            let patience = Patience::new(world.info.timing.start, is_disturbed);
-            let instance = Instance { world, faults, name, node };
+            let retry_timer = RetryTimer::new(world.info.timing.start, is_disturbed);
+            let instance = FaultInstance { world, faults, name, node };
             let stopped = match faults.shape(name) {
                 CustomFaultEffect::Event => Ok(Outcome::default()),
-                CustomFaultEffect::State => instance.stop(patience).await,
+                CustomFaultEffect::State => instance.stop(retry_timer).await,
                 CustomFaultEffect::Exit => Ok(instance.restart(fault).await),
             };
             lock(&self.active).remove(&key);
             stopped.unwrap_or_else(|why| {
                 // Abort the run. Otherwise the system would be blamed for the fault's lingering effects.
                 Outcome::failed(
-                    world.client_error.get_or_init(|| format!("cannot stop {name} on {node}: {why}")),
+                    world.config_error.get_or_init(|| format!("cannot stop {name} on {node}: {why}")),
                 )
             })
         };
@@ -143,7 +143,7 @@ impl Started {
     }
 }
 
-impl Instance<'_> {
+impl FaultInstance<'_> {
     async fn run_start(&self) -> Result<(), TargetError> {
         let started = self.faults.start(self.name, self.node).await;
         self.declare_durable().await?;
@@ -190,7 +190,7 @@ impl Instance<'_> {
             ));
         }
         if before.passes && !lock(stable_proofs).contains(self.name) {
-            sleep(STEADY).await;
+            sleep(STABILITY_WINDOW).await;
             if self.prove().await? != before {
                 return Err(TargetError::Command(
                     "the proof's response changes even without the fault".to_owned(),
@@ -202,15 +202,15 @@ impl Instance<'_> {
     }
 
     async fn start(&self, before: FaultProbeResult) -> Result<Outcome, TargetError> {
-        let limit = if before.passes { STEADY - PERIOD } else { EFFECT_LIMIT };
+        let limit = if before.passes { STABILITY_WINDOW - PERIOD } else { EFFECT_LIMIT };
         let started = self.run_start().await;
         let begun = Instant::now();
         loop {
             let after = self.prove().await;
             match after {
                 Ok(after) if after.passes && after != before && (started.is_ok() || !before.passes) => {
-                    let before = shorten(&before.response, SHOWN);
-                    let after = shorten(&after.response, SHOWN);
+                    let before = shorten(&before.response, MAX_QUOTED_CHARS);
+                    let after = shorten(&after.response, MAX_QUOTED_CHARS);
                     return Ok(shown(self.node, true, &json!({"before": before, "after": after})));
                 }
                 _ if started.is_ok() && begun.elapsed() < limit => sleep(PERIOD).await,
@@ -218,7 +218,7 @@ impl Instance<'_> {
                     started.map_err(|why| TargetError::caused(format!("start: {why}"), why))?;
                     return Err(TargetError::Command(format!(
                         "the proof shows no effect; its response was {:?}",
-                        shorten(&after?.response, SHOWN)
+                        shorten(&after?.response, MAX_QUOTED_CHARS)
                     )));
                 }
             }
@@ -238,8 +238,8 @@ impl Instance<'_> {
         }
     }
 
-    async fn stop(&self, mut patience: Patience<'_>) -> Result<Outcome, TargetError> {
-        patience.retry(async |_| self.try_to_stop().await).await?;
+    async fn stop(&self, mut retry_timer: RetryTimer<'_>) -> Result<Outcome, TargetError> {
+        retry_timer.retry(async |_| self.try_to_stop().await).await?;
         Ok(shown(self.node, false, &json!({"stopped": true})))
     }
 

@@ -31,7 +31,7 @@ pub(super) async fn check_exclusive(world: &World<'_>) -> Result<(), RunError> {
     let mut local = Vec::new();
     for &node in &world.nodes {
         let data = check(node, Vec::new()).await?;
-        if world.place(node).host_directory.is_none() {
+        if world.environment(node).host_directory.is_none() {
             local.push((node, data));
         }
     }
@@ -44,7 +44,7 @@ pub(super) async fn check_exclusive(world: &World<'_>) -> Result<(), RunError> {
 
 /// Returns the canonical path of a node's data directory. Fails if it contains the target file, the run or a `foreign` path.
 async fn resolve(world: &World<'_>, node: NodeId, mut foreign: Vec<PathBuf>) -> io::Result<PathBuf> {
-    match world.place(node).uploads() {
+    match world.environment(node).uploads() {
         Some(uploads) => foreign.push(uploads),
         None => foreign.extend_from_slice(&world.info.data.foreign),
     }
@@ -121,7 +121,7 @@ fn custom_directories<'w>(world: &'w World<'_>) -> Vec<(NodeId, &'w Path)> {
         let is_in_run = data
             .strip_prefix(&world.directories[&node])
             .is_ok_and(|rest| rest.components().all(|part| part != Component::ParentDir));
-        let is_local = world.place(node).host_directory.is_none();
+        let is_local = world.environment(node).host_directory.is_none();
         let is_listed = is_local && directories.iter().any(|(_, listed)| *listed == data);
         if !is_in_run && !is_listed {
             directories.push((node, data));

@@ -41,7 +41,7 @@ const FAULT: u64 = 0;
 
 /// The result of crashing a node during its first start.
 #[derive(Debug, Default)]
-pub(crate) struct Crashed {
+pub(crate) struct FirstStartReport {
     /// The number of points at which the node was killed.
     pub points: u64,
     /// Describes the crash that prevented the node from restarting, if any.
@@ -50,7 +50,7 @@ pub(crate) struct Crashed {
 
 /// Why the first start could not be tested.
 #[derive(Debug, Error)]
-pub(crate) enum NotTested {
+pub(crate) enum SkipReason {
     #[error("the node is started through a shell")]
     Shell,
     #[error("the node communicates over standard input")]
@@ -60,7 +60,7 @@ pub(crate) enum NotTested {
     #[error("the node does not start, or does not restart, without its peers")]
     NeedsPeers,
     #[error("the node refuses to start with an empty data directory a second time")]
-    Remembers,
+    RejectsEmptyData,
     #[error(transparent)]
     Placement(#[from] PlacementError),
     #[error(transparent)]
@@ -76,16 +76,17 @@ pub(crate) async fn crash(
     world: &World<'_>,
     schedule: &Schedule,
     liveness: Duration,
-) -> Result<Crashed, NotTested> {
-    let is_open = |timed: &TimedFault| match &timed.fault {
+) -> Result<FirstStartReport, SkipReason> {
+    let chooses_point = |timed: &TimedFault| match &timed.fault {
         Fault::Crash(crash) => matches!(crash.point, None | Some(CrashPoint::Rare)),
         _ => false,
     };
-    let is_wanted = schedule.faults.iter().any(is_open) && world.is_external() && world.info.site.is_here();
+    let is_wanted =
+        schedule.faults.iter().any(chooses_point) && world.is_external() && world.info.site.is_here();
     let order = world.target.layout().start_order(schedule.nodes).concat();
     match order.first() {
         Some(node) if is_wanted => FirstStart::new(world, *node, liveness)?.run().await,
-        _ => Ok(Crashed::default()),
+        _ => Ok(FirstStartReport::default()),
     }
 }
 
@@ -102,7 +103,7 @@ struct FirstStart {
 
 /// The result of watching a process start.
 #[derive(PartialEq)]
-enum Seen {
+enum StartOutcome {
     Stopped(String),
     Exited(Exit),
     Listening,
@@ -110,19 +111,19 @@ enum Seen {
 }
 
 impl FirstStart {
-    fn new(world: &World<'_>, node: NodeId, liveness: Duration) -> Result<Self, NotTested> {
+    fn new(world: &World<'_>, node: NodeId, liveness: Duration) -> Result<Self, SkipReason> {
         let mut launch = world.launch(node);
         // Only a directory that this test creates may be removed.
         let directory = &world.directories[&node];
         let has_data = fs::read_dir(&launch.data_directory).is_ok_and(|mut entries| entries.next().is_some());
         if has_data || launch.data_directory.parent() != Some(directory) {
-            return Err(NotTested::ForeignData);
+            return Err(SkipReason::ForeignData);
         }
         if launch.piped {
-            return Err(NotTested::Piped);
+            return Err(SkipReason::Piped);
         }
         if uses_shell(&launch) {
-            return Err(NotTested::Shell);
+            return Err(SkipReason::Shell);
         }
         world.join_network(node, &mut launch);
         launch.intercept = Some(InterceptOptions { steps: true, ..InterceptOptions::default() });
@@ -134,98 +135,100 @@ impl FirstStart {
         Ok(Self { node, address: world.addresses[&node], launch, seed, retries, restart_limit })
     }
 
-    async fn run(&self) -> Result<Crashed, NotTested> {
+    async fn run(&self) -> Result<FirstStartReport, SkipReason> {
         let saved = self.launch.log_file.with_file_name("data");
-        let crashed = match self.save_complete_start(&saved).await {
+        let report = match self.save_complete_start(&saved).await {
             Ok(()) => self.try_points().await,
             Err(error) => Err(error),
         };
         remove(&self.launch.data_directory)?;
         // A node that has registered with an outside service needs the data from that registration to start again.
-        if matches!(crashed, Err(NotTested::Remembers)) {
+        if matches!(report, Err(SkipReason::RejectsEmptyData)) {
             fs::rename(&saved, &self.launch.data_directory)?;
         }
         remove(&saved)?;
-        crashed
+        report
     }
 
     /// Lets the node start uninterrupted, then moves its data to `saved`.
-    async fn save_complete_start(&self, saved: &Path) -> Result<(), NotTested> {
+    async fn save_complete_start(&self, saved: &Path) -> Result<(), SkipReason> {
         let placement = self.start_empty(u64::MAX).await?;
-        if self.watch(&placement, START_LIMIT, LONG_GRACE).await? != Seen::Listening {
-            return Err(NotTested::NeedsPeers);
+        if self.watch(&placement, START_LIMIT, LONG_GRACE).await? != StartOutcome::Listening {
+            return Err(SkipReason::NeedsPeers);
         }
         drop(placement);
         Ok(fs::rename(&self.launch.data_directory, saved)?)
     }
 
     /// Crashes the node at up to [`ATTEMPTS`] points, stopping early if it fails to restart.
-    async fn try_points(&self) -> Result<Crashed, NotTested> {
-        let mut crashed = Crashed::default();
+    async fn try_points(&self) -> Result<FirstStartReport, SkipReason> {
+        let mut report = FirstStartReport::default();
         let mut grace = LONG_GRACE;
         // Skip point 0, because nothing has been written before the first step.
         let mut untried = Vec::from_iter(1..=MAX_POINTS);
-        while !untried.is_empty() && crashed.points < ATTEMPTS {
+        while !untried.is_empty() && report.points < ATTEMPTS {
             // Try the earliest point first, to find out whether the node reaches any.
-            let position = if crashed.points == 0 { 0 } else { self.seed % untried.len() as u64 };
+            let position = if report.points == 0 { 0 } else { self.seed % untried.len() as u64 };
             let skip = untried.remove(position as usize);
             let begun = Instant::now();
             let placement = self.start_empty(skip).await?;
             let point = match self.watch(&placement, START_LIMIT, grace).await? {
-                Seen::Stopped(point) => point,
-                Seen::Exited(_) => return Err(NotTested::Remembers),
-                Seen::Listening | Seen::Silent => {
+                StartOutcome::Stopped(point) => point,
+                StartOutcome::Exited(_) => return Err(SkipReason::RejectsEmptyData),
+                StartOutcome::Listening | StartOutcome::Silent => {
                     untried.retain(|other| *other < skip);
                     continue;
                 }
             };
             grace = GRACE + begun.elapsed().min(LONG_GRACE);
-            crashed.points += 1;
+            report.points += 1;
             let failure = match self.restart(placement, grace).await? {
-                Seen::Exited(exit) => exit.to_string(),
-                Seen::Silent => format!("it did not open its port within {}", span::text(self.restart_limit)),
-                Seen::Listening | Seen::Stopped(_) => continue,
+                StartOutcome::Exited(exit) => exit.to_string(),
+                StartOutcome::Silent => {
+                    format!("it did not open its port within {}", span::text(self.restart_limit))
+                }
+                StartOutcome::Listening | StartOutcome::Stopped(_) => continue,
             };
             self.run_control().await?;
-            crashed.violation = Some(format!(
+            report.violation = Some(format!(
                 "{} was killed during its first start, {point}, and could not start again ({failure}); see first-start/node.log in its directory",
                 self.node
             ));
             break;
         }
-        Ok(crashed)
+        Ok(report)
     }
 
     /// Runs a control experiment: the node must be able to restart if it is killed after its first start completes.
-    async fn run_control(&self) -> Result<(), NotTested> {
+    async fn run_control(&self) -> Result<(), SkipReason> {
         let placement = self.start_empty(u64::MAX).await?;
-        if self.watch(&placement, START_LIMIT, LONG_GRACE).await? != Seen::Listening {
-            return Err(NotTested::Remembers);
+        if self.watch(&placement, START_LIMIT, LONG_GRACE).await? != StartOutcome::Listening {
+            return Err(SkipReason::RejectsEmptyData);
         }
-        if self.restart(placement, 3 * LONG_GRACE).await? != Seen::Listening {
-            return Err(NotTested::NeedsPeers);
+        if self.restart(placement, 3 * LONG_GRACE).await? != StartOutcome::Listening {
+            return Err(SkipReason::NeedsPeers);
         }
         Ok(())
     }
 
     /// Kills the node and watches it restart.
-    async fn restart(&self, placement: LocalPlacement, grace: Duration) -> Result<Seen, NotTested> {
+    async fn restart(&self, placement: LocalPlacement, grace: Duration) -> Result<StartOutcome, SkipReason> {
         placement.kill(self.node).await?;
         placement.order(self.node, MachineRequest::End(FAULT)).await?;
-        let mut seen = Seen::Silent;
+        let mut outcome = StartOutcome::Silent;
         for _ in 0..=self.retries {
             placement.start(self.node, &self.launch).await?;
-            seen = self.watch(&placement, self.restart_limit, grace).await?;
-            if !matches!(seen, Seen::Exited(_)) {
+            outcome = self.watch(&placement, self.restart_limit, grace).await?;
+            if !matches!(outcome, StartOutcome::Exited(_)) {
                 break;
             }
         }
-        Ok(seen)
+        Ok(outcome)
     }
 
     /// Starts the node with no data. It stops after passing `skip` crash points, and is killed when the returned
     /// placement is dropped.
-    async fn start_empty(&self, skip: u64) -> Result<LocalPlacement, NotTested> {
+    async fn start_empty(&self, skip: u64) -> Result<LocalPlacement, SkipReason> {
         remove(&self.launch.data_directory)?;
         fs::create_dir_all(&self.launch.data_directory)?;
         let placement = LocalPlacement::new()?;
@@ -239,20 +242,25 @@ impl FirstStart {
     }
 
     /// Waits up to `limit` for the process to open its port, and then watches it for `grace`.
-    async fn watch(&self, placement: &LocalPlacement, limit: Duration, grace: Duration) -> io::Result<Seen> {
+    async fn watch(
+        &self,
+        placement: &LocalPlacement,
+        limit: Duration,
+        grace: Duration,
+    ) -> io::Result<StartOutcome> {
         let mut remaining = limit;
         let mut is_listening = false;
         while !remaining.is_zero() {
             let polled = Instant::now();
             sleep(POLL_INTERVAL).await;
             if let Some(exit) = placement.try_exit(self.node) {
-                return Ok(Seen::Exited(exit));
+                return Ok(StartOutcome::Exited(exit));
             }
             if let MachineResponse::Effect(effect) =
                 placement.order(self.node, MachineRequest::Observe(FAULT)).await?
                 && let Some(point) = effect.point
             {
-                return Ok(Seen::Stopped(point));
+                return Ok(StartOutcome::Stopped(point));
             }
             if !is_listening && matches!(timeout(GRACE, TcpStream::connect(self.address)).await, Ok(Ok(_))) {
                 is_listening = true;
@@ -261,7 +269,7 @@ impl FirstStart {
                 remaining = remaining.saturating_sub(polled.elapsed().min(MAX_POLL_TIME));
             }
         }
-        Ok(if is_listening { Seen::Listening } else { Seen::Silent })
+        Ok(if is_listening { StartOutcome::Listening } else { StartOutcome::Silent })
     }
 }
 

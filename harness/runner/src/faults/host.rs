@@ -17,7 +17,7 @@ use crate::world::World;
 const FILE: &str = "faults.json";
 
 /// Returns a launch hook that tells each node where to find its fault file.
-pub(super) fn amendment(world: &World<'_>) -> LaunchHook {
+pub(super) fn launch_hook(world: &World<'_>) -> LaunchHook {
     let files = BTreeMap::from_iter(world.nodes.iter().map(|node| (*node, file(world, *node))));
     Box::new(move |node, launch| {
         launch.env.insert(HostFault::VARIABLE.to_owned(), files[&node].display().to_string());

@@ -19,7 +19,7 @@ mod supervised;
 mod upgrades;
 mod watchdog;
 
-use crate::load::availability::Service;
+use crate::load::availability::Availability;
 use crate::world::heal::works;
 use crate::world::signals::LoadSignal;
 use std::cell::{Cell, RefCell};
@@ -61,7 +61,7 @@ const ROLE_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// The role timeout for remote nodes, where a request may need several round trips. It also applies to local
 /// nodes if no leader responded in time: on a busy machine, the leader is the slowest node.
-const PATIENT_ROLE_TIMEOUT: Duration = Duration::from_millis(400);
+const LONG_ROLE_TIMEOUT: Duration = Duration::from_millis(400);
 
 /// How early a fault takes its first step, so that its start time is set by the fault's timer.
 const LEAD_TIME: Duration = Duration::from_millis(10);
@@ -70,9 +70,9 @@ const LEAD_TIME: Duration = Duration::from_millis(10);
 /// nodes' data.
 pub(crate) async fn prepare(world: &mut World<'_>, settings: &TestSettings) -> Result<(), RunError> {
     let schedule = &settings.schedule;
-    let mut amendments = vec![byzantine::amendment(world)];
+    let mut launch_hooks = vec![byzantine::launch_hook(world)];
     if !world.is_external() && has(schedule, |fault| matches!(fault, Fault::Clock(_) | Fault::Crash(_))) {
-        amendments.push(host::amendment(world));
+        launch_hooks.push(host::launch_hook(world));
     }
     if has(schedule, |fault| matches!(fault, Fault::Upgrade(Upgrade { to: Some(_), .. }))) {
         upgrades::check(world).await?;
@@ -88,9 +88,9 @@ pub(crate) async fn prepare(world: &mut World<'_>, settings: &TestSettings) -> R
     if intercept.is_some() {
         // A supervisor keeps unsynced files open.
         allow_many_files();
-        amendments.push(Box::new(move |_, launch| launch.intercept = intercept));
+        launch_hooks.push(Box::new(move |_, launch| launch.intercept = intercept));
     }
-    world.amendments = amendments;
+    world.launch_hooks = launch_hooks;
     world.is_supervised = intercept.is_some();
     Ok(())
 }
@@ -105,8 +105,8 @@ pub(crate) async fn check_cluster(world: &World<'_>, schedule: &Schedule) -> Res
     }
 }
 
-fn has(schedule: &Schedule, is_meant: impl Fn(&Fault) -> bool) -> bool {
-    schedule.faults.iter().any(|timed| is_meant(&timed.fault))
+fn has(schedule: &Schedule, predicate: impl Fn(&Fault) -> bool) -> bool {
+    schedule.faults.iter().any(|timed| predicate(&timed.fault))
 }
 
 /// Runs all faults to completion, even after an error, so that each is healed. Stores the first error in `outcome`.
@@ -148,19 +148,19 @@ pub(crate) struct FaultInjector<'a> {
     /// Present during a calibration.
     pub calibration: Option<Calibration>,
     /// Tracks which nodes are serving clients. `None` if there is no load.
-    service: Option<&'a RefCell<Service>>,
+    availability: Option<&'a RefCell<Availability>>,
     processes: Processes<'a>,
     hosts: HostFaults,
     crash_points: CrashPoints<'a>,
     membership: Membership<'a>,
     restarts: upgrades::Restarts,
-    custom: custom::Started,
+    custom: custom::CustomFaultInjector,
     /// The number of faults that cannot end until the cluster makes progress.
     waiting: Cell<usize>,
 }
 
 /// The result of advancing a fault as far as currently possible.
-pub(crate) struct Rest {
+pub(crate) struct StepOutcome {
     /// The delay before the fault's next step and the reason for waking it, or `None` if it has finished.
     wait: Option<(Duration, WakeReason)>,
     /// The first error in the steps just taken, if any.
@@ -174,7 +174,7 @@ impl<'a> FaultInjector<'a> {
         journal: &'a Journal,
         schedule: &Schedule,
         start: std::time::Instant,
-        service: Option<&'a RefCell<Service>>,
+        availability: Option<&'a RefCell<Availability>>,
     ) -> Self {
         let triggers = world.info.fault_model.triggers.to_vec();
         let polling = PollingConfig { interval_ns: nanos(POLL_INTERVAL), triggers };
@@ -187,26 +187,26 @@ impl<'a> FaultInjector<'a> {
             rejoin_time: Duration::ZERO,
             has_failed_audit: Cell::new(false),
             calibration: None,
-            service,
+            availability,
             processes: Processes::new(world),
             hosts: HostFaults::default(),
             crash_points: CrashPoints::new(world),
             membership: Membership::new(world),
             restarts: upgrades::Restarts::default(),
-            custom: custom::Started::default(),
+            custom: custom::CustomFaultInjector::default(),
             waiting: Cell::new(0),
         }
     }
 
     /// Executes the planned faults. Each is healed at its end, or when `stop` becomes true.
     pub(crate) async fn run(&self, stop: watch::Receiver<bool>) -> io::Result<()> {
-        self.administrating(self.run_planned(stop)).await
+        self.with_membership_changes(self.run_planned(stop)).await
     }
 
     /// Adds a fault to the schedule, and executes it now.
     pub(crate) async fn run_added(&self, timed: TimedFault, stop: watch::Receiver<bool>) -> io::Result<()> {
         let fault = self.nemesis.borrow_mut().add_timed(TimedFault { at_ms: self.now_ms(), ..timed });
-        self.administrating(self.run_fault(fault, stop)).await
+        self.with_membership_changes(self.run_fault(fault, stop)).await
     }
 
     /// Waits until the cluster is healthy and acknowledges a write. Returns false after `limit`, or when `stop` becomes
@@ -223,7 +223,7 @@ impl<'a> FaultInjector<'a> {
     }
 
     /// Runs `faults` concurrently with the task that applies their membership changes.
-    async fn administrating(&self, faults: impl Future<Output = io::Result<()>>) -> io::Result<()> {
+    async fn with_membership_changes(&self, faults: impl Future<Output = io::Result<()>>) -> io::Result<()> {
         let is_disturbed = || self.is_disturbed();
         tokio::select! {
             biased;
@@ -276,7 +276,7 @@ impl<'a> FaultInjector<'a> {
 
     /// Ends a fault that depends on the cluster's progress. Meanwhile, [`Self::is_disturbed`] ignores the fault, so
     /// that two such faults cannot wait for each other forever.
-    async fn patiently(&self, end: impl Future<Output = Outcome>) -> Outcome {
+    async fn end_when_cluster_allows(&self, end: impl Future<Output = Outcome>) -> Outcome {
         self.waiting.update(|count| count + 1);
         let outcome = end.await;
         self.waiting.update(|count| count - 1);
@@ -363,8 +363,8 @@ impl<'a> FaultInjector<'a> {
                 let Link { from, to } = self.wait_for_traffic().await;
                 (from, Some(to))
             }
-            TimedFault::SERVED => (self.wait_until_served(self.service?).await, None),
-            own => (self.world.target.probes()?.wait_for_trigger(own).await, None),
+            TimedFault::SERVED => (self.wait_until_served(self.availability?).await, None),
+            custom => (self.world.target.probes()?.wait_for_trigger(custom).await, None),
         })
     }
 
@@ -383,13 +383,13 @@ impl<'a> FaultInjector<'a> {
     }
 
     /// Waits until a node that is unaffected by faults serves clients, and returns that node.
-    async fn wait_until_served(&self, service: &RefCell<Service>) -> NodeId {
+    async fn wait_until_served(&self, availability: &RefCell<Availability>) -> NodeId {
         let since_ns = nanos(self.start.elapsed());
         loop {
             let (_, injections) = self.in_force();
             let affected =
                 Vec::from_iter(injections.iter().flat_map(|injection| injection.removed(&self.world.nodes)));
-            if let Some(node) = service.borrow().serving_node(since_ns, &affected) {
+            if let Some(node) = availability.borrow().serving_node(since_ns, &affected) {
                 return node;
             }
             sleep(POLL_INTERVAL).await;
@@ -399,19 +399,19 @@ impl<'a> FaultInjector<'a> {
     /// Whether a node has served its clients within the last `period`.
     fn has_served(&self, node: NodeId, period: Duration) -> bool {
         let since_ns = nanos(self.start.elapsed().saturating_sub(period));
-        self.service.is_some_and(|service| service.borrow().serves(node, since_ns))
+        self.availability.is_some_and(|availability| availability.borrow().serves(node, since_ns))
     }
 
     /// Whether client responses since `since_ns` show recovery, or there are no clients.
     fn serves_again(&self, since_ns: u64, rejoin_time: Duration) -> bool {
-        let Some(service) = self.service else { return true };
-        let service = service.borrow();
+        let Some(availability) = self.availability else { return true };
+        let availability = availability.borrow();
         // Injecting the next fault before a node has rejoined could cost the cluster its quorum.
         let waited = self.start.elapsed().saturating_sub(Duration::from_nanos(since_ns));
-        if waited < rejoin_time && service.lacks_writer_since(since_ns) {
+        if waited < rejoin_time && availability.lacks_writer_since(since_ns) {
             return false;
         }
-        service.has_write_since(since_ns)
+        availability.has_write_since(since_ns)
     }
 
     /// Returns whether the cluster is healthy and has acknowledged a write invoked at or after `since_ns`. Until
@@ -453,11 +453,11 @@ impl<'a> FaultInjector<'a> {
                 return view;
             }
         }
-        self.world.group_view(group, PATIENT_ROLE_TIMEOUT).await
+        self.world.group_view(group, LONG_ROLE_TIMEOUT).await
     }
 
     /// Passes an input to the nemesis and executes the resulting actions until the fault finishes or has to wait.
-    pub(crate) async fn advance(&self, fault: FaultHandle, mut input: Input) -> io::Result<Rest> {
+    pub(crate) async fn advance(&self, fault: FaultHandle, mut input: Input) -> io::Result<StepOutcome> {
         let mut problem = None;
         let is_series = self.nemesis.borrow().is_series(fault);
         loop {
@@ -505,9 +505,9 @@ impl<'a> FaultInjector<'a> {
                 }
                 NemesisAction::Wait(until_ns, alarm) => {
                     let wait = Duration::from_nanos(until_ns).saturating_sub(self.start.elapsed());
-                    return Ok(Rest { wait: Some((wait, alarm)), problem });
+                    return Ok(StepOutcome { wait: Some((wait, alarm)), problem });
                 }
-                NemesisAction::Idle => return Ok(Rest { wait: None, problem }),
+                NemesisAction::Idle => return Ok(StepOutcome { wait: None, problem }),
             };
         }
     }
@@ -529,8 +529,8 @@ impl<'a> FaultInjector<'a> {
     /// Records that a fault is starting. Only requests before the first fault show how a healthy cluster behaves.
     fn note_fault(&self) {
         lock(&self.world.followers).freeze();
-        if let Some(service) = self.service {
-            service.borrow_mut().note_fault();
+        if let Some(availability) = self.availability {
+            availability.borrow_mut().note_fault();
         }
     }
 
@@ -603,13 +603,17 @@ impl<'a> FaultInjector<'a> {
             Injection::Kill(nodes) | Injection::PowerLoss { nodes, .. } => {
                 self.processes.restart_in_turn(fault, nodes).await
             }
-            Injection::Leave { nodes, .. } => self.patiently(self.membership.end(fault, nodes)).await,
+            Injection::Leave { nodes, .. } => {
+                self.end_when_cluster_allows(self.membership.end(fault, nodes)).await
+            }
             Injection::Restart { nodes, to, when } => {
                 Box::pin(self.restarts.run(&self.processes, fault, nodes, (*to, *when))).await
             }
             Injection::Custom { name, nodes, .. } => {
-                self.patiently(self.custom.end(self.world, (fault, name, nodes), &|| self.is_disturbed()))
-                    .await
+                self.end_when_cluster_allows(
+                    self.custom.end(self.world, (fault, name, nodes), &|| self.is_disturbed()),
+                )
+                .await
             }
             Injection::Pause(nodes) => self.processes.resume(fault, nodes).await,
             Injection::Stall { nodes, .. } => {

@@ -46,7 +46,7 @@ impl<'a> Processes<'a> {
         node: NodeId,
         signal: BoxedFuture<'_, Result<StopEvidence, PlacementError>>,
     ) -> Outcome {
-        if !self.hold(node, |holds| first(&mut holds.killed_by, fault)) {
+        if !self.hold(node, |holds| add_holder(&mut holds.killed_by, fault)) {
             return superseded(node, "already killed by another fault");
         }
         // The restarted process will not be paused, so a later pause must signal it again.
@@ -118,17 +118,17 @@ impl<'a> Processes<'a> {
 
     /// Starts a node unless another fault keeps it down.
     pub(super) async fn start(&self, fault: u64, node: NodeId) -> Outcome {
-        if !self.hold(node, |holds| last(&mut holds.killed_by, fault)) {
+        if !self.hold(node, |holds| remove_holder(&mut holds.killed_by, fault)) {
             return superseded(node, "kept down by another fault");
         }
-        let answers = self.world.end_stop(node).await;
-        if answers > 0 {
+        let responses = self.world.end_stop(node).await;
+        if responses > 0 {
             self.world.stopped.note_survivor(node);
         }
         if self.world.holds.is_down(node) {
-            return ended(node, "killed", answers, superseded(node, "kept down by another fault"));
+            return ended(node, "killed", responses, superseded(node, "kept down by another fault"));
         }
-        ended(node, "killed", answers, done(node, self.world.start_node(node).await))
+        ended(node, "killed", responses, done(node, self.world.start_node(node).await))
     }
 
     /// Restarts the nodes, first killing any that are still running.
@@ -145,7 +145,7 @@ impl<'a> Processes<'a> {
             if is_down {
                 return superseded(*node, "down because of another fault");
             }
-            if !self.hold(*node, |holds| first(&mut holds.paused_by, fault)) {
+            if !self.hold(*node, |holds| add_holder(&mut holds.paused_by, fault)) {
                 return superseded(*node, "already paused by another fault");
             }
             let paused = self.world.placement.pause(*node).await;
@@ -157,14 +157,14 @@ impl<'a> Processes<'a> {
     /// Resumes the nodes that no other fault keeps paused.
     pub(super) async fn resume(&self, fault: u64, nodes: &[NodeId]) -> Outcome {
         let resumes = nodes.iter().map(|node| async move {
-            if !self.hold(*node, |holds| last(&mut holds.paused_by, fault)) {
+            if !self.hold(*node, |holds| remove_holder(&mut holds.paused_by, fault)) {
                 return superseded(*node, "not held by this fault alone");
             }
-            let answers = self.world.end_stop(*node).await;
+            let responses = self.world.end_stop(*node).await;
             match self.world.placement.resume(*node).await {
                 // The process exited on its own.
                 Err(PlacementError::NotRunning { .. }) => superseded(*node, "is down"),
-                outcome => ended(*node, "paused", answers, done(*node, outcome)),
+                outcome => ended(*node, "paused", responses, done(*node, outcome)),
             }
         });
         Outcome::gather(join_all(resumes).await)
@@ -176,13 +176,13 @@ impl<'a> Processes<'a> {
 }
 
 /// Adds a fault to the holders, and returns whether it is the only one.
-fn first(holders: &mut BTreeSet<u64>, fault: u64) -> bool {
+fn add_holder(holders: &mut BTreeSet<u64>, fault: u64) -> bool {
     holders.insert(fault);
     holders.len() == 1
 }
 
 /// Removes a fault from the holders, and returns whether it was the last one.
-fn last(holders: &mut BTreeSet<u64>, fault: u64) -> bool {
+fn remove_holder(holders: &mut BTreeSet<u64>, fault: u64) -> bool {
     holders.remove(&fault) && holders.is_empty()
 }
 
@@ -238,8 +238,8 @@ mod tests {
     #[test]
     fn the_first_fault_begins_and_the_last_one_ends() {
         let mut holders = BTreeSet::new();
-        assert!(first(&mut holders, 1) && !first(&mut holders, 2));
-        assert!(!last(&mut holders, 1) && last(&mut holders, 2));
-        assert!(!last(&mut holders, 2));
+        assert!(add_holder(&mut holders, 1) && !add_holder(&mut holders, 2));
+        assert!(!remove_holder(&mut holders, 1) && remove_holder(&mut holders, 2));
+        assert!(!remove_holder(&mut holders, 2));
     }
 }

@@ -6,34 +6,34 @@ use tokio::time::sleep;
 
 use crate::target::TargetError;
 
-const PAUSE: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Retries until a timeout expires. The timeout restarts as long as faults that might interfere are active.
-pub(super) struct Patience<'a> {
+pub(super) struct RetryTimer<'a> {
     is_disturbed: &'a dyn Fn() -> bool,
     limit: Duration,
-    calm_since: Instant,
+    undisturbed_since: Instant,
 }
 
-impl<'a> Patience<'a> {
+impl<'a> RetryTimer<'a> {
     pub(super) fn new(limit: Duration, is_disturbed: &'a dyn Fn() -> bool) -> Self {
-        Self { is_disturbed, limit, calm_since: Instant::now() }
+        Self { is_disturbed, limit, undisturbed_since: Instant::now() }
     }
 
     /// Restarts the timer for the next step.
-    pub(super) fn renew(&mut self) {
-        self.calm_since = Instant::now();
+    pub(super) fn reset(&mut self) {
+        self.undisturbed_since = Instant::now();
     }
 
     /// Sleeps before the next attempt, or returns `failure` if the timeout has expired.
-    pub(super) async fn bear(&mut self, failure: TargetError) -> Result<(), TargetError> {
+    pub(super) async fn back_off(&mut self, failure: TargetError) -> Result<(), TargetError> {
         if (self.is_disturbed)() {
-            self.renew();
+            self.reset();
         }
-        if self.calm_since.elapsed() > self.limit {
+        if self.undisturbed_since.elapsed() > self.limit {
             return Err(TargetError::caused(format!("{failure} (tried for {:?})", self.limit), failure));
         }
-        sleep(PAUSE).await;
+        sleep(RETRY_DELAY).await;
         Ok(())
     }
 
@@ -42,10 +42,10 @@ impl<'a> Patience<'a> {
         &mut self,
         mut attempt: impl AsyncFnMut(usize) -> Result<(), TargetError>,
     ) -> Result<(), TargetError> {
-        self.renew();
+        self.reset();
         let mut number = 0;
         while let Err(failure) = attempt(number).await {
-            self.bear(failure).await?;
+            self.back_off(failure).await?;
             number += 1;
         }
         Ok(())

@@ -20,17 +20,17 @@ use crate::world::{POLL_INTERVAL, World};
 /// Syncs stall before a power loss, as they can on a real disk. Power is cut this long after the first sync
 /// blocks, so a node that responds before its sync returns almost always loses an acknowledged write, rather
 /// than only by chance.
-const LAST_MOMENTS: Duration = Duration::from_millis(50);
+const STALL_BEFORE_CUT: Duration = Duration::from_millis(50);
 
 /// How long to wait for the first sync to block before a power loss.
-const FIRST_SYNC: Duration = Duration::from_millis(200);
+const SYNC_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// How long to wait for a file to grow. Databases extend their files in large, infrequent steps, so a randomly timed
 /// power loss would rarely follow one.
-const FIRST_GROWTH: Duration = Duration::from_secs(3);
+const GROWTH_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A sync delay that outlasts any kill.
-const FOR_GOOD: Duration = Duration::from_secs(3600);
+const INDEFINITE: Duration = Duration::from_secs(3600);
 
 /// Returns the system calls to intercept for a schedule's faults, or `None` if the nodes need no supervisor. Built-in
 /// nodes inject clock skew and crashes themselves.
@@ -59,9 +59,8 @@ pub(super) fn loses_names(directories: Option<bool>, data: &DataFaultPolicy) -> 
 
 /// Returns whether any scheduled power loss keeps unsynced directory entries only because of the target's policy.
 pub(crate) fn keeps_names(schedule: &Schedule, data: &DataFaultPolicy) -> bool {
-    let leaves_it_open =
-        |fault: &Fault| matches!(fault, Fault::PowerLoss(loss) if loss.directories.is_none());
-    data.keeps_names && schedule.faults.iter().any(|timed| leaves_it_open(&timed.fault))
+    let uses_default = |fault: &Fault| matches!(fault, Fault::PowerLoss(loss) if loss.directories.is_none());
+    data.keeps_names && schedule.faults.iter().any(|timed| uses_default(&timed.fault))
 }
 
 /// Sends a request to a node's machine. An error is converted into a failed fault outcome.
@@ -77,10 +76,10 @@ pub(super) async fn order(
 pub(super) async fn order_all(
     world: &World<'_>,
     nodes: &[NodeId],
-    of: impl Fn(NodeId) -> MachineRequest,
+    request_for: impl Fn(NodeId) -> MachineRequest,
 ) -> Result<(), Outcome> {
-    let reports = join_all(nodes.iter().map(|node| order(world, *node, of(*node)))).await;
-    reports.into_iter().try_for_each(|report| report.map(drop))
+    let responses = join_all(nodes.iter().map(|node| order(world, *node, request_for(*node)))).await;
+    responses.into_iter().try_for_each(|response| response.map(drop))
 }
 
 /// Returns the nodes that have confirmed a fault by creating `file`.
@@ -89,10 +88,12 @@ pub(super) async fn confirmed(
     nodes: &[NodeId],
     file: impl Fn(NodeId) -> PathBuf,
 ) -> Vec<NodeId> {
-    let reports =
+    let responses =
         join_all(nodes.iter().map(|node| order(world, *node, MachineRequest::Exists(file(*node))))).await;
-    let has =
-        nodes.iter().zip(reports).filter(|(_, report)| matches!(report, Ok(MachineResponse::Holds(true))));
+    let has = nodes
+        .iter()
+        .zip(responses)
+        .filter(|(_, response)| matches!(response, Ok(MachineResponse::Holds(true))));
     has.map(|(node, _)| *node).collect()
 }
 
@@ -129,10 +130,10 @@ pub(super) async fn begin_stalls(
 
 /// Returns the nodes on which the fault has affected at least one system call so far.
 pub(super) async fn hit(world: &World<'_>, fault: u64, nodes: &[NodeId]) -> Vec<NodeId> {
-    let reports =
+    let responses =
         join_all(nodes.iter().map(|node| order(world, *node, MachineRequest::Observe(fault)))).await;
-    let is_hit = |report: &Result<MachineResponse, Outcome>| matches!(report, Ok(MachineResponse::Effect(effect)) if effect.calls > 0);
-    nodes.iter().zip(reports).filter(|(_, report)| is_hit(report)).map(|(node, _)| *node).collect()
+    let is_hit = |response: &Result<MachineResponse, Outcome>| matches!(response, Ok(MachineResponse::Effect(effect)) if effect.calls > 0);
+    nodes.iter().zip(responses).filter(|(_, response)| is_hit(response)).map(|(node, _)| *node).collect()
 }
 
 /// Ends a system call fault. It took effect on a node if it affected at least one call.
@@ -155,13 +156,13 @@ pub(super) async fn cut_power(
     if loses == UnsyncedDataLoss::Growth && world.is_external() {
         // The outcome can be ignored: the next request replaces this one, and would fail in the same way.
         begin(world, fault, nodes, SyscallFault::HeldGrowth).await;
-        wait_for_hit(world, fault, nodes, FIRST_GROWTH).await;
+        wait_for_hit(world, fault, nodes, GROWTH_TIMEOUT).await;
     }
-    let begun = begin(world, fault, nodes, SyscallFault::SlowSyncs(FOR_GOOD)).await;
+    let begun = begin(world, fault, nodes, SyscallFault::SlowSyncs(INDEFINITE)).await;
     // Built-in nodes get no delay: their host sends nothing during a sync, and their events stop when the fault starts.
     if world.is_external() {
-        wait_for_hit(world, fault, nodes, FIRST_SYNC).await;
-        sleep(LAST_MOMENTS).await;
+        wait_for_hit(world, fault, nodes, SYNC_TIMEOUT).await;
+        sleep(STALL_BEFORE_CUT).await;
     }
     let cut = cut_power_now(processes, fault, nodes, (loses, directories)).await;
     let failures = end(world, fault, nodes).await.into_iter().filter(|ended| ended.effective == Some(false));

@@ -23,7 +23,7 @@ const GRACE: Duration = Duration::from_secs(30);
 const IDLE_TIME: Duration = Duration::from_millis(300);
 
 /// How long to keep querying an unresponsive node for its version.
-const PATIENCE: Duration = Duration::from_secs(3);
+const VERSION_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Checks that the new version exists and differs from the old one.
 pub(super) async fn check(world: &World<'_>) -> Result<(), RunError> {
@@ -60,7 +60,7 @@ pub(super) async fn check(world: &World<'_>) -> Result<(), RunError> {
 }
 
 fn launch(world: &World<'_>, node: NodeId, version: Version) -> LaunchSpec {
-    world.target.launch_spec(&NodeEnvironment { version, ..world.place(node) })
+    world.target.launch_spec(&NodeEnvironment { version, ..world.environment(node) })
 }
 
 /// Serializes restarts, even if a slow restart causes two faults to overlap.
@@ -130,9 +130,9 @@ async fn restart_twice(processes: &Processes<'_>, fault: u64, node: NodeId, when
 
 async fn change_version(processes: &Processes<'_>, fault: u64, node: NodeId, version: Version) -> Outcome {
     let world = processes.world;
-    let before = ask_version(processes.world, node).await;
+    let before = query_version(processes.world, node).await;
     let stopped = without_proof(processes.stop(fault, node, GRACE).await);
-    world.set_place(NodeEnvironment { version, ..world.place(node) });
+    world.set_environment(NodeEnvironment { version, ..world.environment(node) });
     let started = processes.restart(fault, &[node]).await;
     let shown = match !world.holds.is_down(node) && world.is_ready(node).await.is_ok() {
         true => prove(world, node, version, before).await,
@@ -157,7 +157,7 @@ async fn prove(
         world.trust_new_version();
     }
     let program = launch(world, node, version).program;
-    match before.zip(ask_version(world, node).await) {
+    match before.zip(query_version(world, node).await) {
         None => shown(node, true, &json!({"version": version, "program": program})),
         Some((Ok(before), Ok(after))) if before == after => {
             Outcome::failed(&format!("{node} still reports version {after}"))
@@ -173,13 +173,13 @@ async fn prove(
 
 /// Queries a node's version, if the target supports that. Retries briefly, because the query may fail just after the
 /// node becomes ready.
-async fn ask_version(world: &World<'_>, node: NodeId) -> Option<Result<String, TargetError>> {
+async fn query_version(world: &World<'_>, node: NodeId) -> Option<Result<String, TargetError>> {
     let probes = world.target.probes()?;
     let begun = Instant::now();
     loop {
         match probes.version(node).await {
-            Some(Err(_)) if begun.elapsed() < PATIENCE => sleep(POLL_INTERVAL * 5).await,
-            answer => return answer,
+            Some(Err(_)) if begun.elapsed() < VERSION_TIMEOUT => sleep(POLL_INTERVAL * 5).await,
+            response => return response,
         }
     }
 }

@@ -23,7 +23,7 @@ async fn watch(world: &World<'_>, node: NodeId) -> Infallible {
     loop {
         sleep(PERIOD).await;
         world.note_death(node).await;
-        if world.is_watched(node) {
+        if world.needs_watchdog_restart(node) {
             // If the restart fails, the next check tries again.
             Processes::new(world).restart_now(WATCHDOG, &[node]).await;
         }

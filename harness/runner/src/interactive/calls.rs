@@ -12,7 +12,7 @@ use super::InteractiveError::{self, Failed, Impossible};
 use crate::Recorder;
 use crate::world::World;
 
-pub(crate) struct Calls<'a> {
+pub(crate) struct InteractiveCalls<'a> {
     pub world: &'a World<'a>,
     pub workload: &'a dyn Workload,
     pub recorder: &'a Recorder,
@@ -21,7 +21,7 @@ pub(crate) struct Calls<'a> {
     pub busy: RefCell<BTreeSet<u64>>,
 }
 
-impl Calls<'_> {
+impl InteractiveCalls<'_> {
     /// Queries a node's state machine and log length. This is not an operation, so it is not recorded.
     pub async fn inspect(&self, node: NodeId) -> Result<Option<ReplicaDump>, InteractiveError> {
         let address = self
@@ -79,7 +79,7 @@ impl Calls<'_> {
         let sent = Instant::now();
         let reply = client.call(&request, self.timeout).await;
         if reply.is_handled() {
-            self.world.stopped.note_answer(node, &request, sent);
+            self.world.stopped.note_response(node, &request, sent);
         }
         let completion = self.workload.complete(op, &request, reply);
         if completion.kind != EventType::Info {

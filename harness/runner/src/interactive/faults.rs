@@ -6,8 +6,8 @@ use ordalia_node::NodeId;
 use super::InteractiveError::{self, Failed, Impossible};
 use crate::faults::FaultInjector;
 
-pub(crate) struct Faults<'a> {
-    pub driver: &'a FaultInjector<'a>,
+pub(crate) struct InteractiveFaults<'a> {
+    pub injector: &'a FaultInjector<'a>,
     /// When the load phase ends, in milliseconds. A fault lasts until then unless it is healed.
     pub limit_ms: u64,
     /// Saves the schedule after each change, so that it matches the records even if the controller is killed.
@@ -15,10 +15,10 @@ pub(crate) struct Faults<'a> {
     pub active: Vec<(FaultHandle, Fault, Injection)>,
 }
 
-impl Faults<'_> {
+impl InteractiveFaults<'_> {
     /// Injects a fault and returns its label.
     pub async fn inject(&mut self, fault: Fault) -> Result<String, InteractiveError> {
-        let world = self.driver.world;
+        let world = self.injector.world;
         let kind = fault.kind();
         if !world.info.faults.contains(&kind) {
             let possible: Vec<&str> = world.info.faults.iter().map(|kind| kind.name()).collect();
@@ -36,11 +36,12 @@ impl Faults<'_> {
         if self.active.iter().any(|(_, active, _)| *active == fault) {
             return Err(Impossible(format!("{label} is already active")));
         }
-        let mut current = self.driver.in_force().1.into_iter();
+        let mut current = self.injector.in_force().1.into_iter();
         if current.any(|other| matches!(other, Injection::Kill(_)) && other.nodes() == injection.nodes()) {
             return Err(Impossible(format!("cannot inject {label}: the node has been killed")));
         }
-        let handle = self.driver.nemesis.borrow_mut().add(self.driver.now_ms(), self.limit_ms, fault.clone());
+        let handle =
+            self.injector.nemesis.borrow_mut().add(self.injector.now_ms(), self.limit_ms, fault.clone());
         let problem = self.advance(handle, Input::Start).await?;
         self.active.push((handle, fault, injection));
         problem.map_or(Ok(label), |why| Err(Failed(why)))
@@ -48,21 +49,21 @@ impl Faults<'_> {
 
     /// Saves the updated schedule, then starts or ends a fault. Returns the fault's error, if any.
     async fn advance(&self, handle: FaultHandle, input: Input) -> Result<Option<String>, InteractiveError> {
-        (self.changed)(&self.driver.nemesis.borrow().schedule())?;
-        Ok(self.driver.advance(handle, input).await?.problem)
+        (self.changed)(&self.injector.nemesis.borrow().schedule())?;
+        Ok(self.injector.advance(handle, input).await?.problem)
     }
 
     /// Heals all interactively injected faults, or only one kind on one node. Returns what was healed.
     pub async fn heal(&mut self, which: Option<(FaultKind, NodeId)>) -> Result<String, InteractiveError> {
-        let is_meant = |(_, fault, injection): &mut (FaultHandle, Fault, Injection)| {
+        let is_selected = |(_, fault, injection): &mut (FaultHandle, Fault, Injection)| {
             which.is_none_or(|(kind, node)| {
                 fault.kind() == kind && injection.nodes().is_some_and(|nodes| nodes.contains(&node))
             })
         };
         let mut healed = Vec::new();
-        for (handle, fault, injection) in self.active.extract_if(.., is_meant).collect::<Vec<_>>() {
+        for (handle, fault, injection) in self.active.extract_if(.., is_selected).collect::<Vec<_>>() {
             let label = fault.label(Some(&injection));
-            self.driver.nemesis.borrow_mut().shorten(handle, self.driver.now_ms());
+            self.injector.nemesis.borrow_mut().shorten(handle, self.injector.now_ms());
             let problem = self.advance(handle, Input::Stop).await?;
             healed.push(format!(
                 "healed: {label}{}",

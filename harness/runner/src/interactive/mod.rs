@@ -8,8 +8,8 @@
 mod calls;
 mod faults;
 
-pub(crate) use calls::Calls;
-pub(crate) use faults::Faults;
+pub(crate) use calls::InteractiveCalls;
+pub(crate) use faults::InteractiveFaults;
 use futures_util::{StreamExt, stream};
 use ordalia_generator::Op;
 use ordalia_history::Event;
@@ -68,15 +68,15 @@ pub enum InteractiveError {
 }
 
 /// A command and the channel for its result.
-type Posted = (InteractiveCommand, oneshot::Sender<Result<InteractiveResponse, InteractiveError>>);
+type PendingCommand = (InteractiveCommand, oneshot::Sender<Result<InteractiveResponse, InteractiveError>>);
 
 /// A handle for sending commands to a running test.
 #[derive(Clone, Debug)]
-pub struct CommandSender(mpsc::UnboundedSender<Posted>);
+pub struct CommandSender(mpsc::UnboundedSender<PendingCommand>);
 
-/// The receiving half of a [`CommandSender`]. See [`Observer::orders`](crate::Observer::orders).
+/// The receiving half of a [`CommandSender`]. See [`Observer::commands`](crate::Observer::commands).
 #[derive(Debug)]
-pub struct CommandReceiver(mpsc::UnboundedReceiver<Posted>);
+pub struct CommandReceiver(mpsc::UnboundedReceiver<PendingCommand>);
 
 impl CommandSender {
     /// Creates a connected sender and receiver. Commands are queued until the load phase starts.
@@ -88,10 +88,10 @@ impl CommandSender {
     /// Sends a command without waiting for its result. If the load phase has ended, no result arrives.
     pub fn post(
         &self,
-        order: InteractiveCommand,
+        command: InteractiveCommand,
     ) -> oneshot::Receiver<Result<InteractiveResponse, InteractiveError>> {
         let (sender, result) = oneshot::channel();
-        let _ = self.0.send((order, sender));
+        let _ = self.0.send((command, sender));
         result
     }
 
@@ -99,24 +99,24 @@ impl CommandSender {
     ///
     /// # Errors
     /// Fails if the command is invalid, does not succeed, or arrives after the load phase.
-    pub async fn ask(&self, order: InteractiveCommand) -> Result<InteractiveResponse, InteractiveError> {
-        self.post(order).await.map_err(|_| InteractiveError::Ended)?
+    pub async fn ask(&self, command: InteractiveCommand) -> Result<InteractiveResponse, InteractiveError> {
+        self.post(command).await.map_err(|_| InteractiveError::Ended)?
     }
 }
 
 impl CommandReceiver {
     /// Executes commands until `stopped` becomes true, then heals the faults that they injected. The `End` command
     /// calls `end`.
-    pub(crate) async fn obey(
+    pub(crate) async fn serve(
         mut self,
-        faults: Faults<'_>,
-        calls: Calls<'_>,
+        faults: InteractiveFaults<'_>,
+        calls: InteractiveCalls<'_>,
         mut stopped: watch::Receiver<bool>,
         end: impl Fn(),
     ) -> Result<(), InteractiveError> {
-        let driver = faults.driver;
+        let injector = faults.injector;
         let faults = Mutex::new(faults);
-        let carry_out = async |order| match order {
+        let execute = async |command| match command {
             InteractiveCommand::Inject(fault) => {
                 faults.lock().await.inject(fault).await.map(InteractiveResponse::Text)
             }
@@ -130,10 +130,10 @@ impl CommandReceiver {
                 calls.inspect(node).await.map(InteractiveResponse::Inspected)
             }
             InteractiveCommand::Status => {
-                let reports = driver.world.reports(&driver.world.addresses, STATUS_TIMEOUT).await;
+                let reports = injector.world.reports(&injector.world.addresses, STATUS_TIMEOUT).await;
                 let statuses =
                     reports.into_iter().map(|(node, report)| (node, report.map(|report| report.status)));
-                let (labels, injections) = driver.in_force();
+                let (labels, injections) = injector.in_force();
                 Ok(InteractiveResponse::Status(NodeState::all(statuses, &injections), labels))
             }
             InteractiveCommand::End => {
@@ -142,9 +142,11 @@ impl CommandReceiver {
             }
         };
         let over = async { drop(stopped.wait_for(|stop| *stop).await) };
-        let orders = stream::poll_fn(|context| self.0.poll_recv(context)).take_until(over);
-        orders
-            .for_each_concurrent(None, |(order, result)| async { drop(result.send(carry_out(order).await)) })
+        let commands = stream::poll_fn(|context| self.0.poll_recv(context)).take_until(over);
+        commands
+            .for_each_concurrent(None, |(command, result)| async {
+                drop(result.send(execute(command).await))
+            })
             .await;
         faults.into_inner().heal(None).await.map(drop)
     }

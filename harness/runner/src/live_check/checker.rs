@@ -9,7 +9,7 @@ use ordalia_history::verdict::{Budget, Checker, History, OnlineChecker, OnlineCh
 use ordalia_history::{Operation, Value};
 
 use super::tail::Tail;
-use super::{LiveCheck, REST};
+use super::{LiveCheck, PAUSE_FACTOR};
 
 /// The time limit for checking one prefix.
 const PREFIX_TIME: Duration = Duration::from_secs(10);
@@ -22,7 +22,7 @@ const EXPANSION: u64 = 8;
 
 /// Feeds a history to a checker's online form, if it has one. Anything that the online form cannot decide is checked in
 /// successively longer prefixes of the history.
-pub(super) struct Follower<'a> {
+pub(super) struct LiveChecker<'a> {
     checker: &'a dyn Checker,
     online: Option<Box<dyn OnlineChecker + 'a>>,
     history: &'a Path,
@@ -35,7 +35,7 @@ pub(super) struct Follower<'a> {
     prefix_due: Option<Instant>,
 }
 
-impl<'a> Follower<'a> {
+impl<'a> LiveChecker<'a> {
     pub(super) fn new(
         checker: &'a dyn Checker,
         history: &'a Path,
@@ -76,7 +76,7 @@ impl<'a> Follower<'a> {
         }
     }
 
-    /// Checks a prefix if one is due, and merges the results so far with the other followers' results.
+    /// Checks a prefix if one is due, and merges the results so far with the other checkers' results.
     pub(super) fn report(&mut self, check: &mut LiveCheck) -> io::Result<()> {
         let is_needed = self.online.is_none() || !self.status.deferred.is_empty();
         let has_violation = check.violation.is_some() || self.status.violation.is_some();
@@ -106,7 +106,7 @@ impl<'a> Follower<'a> {
         if self.online.is_none() && judgement.valid != Verdict::Unknown {
             self.status.checked = self.completed;
         }
-        self.prefix_due = Some(Instant::now() + PREFIX_PERIOD.max(begun.elapsed() * REST));
+        self.prefix_due = Some(Instant::now() + PREFIX_PERIOD.max(begun.elapsed() * PAUSE_FACTOR));
         Ok(())
     }
 

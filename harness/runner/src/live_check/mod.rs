@@ -10,7 +10,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
-use checker::Follower;
+use checker::LiveChecker;
 use ordalia_history::verdict::{Budget, Checker, CheckerScope, Finding};
 use ordalia_history::{EventPairer, PairingUpdate};
 use tail::Tail;
@@ -24,7 +24,7 @@ const MAX_PERIOD: Duration = Duration::from_secs(1);
 const BATCH: usize = 10_000;
 
 /// After each check, the thread sleeps for this multiple of the check's duration, to leave CPU time for the nodes.
-const REST: u32 = 4;
+const PAUSE_FACTOR: u32 = 4;
 
 /// The progress of the live check during a test.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -77,9 +77,8 @@ pub(crate) fn start(
     let (sender, receiver) = watch::channel(LiveCheck::default());
     let history = history.to_owned();
     thread::Builder::new().name("live check".to_owned()).spawn(move || {
-        let follower = |checker| Follower::new(Box::as_ref(checker), &history, budget, is_thorough);
-        if let Err(error) =
-            follow(&mut Vec::from_iter(checkers.iter().map(follower)), &history, period, &sender)
+        let live = |checker| LiveChecker::new(Box::as_ref(checker), &history, budget, is_thorough);
+        if let Err(error) = follow(&mut Vec::from_iter(checkers.iter().map(live)), &history, period, &sender)
         {
             let note = format!(
                 "the history cannot be read during the test, so it will be checked only at the \
@@ -92,7 +91,7 @@ pub(crate) fn start(
 }
 
 fn follow(
-    followers: &mut [Follower<'_>],
+    checkers: &mut [LiveChecker<'_>],
     history: &Path,
     period: Duration,
     sender: &watch::Sender<LiveCheck>,
@@ -101,35 +100,35 @@ fn follow(
     let mut pairing = EventPairer::default();
     let mut check = LiveCheck::default();
     while check.violation.is_none() && !sender.is_closed() {
-        let has_caught_up = feed(followers, &mut tail, &mut pairing)?;
+        let has_caught_up = feed(checkers, &mut tail, &mut pairing)?;
         let begun = Instant::now();
-        followers.iter_mut().for_each(Follower::catch_up);
-        let rest = (begun.elapsed() * REST).clamp(period, MAX_PERIOD);
+        checkers.iter_mut().for_each(LiveChecker::catch_up);
+        let pause = (begun.elapsed() * PAUSE_FACTOR).clamp(period, MAX_PERIOD);
         check.checked = u64::MAX;
-        for follower in followers.iter_mut() {
-            follower.report(&mut check)?;
+        for checker in checkers.iter_mut() {
+            checker.report(&mut check)?;
         }
         sender.send_replace(check.clone());
         if has_caught_up {
-            thread::sleep(rest);
+            thread::sleep(pause);
         }
     }
     Ok(())
 }
 
-/// Passes a batch of new events to the followers. Returns true if it reached the end of the file.
-fn feed(followers: &mut [Follower<'_>], tail: &mut Tail, pairing: &mut EventPairer) -> io::Result<bool> {
+/// Passes a batch of new events to the checkers. Returns true if it reached the end of the file.
+fn feed(checkers: &mut [LiveChecker<'_>], tail: &mut Tail, pairing: &mut EventPairer) -> io::Result<bool> {
     for _ in 0..BATCH {
         let Some((event, _)) = tail.next_event()? else { return Ok(true) };
         match pairing.push(&event).map_err(io::Error::other)? {
             PairingUpdate::Invoked(_, operation) if operation.is_client() => {
-                for follower in followers.iter_mut() {
-                    follower.invoked(operation);
+                for checker in checkers.iter_mut() {
+                    checker.invoked(operation);
                 }
             }
             PairingUpdate::Completed(_, operation) if operation.is_client() => {
-                for follower in followers.iter_mut() {
-                    follower.completed(&operation);
+                for checker in checkers.iter_mut() {
+                    checker.completed(&operation);
                 }
             }
             _ => {}

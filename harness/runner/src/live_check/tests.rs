@@ -9,27 +9,27 @@ use ordalia_history::{Event, EventType, Operation, Process, Value, jsonl};
 use super::*;
 
 /// A checker that rejects the result `"wrong"`. Its online form decides nothing and defers key 1.
-struct Objects {
+struct RejectsWrong {
     is_online: bool,
 }
 
-struct Defers;
+struct DefersKey;
 
-impl Checker for Objects {
+impl Checker for RejectsWrong {
     fn name(&self) -> &str {
         "objects"
     }
 
     fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut judgement = Judgement::new(Verdict::Valid);
-        for one in history.operations.iter().filter(|one| one.output == "wrong") {
-            judgement.broken("wrong", format!("event {}", one.invoke_index));
+        for operation in history.operations.iter().filter(|operation| operation.output == "wrong") {
+            judgement.broken("wrong", format!("event {}", operation.invoke_index));
         }
         judgement
     }
 
     fn online(&self, _: &Budget) -> Option<Box<dyn OnlineChecker + '_>> {
-        self.is_online.then(|| Box::new(Defers) as _)
+        self.is_online.then(|| Box::new(DefersKey) as _)
     }
 
     fn judges_prefixes(&self) -> bool {
@@ -37,7 +37,7 @@ impl Checker for Objects {
     }
 }
 
-impl OnlineChecker for Defers {
+impl OnlineChecker for DefersKey {
     fn invoked(&mut self, _: &Operation) {}
 
     fn completed(&mut self, _: &Operation) {}
@@ -63,27 +63,32 @@ fn lines(results: &[&str]) -> Vec<u8> {
     lines
 }
 
-fn started(
+fn start_check(
     is_online: bool,
     lines: &[u8],
     budget: Budget,
 ) -> (tempfile::NamedTempFile, watch::Receiver<LiveCheck>) {
     let mut file = tempfile::NamedTempFile::new().unwrap();
     file.write_all(lines).unwrap();
-    let receiver =
-        start(vec![Box::new(Objects { is_online })], file.path(), budget, Effort::Thorough).unwrap().unwrap();
+    let receiver = start(vec![Box::new(RejectsWrong { is_online })], file.path(), budget, Effort::Thorough)
+        .unwrap()
+        .unwrap();
     (file, receiver)
 }
 
-async fn until(receiver: &mut watch::Receiver<LiveCheck>, is: fn(&LiveCheck) -> bool) -> LiveCheck {
-    tokio::time::timeout(Duration::from_secs(60), receiver.wait_for(is)).await.unwrap().unwrap().clone()
+async fn until(receiver: &mut watch::Receiver<LiveCheck>, condition: fn(&LiveCheck) -> bool) -> LiveCheck {
+    tokio::time::timeout(Duration::from_secs(60), receiver.wait_for(condition))
+        .await
+        .unwrap()
+        .unwrap()
+        .clone()
 }
 
 #[tokio::test]
 async fn a_line_is_read_when_it_is_complete() {
     let lines = lines(&["right", "wrong"]);
     let (first, rest) = lines.split_at(lines.len() - 5);
-    let (file, mut receiver) = started(false, first, Budget::default());
+    let (file, mut receiver) = start_check(false, first, Budget::default());
     assert_eq!(until(&mut receiver, |check| check.checked == 1).await.violation, None);
     File::options().append(true).open(file.path()).unwrap().write_all(rest).unwrap();
     let violation = until(&mut receiver, |check| check.violation.is_some()).await.violation.unwrap();
@@ -92,7 +97,7 @@ async fn a_line_is_read_when_it_is_complete() {
 
 #[tokio::test]
 async fn only_the_deferred_keys_are_checked_in_prefixes() {
-    let (_file, mut receiver) = started(true, &lines(&["wrong", "wrong"]), Budget::default());
+    let (_file, mut receiver) = start_check(true, &lines(&["wrong", "wrong"]), Budget::default());
     let violation = until(&mut receiver, |check| check.violation.is_some()).await.violation.unwrap();
     assert_eq!(violation.sentence(), "event 2");
 }
@@ -100,7 +105,7 @@ async fn only_the_deferred_keys_are_checked_in_prefixes() {
 #[tokio::test]
 async fn a_prefix_that_is_too_large_is_not_left_out_in_silence() {
     let (_file, mut receiver) =
-        started(false, &lines(&["wrong"]), Budget { memory_bytes: 100, ..Budget::default() });
+        start_check(false, &lines(&["wrong"]), Budget { memory_bytes: 100, ..Budget::default() });
     let check = until(&mut receiver, |check| !check.notes.is_empty()).await;
     assert!(check.violation.is_none() && check.notes[0].contains("--check-memory"), "{check:?}");
 }

@@ -11,23 +11,23 @@ const STREAK: usize = 20;
 /// A streak this long is unlikely to be luck, even if a node fails only one request in ten.
 const LONG_STREAK: usize = 150;
 /// The number of requests retained per node.
-const REMEMBERED: usize = 10 * STREAK;
+const MAX_RETAINED: usize = 10 * STREAK;
 
 /// The status of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Fate {
+pub(crate) enum RequestStatus {
     /// The request is in flight or received no response.
-    Unanswered,
-    Answered,
+    NoResponse,
+    Responded,
     /// The request was a successful write, meaning any operation other than a read.
     Acknowledged,
 }
 
 /// The latest client requests. Times are invocation times, in nanoseconds since the load started.
 #[derive(Debug, Default)]
-pub(crate) struct Service {
+pub(crate) struct Availability {
     /// Each node's requests by invocation time, with their operation type and status.
-    requests: BTreeMap<NodeId, BTreeMap<u64, (&'static str, Fate)>>,
+    requests: BTreeMap<NodeId, BTreeMap<u64, (&'static str, RequestStatus)>>,
     /// The operation types that the nodes served shortly before the first fault.
     usual_types: BTreeSet<&'static str>,
     /// The nodes that failed requests even before the first fault, after they had begun to acknowledge writes.
@@ -42,19 +42,19 @@ pub(crate) struct Service {
     writers: Option<Vec<NodeId>>,
 }
 
-impl Service {
+impl Availability {
     /// Records a sent request. A client may be stuck on a request that the system always rejects, so a retry
     /// counts only if it is served.
     pub(crate) fn note_request(&mut self, thread: Thread, op: &Op, node: NodeId, invoked_ns: u64) {
         if self.previous.insert(thread, op.clone()).as_ref() != Some(op) {
-            self.note(node, invoked_ns, op.f, Fate::Unanswered);
+            self.note(node, invoked_ns, op.f, RequestStatus::NoResponse);
         }
     }
 
     /// Records a request's completion.
-    pub(crate) fn note_end(&mut self, node: NodeId, invoked_ns: u64, f: &'static str, fate: Fate) {
-        if fate != Fate::Unanswered {
-            self.note(node, invoked_ns, f, fate);
+    pub(crate) fn note_end(&mut self, node: NodeId, invoked_ns: u64, f: &'static str, status: RequestStatus) {
+        if status != RequestStatus::NoResponse {
+            self.note(node, invoked_ns, f, status);
         } else if self.writers.is_none() {
             self.failing.insert(node);
             if self.last_writes_ns.get(&node).is_some_and(|last_ns| *last_ns < invoked_ns) {
@@ -63,13 +63,13 @@ impl Service {
         }
     }
 
-    fn note(&mut self, node: NodeId, invoked_ns: u64, f: &'static str, fate: Fate) {
+    fn note(&mut self, node: NodeId, invoked_ns: u64, f: &'static str, status: RequestStatus) {
         let requests = self.requests.entry(node).or_default();
-        requests.insert(invoked_ns, (f, fate));
-        if requests.len() > REMEMBERED {
+        requests.insert(invoked_ns, (f, status));
+        if requests.len() > MAX_RETAINED {
             requests.pop_first();
         }
-        if fate == Fate::Acknowledged {
+        if status == RequestStatus::Acknowledged {
             let last_ns = self.last_writes_ns.entry(node).or_default();
             *last_ns = invoked_ns.max(*last_ns);
         }
@@ -90,7 +90,8 @@ impl Service {
         self.writers = Some(writers);
         for requests in self.requests.values() {
             let latest = requests.values().rev().take(2 * STREAK);
-            self.usual_types.extend(latest.filter(|(_, fate)| *fate != Fate::Unanswered).map(|(f, _)| *f));
+            self.usual_types
+                .extend(latest.filter(|(_, status)| *status != RequestStatus::NoResponse).map(|(f, _)| *f));
         }
     }
 
@@ -121,14 +122,14 @@ impl Service {
         let Some(requests) = self.requests.get(&node) else { return false };
         let mut streak = Streak::default();
         let mut longest_broken = 0;
-        for (_, &(f, fate)) in requests.range(since_ns..) {
-            if fate == Fate::Unanswered {
+        for (_, &(f, status)) in requests.range(since_ns..) {
+            if status == RequestStatus::NoResponse {
                 longest_broken = longest_broken.max(streak.length);
                 streak = Streak::default();
                 continue;
             }
             streak.length += 1;
-            streak.has_write |= fate == Fate::Acknowledged;
+            streak.has_write |= status == RequestStatus::Acknowledged;
             streak.types.insert(f);
 
             let needed = if self.unreliable.contains(&node) {
@@ -159,102 +160,118 @@ mod tests {
     use super::*;
 
     /// Simulates 100 requests to the first node, at times 0 to 99.
-    fn service(fate_at: impl Fn(u64) -> Fate) -> Service {
-        let mut service = Service::default();
+    fn availability(status_at: impl Fn(u64) -> RequestStatus) -> Availability {
+        let mut availability = Availability::default();
         for time in 0..100 {
-            service.note(NodeId::new(1), time, "pay", fate_at(time));
+            availability.note(NodeId::new(1), time, "pay", status_at(time));
         }
-        service
+        availability
     }
 
     #[test]
     fn a_node_serves_only_after_enough_answers_since_the_fault() {
-        let service = service(|_| Fate::Acknowledged);
-        assert_eq!(service.serving_node(80, &[]), Some(NodeId::new(1)));
-        assert_eq!(service.serving_node(81, &[]), None);
+        let availability = availability(|_| RequestStatus::Acknowledged);
+        assert_eq!(availability.serving_node(80, &[]), Some(NodeId::new(1)));
+        assert_eq!(availability.serving_node(81, &[]), None);
     }
 
     #[test]
     fn a_node_that_fails_some_requests_does_not_serve() {
-        let service = service(|time| if time % 10 == 0 { Fate::Unanswered } else { Fate::Acknowledged });
-        assert_eq!(service.serving_node(0, &[]), None);
+        let availability = availability(|time| {
+            if time % 10 == 0 { RequestStatus::NoResponse } else { RequestStatus::Acknowledged }
+        });
+        assert_eq!(availability.serving_node(0, &[]), None);
     }
 
     #[test]
     fn a_lucky_streak_among_failures_is_no_service() {
-        let service =
-            service(|time| if [15, 40].contains(&time) { Fate::Unanswered } else { Fate::Acknowledged });
-        assert_eq!(service.serving_node(0, &[]), None);
+        let availability = availability(|time| {
+            if [15, 40].contains(&time) { RequestStatus::NoResponse } else { RequestStatus::Acknowledged }
+        });
+        assert_eq!(availability.serving_node(0, &[]), None);
     }
 
     #[test]
     fn a_node_serves_only_once_it_has_served_each_usual_operation_type() {
         let node = NodeId::new(1);
-        let mut service = Service::default();
-        service.note(node, 0, "refill", Fate::Acknowledged);
-        service.note_fault();
+        let mut availability = Availability::default();
+        availability.note(node, 0, "refill", RequestStatus::Acknowledged);
+        availability.note_fault();
         for time in 1..100 {
-            service.note(node, time, "take", Fate::Acknowledged);
+            availability.note(node, time, "take", RequestStatus::Acknowledged);
         }
-        assert_eq!(service.serving_node(1, &[]), None);
-        service.note(node, 100, "refill", Fate::Acknowledged);
-        assert_eq!(service.serving_node(1, &[]), Some(node));
+        assert_eq!(availability.serving_node(1, &[]), None);
+        availability.note(node, 100, "refill", RequestStatus::Acknowledged);
+        assert_eq!(availability.serving_node(1, &[]), Some(node));
     }
 
     #[test]
     fn the_failed_retries_of_one_client_do_not_keep_a_node_from_serving() {
-        let mut service = Service::default();
+        let mut availability = Availability::default();
         let payment = |number: u64| Op { f: "pay", key: None, value: number.into() };
         for time in 0..100 {
-            let (thread, number, fate) =
-                if time % 2 == 0 { (0, 0, Fate::Unanswered) } else { (1, time, Fate::Acknowledged) };
-            service.note_request(thread, &payment(number), NodeId::new(1), time);
-            service.note_end(NodeId::new(1), time, "pay", fate);
+            let (thread, number, status) = if time % 2 == 0 {
+                (0, 0, RequestStatus::NoResponse)
+            } else {
+                (1, time, RequestStatus::Acknowledged)
+            };
+            availability.note_request(thread, &payment(number), NodeId::new(1), time);
+            availability.note_end(NodeId::new(1), time, "pay", status);
         }
-        assert_eq!(service.serving_node(0, &[]), Some(NodeId::new(1)));
+        assert_eq!(availability.serving_node(0, &[]), Some(NodeId::new(1)));
     }
 
     #[test]
     fn a_node_that_answers_only_reads_does_not_serve() {
-        assert_eq!(service(|_| Fate::Answered).serving_node(0, &[]), None);
+        assert_eq!(availability(|_| RequestStatus::Responded).serving_node(0, &[]), None);
     }
 
     /// Simulates one request per node with the given status, then a fault, then a write to the first node at time 10.
-    fn after_fault(fates: &[Fate]) -> Service {
-        let mut service = Service::default();
-        for (number, fate) in (1..).zip(fates) {
-            service.note_end(NodeId::new(number), 0, "pay", *fate);
+    fn after_fault(statuses: &[RequestStatus]) -> Availability {
+        let mut availability = Availability::default();
+        for (number, status) in (1..).zip(statuses) {
+            availability.note_end(NodeId::new(number), 0, "pay", *status);
         }
-        service.note_fault();
-        service.note(NodeId::new(1), 10, "pay", Fate::Acknowledged);
-        service
+        availability.note_fault();
+        availability.note(NodeId::new(1), 10, "pay", RequestStatus::Acknowledged);
+        availability
     }
 
     #[test]
     fn a_writer_is_missed_until_it_acknowledges_a_write_again() {
-        let mut service = after_fault(&[Fate::Acknowledged; 2]);
-        service.note(NodeId::new(2), 11, "pay", Fate::Answered);
-        assert!(service.lacks_writer_since(10));
-        service.note(NodeId::new(2), 12, "pay", Fate::Acknowledged);
-        assert!(!service.lacks_writer_since(10));
+        let mut availability = after_fault(&[RequestStatus::Acknowledged; 2]);
+        availability.note(NodeId::new(2), 11, "pay", RequestStatus::Responded);
+        assert!(availability.lacks_writer_since(10));
+        availability.note(NodeId::new(2), 12, "pay", RequestStatus::Acknowledged);
+        assert!(!availability.lacks_writer_since(10));
     }
 
     #[test]
     fn a_former_primary_is_not_missed() {
         assert!(
-            !after_fault(&[Fate::Acknowledged, Fate::Acknowledged, Fate::Unanswered]).lacks_writer_since(10)
+            !after_fault(&[
+                RequestStatus::Acknowledged,
+                RequestStatus::Acknowledged,
+                RequestStatus::NoResponse
+            ])
+            .lacks_writer_since(10)
         );
     }
 
     #[test]
     fn a_writer_is_missed_although_another_node_has_only_had_reads() {
         assert!(
-            after_fault(&[Fate::Acknowledged, Fate::Acknowledged, Fate::Answered]).lacks_writer_since(10)
+            after_fault(&[
+                RequestStatus::Acknowledged,
+                RequestStatus::Acknowledged,
+                RequestStatus::Responded
+            ])
+            .lacks_writer_since(10)
         );
     }
 
     #[test]
     fn a_node_that_is_cut_off_does_not_count() {
-        assert_eq!(service(|_| Fate::Acknowledged).serving_node(0, &[NodeId::new(1)]), None);
+        assert_eq!(availability(|_| RequestStatus::Acknowledged).serving_node(0, &[NodeId::new(1)]), None);
     }
 }

@@ -10,7 +10,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use crate::blame::stopped::Stopped;
+use crate::blame::stopped::StoppedNodes;
 use crate::target::{Client, ClientKind};
 use crate::world::World;
 
@@ -35,7 +35,7 @@ enum Task {
 
 /// The result of a [`Task`].
 #[derive(Debug)]
-pub(crate) enum Done {
+pub(crate) enum TaskResult {
     /// The thread's client program has started.
     Started(Thread),
     /// The thread's request has completed.
@@ -45,21 +45,21 @@ pub(crate) enum Done {
 /// The client tasks. Dropping this aborts them.
 pub(crate) struct Clients {
     tasks: Vec<mpsc::Sender<Task>>,
-    done: mpsc::UnboundedReceiver<Done>,
+    results: mpsc::UnboundedReceiver<TaskResult>,
     /// The client programs that may need to be started.
     unstarted: BTreeSet<(Thread, NodeId)>,
     /// The nodes whose clients are programs.
     with_programs: BTreeSet<NodeId>,
     /// Becomes true when the load ends.
-    is_hurried: watch::Sender<bool>,
+    is_ending: watch::Sender<bool>,
     _threads: JoinSet<()>,
 }
 
 impl Clients {
     /// Starts one task per thread. `timeout` applies to clients that do not use the long timeout.
     pub(crate) fn start(world: &World<'_>, threads: usize, timeout: Duration) -> Self {
-        let (report, done) = mpsc::unbounded_channel();
-        let is_hurried = watch::Sender::new(false);
+        let (report, results) = mpsc::unbounded_channel();
+        let is_ending = watch::Sender::new(false);
         let mut with_programs = BTreeSet::from_iter(world.for_clients.iter().copied());
         with_programs
             .retain(|node| matches!(world.target.inspector().client_kind(*node), ClientKind::Program { .. }));
@@ -77,13 +77,13 @@ impl Clients {
                 clients: world.nodes.iter().map(connect).collect(),
                 stopped: world.stopped.clone(),
                 timeout,
-                is_hurried: is_hurried.subscribe(),
+                is_ending: is_ending.subscribe(),
             };
             join_set.spawn(worker.serve(receiver, report.clone()));
             tasks.push(sender);
             unstarted.extend(with_programs.iter().map(|node| (thread, *node)));
         }
-        Self { tasks, done, unstarted, with_programs, is_hurried, _threads: join_set }
+        Self { tasks, results, unstarted, with_programs, is_ending, _threads: join_set }
     }
 
     /// Whether requests are sent through client programs.
@@ -91,7 +91,7 @@ impl Clients {
         !self.with_programs.is_empty()
     }
 
-    /// Starts an idle thread's client program for a node, if necessary. If this returns true, a [`Done::Started`]
+    /// Starts an idle thread's client program for a node, if necessary. If this returns true, a [`TaskResult::Started`]
     /// result follows.
     pub(crate) fn start_program(&mut self, thread: Thread, node: NodeId) -> bool {
         let is_needed = self.unstarted.remove(&(thread, node));
@@ -120,18 +120,18 @@ impl Clients {
     }
 
     /// Limits long-timeout requests to the regular timeout, measured from now.
-    pub(crate) fn hurry(&self) {
-        self.is_hurried.send_replace(true);
+    pub(crate) fn cap_long_timeouts(&self) {
+        self.is_ending.send_replace(true);
     }
 
     /// Waits for the next completed task.
-    pub(crate) async fn done(&mut self) -> Option<Done> {
-        self.done.recv().await
+    pub(crate) async fn next_result(&mut self) -> Option<TaskResult> {
+        self.results.recv().await
     }
 
     /// Returns a completed task, if one is available, without waiting.
-    pub(crate) fn done_now(&mut self) -> Option<Done> {
-        self.done.try_recv().ok()
+    pub(crate) fn try_next_result(&mut self) -> Option<TaskResult> {
+        self.results.try_recv().ok()
     }
 }
 
@@ -139,27 +139,27 @@ impl Clients {
 struct Worker {
     thread: Thread,
     clients: BTreeMap<NodeId, Box<dyn Client>>,
-    stopped: Stopped,
+    stopped: StoppedNodes,
     /// The regular request timeout, as opposed to the long timeout.
     timeout: Duration,
-    is_hurried: watch::Receiver<bool>,
+    is_ending: watch::Receiver<bool>,
 }
 
 impl Worker {
-    async fn serve(mut self, mut tasks: mpsc::Receiver<Task>, report: mpsc::UnboundedSender<Done>) {
+    async fn serve(mut self, mut tasks: mpsc::Receiver<Task>, report: mpsc::UnboundedSender<TaskResult>) {
         while let Some(task) = tasks.recv().await {
-            let done = match task {
+            let result = match task {
                 Task::Start(node) => {
                     let Some(client) = self.clients.get_mut(&node) else { return };
                     client.start().await;
-                    Done::Started(self.thread)
+                    TaskResult::Started(self.thread)
                 }
                 Task::Call(mut job) => {
-                    let Some(reply) = self.call_until_hurried(&mut job).await else { return };
-                    Done::Called(self.thread, job, reply)
+                    let Some(reply) = self.call_with_cap(&mut job).await else { return };
+                    TaskResult::Called(self.thread, job, reply)
                 }
             };
-            if report.send(done).is_err() {
+            if report.send(result).is_err() {
                 return;
             }
         }
@@ -167,15 +167,15 @@ impl Worker {
 
     /// Runs a job. The load phase waits for all operations in flight, so a long-timeout request is abandoned soon after
     /// the time limit.
-    async fn call_until_hurried(&mut self, job: &mut Job) -> Option<Reply> {
+    async fn call_with_cap(&mut self, job: &mut Job) -> Option<Reply> {
         if job.timeout <= self.timeout {
             return self.call(job).await;
         }
-        let mut is_hurried = self.is_hurried.clone();
+        let mut is_ending = self.is_ending.clone();
         let grace = self.timeout;
         let give_up = async move {
             // A dropped sender also means that the test is over.
-            let _ = is_hurried.wait_for(|is_hurried| *is_hurried).await;
+            let _ = is_ending.wait_for(|is_ending| *is_ending).await;
             sleep(grace).await;
         };
         tokio::select! {
@@ -192,9 +192,9 @@ impl Worker {
         let reply = client.call(&job.request, job.timeout).await;
         if reply.is_handled() {
             // A redirect also counts as a response from the first node.
-            self.stopped.note_answer(job.node, &job.request, sent.into_std());
+            self.stopped.note_response(job.node, &job.request, sent.into_std());
             if let Some(node) = client.redirected_to() {
-                self.stopped.note_answer(node, &job.request, sent.into_std());
+                self.stopped.note_response(node, &job.request, sent.into_std());
                 job.node = node;
             }
         }

@@ -24,8 +24,8 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::blame::audit::Audit;
 use crate::blame::timeouts::Timeouts;
-use crate::load::availability::{Fate, Service};
-use crate::load::clients::{Clients, Done, Job};
+use crate::load::availability::{Availability, RequestStatus};
+use crate::load::clients::{Clients, Job, TaskResult};
 use crate::load::counts::Counts;
 use crate::world::World;
 use crate::world::monitor::SharedView;
@@ -40,7 +40,7 @@ pub(crate) struct Load<'a> {
     pub(crate) workload: &'a dyn Workload,
     pub(crate) recorder: &'a Arc<Recorder>,
     pub(crate) counts: &'a RefCell<Counts>,
-    pub(crate) service: &'a RefCell<Service>,
+    pub(crate) availability: &'a RefCell<Availability>,
     pub(crate) interpreter: Interpreter<'a>,
     pub(crate) clients: Clients,
     pub(crate) routing: ClientRouting,
@@ -51,19 +51,19 @@ pub(crate) struct Load<'a> {
     /// The long-timeout threads, and their timeout. A partitioned node responds to them when the partition
     /// heals, which is when many systems acknowledge operations that they should not. `None` after the load
     /// phase.
-    pub(crate) patient: Option<(Range<Thread>, Duration)>,
+    pub(crate) long_timeout: Option<(Range<Thread>, Duration)>,
     /// Operations waiting for their thread's client program to start, each with its target node.
     pub(crate) waiting: BTreeMap<Thread, (Invocation, NodeId)>,
     /// Operations invoked so far, excluding targeted reads.
     pub(crate) invoked: u64,
     /// Operations so far that specified their node. During the load phase, these are the targeted reads.
-    pub(crate) aimed: u64,
+    pub(crate) targeted: u64,
     /// The length of the longest string in any acknowledged write so far, in bytes.
     pub(crate) largest_value_bytes: u64,
 }
 
 /// What to do once all due operations have been invoked.
-enum Next {
+enum NextStep {
     /// Wait for a completion, or until the deadline if there is one.
     Wait { until: Option<Instant> },
     /// The phase is over, and no operations are in flight.
@@ -95,12 +95,12 @@ impl Load<'_> {
             if ending || Instant::now() >= end {
                 ending = true;
                 self.interpreter.finish();
-                self.patient = None;
-                self.clients.hurry();
+                self.long_timeout = None;
+                self.clients.cap_long_timeouts();
             }
             let is_paused = !ending && *pauses.borrow_and_update() > 0;
-            let next = if is_paused { Next::Wait { until: None } } else { self.invoke_all()? };
-            let Next::Wait { until } = next else { return Ok(()) };
+            let next = if is_paused { NextStep::Wait { until: None } } else { self.invoke_all()? };
+            let NextStep::Wait { until } = next else { return Ok(()) };
 
             // Once the phase is ending, nothing more is invoked, so only completions are awaited.
             let wake_at = until.map_or(end, |until| until.min(end));
@@ -108,7 +108,7 @@ impl Load<'_> {
                 biased;
                 // If the sender is dropped, this branch is disabled.
                 Ok(_) = stop.wait_for(|stop| *stop), if !ending => ending = true,
-                done = self.clients.done() => self.complete_all(done)?,
+                result = self.clients.next_result() => self.complete_all(result)?,
                 _ = pauses.changed(), if is_paused => {}
                 Ok(()) = signals.changed() => self.follow(*signals.borrow()),
                 () = sleep_until(wake_at), if !ending => {}
@@ -118,7 +118,7 @@ impl Load<'_> {
 
     /// Invokes all operations that are due. Flushes the history before returning, so that no recorded operation is lost
     /// if the controller is killed while it waits.
-    fn invoke_all(&mut self) -> io::Result<Next> {
+    fn invoke_all(&mut self) -> io::Result<NextStep> {
         loop {
             let now_ns = self.recorder.now_ns();
             match self.interpreter.poll(now_ns) {
@@ -128,11 +128,11 @@ impl Load<'_> {
                     if let Some(explanation) = self.interpreter.take_explanation(now_ns) {
                         self.observer.phase(&format!("final phase: {explanation}"));
                     }
-                    return Ok(Next::Wait { until: until.map(|ns| self.instant(ns)) });
+                    return Ok(NextStep::Wait { until: until.map(|ns| self.instant(ns)) });
                 }
                 InterpreterAction::Finished => {
                     self.recorder.flush()?;
-                    return Ok(Next::Finished);
+                    return Ok(NextStep::Finished);
                 }
             }
         }
@@ -145,7 +145,7 @@ impl Load<'_> {
         // operations.
         let node = match invocation.node {
             Some(node) => {
-                self.aimed += 1;
+                self.targeted += 1;
                 node
             }
             None => {
@@ -172,11 +172,11 @@ impl Load<'_> {
         let Invocation { thread, process, op, event, .. } = invocation;
         // The invocation is recorded before the request is sent, so the operation cannot take effect before its recorded start.
         let invoked_ns = self.recorder.record(Event { node: Some(node.to_string().into()), ..event })?;
-        self.service.borrow_mut().note_request(thread, &op, node, invoked_ns);
-        if let Some(aim) = self.interpreter.targeted_reads() {
-            aim.note_request(thread, node);
+        self.availability.borrow_mut().note_request(thread, &op, node, invoked_ns);
+        if let Some(reads) = self.interpreter.targeted_reads() {
+            reads.note_request(thread, node);
         }
-        let timeout = match &self.patient {
+        let timeout = match &self.long_timeout {
             Some((threads, timeout)) if threads.contains(&thread) => *timeout,
             _ => self.timeout,
         };
@@ -186,17 +186,17 @@ impl Load<'_> {
     }
 
     /// Records a completed operation, and all others that have completed by now.
-    fn complete_all(&mut self, mut done: Option<Done>) -> io::Result<()> {
-        while let Some(ended) = done {
+    fn complete_all(&mut self, mut result: Option<TaskResult>) -> io::Result<()> {
+        while let Some(ended) = result {
             match ended {
-                Done::Called(thread, job, reply) => self.complete(thread, &job, reply)?,
-                Done::Started(thread) => {
+                TaskResult::Called(thread, job, reply) => self.complete(thread, &job, reply)?,
+                TaskResult::Started(thread) => {
                     if let Some((invocation, node)) = self.waiting.remove(&thread) {
                         self.send(invocation, node)?;
                     }
                 }
             }
-            done = self.clients.done_now();
+            result = self.clients.try_next_result();
         }
         Ok(())
     }
@@ -206,32 +206,32 @@ impl Load<'_> {
         if matches!(reply, Reply::Lost(_)) {
             self.clients.note_lost(thread, job.node);
         }
-        let is_answered = reply.is_handled();
+        let is_handled = reply.is_handled();
         let now = self.recorder.now_ns();
-        if !is_answered {
+        if !is_handled {
             self.routing.failed(thread, now);
         }
 
         let mut completion = self.workload.complete(&job.op, &job.request, reply);
         let latency_ns = now.saturating_sub(job.invoked_ns);
         self.audit.inspect(job, &mut completion, now);
-        self.timeouts.note(self.world, job, is_answered, latency_ns);
+        self.timeouts.note(self.world, job, is_handled, latency_ns);
         self.counts.borrow_mut().count(completion.kind, latency_ns);
         let is_read = only_reads(job.op.f, &job.op.value);
-        let fate = if !is_answered {
-            Fate::Unanswered
+        let status = if !is_handled {
+            RequestStatus::NoResponse
         } else if completion.kind == EventType::Ok && !is_read {
-            Fate::Acknowledged
+            RequestStatus::Acknowledged
         } else {
-            Fate::Answered
+            RequestStatus::Responded
         };
-        if matches!(fate, Fate::Acknowledged) {
+        if matches!(status, RequestStatus::Acknowledged) {
             self.world.trigger_events.fire(TimedFault::ACKNOWLEDGED, job.node, job.invoked_ns);
             let largest = job.request.values().map(longest_string).max().unwrap_or(0);
             self.largest_value_bytes = self.largest_value_bytes.max(largest);
         }
-        lock(&self.world.followers).note(job.node, is_read, is_answered);
-        self.service.borrow_mut().note_end(job.node, job.invoked_ns, job.op.f, fate);
+        lock(&self.world.followers).note(job.node, is_read, is_handled);
+        self.availability.borrow_mut().note_end(job.node, job.invoked_ns, job.op.f, status);
         if completion.kind == EventType::Ok {
             self.note_acknowledged(thread, &job.op);
         }
@@ -249,8 +249,8 @@ impl Load<'_> {
         }
         let Some(read) = self.workload.read_back(op) else { return };
         let leader = self.leader();
-        if let Some(aim) = self.interpreter.targeted_reads() {
-            aim.note_write(thread, &read, leader);
+        if let Some(reads) = self.interpreter.targeted_reads() {
+            reads.note_write(thread, &read, leader);
         }
     }
 
@@ -258,8 +258,8 @@ impl Load<'_> {
         match signal {
             LoadSignal::Audit => {
                 let leader = self.leader();
-                if let Some(aim) = self.interpreter.targeted_reads() {
-                    aim.audit(leader);
+                if let Some(reads) = self.interpreter.targeted_reads() {
+                    reads.audit(leader);
                 }
             }
             LoadSignal::Burst { node, count } => {

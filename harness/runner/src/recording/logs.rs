@@ -15,11 +15,11 @@ pub(crate) fn compact_logs(directory: &RunDirectory, nodes: u16) -> Result<(), R
         let gaps = compact(&directory.node(node).join("log"))?;
         if !gaps.is_empty() {
             let file = directory.file(LogSizeSample::FILE);
-            let mut marks: Vec<LogSizeSample> = read_json_lines(&file, "the length of a log")?;
-            for mark in marks.iter_mut().filter(|mark| mark.node == node) {
-                mark.bytes = gaps.offset_in_copy(mark.bytes);
+            let mut samples: Vec<LogSizeSample> = read_json_lines(&file, "the length of a log")?;
+            for sample in samples.iter_mut().filter(|sample| sample.node == node) {
+                sample.bytes = gaps.offset_in_copy(sample.bytes);
             }
-            write_json_lines(&file, marks)?;
+            write_json_lines(&file, samples)?;
         }
     }
     Ok(())

@@ -97,7 +97,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         Box::pin(self.test.load_under_faults(world, &mut self.load, view)).await?;
         self.test.has_healed.send_replace(true);
         self.test.note_interrupt();
-        self.test.info.reads_aimed = self.test.info.plan.targeted_reads.then_some(self.load.aimed);
+        self.test.info.reads_aimed = self.test.info.plan.targeted_reads.then_some(self.load.targeted);
         self.test.info.largest_value_bytes = Some(self.load.largest_value_bytes);
         self.load.audit.end_load();
         lock(&world.followers).freeze();
@@ -188,7 +188,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         if world.is_external() && info.ended_early.is_none() {
             info.retries = self.load.timeouts.retry(world, info.plan.liveness()).await;
         }
-        if !self.load.timeouts.has_answers {
+        if !self.load.timeouts.has_responses {
             info.unresponsive = world.unresponsive_to(&info.retries).await;
         }
         Ok(())

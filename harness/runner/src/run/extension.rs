@@ -32,7 +32,7 @@ impl Test<'_> {
     /// Lets the load continue for `tail` after the last planned fault, and then for as long as evidence is missing.
     pub(super) async fn run_tail(
         &self,
-        driver: &FaultInjector<'_>,
+        injector: &FaultInjector<'_>,
         recorder: &Recorder,
         tail: Duration,
         stop: &watch::Receiver<bool>,
@@ -45,7 +45,7 @@ impl Test<'_> {
         // Check early in the tail. Evidence only accumulates, so a test that already has enough can end on time.
         let check_early = async {
             wait(ROUND_LOAD.min(tail / 2), stop).await;
-            self.shortfall(driver, recorder, stop).await
+            self.shortfall(injector, recorder, stop).await
         };
         let (early, ()) = tokio::join!(biased; check_early, wait(tail, stop));
         if early?.is_empty() {
@@ -53,12 +53,12 @@ impl Test<'_> {
         }
 
         for round in 0..MAX_ROUNDS {
-            let mut shortfall = self.shortfall(driver, recorder, stop).await?;
+            let mut shortfall = self.shortfall(injector, recorder, stop).await?;
             // A randomized test is part of a batch, so other runs can make up for a fault that had no effect twice.
             if self.settings.plan.randomize && round > 0 {
                 shortfall.faults.clear();
             }
-            if shortfall.is_empty() || !self.extend(driver, &shortfall, stop).await? {
+            if shortfall.is_empty() || !self.extend(injector, &shortfall, stop).await? {
                 break;
             }
         }
@@ -68,7 +68,7 @@ impl Test<'_> {
     /// Returns the evidence that is still missing. The result is empty after a violation or once the load has stopped.
     async fn shortfall(
         &self,
-        driver: &FaultInjector<'_>,
+        injector: &FaultInjector<'_>,
         recorder: &Recorder,
         stop: &watch::Receiver<bool>,
     ) -> io::Result<CoverageShortfall> {
@@ -79,7 +79,7 @@ impl Test<'_> {
         recorder.flush()?;
         let directory = self.directory.clone();
         let info = self.info.clone();
-        let schedule = driver.nemesis.borrow().schedule();
+        let schedule = injector.nemesis.borrow().schedule();
         let criteria = self.workload.criteria(info.plan.claim.as_deref(), &info.target.options);
 
         // The clients share this thread, and must not wait while the history is read.
@@ -127,16 +127,16 @@ impl Test<'_> {
     /// Runs one round. Returns false if no further round can help.
     async fn extend(
         &self,
-        driver: &FaultInjector<'_>,
+        injector: &FaultInjector<'_>,
         shortfall: &CoverageShortfall,
         stop: &watch::Receiver<bool>,
     ) -> io::Result<bool> {
         let plan = &self.settings.plan;
         let recovery_limit = Duration::from_millis(plan.system_timing().unwrap_or_default().wait_limit_ms());
-        let remaining = || self.load_limit().saturating_sub(Duration::from_millis(driver.now_ms()));
+        let remaining = || self.load_limit().saturating_sub(Duration::from_millis(injector.now_ms()));
         let mut faults = self.added_faults(shortfall);
         for timed in &mut faults {
-            if !driver.wait_for_recovery(recovery_limit, stop).await {
+            if !injector.wait_for_recovery(recovery_limit, stop).await {
                 return Ok(false);
             }
             // A failover test usually ends early, so start it even if its full duration exceeds the remaining time.
@@ -153,13 +153,13 @@ impl Test<'_> {
                 timed.label(None)
             ));
             let alone = TimedFault { wait: None, round: None, requests: 0, ..timed.clone() };
-            driver.run_added(alone, stop.clone()).await?;
-            self.observer.schedule(&driver.nemesis.borrow().schedule());
+            injector.run_added(alone, stop.clone()).await?;
+            self.observer.schedule(&injector.nemesis.borrow().schedule());
             wait(ROUND_LOAD, stop).await;
         }
 
         if faults.is_empty() {
-            if !driver.wait_for_recovery(recovery_limit, stop).await {
+            if !injector.wait_for_recovery(recovery_limit, stop).await {
                 return Ok(false);
             }
             self.observer.note("extending the test because too few operations have completed");

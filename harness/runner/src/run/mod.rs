@@ -35,7 +35,7 @@ use tokio::sync::watch;
 use crate::blame::audit::Audit;
 use crate::blame::stalls::StallMeter;
 use crate::blame::timeouts::Timeouts;
-use crate::faults::first_start::{self, Crashed};
+use crate::faults::first_start::{self, FirstStartReport};
 use crate::load::Load;
 use crate::load::clients::Clients;
 use crate::placement::MIN_BYTES_IN_JSON;
@@ -46,7 +46,7 @@ use crate::run::observer::{LoggingObserver, Observer};
 use crate::service::{Server, ServiceEvents};
 use crate::target::{Target, TargetError, Transport};
 use crate::world::cluster_network::has_router;
-use crate::world::monitor::{Monitor, SharedView, mark_logs};
+use crate::world::monitor::{Monitor, SharedView, sample_log_sizes};
 use crate::world::stability::wait_until_stable;
 use crate::world::{POLL_INTERVAL, World};
 use crate::{ControllerLog, LiveCheck, Recorder, RunError, TestSettings};
@@ -336,11 +336,11 @@ impl Test<'_> {
     /// Records a violation if a node cannot start again after a crash during its first start.
     async fn crash_first_start(&mut self, world: &World<'_>) {
         match first_start::crash(world, &self.settings.schedule, self.settings.plan.liveness()).await {
-            Ok(Crashed { violation: Some(why), .. }) => {
+            Ok(FirstStartReport { violation: Some(why), .. }) => {
                 self.info.findings.push(Finding::violation(LIVENESS, Finding::FIRST_START, why))
             }
-            Ok(Crashed { points: 0, .. }) => {}
-            Ok(Crashed { points, .. }) => self.observer.note(&format!(
+            Ok(FirstStartReport { points: 0, .. }) => {}
+            Ok(FirstStartReport { points, .. }) => self.observer.note(&format!(
                 "a node restarted successfully after crashing at {} during its first start",
                 many(points, "point")
             )),
@@ -360,7 +360,7 @@ impl Test<'_> {
             starting += usize::from(clients.start_program(thread, routing.node(thread, 0)));
         }
         for _ in 0..starting {
-            clients.done().await;
+            clients.next_result().await;
         }
         clients
     }
@@ -448,7 +448,7 @@ impl Test<'_> {
         preloaded: &[u64],
     ) -> Result<(), RunError> {
         let counts = RefCell::default();
-        let service = RefCell::default();
+        let availability = RefCell::default();
         let view = SharedView::default();
         let threads = self.settings.threads();
         let timeout = self.settings.plan.real_client_timeout();
@@ -460,21 +460,21 @@ impl Test<'_> {
             recorder,
             counts: &counts,
             interpreter: Interpreter::new(threads),
-            service: &service,
+            availability: &availability,
             clients,
             timeout,
             // Threads are assigned to nodes round-robin, so the last third of the threads is spread across the nodes.
-            patient: self
+            long_timeout: self
                 .settings
                 .plan
                 .long_timeout
-                .map(|patience| (threads - threads / 3..threads, patience)),
+                .map(|timeout| (threads - threads / 3..threads, timeout)),
             waiting: BTreeMap::new(),
             routing: ClientRouting::new(world.for_clients.clone(), threads),
             audit: Audit::new(world),
             timeouts: Timeouts::new(timeout),
             invoked: 0,
-            aimed: 0,
+            targeted: 0,
             largest_value_bytes: 0,
         };
 
@@ -503,12 +503,12 @@ impl Test<'_> {
         // poll would change a deterministic run.
         tokio::select! {
             biased;
-            Err(error) = mark_logs(world, recorder, &directory) => Err(recording(directory.root())(error)),
+            Err(error) = sample_log_sizes(world, recorder, &directory) => Err(recording(directory.root())(error)),
             Err(error) = monitor.watch() => Err(recording(&path)(error)),
             never = world.probe_stopped() => match never {},
             never = world.watch_for_compaction() => match never {},
             never = crate::faults::watchdog(world) => match never {},
-            outcome = wait_for_mistake(world, workload) => outcome,
+            outcome = wait_for_program_error(world, workload) => outcome,
             () = deadline => {
                 self.record_abandonment(recorder.now_ns());
                 return check_programs(world, workload);
@@ -537,7 +537,7 @@ fn check_programs(world: &World<'_>, workload: &dyn Workload) -> Result<(), RunE
 }
 
 /// Fails as soon as [`check_programs`] does, and never returns otherwise.
-async fn wait_for_mistake(world: &World<'_>, workload: &dyn Workload) -> Result<(), RunError> {
+async fn wait_for_program_error(world: &World<'_>, workload: &dyn Workload) -> Result<(), RunError> {
     loop {
         check_programs(world, workload)?;
         tokio::time::sleep(POLL_INTERVAL * 5).await;

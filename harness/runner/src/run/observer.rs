@@ -73,7 +73,7 @@ pub trait Observer: Send + Sync {
     fn tested(&self, _name: &str, _verdict: Verdict, _done: u64, _total: u64) {}
 
     /// Returns the receiver for interactive commands, if any. Called once, when the load phase starts.
-    fn orders(&self) -> Option<CommandReceiver> {
+    fn commands(&self) -> Option<CommandReceiver> {
         None
     }
 }
@@ -122,7 +122,7 @@ impl Observer for LoggingObserver<'_> {
         self.0.tested(name, verdict, done, total);
     }
 
-    fn orders(&self) -> Option<CommandReceiver> {
-        self.0.orders()
+    fn commands(&self) -> Option<CommandReceiver> {
+        self.0.commands()
     }
 }

@@ -7,7 +7,7 @@ use ordalia_store::plan::PreloadSize;
 use ordalia_store::record::{Finding, PreloadCheck};
 
 use super::Test;
-use crate::load::preload::read_back::{Absence, ReadBack, Reader};
+use crate::load::preload::read_back::{MissingKeyPolicy, ReadBack, Reader};
 use crate::load::preload::{PreloadError, Preloader};
 use crate::world::World;
 use crate::{RunError, lock};
@@ -17,7 +17,7 @@ const PRELOAD_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long to wait for the first preload write to succeed.
 const WARM_UP_LIMIT: Duration = Duration::from_secs(120);
 /// Before the load starts, stop waiting for replication once no new key has arrived for this long.
-const REPLICATION_PATIENCE: Duration = Duration::from_secs(2);
+const REPLICATION_TIMEOUT: Duration = Duration::from_secs(2);
 /// The number of keys read to check whether the replicas have caught up.
 const SAMPLED_KEYS: usize = 8;
 
@@ -83,10 +83,10 @@ impl Test<'_> {
         let readers = self.preload_readers(world);
         let settings = ReadBack {
             timeout: self.preload_timeout(),
-            patience: self.info.plan.liveness(),
-            absence: match self.absence(world) {
-                Absence::Awaited if self.has_waited_for_data() => Absence::Forbidden,
-                absence => absence,
+            progress_timeout: self.info.plan.liveness(),
+            missing_keys: match self.missing_keys(world) {
+                MissingKeyPolicy::Retried if self.has_waited_for_data() => MissingKeyPolicy::Forbidden,
+                missing_keys => missing_keys,
             },
         };
         tokio::select! {
@@ -109,8 +109,8 @@ impl Test<'_> {
     fn preload_readers(&self, world: &World<'_>) -> Vec<Reader> {
         let must_serve = |node| !world.damages.has(node) && self.must_serve_preload(world, node);
         // A damaged replica that is allowed to lag need not catch up, provided that an intact one has the data.
-        let skips_damaged =
-            self.absence(world) == Absence::Awaited && world.for_clients.iter().any(|node| must_serve(*node));
+        let skips_damaged = self.missing_keys(world) == MissingKeyPolicy::Retried
+            && world.for_clients.iter().any(|node| must_serve(*node));
         let mut readers = Vec::new();
         for &node in &world.for_clients {
             if !(skips_damaged && world.damages.has(node)) {
@@ -137,7 +137,7 @@ impl Test<'_> {
 
     /// Returns how to treat a missing key under the test's claim. A claim weaker than the workload's default allows a
     /// client never to see another client's write, and a custom model might too.
-    fn absence(&self, world: &World<'_>) -> Absence {
+    fn missing_keys(&self, world: &World<'_>) -> MissingKeyPolicy {
         let criteria = self.workload.criteria(self.settings.plan.claim.as_deref(), &self.info.target.options);
         let is_linearizable = criteria.checkers.iter().any(|checker| checker.name() == "linearizable");
         let is_weaker = criteria.claim.is_some_and(|chosen| {
@@ -147,11 +147,11 @@ impl Test<'_> {
                 .any(|claim| claim.is_default && claim.implies.contains(&chosen.name.as_str()))
         });
         if is_weaker || world.info.programs.model.is_some() {
-            Absence::Allowed
+            MissingKeyPolicy::Allowed
         } else if is_linearizable {
-            Absence::Forbidden
+            MissingKeyPolicy::Forbidden
         } else {
-            Absence::Awaited
+            MissingKeyPolicy::Retried
         }
     }
 }
@@ -164,7 +164,8 @@ fn reader(world: &World<'_>, node: NodeId, must_serve: bool) -> Reader {
 /// final reads would see no progress. The results do not affect the verdict.
 async fn wait_for_replicas(world: &World<'_>, numbers: &[u64], timeout: Duration) {
     let readers = || Vec::from_iter(world.for_clients.iter().map(|node| reader(world, *node, false)));
-    let once = ReadBack { timeout, patience: Duration::ZERO, absence: Absence::Allowed };
+    let once =
+        ReadBack { timeout, progress_timeout: Duration::ZERO, missing_keys: MissingKeyPolicy::Allowed };
     let latest = once.run(&numbers[numbers.len().saturating_sub(SAMPLED_KEYS)..], readers()).await;
 
     // Some workloads do not read during the load, so this may be the only evidence that followers serve reads.
@@ -174,7 +175,11 @@ async fn wait_for_replicas(world: &World<'_>, numbers: &[u64], timeout: Duration
         }
     }
     if latest.nodes.iter().any(|reads| reads.lost.is_some()) {
-        let patiently = ReadBack { patience: REPLICATION_PATIENCE, absence: Absence::Awaited, ..once };
-        patiently.run(numbers, readers()).await;
+        let until_replicated = ReadBack {
+            progress_timeout: REPLICATION_TIMEOUT,
+            missing_keys: MissingKeyPolicy::Retried,
+            ..once
+        };
+        until_replicated.run(numbers, readers()).await;
     }
 }

@@ -15,7 +15,7 @@ use tokio::time::interval;
 
 use super::{Test, recording};
 use crate::faults::{Calibration, FaultInjector};
-use crate::interactive::{Calls, Faults};
+use crate::interactive::{InteractiveCalls, InteractiveFaults};
 use crate::load::Load;
 use crate::load::counts::Counts;
 use crate::recording::journal::Journal;
@@ -33,13 +33,13 @@ const PROGRESS_PERIOD: Duration = Duration::from_millis(250);
 
 /// Coordinates shutdown among the concurrent parts of the main phase.
 #[derive(Default)]
-struct Ending {
+struct Shutdown {
     /// Stops the faults and the interactive commands.
     stop_faults: watch::Sender<bool>,
     /// Ends the load before its time limit.
     end_load: watch::Sender<bool>,
     /// When an interactive command ended the load, if one did.
-    ordered_ms: Cell<Option<u64>>,
+    user_end_ms: Cell<Option<u64>>,
     /// When the load ended because the schedule's tail had elapsed, if it did.
     tail_end_ms: Cell<Option<u64>>,
 }
@@ -71,22 +71,22 @@ impl Test<'_> {
         let recorder = Arc::clone(load.recorder);
         let counts = load.counts;
         // Without a load there is no write to wait for.
-        let service = if self.settings.workload().is_idle() { None } else { Some(load.service) };
+        let availability = if self.settings.workload().is_idle() { None } else { Some(load.availability) };
         let plan = &self.settings.plan;
         let history = self.directory.history().path().to_owned();
         let faults = self.directory.faults().path().to_owned();
         let journal = Journal::create(&faults, Arc::clone(&recorder)).map_err(recording(&faults))?;
 
-        let ending = Ending::default();
-        let mut load_ended = ending.end_load.subscribe();
-        let faults_stopped = ending.stop_faults.subscribe();
-        let planned = with_patient_restarts(&self.schedule, plan.liveness());
-        let mut driver = FaultInjector::new(world, &journal, &planned, recorder.start(), service);
-        self.configure_waits(&mut driver);
+        let shutdown = Shutdown::default();
+        let mut load_ended = shutdown.end_load.subscribe();
+        let faults_stopped = shutdown.stop_faults.subscribe();
+        let planned = with_extended_recovery_waits(&self.schedule, plan.liveness());
+        let mut injector = FaultInjector::new(world, &journal, &planned, recorder.start(), availability);
+        self.configure_waits(&mut injector);
         if self.settings.is_calibration {
             // If the preload failed, end immediately. Calibration starts over without a preload, unless the failure
             // turns out to be a finding.
-            ending.end_load.send_replace(self.info.preload_error.is_some());
+            shutdown.end_load.send_replace(self.info.preload_error.is_some());
         }
         self.observer.schedule(&self.schedule);
 
@@ -94,7 +94,7 @@ impl Test<'_> {
         let limit = self.load_limit();
         let loading = async {
             let outcome = load.run(limit, &mut load_ended).await;
-            ending.stop_faults.send_replace(true);
+            shutdown.stop_faults.send_replace(true);
             outcome.map_err(recording(&history))
         };
 
@@ -104,50 +104,50 @@ impl Test<'_> {
                 Err(error) = Box::pin(world.watch_disk_writes(&recorder)), if needs_disk_writes(&planned) => {
                     Err(RunError::system("cannot watch the data directories for the disk-write trigger")(error))
                 }
-                ended = self.run_faults(&driver, &recorder, &ending) => ended.map_err(recording(&faults)),
+                ended = self.run_faults(&injector, &recorder, &shutdown) => ended.map_err(recording(&faults)),
             }
         };
-        let obeying = async {
-            let obeyed = self.obey_orders(world, &driver, &recorder, &ending, faults_stopped);
-            obeyed.await.map_err(recording(&faults))
+        let serving = async {
+            let served = self.serve_commands(world, &injector, &recorder, &shutdown, faults_stopped);
+            served.await.map_err(recording(&faults))
         };
 
         // An early end stops the load, which in turn stops the faults.
         let interrupting = async {
-            self.wait_for_early_end(&driver).await;
-            ending.end_load.send_replace(true);
+            self.wait_for_early_end(&injector).await;
+            shutdown.end_load.send_replace(true);
         };
 
         // Progress reporting never finishes, so only the last branch can complete. The load is polled last, because at
         // high rates it can exhaust tokio's cooperative scheduling budget.
-        let reporting = self.report_progress(&recorder, counts, &driver, view);
+        let reporting = self.report_progress(&recorder, counts, &injector, view);
         tokio::select! {
             biased;
             _ = async { tokio::join!(biased; interrupting, reporting) } => {}
-            outcome = async { tokio::try_join!(biased; faulting, obeying, loading) } => outcome.map(drop)?,
+            outcome = async { tokio::try_join!(biased; faulting, serving, loading) } => outcome.map(drop)?,
         }
 
         journal.sync().map_err(recording(&faults))?;
-        self.record_load(&driver, &ending, limit)
+        self.record_load(&injector, &shutdown, limit)
     }
 
     /// Sets how the faults wait for the cluster to recover.
-    fn configure_waits(&self, driver: &mut FaultInjector<'_>) {
+    fn configure_waits(&self, injector: &mut FaultInjector<'_>) {
         let recovery_time = self.settings.plan.recovery_time.unwrap_or_default();
         if self.settings.is_calibration {
-            driver.calibration = Some(Calibration::new(recovery_time));
+            injector.calibration = Some(Calibration::new(recovery_time));
         } else {
-            driver.steady_time = (recovery_time / 8).min(Duration::from_secs(2));
+            injector.steady_time = (recovery_time / 8).min(Duration::from_secs(2));
         }
-        driver.rejoin_time = self.rejoin_time(driver.world);
+        injector.rejoin_time = self.rejoin_time(injector.world);
     }
 
     /// Waits for an interrupt, crash or violation that should end the load.
-    async fn wait_for_early_end(&self, driver: &FaultInjector<'_>) {
+    async fn wait_for_early_end(&self, injector: &FaultInjector<'_>) {
         let plan = &self.settings.plan;
         // Poll even if a crash would not end the load, because polling is part of the deterministic execution.
         let crashing = async {
-            driver.wait_for_crash().await;
+            injector.wait_for_crash().await;
             self.settings.is_calibration || plan.randomize || plan.fail_fast
         };
         let mut interrupt = self.interrupt.clone();
@@ -162,72 +162,72 @@ impl Test<'_> {
     /// Records the load's actual duration, capped at `limit`, and the faults that were injected.
     fn record_load(
         &mut self,
-        driver: &FaultInjector<'_>,
-        ending: &Ending,
+        injector: &FaultInjector<'_>,
+        shutdown: &Shutdown,
         limit: Duration,
     ) -> Result<(), RunError> {
-        let schedule = driver.nemesis.borrow().schedule();
-        let has_own_length = self.schedule.tail_ms.is_some() || *ending.end_load.borrow();
-        if has_own_length && ending.ordered_ms.get().is_none() {
-            let latest_ms = span::in_ms(limit).min(driver.now_ms());
-            self.info.load_ms = Some(ending.tail_end_ms.get().unwrap_or(latest_ms));
+        let schedule = injector.nemesis.borrow().schedule();
+        let has_own_length = self.schedule.tail_ms.is_some() || *shutdown.end_load.borrow();
+        if has_own_length && shutdown.user_end_ms.get().is_none() {
+            let latest_ms = span::in_ms(limit).min(injector.now_ms());
+            self.info.load_ms = Some(shutdown.tail_end_ms.get().unwrap_or(latest_ms));
         }
-        if let Some(calibration) = &driver.calibration {
+        if let Some(calibration) = &injector.calibration {
             // The stored schedule must reproduce the run, so omit the faults that were never injected.
             write_json(&self.directory.schedule(), &calibration.injected(&schedule))?;
         } else if schedule.faults.iter().any(|timed| timed.leader.is_some()) {
             // Some stages were retargeted at the current leader, so store the nodes that they actually affected.
             write_json(&self.directory.schedule(), &schedule)?;
         }
-        self.record_changes(schedule, ending.ordered_ms.get())
+        self.record_changes(schedule, shutdown.user_end_ms.get())
     }
 
     /// Runs the schedule. If it has a tail, the load ends that long after the last fault, because the faults' waits
     /// take an unpredictable amount of time.
     async fn run_faults(
         &self,
-        driver: &FaultInjector<'_>,
+        injector: &FaultInjector<'_>,
         recorder: &Recorder,
-        ending: &Ending,
+        shutdown: &Shutdown,
     ) -> std::io::Result<()> {
-        driver.run(ending.stop_faults.subscribe()).await?;
-        if driver.has_failed_audit.get()
+        injector.run(shutdown.stop_faults.subscribe()).await?;
+        if injector.has_failed_audit.get()
             && self.settings.plan.fail_fast
             && let Some(outage) = self.find_outage(recorder).await?
         {
             self.outage.send_replace(Some(outage));
-            ending.end_load.send_replace(true);
+            shutdown.end_load.send_replace(true);
             return Ok(());
         }
-        driver.wait_for_last_recovery(&ending.stop_faults.subscribe()).await;
+        injector.wait_for_last_recovery(&shutdown.stop_faults.subscribe()).await;
         let Some(tail_ms) = self.schedule.tail_ms else { return Ok(()) };
 
-        let stop = ending.stop_faults.subscribe();
-        Box::pin(self.run_tail(driver, recorder, Duration::from_millis(tail_ms), &stop)).await?;
+        let stop = shutdown.stop_faults.subscribe();
+        Box::pin(self.run_tail(injector, recorder, Duration::from_millis(tail_ms), &stop)).await?;
         if !*stop.borrow() {
-            ending.tail_end_ms.set(Some(driver.now_ms()));
-            ending.end_load.send_replace(true);
+            shutdown.tail_end_ms.set(Some(injector.now_ms()));
+            shutdown.end_load.send_replace(true);
         }
         Ok(())
     }
 
     /// Executes commands that inject faults, send requests or end the load. Does nothing unless the test is
     /// interactive.
-    async fn obey_orders<'a>(
+    async fn serve_commands<'a>(
         &self,
         world: &'a World<'a>,
-        driver: &'a FaultInjector<'a>,
+        injector: &'a FaultInjector<'a>,
         recorder: &'a Arc<Recorder>,
-        ending: &Ending,
+        shutdown: &Shutdown,
         faults_stopped: watch::Receiver<bool>,
     ) -> std::io::Result<()> {
-        let Some(orders) = self.observer.orders() else { return Ok(()) };
+        let Some(commands) = self.observer.commands() else { return Ok(()) };
         let plan = &self.settings.plan;
         let changed = |schedule: &Schedule| {
             self.observer.schedule(schedule);
             write_json(&self.directory.schedule(), schedule).map_err(std::io::Error::other)
         };
-        let calls = Calls {
+        let calls = InteractiveCalls {
             world,
             workload: self.workload,
             recorder,
@@ -235,18 +235,18 @@ impl Test<'_> {
             busy: Default::default(),
         };
         let end_now = || {
-            ending.ordered_ms.set(ending.ordered_ms.get().or(Some(driver.now_ms())));
-            ending.end_load.send_replace(true);
-            ending.stop_faults.send_replace(true);
+            shutdown.user_end_ms.set(shutdown.user_end_ms.get().or(Some(injector.now_ms())));
+            shutdown.end_load.send_replace(true);
+            shutdown.stop_faults.send_replace(true);
         };
-        let faults = Faults {
-            driver,
+        let faults = InteractiveFaults {
+            injector,
             limit_ms: span::in_ms(plan.time_limit()),
             changed: &changed,
             active: Vec::new(),
         };
-        let obeyed = orders.obey(faults, calls, faults_stopped, end_now);
-        Box::pin(obeyed).await.map_err(std::io::Error::other)
+        let served = commands.serve(faults, calls, faults_stopped, end_now);
+        Box::pin(served).await.map_err(std::io::Error::other)
     }
 
     /// Returns the maximum load duration. If the faults determine when the load ends, the plan's time limit is only an
@@ -285,7 +285,7 @@ impl Test<'_> {
         &self,
         recorder: &Recorder,
         counts: &RefCell<Counts>,
-        driver: &FaultInjector<'_>,
+        injector: &FaultInjector<'_>,
         view: &SharedView,
     ) {
         let mut ticks = interval(PROGRESS_PERIOD);
@@ -296,7 +296,7 @@ impl Test<'_> {
             // The counts are cumulative, but the maximum latency resets with each report.
             let Counts { ok, fail, info, slowest_ns } =
                 counts.replace_with(|current| Counts { slowest_ns: 0, ..*current });
-            let (faults, injections) = driver.in_force();
+            let (faults, injections) = injector.in_force();
             let elapsed = Duration::from_nanos(recorder.now_ns());
 
             // Five readings span one second, over which the rate is measured.
@@ -337,9 +337,9 @@ fn needs_disk_writes(schedule: &Schedule) -> bool {
 
 /// Makes each generated restart or series of rounds wait at least `liveness` for recovery from earlier faults.
 /// Otherwise a restart could revive a hung cluster before the hang can be reported.
-fn with_patient_restarts(schedule: &Schedule, liveness: Duration) -> Schedule {
-    let mut patient = schedule.clone();
-    for timed in patient.faults.iter_mut().skip(1) {
+fn with_extended_recovery_waits(schedule: &Schedule, liveness: Duration) -> Schedule {
+    let mut extended = schedule.clone();
+    for timed in extended.faults.iter_mut().skip(1) {
         if schedule.seed.is_some()
             && (timed.fault.effects().contains(&FaultEffect::EndsProcess) || timed.round.is_some())
             && let Some(WaitCondition::Recovery { limit_ms }) = &mut timed.wait
@@ -347,7 +347,7 @@ fn with_patient_restarts(schedule: &Schedule, liveness: Duration) -> Schedule {
             *limit_ms = span::in_ms(liveness).max(*limit_ms);
         }
     }
-    patient
+    extended
 }
 
 /// Returns the operations per second across a window of `(time, total completions)` samples.

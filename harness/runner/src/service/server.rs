@@ -86,7 +86,7 @@ impl State {
 /// The error that makes hyper close a connection without responding.
 #[derive(Debug, thiserror::Error)]
 #[error("this request has no reply")]
-struct Broken;
+struct NoResponse;
 
 async fn accept(listener: TcpListener, state: Arc<Mutex<State>>) {
     let mut connections = JoinSet::new();
@@ -102,12 +102,15 @@ async fn accept(listener: TcpListener, state: Arc<Mutex<State>>) {
 }
 
 async fn serve(stream: TcpStream, state: Arc<Mutex<State>>) {
-    let service = service_fn(|request| answer(request, &state));
+    let service = service_fn(|request| respond(request, &state));
     // An error means that the connection was closed, by the client or by the service.
     let _ = http1::Builder::new().serve_connection(TokioIo::new(stream), service).await;
 }
 
-async fn answer(request: Request<Incoming>, state: &Mutex<State>) -> Result<Response<Full<Bytes>>, Broken> {
+async fn respond(
+    request: Request<Incoming>,
+    state: &Mutex<State>,
+) -> Result<Response<Full<Bytes>>, NoResponse> {
     if request.method() != Method::POST {
         return Ok(plain(StatusCode::METHOD_NOT_ALLOWED));
     }
@@ -120,7 +123,7 @@ async fn answer(request: Request<Incoming>, state: &Mutex<State>) -> Result<Resp
     };
     let reply = lock(state).post(head.uri.path(), &body);
     tokio::time::sleep(reply.after).await;
-    let status = reply.status.ok_or(Broken)?;
+    let status = reply.status.ok_or(NoResponse)?;
     Ok(plain(StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)))
 }
 
@@ -164,13 +167,13 @@ mod tests {
     }
 
     /// Sends a request and reads until the connection is closed.
-    async fn asked(server: &Server, text: &str) -> String {
+    async fn exchange(server: &Server, text: &str) -> String {
         let mut stream = TcpStream::connect(server.address()).await.unwrap();
         stream.write_all(text.as_bytes()).await.unwrap();
-        let mut answer = Vec::new();
+        let mut response = Vec::new();
         // Treat a connection reset like a normal close.
-        let _ = stream.read_to_end(&mut answer).await;
-        String::from_utf8(answer).unwrap()
+        let _ = stream.read_to_end(&mut response).await;
+        String::from_utf8(response).unwrap()
     }
 
     fn post(path: &str, body: &str) -> String {
@@ -182,17 +185,17 @@ mod tests {
 
     #[tokio::test]
     async fn requests_reach_the_service_and_get_its_reply() {
-        let kept = ServiceEvents::default();
-        let server = Server::start(Box::new(Echo), 7, kept.clone()).await.unwrap();
-        let answer = asked(&server, &post("/means", "201")).await;
-        assert!(answer.starts_with("HTTP/1.1 201 "), "{answer}");
-        assert_eq!(asked(&server, &post("/broken", "0")).await, "", "no reply");
-        let answer = asked(&server, &post("/means", "{")).await;
-        assert!(answer.starts_with("HTTP/1.1 400 "), "{answer}");
-        let answer = asked(&server, "GET /means HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n").await;
-        assert!(answer.starts_with("HTTP/1.1 405 "), "{answer}");
+        let history = ServiceEvents::default();
+        let server = Server::start(Box::new(Echo), 7, history.clone()).await.unwrap();
+        let response = exchange(&server, &post("/means", "201")).await;
+        assert!(response.starts_with("HTTP/1.1 201 "), "{response}");
+        assert_eq!(exchange(&server, &post("/broken", "0")).await, "", "no reply");
+        let response = exchange(&server, &post("/means", "{")).await;
+        assert!(response.starts_with("HTTP/1.1 400 "), "{response}");
+        let response = exchange(&server, "GET /means HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n").await;
+        assert!(response.starts_with("HTTP/1.1 405 "), "{response}");
         let file = tempfile::NamedTempFile::new().unwrap();
-        kept.begin(&Arc::new(crate::Recorder::create(file.path()).unwrap()));
+        history.begin(&Arc::new(crate::Recorder::create(file.path()).unwrap()));
         let values = jsonl::read(file.path()).unwrap().events.into_iter().map(|event| event.value);
         let events: Vec<Value> = values.filter(|value| !value.is_null()).collect();
         assert_eq!(events, ["/means true", "/broken true"]);

@@ -237,15 +237,15 @@ impl Target for BuiltInTarget {
 
     fn poll_status<'a>(
         &'a self,
-        kept: &'a mut CachedConnection,
+        cached: &'a mut CachedConnection,
         address: SocketAddr,
         timeout: Duration,
     ) -> BoxedFuture<'a, Result<NodeReport, TargetError>> {
         Box::pin(async move {
-            let mut report = request_status(kept, address, timeout).await;
+            let mut report = request_status(cached, address, timeout).await;
             // The cached connection may predate a restart, so retry with a new one.
             if matches!(report, Err(ClientError::Closed | ClientError::Io(_))) {
-                report = request_status(kept, address, timeout).await;
+                report = request_status(cached, address, timeout).await;
             }
             report.map_err(TargetError::other)
         })
@@ -254,34 +254,34 @@ impl Target for BuiltInTarget {
     fn client(&self, node: NodeId, address: SocketAddr, name: &str) -> Box<dyn Client> {
         match self.own_transport {
             Some(transport) => (transport.client)((transport.address)(address)),
-            None => Box::new(Caller { node, address, name: name.to_owned(), connection: None }),
+            None => Box::new(BuiltInClient { node, address, name: name.to_owned(), connection: None }),
         }
     }
 }
 
 async fn request_status(
-    kept: &mut CachedConnection,
+    cached: &mut CachedConnection,
     address: SocketAddr,
     timeout: Duration,
 ) -> Result<NodeReport, ClientError> {
-    let mut connection = match kept.take() {
+    let mut connection = match cached.take() {
         Some(connection) => connection,
         None => WireClient::to_any_node(address, timeout).await?,
     };
     let body = connection.status(timeout).await?;
-    kept.put(connection);
+    cached.put(connection);
     Ok(NodeReport { pid: Some(body.pid), status: body.status, fsyncs: body.fsyncs })
 }
 
 /// A client that connects on its first call and reconnects after every failure.
-struct Caller {
+struct BuiltInClient {
     node: NodeId,
     address: SocketAddr,
     name: String,
     connection: Option<WireClient>,
 }
 
-impl Caller {
+impl BuiltInClient {
     async fn try_call(&mut self, request: &Body, timeout: Duration) -> Result<Reply, ClientError> {
         let mut connection = match self.connection.take() {
             Some(connection) => connection,
@@ -296,7 +296,7 @@ impl Caller {
     }
 }
 
-impl Client for Caller {
+impl Client for BuiltInClient {
     fn inspect(
         &self,
         timeout: Duration,

@@ -190,10 +190,10 @@ pub trait Target: Send + Sync {
     ) -> BoxedFuture<'_, Result<NodeReport, TargetError>>;
 
     /// Like [`status`](Self::status), but intended for frequent polling. Implementations may cache a
-    /// connection to this node in `kept` and reuse it in later polls. The node may restart between polls.
+    /// connection to this node in `cached` and reuse it in later polls. The node may restart between polls.
     fn poll_status<'a>(
         &'a self,
-        _kept: &'a mut CachedConnection,
+        _cached: &'a mut CachedConnection,
         address: SocketAddr,
         timeout: Duration,
     ) -> BoxedFuture<'a, Result<NodeReport, TargetError>> {

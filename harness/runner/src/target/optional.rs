@@ -62,7 +62,7 @@ pub trait Setup: Sync {
     /// Fails if the operating system cannot provide a resource that the companion requires.
     fn start_companion(
         &self,
-        _places: &[NodeEnvironment],
+        _environments: &[NodeEnvironment],
         _placement: Option<Weak<dyn Placement>>,
     ) -> io::Result<Option<CompanionHandle>> {
         Ok(None)
@@ -101,7 +101,7 @@ pub trait Probes: Sync {
     fn has_health_probe(&self) -> bool;
 
     /// Returns whether the node itself responds to a network probe. An open port is not enough.
-    fn is_answering(&self, node: NodeId) -> BoxedFuture<'_, bool>;
+    fn is_responding(&self, node: NodeId) -> BoxedFuture<'_, bool>;
 
     /// Returns whether probing the node times out, rather than receiving a response or being refused.
     fn is_hanging(&self, node: NodeId) -> BoxedFuture<'_, bool>;

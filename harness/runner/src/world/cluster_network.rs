@@ -15,7 +15,7 @@ use crate::target::{Ports, Target, Transport};
 use crate::{RunError, TestSettings};
 
 /// The nodes' addresses and the network between them.
-pub(crate) struct Wires {
+pub(crate) struct ClusterNetwork {
     /// Where each node listens for clients.
     pub addresses: BTreeMap<NodeId, SocketAddr>,
     /// Where each node reaches its neighbours.
@@ -23,9 +23,9 @@ pub(crate) struct Wires {
     pub network: Arc<dyn Network>,
 }
 
-impl Wires {
+impl ClusterNetwork {
     /// Reserves the addresses and opens the network that the target needs. With `--direct`, there are no proxies.
-    pub fn lay(
+    pub fn open(
         target: &dyn Target,
         settings: &TestSettings,
         placement: &mut dyn Placement,

@@ -14,24 +14,24 @@ use crate::placement::{MachineRequest, MachineResponse, Placement};
 
 /// The nodes with damaged data.
 #[derive(Debug, Default)]
-pub(crate) struct Damages(Mutex<BTreeMap<NodeId, Node>>);
+pub(crate) struct DamageTracker(Mutex<BTreeMap<NodeId, NodeDamage>>);
 
 #[derive(Debug, Default)]
-struct Node {
+struct NodeDamage {
     /// Whether the node has damage that no repair has been attempted on.
     is_untried: bool,
     /// Whether some damage could not be undone.
-    is_for_good: bool,
+    is_permanent: bool,
 }
 
-impl Damages {
+impl DamageTracker {
     pub(crate) fn add(&self, node: NodeId) {
         lock(&self.0).entry(node).or_default().is_untried = true;
     }
 
     /// Marks a node as damaged even after a repair, because the node may remember that it detected corruption.
     pub(crate) fn keep(&self, node: NodeId) {
-        lock(&self.0).entry(node).or_default().is_for_good = true;
+        lock(&self.0).entry(node).or_default().is_permanent = true;
     }
 
     /// Clears a node's damage after its data has been wiped.
@@ -41,7 +41,7 @@ impl Damages {
 
     /// Returns whether a node's data may currently be damaged.
     pub(crate) fn has(&self, node: NodeId) -> bool {
-        lock(&self.0).get(&node).is_some_and(|node| node.is_for_good || node.is_untried)
+        lock(&self.0).get(&node).is_some_and(|node| node.is_permanent || node.is_untried)
     }
 
     pub(crate) fn can_repair(&self, node: NodeId) -> bool {
@@ -55,7 +55,7 @@ impl Damages {
         }
         lock(&self.0).entry(node).or_default().is_untried = false;
         let repaired = placement.order(node, MachineRequest::Repair).await;
-        lock(&self.0).entry(node).or_default().is_for_good |=
+        lock(&self.0).entry(node).or_default().is_permanent |=
             !matches!(repaired, Ok(MachineResponse::Holds(true)));
         repaired.map(|_| !self.has(node))
     }

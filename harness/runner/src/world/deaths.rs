@@ -18,16 +18,16 @@ use crate::world::{POLL_INTERVAL, World};
 
 /// How long a node must keep running after it becomes ready for its start to succeed. Many servers open their port
 /// before they read their data or contact their peers.
-const TRIAL: Duration = Duration::from_millis(500);
+const MIN_UPTIME: Duration = Duration::from_millis(500);
 
 /// The maximum number of exits recorded with a log tail. A watchdog may see thousands.
-const WITH_LOG: usize = 20;
+const MAX_LOG_TAILS: usize = 20;
 
 /// Tracks a test's unexpected process exits.
 #[derive(Debug, Default)]
 pub(crate) struct Deaths {
     /// The recorded exits, each with the time at which it was detected.
-    noted: Mutex<Vec<(Instant, NodeDeath)>>,
+    recorded: Mutex<Vec<(Instant, NodeDeath)>>,
     /// The nodes whose latest process has exited. The exit has been recorded, unless a fault explains it.
     dead: Mutex<BTreeSet<NodeId>>,
     /// The nodes whose latest process survived a disk error. Such a process may still exit later.
@@ -69,9 +69,10 @@ impl World<'_> {
     }
 
     /// Returns whether a node has exited and the watchdog is responsible for restarting it.
-    pub(crate) fn is_watched(&self, node: NodeId) -> bool {
-        let is_of_fault = self.holds.is_down(node) || self.holds.is_excused(node) || self.damages.has(node);
-        (self.info.has_watchdog || self.deaths.may_exit(node)) && self.has_died(node) && !is_of_fault
+    pub(crate) fn needs_watchdog_restart(&self, node: NodeId) -> bool {
+        let is_due_to_fault =
+            self.holds.is_down(node) || self.holds.is_excused(node) || self.damages.has(node);
+        (self.info.has_watchdog || self.deaths.may_exit(node)) && self.has_died(node) && !is_due_to_fault
     }
 
     /// Returns whether the system's service manager would restart a node after this exit.
@@ -88,7 +89,7 @@ impl World<'_> {
     /// Waits briefly and returns whether a node that has just become ready exits on its own.
     pub(crate) async fn dies_soon(&self, node: NodeId) -> bool {
         let begun = Instant::now();
-        while !self.has_died(node) && begun.elapsed() < TRIAL {
+        while !self.has_died(node) && begun.elapsed() < MIN_UPTIME {
             sleep(POLL_INTERVAL).await;
         }
         self.has_died(node)
@@ -109,17 +110,17 @@ impl World<'_> {
             return;
         }
         tracing::warn!("{node} has ended by itself: {exit}");
-        let is_early = lock(&self.deaths.noted).len() < WITH_LOG;
+        let is_early = lock(&self.deaths.recorded).len() < MAX_LOG_TAILS;
         let log_tail = if is_early { self.log_tail(node).await } else { Vec::new() };
-        let death = NodeDeath { time: 0, node: node.to_string(), how: ending(exit), log_tail };
-        lock(&self.deaths.noted).push((Instant::now(), death));
+        let death = NodeDeath { time: 0, node: node.to_string(), how: exit_reason(exit), log_tail };
+        lock(&self.deaths.recorded).push((Instant::now(), death));
     }
 
     /// Returns the node that the watchdog restarted most recently, and the times of all its exits.
     pub(super) fn last_restarted(&self) -> Option<(String, Vec<Instant>)> {
-        let noted = lock(&self.deaths.noted);
-        let (_, last) = noted.iter().rfind(|(_, death)| self.is_restart_expected(death))?;
-        let exits = noted.iter().filter(|(_, death)| death.node == last.node);
+        let recorded = lock(&self.deaths.recorded);
+        let (_, last) = recorded.iter().rfind(|(_, death)| self.is_restart_expected(death))?;
+        let exits = recorded.iter().filter(|(_, death)| death.node == last.node);
         Some((last.node.clone(), exits.map(|(time, _)| *time).collect()))
     }
 
@@ -132,10 +133,10 @@ impl World<'_> {
             time: nanos(at.saturating_duration_since(start)),
             ..death.clone()
         };
-        lock(&self.deaths.noted).iter().map(timed).collect()
+        lock(&self.deaths.recorded).iter().map(timed).collect()
     }
 }
 
-fn ending(exit: Exit) -> ExitReason {
+fn exit_reason(exit: Exit) -> ExitReason {
     exit.signal.map(ExitReason::Signal).or(exit.code.map(ExitReason::Status)).unwrap_or_default()
 }

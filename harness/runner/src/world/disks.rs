@@ -25,8 +25,8 @@ impl DiskCounts {
         *count = fsyncs.max(*count);
     }
 
-    /// Returns each node's total. `heard_last` reports whether a node responded to the last poll.
-    pub(crate) fn totals(&self, heard_last: impl Fn(NodeId) -> bool) -> Vec<DiskTotals> {
+    /// Returns each node's total. `responded_last` reports whether a node responded to the last poll.
+    pub(crate) fn totals(&self, responded_last: impl Fn(NodeId) -> bool) -> Vec<DiskTotals> {
         let known = lock(&self.0);
         let mut nodes: BTreeMap<NodeId, (u64, usize)> = BTreeMap::new();
         for ((node, _), fsyncs) in known.iter() {
@@ -37,7 +37,7 @@ impl DiskCounts {
         let total = |(node, (fsyncs, incarnations)): (NodeId, (u64, usize))| DiskTotals {
             node: node.to_string(),
             fsyncs,
-            at_least: incarnations > 1 || !heard_last(node),
+            at_least: incarnations > 1 || !responded_last(node),
         };
         nodes.into_iter().map(total).collect()
     }

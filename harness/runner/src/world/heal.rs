@@ -63,7 +63,7 @@ async fn start_all(world: &World<'_>) -> Result<(), RunError> {
                 Err(PlacementError::NotRunning { .. }) => {}
                 resumed => _ = resumed?,
             }
-        } else if !world.is_watched(node) {
+        } else if !world.needs_watchdog_restart(node) {
             world.start_node(node).await?;
         }
     }

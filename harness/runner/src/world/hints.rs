@@ -33,7 +33,7 @@ impl World<'_> {
         let mut lines =
             vec![format!("the cluster is unhealthy even though no fault has been injected: {why}")];
         if let Some(&node) = self.for_clients.first() {
-            let log = self.place(node).records.join("log");
+            let log = self.environment(node).records.join("log");
             let others = if self.nodes.len() > 1 {
                 ", and the other nodes' logs are in sibling directories"
             } else {

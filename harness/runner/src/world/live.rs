@@ -78,9 +78,9 @@ impl<'t> LiveCluster<'t> {
         self.0.stopped.begin(node);
         tokio::time::sleep(GRACE).await;
         let sent = Instant::now();
-        let (reply, is_probed) = tokio::join!(client.call(request, timeout), self.0.answers_probes(node));
+        let (reply, is_probed) = tokio::join!(client.call(request, timeout), self.0.responds_to_probes(node));
         if reply.is_handled() {
-            self.0.stopped.note_answer(node, request, sent);
+            self.0.stopped.note_response(node, request, sent);
         }
         (reply, self.0.end_stop(node).await > 0 || is_probed)
     }

@@ -36,7 +36,7 @@ use ordalia_store::record::{DiskTotals, Redactor, RunDirectory};
 use tokio::sync::{Notify, watch};
 use tokio::time::sleep;
 
-use crate::blame::stopped::Stopped;
+use crate::blame::stopped::StoppedNodes;
 use crate::network::{ClientProxies, Network, TrafficCapture};
 use crate::placement::{
     LaunchHook, LaunchSpec, MachineRequest, Placement, PlacementError, Site, Staging, StartEvidence,
@@ -44,9 +44,9 @@ use crate::placement::{
 use crate::target::{
     CachedConnection, ClientKind, CompanionHandle, NodeEnvironment, Target, TargetError, TargetInfo,
 };
-use crate::world::cluster_network::Wires;
+use crate::world::cluster_network::ClusterNetwork;
 use crate::world::compaction::Compaction;
-use crate::world::damages::Damages;
+use crate::world::damages::DamageTracker;
 use crate::world::deaths::Deaths;
 use crate::world::disks::DiskCounts;
 use crate::world::events::TriggerEvents;
@@ -86,11 +86,11 @@ pub(crate) struct World<'t> {
     pub(crate) traffic: TrafficCapture,
     /// Whether `traffic` includes the links between nodes.
     pub(crate) has_peer_traffic: bool,
-    pub(crate) stopped: Stopped,
+    pub(crate) stopped: StoppedNodes,
     /// The first configuration error that prevents the clients or faults from working. Setting it aborts the run.
-    pub(crate) client_error: OnceLock<String>,
+    pub(crate) config_error: OnceLock<String>,
     pub(crate) disks: DiskCounts,
-    pub(crate) damages: Damages,
+    pub(crate) damages: DamageTracker,
     pub(crate) holds: Holds,
     /// The number of faults that are currently pausing the load.
     pub(crate) load_pauses: watch::Sender<usize>,
@@ -113,11 +113,11 @@ pub(crate) struct World<'t> {
     /// The absolute path of each node's directory on its machine.
     pub(crate) directories: BTreeMap<NodeId, PathBuf>,
     /// The environment for each node's next launch.
-    places: Mutex<BTreeMap<NodeId, NodeEnvironment>>,
+    environments: Mutex<BTreeMap<NodeId, NodeEnvironment>>,
     /// Each node's initial launch spec. The data directory and log path do not change in later launches.
     pub(crate) launches: BTreeMap<NodeId, LaunchSpec>,
     /// The hooks that the injectors apply to every launch.
-    pub(crate) amendments: Vec<LaunchHook>,
+    pub(crate) launch_hooks: Vec<LaunchHook>,
     /// Whether each node runs under a supervisor.
     pub(crate) is_supervised: bool,
     /// Dropped before the placement, because it may save a log from a working copy that the placement discards.
@@ -166,14 +166,16 @@ impl<'t> World<'t> {
         let records = nodes.iter().map(|node| (*node, output.node(*node))).collect();
         let opened = Box::pin(info.site.open(target, output.path(), &records)).await;
         let mut placement = opened.map_err(|error| output.abandon(target, error))?;
-        let wires = Wires::lay(target, settings, placement.as_mut())?;
+        let cluster_network = ClusterNetwork::open(target, settings, placement.as_mut())?;
         let placement = Arc::<dyn Placement>::from(placement);
-        let client_proxies = wires.open_client_proxies(target, settings)?;
-        let mut places = places(&wires, records, placement.as_ref(), settings, directory, service_url);
-        for place in &mut places {
-            place.client_proxy = client_proxies.as_ref().map(|proxies| proxies.address(place.node));
+        let client_proxies = cluster_network.open_client_proxies(target, settings)?;
+        let mut environments =
+            environments(&cluster_network, records, placement.as_ref(), settings, directory, service_url);
+        for environment in &mut environments {
+            environment.client_proxy =
+                client_proxies.as_ref().map(|proxies| proxies.address(environment.node));
         }
-        let Wires { addresses, network, .. } = wires;
+        let ClusterNetwork { addresses, network, .. } = cluster_network;
         let traffic = TrafficCapture::default();
         if let Some(proxies) = client_proxies.as_ref().filter(|_| settings.plan.capture) {
             proxies.capture(&traffic);
@@ -182,11 +184,16 @@ impl<'t> World<'t> {
         let may_capture = settings.plan.capture || !matches!(info.site, Site::Running(_));
         let has_peer_traffic = may_capture && network.capture(&traffic);
         let not_started = RunError::system("cannot start the nodes' companion service");
-        let companion =
-            target.setup().start_companion(&places, Some(Arc::downgrade(&placement))).map_err(not_started)?;
+        let companion = target
+            .setup()
+            .start_companion(&environments, Some(Arc::downgrade(&placement)))
+            .map_err(not_started)?;
         let redactor = Redactor::new(target.inspector().secrets());
         let staging = output.publish(&redactor)?;
-        let launches = places.iter().map(|place| (place.node, target.launch_spec(place))).collect();
+        let launches = environments
+            .iter()
+            .map(|environment| (environment.node, target.launch_spec(environment)))
+            .collect();
         info.faults.retain(|kind| !(settings.plan.direct && kind.is_of_links()));
 
         let groups = target.layout().groups(settings.schedule.nodes);
@@ -198,8 +205,8 @@ impl<'t> World<'t> {
             info,
             groups,
             electing,
-            stopped: Stopped::new(target, &for_clients),
-            client_error: OnceLock::new(),
+            stopped: StoppedNodes::new(target, &for_clients),
+            config_error: OnceLock::new(),
             for_clients,
             nodes,
             addresses,
@@ -208,7 +215,7 @@ impl<'t> World<'t> {
             traffic,
             has_peer_traffic,
             disks: DiskCounts::default(),
-            damages: Damages::default(),
+            damages: DamageTracker::default(),
             holds: Holds::default(),
             load_pauses: watch::Sender::new(0),
             load_signals: watch::Sender::new(LoadSignal::Audit),
@@ -222,10 +229,15 @@ impl<'t> World<'t> {
             is_direct: settings.plan.direct,
             status_connections: Mutex::default(),
             is_guest: settings.plan.is_deterministic(),
-            directories: places.iter().map(|place| (place.node, place.log.with_file_name(""))).collect(),
+            directories: environments
+                .iter()
+                .map(|environment| (environment.node, environment.log.with_file_name("")))
+                .collect(),
             launches,
-            places: Mutex::new(places.into_iter().map(|place| (place.node, place)).collect()),
-            amendments: Vec::new(),
+            environments: Mutex::new(
+                environments.into_iter().map(|environment| (environment.node, environment)).collect(),
+            ),
+            launch_hooks: Vec::new(),
             is_supervised: false,
             placement,
             _companion: companion,
@@ -344,25 +356,25 @@ impl<'t> World<'t> {
     }
 
     /// Returns the environment for a node's next launch.
-    pub(crate) fn place(&self, node: NodeId) -> NodeEnvironment {
-        lock(&self.places)[&node].clone()
+    pub(crate) fn environment(&self, node: NodeId) -> NodeEnvironment {
+        lock(&self.environments)[&node].clone()
     }
 
     /// Returns a node's next launch spec, before any launch hooks are applied.
     pub(crate) fn launch(&self, node: NodeId) -> LaunchSpec {
-        self.target.launch_spec(&self.place(node))
+        self.target.launch_spec(&self.environment(node))
     }
 
     /// Replaces a node's environment for all later launches.
-    pub(crate) fn set_place(&self, environment: NodeEnvironment) {
-        lock(&self.places).insert(environment.node, environment);
+    pub(crate) fn set_environment(&self, environment: NodeEnvironment) {
+        lock(&self.environments).insert(environment.node, environment);
     }
 
     /// Starts a node's next incarnation without waiting for it to become ready.
     pub(crate) async fn start_node(&self, node: NodeId) -> Result<StartEvidence, PlacementError> {
         self.note_death(node).await;
         let mut launch = self.launch(node);
-        for amend in &self.amendments {
+        for amend in &self.launch_hooks {
             amend(node, &mut launch);
         }
         self.join_network(node, &mut launch);
@@ -378,7 +390,7 @@ impl<'t> World<'t> {
             && self.placement.pid(node).is_some()
         {
             let why = TargetError::caused(format!("cannot reapply its link faults: {error}"), error);
-            self.client_error.get_or_init(|| format!("{node}: {why}"));
+            self.config_error.get_or_init(|| format!("{node}: {why}"));
             return Err(PlacementError::Failed { place: node.to_string(), why });
         }
         if let Some(pipes) = pipes {
@@ -424,9 +436,9 @@ impl<'t> World<'t> {
     }
 
     /// Returns whether the node itself responds to a probe, or false if the target has no probes.
-    pub(crate) async fn answers_probes(&self, node: NodeId) -> bool {
+    pub(crate) async fn responds_to_probes(&self, node: NodeId) -> bool {
         let Some(probes) = self.target.probes() else { return false };
-        probes.is_answering(node).await
+        probes.is_responding(node).await
     }
 
     /// Returns whether the nodes are external programs rather than built-in targets.
@@ -440,7 +452,8 @@ impl<'t> World<'t> {
         let has_events = |environment: &&NodeEnvironment| {
             environment.host_directory.is_some() && environment.records.join(NodeEnvironment::EVENTS).exists()
         };
-        let Some(node) = lock(&self.places).values().find(has_events).map(|environment| environment.node)
+        let Some(node) =
+            lock(&self.environments).values().find(has_events).map(|environment| environment.node)
         else {
             return Ok(());
         };
@@ -453,7 +466,7 @@ impl<'t> World<'t> {
     pub(crate) fn check_target(&self) -> Result<(), RunError> {
         self.placement.failure().map_or(Ok(()), Err)?;
         self.check_clocks()?;
-        let error = self.target.inspector().protocol_error().or_else(|| self.client_error.get().cloned());
+        let error = self.target.inspector().protocol_error().or_else(|| self.config_error.get().cloned());
         error.map_or(Ok(()), |why| Err(RunError::Target(TargetError::Protocol(why))))
     }
 
@@ -537,7 +550,7 @@ impl<'t> World<'t> {
     /// Aborts the run if a node fails on a new version that has never worked, since the cause may be a
     /// misconfiguration.
     pub(crate) fn doubt_new_version(&self, node: NodeId, failure: &dyn Display) {
-        let is_new = self.place(node).version == Version::New;
+        let is_new = self.environment(node).version == Version::New;
         if is_new
             && !self.new_version_works.load(Relaxed)
             && !self.holds.is_excused(node)
@@ -545,7 +558,7 @@ impl<'t> World<'t> {
         {
             let doubt = "the new version never started successfully; either its command is incorrect or it \
                  rejects the old data";
-            self.client_error
+            self.config_error
                 .get_or_init(|| format!("{doubt}\ncommand: {}\n{failure}", self.launch(node).command_line()));
         }
     }
@@ -575,14 +588,14 @@ impl<'t> World<'t> {
                 self.disks.note(*node, report);
             }
         }
-        let heard = |node: NodeId| last.iter().any(|(other, report)| *other == node && report.is_some());
-        self.disks.totals(heard)
+        let responded = |node: NodeId| last.iter().any(|(other, report)| *other == node && report.is_some());
+        self.disks.totals(responded)
     }
 }
 
 /// Builds each node's environment.
-fn places(
-    wires: &Wires,
+fn environments(
+    cluster_network: &ClusterNetwork,
     records: BTreeMap<NodeId, PathBuf>,
     placement: &dyn Placement,
     settings: &TestSettings,
@@ -590,12 +603,18 @@ fn places(
     service_url: Option<&str>,
 ) -> Vec<NodeEnvironment> {
     let token = format!("{:016x}", rand::random::<u64>());
-    let place = |(node, records)| NodeEnvironment {
+    let environment = |(node, records)| NodeEnvironment {
         service_url: service_url.map(str::to_owned),
         token: token.clone(),
         seed: settings.seed(),
         trace: directory.trace().path().to_owned(),
-        ..NodeEnvironment::new(node, &wires.addresses, &wires.peers, records, placement.host_directory(node))
+        ..NodeEnvironment::new(
+            node,
+            &cluster_network.addresses,
+            &cluster_network.peers,
+            records,
+            placement.host_directory(node),
+        )
     };
-    records.into_iter().map(place).collect()
+    records.into_iter().map(environment).collect()
 }

@@ -69,8 +69,8 @@ impl<'a> Monitor<'a> {
             self.poll().await?;
             // Back off after an expensive poll, such as one that spawns a process, to leave CPU time for the system. A
             // poll that was slow because a node did not respond was only waiting.
-            let have_all_answered = lock(&self.view.statuses).values().all(Option::is_some);
-            if have_all_answered && begun.elapsed() > PERIOD / 2 {
+            let have_all_responded = lock(&self.view.statuses).values().all(Option::is_some);
+            if have_all_responded && begun.elapsed() > PERIOD / 2 {
                 sleep((2 * begun.elapsed()).min(MAX_PAUSE)).await;
             }
         }
@@ -125,13 +125,14 @@ fn period(plan: &TestPlan) -> Duration {
 }
 
 /// Samples the size of each node's log until the future is dropped.
-pub(crate) async fn mark_logs(
+pub(crate) async fn sample_log_sizes(
     world: &World<'_>,
     recorder: &Recorder,
     directory: &RunDirectory,
 ) -> io::Result<()> {
     let mut file = directory.file(LogSizeSample::FILE).open_to_append()?;
-    let logs = Vec::from_iter(world.nodes.iter().map(|&node| (node, world.place(node).records.join("log"))));
+    let logs =
+        Vec::from_iter(world.nodes.iter().map(|&node| (node, world.environment(node).records.join("log"))));
     let mut lengths = BTreeMap::new();
     loop {
         for &(node, ref log) in &logs {

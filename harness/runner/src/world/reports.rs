@@ -19,9 +19,9 @@ impl World<'_> {
         timeout: Duration,
     ) -> Vec<(NodeId, Option<NodeReport>)> {
         let requests = addresses.iter().map(|(&node, &address)| async move {
-            let mut kept = lock(&self.status_connections).remove(&node).unwrap_or_default();
-            let report = self.target.poll_status(&mut kept, address, timeout).await;
-            lock(&self.status_connections).insert(node, kept);
+            let mut cached = lock(&self.status_connections).remove(&node).unwrap_or_default();
+            let report = self.target.poll_status(&mut cached, address, timeout).await;
+            lock(&self.status_connections).insert(node, cached);
             (node, report.ok())
         });
         join_all(requests).await

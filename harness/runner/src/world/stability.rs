@@ -18,7 +18,7 @@ const MIN_WATCH_TIME: Duration = Duration::from_secs(2);
 /// A sign that the cluster is not stable.
 #[derive(Clone)]
 struct Symptom {
-    seen: Instant,
+    observed_at: Instant,
     /// How long the symptom must be absent before the cluster is considered stable.
     quiet_time: Duration,
     description: String,
@@ -36,12 +36,14 @@ pub(crate) async fn wait_until_stable(world: &World<'_>, limit: Duration) -> Opt
         }
         let (problems, _) = problems(world).await;
         if let Some(description) = problems.into_iter().next() {
-            failed_probe = Some(Symptom { seen: Instant::now(), quiet_time: QUIET_TIME, description });
+            failed_probe = Some(Symptom { observed_at: Instant::now(), quiet_time: QUIET_TIME, description });
         }
 
         let mut symptoms = last_restart(world).into_iter().chain(failed_probe.clone());
-        match symptoms.find(|symptom| symptom.seen.elapsed() < symptom.quiet_time.min(limit / 2)) {
-            Some(Symptom { seen, description, .. }) if seen.saturating_duration_since(begun) > limit => {
+        match symptoms.find(|symptom| symptom.observed_at.elapsed() < symptom.quiet_time.min(limit / 2)) {
+            Some(Symptom { observed_at, description, .. })
+                if observed_at.saturating_duration_since(begun) > limit =>
+            {
                 let limit = span::text(limit);
                 return Some(format!(
                     "the cluster was still unstable {limit} after the final phase: {description}"
@@ -59,7 +61,7 @@ fn last_restart(world: &World<'_>) -> Option<Symptom> {
     let (node, exits) = world.last_restarted()?;
     let period = exits.last_chunk().map_or(Duration::ZERO, |[previous, last]| *last - *previous);
     Some(Symptom {
-        seen: *exits.last()?,
+        observed_at: *exits.last()?,
         quiet_time: QUIET_TIME.max(2 * period),
         description: format!("{node} keeps restarting, with {} so far", many(exits.len(), "exit")),
     })

@@ -27,19 +27,20 @@ impl World<'_> {
         let mut before = Vec::new();
         let mut states = Vec::new();
         loop {
-            let answers = join_all(self.nodes.iter().map(|node| probes.state(*node))).await;
-            let answers = answers.into_iter().flatten();
-            let now = Vec::from_iter(answers.map(|answer| answer.map_err(|why| why.to_string())));
-            for state in now.iter().filter(|answer| before.contains(*answer)).flatten() {
+            let responses = join_all(self.nodes.iter().map(|node| probes.state(*node))).await;
+            let responses = responses.into_iter().flatten();
+            let now = Vec::from_iter(responses.map(|response| response.map_err(|why| why.to_string())));
+            for state in now.iter().filter(|response| before.contains(*response)).flatten() {
                 if !states.contains(state) {
                     states.push(state.clone());
                 }
             }
-            let index =
-                |answer: &Result<StateHash, String>| answer.as_ref().ok().map(|state| state.index.clone());
-            let is_level =
-                now == before && now.iter().all(|answer| answer.is_ok() && index(answer) == index(&now[0]));
-            if is_level || !before.is_empty() && begun.elapsed() > LIMIT {
+            let index = |response: &Result<StateHash, String>| {
+                response.as_ref().ok().map(|state| state.index.clone())
+            };
+            let has_converged = now == before
+                && now.iter().all(|response| response.is_ok() && index(response) == index(&now[0]));
+            if has_converged || !before.is_empty() && begun.elapsed() > LIMIT {
                 return (states, now.into_iter().find_map(Result::err));
             }
             before = now;

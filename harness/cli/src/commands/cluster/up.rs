@@ -126,7 +126,7 @@ impl Observer for Console {
         note!("{text}");
     }
 
-    fn orders(&self) -> Option<CommandReceiver> {
+    fn commands(&self) -> Option<CommandReceiver> {
         let _ = writeln!(stdout(), "{}", self.instructions);
         lock(&self.orders).take()
     }

@@ -11,7 +11,7 @@ use ordalia_node::NodeId;
 
 use crate::RunError;
 use crate::faults::processes::Processes;
-use crate::faults::retry::Patience;
+use crate::faults::retry::RetryTimer;
 use crate::placement::{LaunchSpec, MachineRequest};
 use crate::target::{MembershipAdmin, NodeEnvironment, TargetError};
 use crate::world::World;
@@ -23,9 +23,10 @@ pub(in crate::faults) async fn check_members(world: &World<'_>) -> Result<(), Ru
     let (Some(administrator), nodes) = (world.target.administrator(), super::candidates(world)) else {
         return Ok(());
     };
-    let mut patience = Patience::new(world.info.timing.start, &|| false);
+    let mut retry_timer = RetryTimer::new(world.info.timing.start, &|| false);
     for (&node, &via) in nodes.iter().zip(nodes.iter().cycle().skip(1)) {
-        let listed = patience.retry(async |_| demand(administrator, node, &[via], true).await).await;
+        let listed =
+            retry_timer.retry(async |_| expect_membership(administrator, node, &[via], true).await).await;
         listed.map_err(|why| {
             RunError::Target(TargetError::caused(format!("[membership]: before the first fault, {why}"), why))
         })?;
@@ -34,40 +35,40 @@ pub(in crate::faults) async fn check_members(world: &World<'_>) -> Result<(), Ru
 }
 
 /// Checks that all of `members` list `node` as a member or, if `expected` is false, that none does.
-async fn demand(
+async fn expect_membership(
     administrator: &dyn MembershipAdmin,
     node: NodeId,
     members: &[NodeId],
-    is: bool,
+    expected: bool,
 ) -> Result<(), TargetError> {
-    let ask = async |via: NodeId| match administrator.is_member(node, via).await {
-        Ok(found) if found == is => Ok(()),
+    let check = async |via: NodeId| match administrator.is_member(node, via).await {
+        Ok(found) if found == expected => Ok(()),
         Ok(true) => Err(TargetError::Command(format!("{via} still lists {node} as a member"))),
         Ok(false) => Err(TargetError::Command(format!("{via} does not list {node} as a member"))),
         Err(why) => Err(TargetError::caused(format!("cannot get the member list from {via}: {why}"), why)),
     };
-    join_all(members.iter().map(|via| ask(*via))).await.into_iter().collect()
+    join_all(members.iter().map(|via| check(*via))).await.into_iter().collect()
 }
 
-pub(super) struct Commands<'a> {
+pub(super) struct MembershipCommands<'a> {
     processes: Processes<'a>,
     administrator: &'a dyn MembershipAdmin,
-    patience: Patience<'a>,
+    retry_timer: RetryTimer<'a>,
     /// Whether a removal, or an addition, has ever succeeded, which shows that its command is correct.
     has_removed: bool,
     has_added: bool,
 }
 
-impl<'a> Commands<'a> {
+impl<'a> MembershipCommands<'a> {
     pub(super) fn new(
         world: &'a World<'a>,
         administrator: &'a dyn MembershipAdmin,
-        patience: Patience<'a>,
+        retry_timer: RetryTimer<'a>,
     ) -> Self {
         Self {
             processes: Processes::new(world),
             administrator,
-            patience,
+            retry_timer,
             has_removed: false,
             has_added: false,
         }
@@ -107,10 +108,12 @@ impl<'a> Commands<'a> {
     async fn join(&mut self, node: NodeId, members: &[NodeId]) -> Result<(), TargetError> {
         let world = self.processes.world;
         let administrator = self.administrator;
-        self.patience.retry(async |_| demand(administrator, node, members, false).await).await?;
+        self.retry_timer
+            .retry(async |_| expect_membership(administrator, node, members, false).await)
+            .await?;
         let mut joined = [members, &[node]].concat();
         joined.sort_unstable();
-        world.set_place(NodeEnvironment { joined: Some(joined), ..world.place(node) });
+        world.set_environment(NodeEnvironment { joined: Some(joined), ..world.environment(node) });
         clear_data(world, node)
             .await
             .map_err(|error| TargetError::caused(format!("cannot remove its data: {error}"), error))?;
@@ -124,14 +127,14 @@ impl<'a> Commands<'a> {
         // The node may exit repeatedly while it cannot reach the other members.
         let start = async |_| {
             keep_running(world, node).await?;
-            demand(administrator, node, &[node], true).await?;
+            expect_membership(administrator, node, &[node], true).await?;
             if world.dies_soon(node).await {
-                Err(TargetError::Unavailable(ended(world, node).await))
+                Err(TargetError::Unavailable(describe_exit(world, node).await))
             } else {
                 Ok(())
             }
         };
-        self.patience.retry(start).await?;
+        self.retry_timer.retry(start).await?;
 
         // As at the start of the test, treat the node's initial directories as durable even if it has not synced them.
         // Errors are ignored: if another fault has just killed the node, there is no supervisor to notify.
@@ -154,18 +157,19 @@ impl<'a> Commands<'a> {
         let has_succeeded = Cell::new(false);
         let attempt = async |number: usize| {
             let via = members[number % members.len()];
-            if has_succeeded.get() && demand(administrator, node, &[via], is_member).await.is_ok() {
+            if has_succeeded.get() && expect_membership(administrator, node, &[via], is_member).await.is_ok()
+            {
                 return Ok(());
             }
             match command(via).await {
                 Ok(()) => {
                     has_succeeded.set(true);
-                    demand(administrator, node, &[via], is_member).await
+                    expect_membership(administrator, node, &[via], is_member).await
                 }
-                Err(why) => demand(administrator, node, members, is_member).await.map_err(|_| why),
+                Err(why) => expect_membership(administrator, node, members, is_member).await.map_err(|_| why),
             }
         };
-        self.patience.retry(attempt).await
+        self.retry_timer.retry(attempt).await
     }
 
     /// Aborts the run if this kind of change has never succeeded, because its command may be incorrect.
@@ -175,7 +179,7 @@ impl<'a> Commands<'a> {
                 "[membership]: no change of this kind has succeeded, so the commands may be \
                      incorrect; {why}"
             );
-            self.processes.world.client_error.get_or_init(|| error);
+            self.processes.world.config_error.get_or_init(|| error);
         }
         why
     }
@@ -193,7 +197,7 @@ async fn keep_running(world: &World<'_>, node: NodeId) -> Result<(), TargetError
     world.is_ready(node).await.map_err(|why| started.error.map_or(why, TargetError::Unavailable))
 }
 
-async fn ended(world: &World<'_>, node: NodeId) -> String {
+async fn describe_exit(world: &World<'_>, node: NodeId) -> String {
     format!("it exited; the last lines of its log:\n    {}", world.log_tail(node).await.join("\n    "))
 }
 

@@ -12,7 +12,7 @@ use std::convert::Infallible;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use commands::Commands;
+use commands::MembershipCommands;
 pub(super) use commands::check_members;
 use futures_util::future::select_ok;
 use ordalia_generator::Reply;
@@ -22,7 +22,7 @@ use serde_json::json;
 use tokio::sync::Notify;
 use tokio::time::sleep;
 
-use super::retry::Patience;
+use super::retry::RetryTimer;
 use crate::lock;
 use crate::target::TargetError;
 use crate::world::{POLL_INTERVAL, World};
@@ -102,19 +102,19 @@ impl<'a> Membership<'a> {
 
     /// Applies membership changes until the future is dropped. `is_disturbed` reports whether other faults are active.
     pub(super) async fn administrate(&self, is_disturbed: &dyn Fn() -> bool) -> Infallible {
-        let patience = Patience::new(self.world.info.timing.start, is_disturbed);
+        let retry_timer = RetryTimer::new(self.world.info.timing.start, is_disturbed);
         let Err(why) = match self.world.target.administrator() {
             Some(administrator) => {
-                self.run_commands(Commands::new(self.world, administrator, patience)).await
+                self.run_commands(MembershipCommands::new(self.world, administrator, retry_timer)).await
             }
-            None => self.send_requests(patience).await,
+            None => self.send_requests(retry_timer).await,
         };
         lock(&self.state).stuck = Some(why.to_string());
         std::future::pending().await
     }
 
     /// Adds or removes one node at a time. Additions come first, to keep the cluster as large as possible.
-    async fn run_commands(&self, mut commands: Commands<'_>) -> Result<Infallible, TargetError> {
+    async fn run_commands(&self, mut commands: MembershipCommands<'_>) -> Result<Infallible, TargetError> {
         loop {
             let (number, wanted) = self.wait_for_change().await;
             let mut absent = lock(&self.state).absent.clone();
@@ -131,19 +131,19 @@ impl<'a> Membership<'a> {
 
     /// Sends the desired membership to every node, since any of them may be the leader. The cluster performs the
     /// intermediate steps itself.
-    async fn send_requests(&self, mut patience: Patience<'_>) -> Result<Infallible, TargetError> {
+    async fn send_requests(&self, mut retry_timer: RetryTimer<'_>) -> Result<Infallible, TargetError> {
         let mut latest = 0;
         loop {
             let (number, absent) = self.wait_for_change().await;
             if std::mem::replace(&mut latest, number) != number {
-                patience.renew();
+                retry_timer.reset();
             }
             let request = Body::new(&ReconfigureRequest { number, members: self.all_but(&absent) });
             match select_ok(self.nodes.iter().map(|via| Box::pin(self.send(&request, *via)))).await {
                 Ok(_) => self.confirm(Some(number), absent),
                 Err(why) => {
-                    patience
-                        .bear(TargetError::caused(
+                    retry_timer
+                        .back_off(TargetError::caused(
                             format!("the cluster did not complete the membership change: {why}"),
                             why,
                         ))

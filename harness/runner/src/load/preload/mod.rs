@@ -32,7 +32,7 @@ const FIRST_LARGE_KEY: u64 = 2;
 /// The number of concurrent writers.
 const WRITERS: u64 = 6;
 /// How long to retry a request once the cluster has acknowledged its first write.
-const PATIENCE: Duration = Duration::from_secs(5);
+const RETRY_LIMIT: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Why the data could not be written.
@@ -73,8 +73,8 @@ impl<'w> Preloader<'w> {
         // values. Then check that a short string round-trips, so that later corruption can be blamed on the system.
         let mut first = Writer::new(self.world, self.timeout);
         first.call(&write(NUMBER_KEY), limit, is_ok).await?;
-        first.call(&write(SHORT_KEY), PATIENCE, is_ok).await?;
-        first.call(&read(SHORT_KEY), PATIENCE, |reply| has_value(reply, SHORT_KEY)).await?;
+        first.call(&write(SHORT_KEY), RETRY_LIMIT, is_ok).await?;
+        first.call(&read(SHORT_KEY), RETRY_LIMIT, |reply| has_value(reply, SHORT_KEY)).await?;
         self.acknowledged.borrow_mut().push(SHORT_KEY);
         // Track the number only if it round-trips. A client that returns numbers as strings would make it look corrupt.
         if first.call(&read(NUMBER_KEY), Duration::ZERO, |reply| has_value(reply, NUMBER_KEY)).await.is_ok() {
@@ -103,11 +103,11 @@ impl<'w> Preloader<'w> {
         bytes: u64,
         limit: Duration,
     ) -> Result<(), PreloadError> {
-        first.call(&write(FIRST_LARGE_KEY), PATIENCE, is_ok).await?;
+        first.call(&write(FIRST_LARGE_KEY), RETRY_LIMIT, is_ok).await?;
         // The client may be unable to read a large value. Accept any response here, even an error, and judge it at the
         // end.
         let is_response = |reply: &Reply| matches!(reply, Reply::Response(_) | Reply::Refused(_));
-        first.call(&read(FIRST_LARGE_KEY), PATIENCE, is_response).await?;
+        first.call(&read(FIRST_LARGE_KEY), RETRY_LIMIT, is_response).await?;
         self.acknowledged.borrow_mut().push(FIRST_LARGE_KEY);
 
         let last = SHORT_KEY + bytes.div_ceil(VALUE_BYTES);
@@ -192,13 +192,13 @@ impl<'w> Writer<'w> {
         Self { world, clients: clients.collect(), position: 0, timeout }
     }
 
-    /// Retries a request until its reply is correct, a node exits, or `patience` has elapsed and every node
+    /// Retries a request until its reply is correct, a node exits, or `retry_limit` has elapsed and every node
     /// has been tried.
     async fn call(
         &mut self,
         request: &Body,
-        patience: Duration,
-        is_right: impl Fn(&Reply) -> bool,
+        retry_limit: Duration,
+        is_expected: impl Fn(&Reply) -> bool,
     ) -> Result<(), PreloadError> {
         let begun = Instant::now();
         let mut attempts = 0;
@@ -207,7 +207,7 @@ impl<'w> Writer<'w> {
         let mut cause = String::new();
         loop {
             let reply = self.clients[self.position].call(request, self.timeout).await;
-            if is_right(&reply) {
+            if is_expected(&reply) {
                 return Ok(());
             }
             if let Some(node) = self.world.nodes.iter().find(|node| self.world.has_crashed(**node)) {
@@ -217,8 +217,8 @@ impl<'w> Writer<'w> {
                 cause = describe(&reply);
             }
             attempts += 1;
-            let is_hopeless = self.world.check_target().is_err();
-            if is_hopeless || (begun.elapsed() > patience && attempts >= self.clients.len()) {
+            let has_target_error = self.world.check_target().is_err();
+            if has_target_error || (begun.elapsed() > retry_limit && attempts >= self.clients.len()) {
                 return Err(PreloadError::Failed { request: request.kind().to_owned(), cause });
             }
             self.position = (self.position + 1) % self.clients.len();

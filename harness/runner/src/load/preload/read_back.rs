@@ -18,7 +18,7 @@ use crate::target::Client;
 
 /// The latest result of reading a key from a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Found {
+enum KeyStatus {
     Unread,
     Intact,
     Lost,
@@ -32,7 +32,7 @@ pub(crate) struct Reader {
     /// Whether the node must return a result for every key. If not, it may reject reads, as some followers do.
     must_serve: bool,
     /// The latest result per key.
-    found: BTreeMap<u64, Found>,
+    found: BTreeMap<u64, KeyStatus>,
     /// The number of the key that was read last.
     last_read: u64,
     last_error: Option<String>,
@@ -44,43 +44,43 @@ pub(crate) struct ReadBack {
     /// The timeout of each read.
     pub timeout: Duration,
     /// Reading stops once no key has returned a new result for this long.
-    pub patience: Duration,
-    pub absence: Absence,
+    pub progress_timeout: Duration,
+    pub missing_keys: MissingKeyPolicy,
 }
 
 /// How to treat a missing key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Absence {
+pub(crate) enum MissingKeyPolicy {
     /// The claim allows the key to stay missing.
     Allowed,
     /// The key may be late, so it is read again.
-    Awaited,
+    Retried,
     /// The claim forbids stale reads, or the replica has had enough time to catch up, so a missing key is a violation.
     Forbidden,
 }
 
 impl ReadBack {
-    /// Reads the given keys until every reader is done, or no progress is made for [`Self::patience`].
+    /// Reads the given keys until every reader is done, or no progress is made for [`Self::progress_timeout`].
     pub(crate) async fn run(self, numbers: &[u64], mut readers: Vec<Reader>) -> PreloadCheck {
         for reader in &mut readers {
-            reader.found = numbers.iter().map(|number| (*number, Found::Unread)).collect();
+            reader.found = numbers.iter().map(|number| (*number, KeyStatus::Unread)).collect();
         }
         let last_progress = Cell::new(Instant::now());
         loop {
             // Run one more round after the timeout, so that the replicas get the full time to catch up.
-            let is_last = last_progress.get().elapsed() >= self.patience;
+            let is_last = last_progress.get().elapsed() >= self.progress_timeout;
             let before = last_progress.get();
             join_all(readers.iter_mut().map(|reader| reader.read_round(self, &last_progress))).await;
 
             let is_unread =
-                |number: &&u64| readers.iter().all(|reader| reader.found[*number] == Found::Unread);
+                |number: &&u64| readers.iter().all(|reader| reader.found[*number] == KeyStatus::Unread);
             let unread = numbers.iter().filter(is_unread).count() as u64;
             let is_done = unread == 0 && readers.iter().all(|reader| reader.is_done(self));
             if is_done || (is_last && last_progress.get() == before) {
                 let nodes = readers.into_iter().map(Reader::into_record).collect();
                 return PreloadCheck {
                     keys: numbers.len() as u64,
-                    allows_loss: self.absence == Absence::Allowed,
+                    allows_loss: self.missing_keys == MissingKeyPolicy::Allowed,
                     unread,
                     nodes,
                 };
@@ -90,11 +90,11 @@ impl ReadBack {
     }
 
     /// Returns whether a result is final, so that the key need not be reread.
-    fn is_final(self, found: Found) -> bool {
+    fn is_final(self, found: KeyStatus) -> bool {
         match found {
-            Found::Intact | Found::Changed => true,
-            Found::Lost => self.absence != Absence::Awaited,
-            Found::Unread => false,
+            KeyStatus::Intact | KeyStatus::Changed => true,
+            KeyStatus::Lost => self.missing_keys != MissingKeyPolicy::Retried,
+            KeyStatus::Unread => false,
         }
     }
 }
@@ -119,7 +119,7 @@ impl Reader {
             let sent = Instant::now();
             let reply = self.client.call(&read(number), settings.timeout).await;
             let found = classify(&reply, number);
-            if found == Found::Unread {
+            if found == KeyStatus::Unread {
                 self.last_error = Some(describe(&reply));
                 failing_for += sent.elapsed();
                 if failing_for >= settings.timeout {
@@ -128,7 +128,7 @@ impl Reader {
                 continue;
             }
             let earlier = self.found.insert(number, found);
-            if earlier == Some(Found::Unread) || settings.is_final(found) {
+            if earlier == Some(KeyStatus::Unread) || settings.is_final(found) {
                 last_progress.set(Instant::now());
             }
         }
@@ -137,10 +137,10 @@ impl Reader {
     fn is_done(&self, settings: ReadBack) -> bool {
         self.found
             .values()
-            .all(|found| settings.is_final(*found) || (*found == Found::Unread && !self.must_serve))
+            .all(|found| settings.is_final(*found) || (*found == KeyStatus::Unread && !self.must_serve))
     }
 
-    fn keys(&self, wanted: Found) -> Option<PreloadKeys> {
+    fn keys(&self, wanted: KeyStatus) -> Option<PreloadKeys> {
         let mut numbers = self.found.iter().filter(|(_, found)| **found == wanted);
         let (first, _) = numbers.next()?;
         Some(PreloadKeys { first: key(*first), count: 1 + numbers.count() as u64 })
@@ -149,24 +149,24 @@ impl Reader {
     fn into_record(self) -> PreloadReads {
         PreloadReads {
             node: self.node.to_string(),
-            lost: self.keys(Found::Lost),
-            changed: self.keys(Found::Changed),
-            unread: self.keys(Found::Unread).filter(|_| self.must_serve).map_or(0, |keys| keys.count),
+            lost: self.keys(KeyStatus::Lost),
+            changed: self.keys(KeyStatus::Changed),
+            unread: self.keys(KeyStatus::Unread).filter(|_| self.must_serve).map_or(0, |keys| keys.count),
             last_error: self.last_error,
         }
     }
 }
 
-fn classify(reply: &Reply, number: u64) -> Found {
+fn classify(reply: &Reply, number: u64) -> KeyStatus {
     match reply {
-        Reply::Response(answer) => match answer.get("value") {
-            Some(found) if *found == value(number) => Found::Intact,
-            Some(found) if found.is_null() => Found::Lost,
-            Some(_) => Found::Changed,
-            None => Found::Unread,
+        Reply::Response(response) => match response.get("value") {
+            Some(found) if *found == value(number) => KeyStatus::Intact,
+            Some(found) if found.is_null() => KeyStatus::Lost,
+            Some(_) => KeyStatus::Changed,
+            None => KeyStatus::Unread,
         },
-        _ if reply.refusal() == Some(ErrorCode::KeyDoesNotExist) => Found::Lost,
-        _ => Found::Unread,
+        _ if reply.refusal() == Some(ErrorCode::KeyDoesNotExist) => KeyStatus::Lost,
+        _ => KeyStatus::Unread,
     }
 }
 
@@ -179,12 +179,12 @@ mod tests {
     use crate::target::BoxedFuture;
 
     /// A node that stores only key 1, and whose reply depends on how many reads it has received.
-    struct Scripted {
+    struct ScriptedNode {
         replies: fn(u32) -> Reply,
         reads: u32,
     }
 
-    impl Client for Scripted {
+    impl Client for ScriptedNode {
         fn call<'a>(&'a mut self, _: &'a Body, _: Duration) -> BoxedFuture<'a, Reply> {
             self.reads += 1;
             Box::pin(async move { (self.replies)(self.reads - 1) })
@@ -204,8 +204,16 @@ mod tests {
     }
 
     /// Reads from an intact node and a scripted node, and returns the scripted node's results.
-    async fn second_node(replies: fn(u32) -> Reply, must_serve: bool, patience: Duration) -> PreloadReads {
-        let settings = ReadBack { timeout: Duration::from_secs(1), patience, absence: Absence::Awaited };
+    async fn second_node(
+        replies: fn(u32) -> Reply,
+        must_serve: bool,
+        progress_timeout: Duration,
+    ) -> PreloadReads {
+        let settings = ReadBack {
+            timeout: Duration::from_secs(1),
+            progress_timeout,
+            missing_keys: MissingKeyPolicy::Retried,
+        };
         second_node_with(settings, replies, must_serve).await
     }
 
@@ -215,7 +223,7 @@ mod tests {
         must_serve: bool,
     ) -> PreloadReads {
         let reader = |node, replies| {
-            Reader::new(NodeId::new(node), Box::new(Scripted { replies, reads: 0 }), must_serve)
+            Reader::new(NodeId::new(node), Box::new(ScriptedNode { replies, reads: 0 }), must_serve)
         };
         settings.run(&[1], vec![reader(1, intact), reader(2, replies)]).await.nodes.remove(1)
     }
@@ -236,7 +244,8 @@ mod tests {
     async fn a_late_key_is_lost_if_the_claim_forbids_stale_reads() {
         let late = |reads| if reads == 0 { absent(reads) } else { intact(reads) };
         let hour = Duration::from_secs(3_600);
-        let settings = ReadBack { timeout: hour, patience: hour, absence: Absence::Forbidden };
+        let settings =
+            ReadBack { timeout: hour, progress_timeout: hour, missing_keys: MissingKeyPolicy::Forbidden };
         assert!(second_node_with(settings, late, true).await.lost.is_some());
     }
 
