@@ -87,7 +87,7 @@ mod tests {
     const MS: u64 = 1_000_000;
 
     #[test]
-    fn short_delays_count_for_the_mean() {
+    fn mean_delay_includes_short_delays() {
         let mut log = WakeLog::default();
         for ms in [0, 21, 46] {
             log.wake(ms * MS);
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn short_delays_are_no_stalls_and_consecutive_stalls_are_joined() {
+    fn ignores_short_delays_and_merges_consecutive_stalls() {
         let mut log = WakeLog::default();
         for ms in [0, 21, 80, 400, 700, 720, 5_000] {
             log.wake(ms * MS);

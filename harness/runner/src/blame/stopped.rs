@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn only_requests_that_were_sent_to_a_stopped_node_count() {
+    fn counts_only_requests_sent_while_stopped() {
         let stopped = StoppedNodes { is_external: true, ..StoppedNodes::default() };
         let before = Instant::now();
         stopped.begin(ONE);
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_program_may_have_asked_a_node_that_runs() {
+    fn response_is_unattributed_while_another_node_is_running() {
         let stopped =
             StoppedNodes { is_external: true, alternatives: vec![ONE, TWO], ..StoppedNodes::default() };
         for node in [ONE, TWO] {
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_short_stop_of_an_external_node_is_prolonged() {
+    fn extends_only_short_stops_of_external_nodes() {
         let external = StoppedNodes { is_external: true, ..StoppedNodes::default() };
         let built_in = StoppedNodes::default();
         external.begin(ONE);

@@ -236,7 +236,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_fault_begins_and_the_last_one_ends() {
+    fn only_first_holder_acquires_and_last_holder_releases() {
         let mut holders = BTreeSet::new();
         assert!(add_holder(&mut holders, 1) && !add_holder(&mut holders, 2));
         assert!(!remove_holder(&mut holders, 1) && remove_holder(&mut holders, 2));

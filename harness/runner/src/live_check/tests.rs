@@ -85,7 +85,7 @@ async fn until(receiver: &mut watch::Receiver<LiveCheck>, condition: fn(&LiveChe
 }
 
 #[tokio::test]
-async fn a_line_is_read_when_it_is_complete() {
+async fn partial_line_is_read_once_complete() {
     let lines = lines(&["right", "wrong"]);
     let (first, rest) = lines.split_at(lines.len() - 5);
     let (file, mut receiver) = start_check(false, first, Budget::default());
@@ -96,14 +96,14 @@ async fn a_line_is_read_when_it_is_complete() {
 }
 
 #[tokio::test]
-async fn only_the_deferred_keys_are_checked_in_prefixes() {
+async fn prefix_checks_cover_only_deferred_keys() {
     let (_file, mut receiver) = start_check(true, &lines(&["wrong", "wrong"]), Budget::default());
     let violation = until(&mut receiver, |check| check.violation.is_some()).await.violation.unwrap();
     assert_eq!(violation.sentence(), "event 2");
 }
 
 #[tokio::test]
-async fn a_prefix_that_is_too_large_is_not_left_out_in_silence() {
+async fn oversized_prefix_is_skipped_with_a_note() {
     let (_file, mut receiver) =
         start_check(false, &lines(&["wrong"]), Budget { memory_bytes: 100, ..Budget::default() });
     let check = until(&mut receiver, |check| !check.notes.is_empty()).await;

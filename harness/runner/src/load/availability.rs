@@ -169,14 +169,14 @@ mod tests {
     }
 
     #[test]
-    fn a_node_serves_only_after_enough_answers_since_the_fault() {
+    fn serving_requires_enough_responses_since_the_fault() {
         let availability = availability(|_| RequestStatus::Acknowledged);
         assert_eq!(availability.serving_node(80, &[]), Some(NodeId::new(1)));
         assert_eq!(availability.serving_node(81, &[]), None);
     }
 
     #[test]
-    fn a_node_that_fails_some_requests_does_not_serve() {
+    fn node_with_intermittent_failures_is_not_serving() {
         let availability = availability(|time| {
             if time % 10 == 0 { RequestStatus::NoResponse } else { RequestStatus::Acknowledged }
         });
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lucky_streak_among_failures_is_no_service() {
+    fn short_streak_between_failures_is_not_enough() {
         let availability = availability(|time| {
             if [15, 40].contains(&time) { RequestStatus::NoResponse } else { RequestStatus::Acknowledged }
         });
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_serves_only_once_it_has_served_each_usual_operation_type() {
+    fn serving_requires_every_usual_operation_type() {
         let node = NodeId::new(1);
         let mut availability = Availability::default();
         availability.note(node, 0, "refill", RequestStatus::Acknowledged);
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn the_failed_retries_of_one_client_do_not_keep_a_node_from_serving() {
+    fn failed_retries_do_not_break_a_streak() {
         let mut availability = Availability::default();
         let payment = |number: u64| Op { f: "pay", key: None, value: number.into() };
         for time in 0..100 {
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_answers_only_reads_does_not_serve() {
+    fn read_only_node_is_not_serving() {
         assert_eq!(availability(|_| RequestStatus::Responded).serving_node(0, &[]), None);
     }
 
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn a_writer_is_missed_until_it_acknowledges_a_write_again() {
+    fn writer_is_missing_until_it_acknowledges_a_write() {
         let mut availability = after_fault(&[RequestStatus::Acknowledged; 2]);
         availability.note(NodeId::new(2), 11, "pay", RequestStatus::Responded);
         assert!(availability.lacks_writer_since(10));
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn a_former_primary_is_not_missed() {
+    fn no_writer_is_expected_if_a_node_rejected_writes() {
         assert!(
             !after_fault(&[
                 RequestStatus::Acknowledged,
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_writer_is_missed_although_another_node_has_only_had_reads() {
+    fn writers_are_expected_even_if_a_node_received_only_reads() {
         assert!(
             after_fault(&[
                 RequestStatus::Acknowledged,
@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_is_cut_off_does_not_count() {
+    fn nodes_affected_by_a_fault_are_ignored() {
         assert_eq!(availability(|_| RequestStatus::Acknowledged).serving_node(0, &[NodeId::new(1)]), None);
     }
 }

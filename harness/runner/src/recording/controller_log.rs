@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_debug_line_is_repeated_only_after_a_while() {
+    fn repeated_debug_lines_are_rate_limited() {
         let mut filter = RepeatFilter::default();
         let start = Instant::now();
         let admitted = [0, 4, 5].map(|seconds| {
@@ -140,14 +140,14 @@ mod tests {
     }
 
     #[test]
-    fn only_debug_lines_end_when_the_log_is_full() {
+    fn full_log_drops_only_debug_lines() {
         let mut filter = RepeatFilter { debug_bytes: MAX_DEBUG_BYTES, ..RepeatFilter::default() };
         let admitted = ["0 DEBUG polled", "0  INFO healing"].map(|line| filter.admits(line, Instant::now()));
         assert_eq!(admitted, [false, true]);
     }
 
     #[test]
-    fn a_secret_is_redacted() {
+    fn secrets_are_redacted() {
         let results = tempfile::tempdir().unwrap();
         let run = RunDirectory::create(results.path(), "test", "now", 1).unwrap();
         let _log = ControllerLog::open(&run, Redactor::new(["hunter2"])).unwrap();

@@ -192,7 +192,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_repeated_crash_does_not_wait_for_a_rare_operation_again() {
+    fn repeated_crash_accepts_any_crash_point() {
         let crash = |for_ms: u64, point: Option<&str>| -> TimedFault {
             let targets = json!({"nodes": ["n1"]});
             let fault = json!({"id": 0, "at_ms": 0, "for_ms": for_ms, "kind": "crash", "targets": targets, "point": point});

@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn requests_reach_the_service_and_get_its_reply() {
+    async fn forwards_requests_and_records_events() {
         let history = ServiceEvents::default();
         let server = Server::start(Box::new(Echo), 7, history.clone()).await.unwrap();
         let response = exchange(&server, &post("/means", "201")).await;

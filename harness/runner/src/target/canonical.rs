@@ -29,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_equal_in_all_spellings() {
+    fn equivalent_number_representations_are_equal() {
         for zero in
             [json!(0), json!(0.0), json!(-0.0), json!("0"), json!("0.0"), json!("\"0\""), json!("0e0")]
         {

@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrapped_error_keeps_its_message_and_is_the_source() {
+    fn wrapping_preserves_message_and_source() {
         for error in [TargetError::from(refused()), TargetError::other(refused())] {
             assert_eq!(error.to_string(), "refused");
             assert_eq!(io_kind(&error), Some(io::ErrorKind::ConnectionRefused));
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn the_source_is_reachable_from_the_error_of_a_run() {
+    fn source_is_reachable_from_run_error() {
         let why = || TargetError::caused("setup: refused".to_owned(), refused());
         let placed = RunError::from(PlacementError::Failed { place: "db1".to_owned(), why: why() });
         for (error, text) in [(RunError::Target(why()), "setup: refused"), (placed, "db1: setup: refused")] {

@@ -110,24 +110,24 @@ mod tests {
     }
 
     #[test]
-    fn a_growing_file_is_not_compacted() {
+    fn growing_file_is_not_a_compaction() {
         assert!(!has_discarded_data(&log(1, 1_000), &log(1, 2_000)));
     }
 
     #[test]
-    fn a_compaction_removes_replaces_or_shortens_a_file() {
+    fn detects_removed_replaced_and_truncated_files() {
         for after in [Listing::new(), log(2, 2_000), log(1, 0)] {
             assert!(has_discarded_data(&log(1, 1_000), &after), "{after:?}");
         }
     }
 
     #[test]
-    fn undoing_the_last_write_is_no_compaction() {
+    fn small_truncation_is_not_a_compaction() {
         assert!(!has_discarded_data(&log(1, 1_000), &log(1, 900)));
     }
 
     #[test]
-    fn removing_a_lock_file_is_no_compaction() {
+    fn removing_a_lock_file_is_not_a_compaction() {
         assert!(!has_discarded_data(&log(1, 5), &Listing::new()));
     }
 }

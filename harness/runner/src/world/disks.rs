@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_count_of_a_killed_process_is_a_lower_bound() {
+    fn killed_node_total_is_a_lower_bound() {
         let report =
             |pid, fsyncs| NodeReport { pid: Some(pid), fsyncs: Some(fsyncs), status: Status::default() };
         let n1 = NodeId::new(1);

@@ -204,7 +204,7 @@ mod tests {
     const NODE: NodeId = NodeId::new(2);
 
     #[test]
-    fn only_the_first_output_after_a_receipt_and_a_write_is_a_reaction() {
+    fn fires_once_after_receive_and_write() {
         let mut reactions = Reactions::default();
         reactions.note_receipt(NODE, 7);
         assert_eq!(reactions.take(NODE), None);
@@ -214,14 +214,14 @@ mod tests {
     }
 
     #[test]
-    fn a_write_without_a_receipt_is_no_reaction() {
+    fn write_without_receive_does_not_fire() {
         let mut reactions = Reactions::default();
         reactions.note_write(NODE);
         assert_eq!(reactions.take(NODE), None);
     }
 
     #[tokio::test]
-    async fn a_write_in_a_new_subdirectory_is_seen() {
+    async fn detects_writes_in_new_subdirectories() {
         let data = tempfile::tempdir().unwrap();
         let mut disks = DiskWatch::new().unwrap();
         disks.add(NODE, data.path());

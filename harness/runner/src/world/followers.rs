@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_after_the_first_fault_does_not_excuse_a_follower() {
+    fn rejections_after_the_first_fault_are_ignored() {
         let mut followers = forwarding();
         followers.freeze();
         followers.note(NodeId::new(2), true, false);
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replica_that_refuses_some_writes_must_still_serve_reads() {
+    fn follower_that_rejects_writes_must_still_serve_reads() {
         let mut followers = forwarding();
         followers.note(NodeId::new(2), false, false);
         assert_eq!(

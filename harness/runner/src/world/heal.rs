@@ -116,7 +116,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn many_silent_links_are_one_short_sentence() {
+    fn long_list_of_broken_links_is_abbreviated() {
         let links: Vec<_> = (2..=501).map(|to| Link::from((NodeId::new(1), NodeId::new(to)))).collect();
         assert_eq!(describe(&links[..0]), None);
         assert_eq!(describe(&links[..1]).unwrap(), "no messages are getting through on 1 link: n1→n2");

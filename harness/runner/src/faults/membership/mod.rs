@@ -216,7 +216,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn commands_remove_one_of_two_members_only_in_a_cluster_of_two() {
+    fn commands_keep_two_members_in_larger_clusters() {
         assert_eq!([1, 2, 3, 5].map(|nodes| max_absent(nodes, true)), [0, 1, 1, 3]);
         assert_eq!([1, 2, 3, 5].map(|nodes| max_absent(nodes, false)), [0, 1, 2, 4]);
     }

@@ -229,19 +229,19 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_key_that_one_node_lacks_is_lost() {
+    async fn key_missing_from_one_node_is_lost() {
         let reads = second_node(absent, true, Duration::ZERO).await;
         assert_eq!(reads.lost, Some(PreloadKeys { count: 1, first: "preload-1".to_owned() }));
     }
 
     #[tokio::test]
-    async fn a_key_that_arrives_late_is_not_lost() {
+    async fn late_key_is_not_lost() {
         let late = |reads| if reads == 0 { absent(reads) } else { intact(reads) };
         assert_eq!(second_node(late, true, Duration::from_secs(3_600)).await.lost, None);
     }
 
     #[tokio::test]
-    async fn a_late_key_is_lost_if_the_claim_forbids_stale_reads() {
+    async fn late_key_is_lost_if_stale_reads_are_forbidden() {
         let late = |reads| if reads == 0 { absent(reads) } else { intact(reads) };
         let hour = Duration::from_secs(3_600);
         let settings =
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_later_read_does_not_hide_a_truncated_value() {
+    async fn later_read_does_not_hide_truncated_value() {
         let truncated_once = |reads| match reads {
             0 => Reply::Response(Body::new(&json!({"type": "read_ok", "value": "1-"}))),
             _ => intact(reads),
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_a_node_that_must_serve_has_unread_keys() {
+    async fn unread_keys_are_reported_only_if_node_must_serve() {
         assert_eq!(second_node(failing, true, Duration::ZERO).await.unread, 1);
         assert_eq!(second_node(failing, false, Duration::from_secs(3_600)).await.unread, 0);
     }
