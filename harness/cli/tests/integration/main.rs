@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may fail by panicking")]
 
 mod algorithms;
+mod batch_options;
 mod campaign;
 mod catalog;
 mod check;
