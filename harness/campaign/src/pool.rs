@@ -178,7 +178,7 @@ impl<J: Send, T: Send, E: Send + From<PoolError>> JobSource for IteratorSource<'
     }
 }
 
-/// Runs a job and converts any panic into an error message, so that a batch can continue after a harness bug.
+/// Runs a job and converts any panic into an error.
 ///
 /// # Errors
 /// Fails if the job panics.

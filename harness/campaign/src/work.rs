@@ -174,7 +174,7 @@ impl CampaignRunner<'_> {
         Some(job)
     }
 
-    /// Runs a job. A panic ends that job, but not the campaign.
+    /// Runs a job. After a panic, the journal lists it as begun, so a resumed campaign repeats it.
     fn execute(&self, job: Job, journal: &Mutex<Journal>) -> JobOutcome {
         let cell = self.cell(job);
         let recording = |directory: &str| {
@@ -186,10 +186,7 @@ impl CampaignRunner<'_> {
             // If the journal is broken, the next line of the queue reports that.
             let _ = add_line(journal, &line);
         };
-        pool::catch_panic(|| self.executor.execute(cell, job, &recording)).unwrap_or_else(|why| {
-            let reproduce = self.executor.repeat(cell, job);
-            JobOutcome::Done(Box::new(JobResult::failed(why.to_string(), None, reproduce, 0)))
-        })
+        self.executor.execute(cell, job, &recording)
     }
 
     /// Marks the jobs that were running when an earlier process died.

@@ -6,6 +6,7 @@ use std::io::ErrorKind;
 use std::process::ExitCode;
 
 use ordalia::{Error, HarnessError};
+use ordalia_campaign::pool::catch_panic;
 use ordalia_checker::Verdict;
 use ordalia_host::HostError;
 use ordalia_runner::PANICKED;
@@ -22,6 +23,14 @@ const FAILED: u8 = 255;
 
 /// The result of a command. Commands that check nothing have no verdict.
 pub type Outcome = Result<Option<Verdict>, Error>;
+
+/// Runs a command, and returns its exit status. A panic is a failure of the harness.
+pub fn code_unless_panicked(command: impl FnOnce() -> Outcome) -> ExitCode {
+    catch_panic(command).map(code).unwrap_or_else(|panic| {
+        note!("ordalia: {panic}\nThere is no verdict. Everything recorded so far has been kept; please report this bug.");
+        ExitCode::from(FAILED)
+    })
+}
 
 /// Prints a failure and returns the exit status.
 pub fn code(outcome: Outcome) -> ExitCode {
@@ -79,6 +88,11 @@ mod tests {
     use ordalia_runner::RunError;
 
     use super::*;
+
+    #[test]
+    fn a_panic_exits_with_255() {
+        assert_eq!(code_unless_panicked(|| panic!("planted")), ExitCode::from(FAILED));
+    }
 
     #[test]
     fn the_source_of_a_target_error_changes_neither_the_status_nor_the_message() {

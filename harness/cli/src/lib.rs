@@ -75,7 +75,12 @@ pub fn main_with_systems(catalog: Catalog, systems: fn() -> Vec<SystemEntry>) ->
 
 fn execute(catalog: &Catalog, parsed: Result<args::Command, clap::Error>) -> ExitCode {
     match parsed {
-        Ok(command) => exit::code(commands::execute(catalog, command)),
+        // The runner recognizes a node's panic by the usual exit status.
+        Ok(command @ args::Command::Node(_)) => exit::code(commands::execute(catalog, command)),
+        Ok(command) => {
+            ordalia_runner::abort_tests_on_panic();
+            exit::code_unless_panicked(|| commands::execute(catalog, command))
+        }
         Err(error) => exit::usage_or_help(&error),
     }
 }

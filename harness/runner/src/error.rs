@@ -69,6 +69,9 @@ pub enum RunError {
     /// The settings are invalid.
     #[error("{0}")]
     Settings(String),
+    /// The harness itself panicked. [`run_test`](crate::run_test) resumes the panic instead of returning this error.
+    #[error("internal error: {0}")]
+    Internal(String),
 }
 
 impl RunError {

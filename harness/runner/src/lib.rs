@@ -31,6 +31,7 @@ mod interactive;
 mod live_check;
 mod load;
 pub mod network;
+mod panics;
 pub mod placement;
 mod recording;
 mod run;
@@ -47,6 +48,7 @@ pub use interactive::{
 };
 pub use live_check::LiveCheck;
 pub use ordalia_supervisor::FilePatterns;
+pub use panics::abort_tests_on_panic;
 pub use recording::controller_log::ControllerLog;
 pub use recording::recorder::Recorder;
 pub use run::check::{check_rotate_leaders, check_test};

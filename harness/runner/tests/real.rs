@@ -6,7 +6,9 @@
 mod mute;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::process::ExitCode;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::process::{Command, ExitCode};
 use std::time::Duration;
 
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
@@ -159,6 +161,7 @@ fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["node", "mute", ..] => return be_node::<mute::Mute>(&arguments),
+        ["panic-in-background", results] => panic_in_background(Path::new(results)),
         ["node", ..] => return be_node::<Sensor>(&arguments),
         _ => {}
     }
@@ -168,6 +171,11 @@ fn main() -> ExitCode {
             "a_panic_at_the_start_is_reported_and_the_run_is_kept",
             a_panic_at_the_start_is_reported_and_the_run_is_kept,
         ),
+        (
+            "a_controller_panic_stops_the_nodes_and_keeps_the_history",
+            a_controller_panic_stops_the_nodes_and_keeps_the_history,
+        ),
+        ("a_background_panic_aborts_the_test", a_background_panic_aborts_the_test),
         ("mute::a_cluster_that_answers_no_client_is_found", mute::a_cluster_that_answers_no_client_is_found),
     ])
 }
@@ -205,7 +213,7 @@ fn be_node<N: Node + 'static>(arguments: &[String]) -> ExitCode {
     }
 }
 
-fn settings(results: &std::path::Path) -> TestSettings {
+fn settings(results: &Path) -> TestSettings {
     let kill = Kill { targets: Targets::Nodes(vec![NodeId::new(4)]) };
     let plan = TestPlan {
         concurrency: Some(Concurrency::Total(2)),
@@ -266,6 +274,70 @@ fn a_panic_at_the_start_is_reported_and_the_run_is_kept() {
 }
 
 /// Runs a test.
+/// A workload of writes that calls a function when its tenth write completes.
+struct Sabotage(fn());
+
+impl Workload for Sabotage {
+    fn load(&self) -> Box<dyn Generator> {
+        Writes { last: 0 }.load()
+    }
+    fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
+        Writes { last: 0 }.final_phase(invoked)
+    }
+    fn request(&self, op: &Op, attempt: u64) -> Body {
+        Writes { last: 0 }.request(op, attempt)
+    }
+    fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
+        if op.value == 10 {
+            (self.0)();
+        }
+        Writes { last: 0 }.complete(op, request, reply)
+    }
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        Vec::new()
+    }
+}
+
+/// Runs a test whose load lasts until something aborts it.
+fn run_sabotaged(results: &Path, sabotage: fn()) {
+    let mut settings = settings(results);
+    settings.plan.time_limit = Some(Duration::from_secs(600));
+    run(&sensors(), &Sabotage(sabotage), &settings);
+}
+
+/// Checks that the latest run has a history, says that the harness failed, and has left no node behind.
+fn assert_aborted(results: &Path) {
+    let run = RunDirectory::open(&results.join("latest")).unwrap();
+    let info: RunInfo = read_json(&run.run_json(), "settings").unwrap();
+    assert!(info.ended_early.unwrap().starts_with("internal error"));
+    assert!(std::fs::read_to_string(run.history().path()).unwrap().lines().count() >= 10);
+    for process in std::fs::read_dir("/proc").unwrap() {
+        let command = std::fs::read_to_string(process.unwrap().path().join("cmdline")).unwrap_or_default();
+        assert!(!command.contains(results.to_str().unwrap()), "{command} is still running");
+    }
+}
+
+fn a_controller_panic_stops_the_nodes_and_keeps_the_history() {
+    let results = tempfile::tempdir().unwrap();
+    let panic = catch_unwind(AssertUnwindSafe(|| run_sabotaged(results.path(), || panic!("planted"))));
+    assert_eq!(panic.unwrap_err().downcast_ref(), Some(&"planted"));
+    assert_aborted(results.path());
+}
+
+/// The panic hook affects the whole process, so the test runs in a child.
+fn a_background_panic_aborts_the_test() {
+    let results = tempfile::tempdir().unwrap();
+    let mut child = Command::new(std::env::current_exe().unwrap());
+    let output = child.arg("panic-in-background").arg(results.path()).output().unwrap();
+    assert_eq!(output.status.code(), Some(PANICKED.into()));
+    assert_aborted(results.path());
+}
+
+fn panic_in_background(results: &Path) {
+    ordalia_runner::abort_tests_on_panic();
+    run_sabotaged(results, || drop(tokio::spawn(async { panic!("planted") })));
+}
+
 fn run(target: &dyn Target, workload: &dyn Workload, settings: &TestSettings) -> RunDirectory {
     tried(target, workload, settings).unwrap()
 }

@@ -179,17 +179,11 @@ fn an_interrupted_job_is_run_again() {
 }
 
 #[test]
-fn a_panic_is_a_finding_and_the_campaign_continues() {
+#[should_panic(expected = "asked for")]
+fn a_panic_ends_the_campaign_without_a_verdict() {
     let directory = tempfile::tempdir().unwrap();
-    let plan = plan();
-    let journal = directory.path().join("j");
     let fake = Fake { panics_at: Some(7), ..Fake::default() };
-    let worked = run_campaign(&fake, &plan, &journal, limits(2, FailFast::Never));
-    let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
-    assert_eq!((summary.verdict, summary.totals.unknown, summary.totals.valid), (Verdict::Unknown, 2, 22));
-    let finding = &summary.cells[1].findings[0];
-    assert_eq!((finding.checker.as_str(), &finding.seeds[..]), ("harness", &[7][..]));
-    assert!(finding.first.why.contains("asked for") && finding.first.reproduce == "again a 7", "{finding:?}");
+    run_campaign(&fake, &plan(), &directory.path().join("j"), limits(2, FailFast::Never));
 }
 
 #[test]

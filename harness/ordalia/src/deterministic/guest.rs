@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use anyhow::Context;
+use ordalia_campaign::pool::catch_panic;
 use ordalia_deterministic::{Control, GUEST_DIRECTORY};
 use ordalia_nemesis::Schedule;
 use ordalia_runner::{Observer, Progress, TestSettings, lock, run_test};
@@ -30,6 +31,8 @@ pub(super) enum GuestMessage {
         text: String,
         is_usage: bool,
     },
+    /// The harness panicked with this message.
+    Panicked(String),
 }
 
 struct Relay {
@@ -44,11 +47,13 @@ struct Relay {
 pub fn serve_guest(catalog: &Catalog) -> Result<(), Error> {
     let control = Control::open().context("this command runs only inside the deterministic engine")?;
     let relay = Relay { control: Mutex::new(control), interrupt: watch::Sender::new(false) };
-    if let Err(failure) = run(catalog, &relay) {
-        relay.tell(&GuestMessage::Failed {
+    match catch_panic(|| run(catalog, &relay)) {
+        Ok(Ok(())) => {}
+        Ok(Err(failure)) => relay.tell(&GuestMessage::Failed {
             text: failure.to_string(),
             is_usage: matches!(failure, Error::Usage(_)),
-        });
+        }),
+        Err(panic) => relay.tell(&GuestMessage::Panicked(panic.message)),
     }
     Ok(())
 }

@@ -5,6 +5,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 use std::{env, fs};
 
+use ordalia_campaign::pool::Panicked;
 use ordalia_deterministic::{
     self as engine, Engine, Event, GUEST_DIRECTORY, GUEST_OUTPUT, Settings, Summary, TerminationReason,
     copy_new_lines,
@@ -61,10 +62,7 @@ impl Session {
         interrupted: &watch::Receiver<bool>,
     ) -> Result<Self, Error> {
         let unavailable = |why| {
-            Error::setting(
-                "deterministic",
-                format!("{why}; run `ordalia doctor` to see what this machine supports"),
-            )
+            Error::setting("engine", format!("{why}; run `ordalia doctor` to see what this machine supports"))
         };
         let mut engine = start(settings).map_err(unavailable)?;
         let mut guest_run = None;
@@ -92,13 +90,16 @@ impl Session {
                     };
                     match serde_json::from_str(&text)? {
                         GuestMessage::Directory(root) => guest_run = Some(root),
-                        GuestMessage::Secrets(message) => redactor = Redactor::new(message),
+                        GuestMessage::Secrets(secrets) => redactor = Redactor::new(secrets),
                         GuestMessage::Phase(name) => observer.phase(&name),
                         GuestMessage::Progress(progress) => observer.progress(&progress),
                         GuestMessage::Note(text) => observer.note(&shown(text)),
                         GuestMessage::Schedule(schedule) => observer.schedule(&schedule),
                         GuestMessage::Failed { text, is_usage: true } => {
                             failure = Some(Error::usage(shown(text)))
+                        }
+                        GuestMessage::Panicked(message) => {
+                            failure = Some(Error::harness(Panicked { message }))
                         }
                         GuestMessage::Failed { text, .. } => {
                             failure = Some(anyhow::Error::msg(shown(text)).into())

@@ -1,10 +1,12 @@
 //! One test with real processes.
 
+use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_campaign::not_valid;
+use ordalia_campaign::pool::Panicked;
 use ordalia_checker::{Budget, Verdict, VerdictCriteria};
 use ordalia_external::programs::judged_by;
 use ordalia_generator::Workload;
@@ -276,7 +278,7 @@ impl RealTest {
                 return Err(Error::setting("engine", why));
             }
             let original = self.original.as_ref();
-            return deterministic::record(
+            let recorded = deterministic::record(
                 target,
                 workload,
                 &self.settings,
@@ -285,6 +287,13 @@ impl RealTest {
                 observer,
                 interrupted,
             );
+            // A panic inside the engine must end a batch, just like one in this process.
+            if let Err(Error::Harness(error)) = &recorded
+                && let Some(Panicked { message }) = error.find_cause()
+            {
+                resume_unwind(Box::new(message.clone()));
+            }
+            return recorded;
         }
         let test = async || run_test(target, workload, &self.settings, observer, interrupted.clone()).await;
         let directory = block_on(target, test)?.map_err(as_usage)?;

@@ -388,15 +388,9 @@ fn run_test(
     cancelled: &watch::Receiver<bool>,
 ) -> FinishedTest {
     let observer = DirectoryObserver(OnceLock::new());
-    let mut was_stopped = false;
-    let run = || {
-        let directory = test.record(&observer, stopped);
-        was_stopped = *stopped.borrow();
-        test.conclude(directory?, &observer, cancelled)
-    };
-    let verdict = match pool::catch_panic(run) {
-        Ok(ran) => ran.map(|(_, verdict)| verdict),
-        Err(why) => Err(Error::harness(why)),
-    };
+    let directory = test.record(&observer, stopped);
+    let was_stopped = *stopped.borrow();
+    let concluded = directory.and_then(|directory| test.conclude(directory, &observer, cancelled));
+    let verdict = concluded.map(|(_, verdict)| verdict);
     FinishedTest { run: observer.0.into_inner(), verdict, was_stopped }
 }

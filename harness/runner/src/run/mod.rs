@@ -13,10 +13,12 @@ mod wrap_up;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use ordalia_driver::Driver;
 use ordalia_generator::{ClientRouting, Interpreter, Workload};
 use ordalia_history::verdict::text::many;
@@ -49,7 +51,7 @@ use crate::world::cluster_network::has_router;
 use crate::world::monitor::{Monitor, SharedView, sample_log_sizes};
 use crate::world::stability::wait_until_stable;
 use crate::world::{POLL_INTERVAL, World};
-use crate::{ControllerLog, LiveCheck, Recorder, RunError, TestSettings};
+use crate::{ControllerLog, LiveCheck, Recorder, RunError, TestSettings, panics};
 
 /// How long nodes may take to shut down before they are killed.
 const STOP_GRACE: Duration = Duration::from_secs(2);
@@ -86,6 +88,9 @@ struct Test<'a> {
 /// # Errors
 /// Fails if the test could not be completed. Everything recorded up to that point remains in the run
 /// directory.
+///
+/// # Panics
+/// Resumes a panic in the harness or the workload, after stopping the cluster and completing the record.
 pub async fn run_test(
     target: &dyn Target,
     workload: &dyn Workload,
@@ -128,7 +133,13 @@ pub async fn run_test(
         has_healed: watch::Sender::default(),
         outage: watch::Sender::default(),
     };
-    let outcome = test.run(&log).await;
+    // After a panic, dropping the world has already stopped the nodes and undone the faults.
+    let (outcome, panic) = match AssertUnwindSafe(test.run(&log)).catch_unwind().await {
+        Ok(outcome) => (panics::check().and(outcome), None),
+        Err(panic) => {
+            (panics::check().and(Err(RunError::Internal("the controller panicked".to_owned()))), Some(panic))
+        }
+    };
     if let Err(error) = &outcome {
         tracing::error!("the test has ended early: {error}");
         test.info.ended_early = Some(error.to_string());
@@ -137,6 +148,10 @@ pub async fn run_test(
     // Report the first error: it may have caused the second.
     let written = test.directory.write_info(&test.info);
     let compacted = compact_logs(&test.directory, test.info.nodes);
+    if let Err(RunError::Internal(message)) = outcome {
+        // A batch would record an error as an unknown verdict, and continue.
+        resume_unwind(panic.unwrap_or_else(|| Box::new(message)));
+    }
     outcome?;
     written.and(compacted)?;
     Ok(test.directory)
@@ -247,7 +262,8 @@ impl Test<'_> {
         let path = self.directory.history().path().to_owned();
         let recorder = Arc::new(Recorder::create(&path).map_err(recording(&path))?);
         // A deterministic run has no stalls, because virtual time does not advance while the controller is descheduled.
-        let stalls = if self.settings.plan.is_deterministic() { None } else { Some(StallMeter::start(&recorder)) };
+        let stalls =
+            if self.settings.plan.is_deterministic() { None } else { Some(StallMeter::start(&recorder)) };
         self.node_events.load_start_ns = ordalia_host::monotonic_ns().saturating_sub(recorder.now_ns());
         write_json(&self.directory.node_events_json(), &self.node_events)?;
         if self.settings.plan.is_deterministic() {
@@ -529,6 +545,7 @@ fn recording(path: &Path) -> impl Fn(std::io::Error) -> RunError + use<> {
 
 /// Fails if a user-supplied program or command is broken. The system under test is not to blame for such errors.
 fn check_programs(world: &World<'_>, workload: &dyn Workload) -> Result<(), RunError> {
+    panics::check()?;
     world.check_target()?;
     match workload.failure() {
         Some(why) => Err(RunError::Target(TargetError::Protocol(world.redactor.redact(why)))),
