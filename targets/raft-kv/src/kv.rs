@@ -20,13 +20,14 @@ pub enum Command {
     /// Sets a key.
     #[serde(rename = "w")]
     Write(Key, Value),
-    /// Compare-and-set: key, from, to, and whether a missing key is created.
+    /// Compare-and-set. The fields are the key, the expected value, the new value, and whether to create a missing
+    /// key.
     #[serde(rename = "c")]
     Cas(Key, Value, Value, bool),
     /// Removes a key.
     #[serde(rename = "d")]
     Delete(Key),
-    /// Validates a transaction, and commits it.
+    /// Validates and commits a transaction.
     #[serde(rename = "t")]
     Txn(Box<Proposal>),
 }
@@ -47,7 +48,7 @@ pub enum Response {
     /// The value read.
     #[serde(rename = "v")]
     Value(Value),
-    /// The rows that a scan has read.
+    /// The rows returned by a scan.
     #[serde(rename = "r")]
     Rows(Vec<Row>),
     /// The key was written.
@@ -62,13 +63,13 @@ pub enum Response {
     /// There is no such key.
     #[serde(rename = "a")]
     Absent,
-    /// The key has this value instead of the expected one.
+    /// A compare-and-set failed. Contains the key's actual value.
     #[serde(rename = "m")]
     Mismatch(Value),
     /// A committed transaction's steps, with their read values filled in.
     #[serde(rename = "t")]
     Committed(Vec<MicroOp>),
-    /// A transaction had no effect.
+    /// The transaction failed validation and had no effect.
     #[serde(rename = "x")]
     Aborted,
 }
@@ -98,7 +99,7 @@ impl Response {
     }
 }
 
-/// Keys and their values.
+/// The replicated key-value map.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Kv {
     pub(crate) values: BTreeMap<Key, Value>,
@@ -177,7 +178,7 @@ impl StateMachine for Kv {
     }
 }
 
-/// The approximate length of a value as JSON.
+/// Estimates a value's size as JSON, in bytes.
 fn weight(value: &Value) -> usize {
     match value {
         Value::Null | Value::Bool(_) | Value::Number(_) => 8,

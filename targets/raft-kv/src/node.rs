@@ -19,13 +19,13 @@ use crate::scan::{self, RangeQuery};
 use crate::txn::{self, Proposer};
 use crate::{RaftKvResponse, ReconfigureOk, Request};
 
-/// One node of the store.
+/// A node in the `raft-kv` cluster.
 #[derive(Debug)]
 pub struct RaftKv {
     raft: Raft<Kv>,
     proposer: Proposer,
     scan_bugs: scan::Bugs,
-    /// The effects of the core; empty between steps.
+    /// A reusable buffer for the Raft core's effects. It is empty between steps.
     effects: Effects<Raft<Kv>>,
 }
 
@@ -68,7 +68,7 @@ impl Node for RaftKv {
     ];
     const CLAIMS: &[Claim] = &[
         Claim::new("election-safety", "a term has at most one leader"),
-        // The workloads of transactions have another checker.
+        // Transaction workloads use a different checker, so this claim names `register`.
         Claim::new("linearizable", "reads and writes are linearizable").tested_by("register").fails_with(
             "--reads local",
             "partition",
@@ -101,7 +101,7 @@ impl Node for RaftKv {
         let event = match input {
             Input::Message { from, message } => Event::Message(from, message),
             Input::Timer(timer) => Event::Timer(timer),
-            // It makes no HTTP calls.
+            // This node makes no HTTP calls.
             Input::HttpReply { .. } => return,
             Input::Request { handle, request: Request::Leader(LeaderRequest::ClusterLeader) } => {
                 let answer = LeaderResponse::new(self.raft.leader(), self.raft.term());
@@ -176,7 +176,7 @@ impl Node for RaftKv {
     }
 }
 
-/// A client's request as an operation of the protocol.
+/// Converts a client request into a Raft operation.
 fn op(request: KvRequest) -> Result<Op<Kv>, ErrorReply> {
     let command = match request {
         KvRequest::Read { key } => return Ok(Op::Query(Query::Read(key))),

@@ -17,7 +17,7 @@ pub enum Request {
     Scan(Scan),
     /// A transaction.
     Txn(Txn),
-    /// A request about the leader of the cluster.
+    /// A query for the current leader.
     Leader(LeaderRequest),
     /// A membership change request.
     Reconfigure(ReconfigureRequest),
@@ -45,7 +45,7 @@ pub enum RaftKvResponse {
 pub struct ReconfigureOk {}
 
 impl Request {
-    /// The types on the wire.
+    /// The wire `type` of every supported request.
     pub const TYPES: &'static [&'static str] =
         joined!(KvRequest::TYPES, LeaderRequest::TYPES, Txn::TYPES, &[ReconfigureRequest::TYPE, Scan::TYPE]);
 }

@@ -12,20 +12,20 @@ ordalia_node::bugs! {
          later";
 }
 
-/// The number of rows that are read too early with the bug `torn-scan`.
+/// The number of rows that the `torn-scan` bug reads early.
 const FIRST_PAGE: usize = 2;
 
 /// A range scan, as submitted to the state machine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RangeQuery {
-    /// The rows that were read already. There are none without a planted bug.
+    /// Rows already read by the node that received the request. Empty unless `torn-scan` is enabled.
     first_page: Vec<Row>,
-    /// The range that is still to be read.
+    /// The range that remains to be read.
     rest: Scan,
 }
 
 impl RangeQuery {
-    /// The query for a request at a node with this state.
+    /// Builds the query for a scan. `state` is the receiving node's local state.
     pub(crate) fn new(scan: Scan, state: &BTreeMap<Key, Value>, bugs: Bugs) -> Self {
         if !bugs.has(Bug::TornScan) {
             return Self { first_page: Vec::new(), rest: scan };
@@ -38,7 +38,7 @@ impl RangeQuery {
         Self { first_page, rest: Scan { start_key: next_key, end_key: scan.end_key } }
     }
 
-    /// The result of the scan in this state.
+    /// Executes the scan against `state`.
     pub(crate) fn rows(&self, state: &BTreeMap<Key, Value>) -> Vec<Row> {
         let mut rows = self.first_page.clone();
         rows.extend(self.rest.rows(state));

@@ -45,15 +45,15 @@ ordalia_node::bugs! {
 
 type Values = BTreeMap<Key, Value>;
 
-/// How the state machine treats a transaction.
+/// How a transaction is validated when it is applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Validation {
     Full,
-    /// As `Full` for the keys that exist in the snapshot. Other keys in a range stay hidden, so there are phantoms.
+    /// Like `Full`, but range reads omit keys created since the snapshot, which allows phantoms.
     OfRows,
     OfWrites,
     None,
-    /// Validates as `Full` does, but stores only the first key that a transaction writes. This is a planted bug.
+    /// A planted bug: like `Full`, but stores only the first key that the transaction writes.
     HalfCommit,
 }
 
@@ -63,16 +63,16 @@ pub struct Proposal {
     steps: Vec<MicroOp>,
     snapshot: Values,
     validation: Validation,
-    /// Writes of another transaction that it sees, whether or not they were committed.
+    /// Another transaction's writes, which this one sees whether or not they were committed.
     dirty: Vec<MicroOp>,
 }
 
-/// Makes the proposals of one node.
+/// Turns a node's transaction requests into proposals.
 #[derive(Debug)]
 pub(crate) struct Proposer {
     validation: Validation,
     reads_locally: bool,
-    /// The last writes that this node has proposed, if it shows them.
+    /// The writes that this node proposed most recently. `None` unless dirty reads are enabled.
     dirty: Option<Vec<MicroOp>>,
 }
 
@@ -114,7 +114,7 @@ impl Proposer {
     }
 }
 
-/// The part of a state that these steps read or write.
+/// Copies the keys that `steps` read or write out of `state`.
 fn current(steps: &[MicroOp], state: &Values) -> Values {
     let mut part = Values::new();
     for step in steps {
@@ -164,7 +164,7 @@ impl Proposal {
             let key = step.key();
             let is_lost = self.validation == Validation::HalfCommit && written.first() != Some(&step.key());
             let value = seen.entry(key.clone()).or_default();
-            // An append needs no read, so even without validation it goes to the current list.
+            // Appends are blind writes, so they extend the current list even without validation.
             if step.0 == MicroOpType::Append && !is_lost {
                 *value = state.get(&key).cloned().unwrap_or_default();
             }
@@ -196,7 +196,8 @@ mod tests {
 
     use super::*;
 
-    /// What a transaction reads in a range after its own insert of `b`, if another one has inserted `c` since its snapshot.
+    /// Returns the result of a range read in a transaction that inserts `b`, while a concurrent transaction inserts
+    /// `c`.
     fn rows(validation: Validation) -> Value {
         let steps =
             serde_json::from_value(json!([["w", "b", 2], ["rp", ["range", "a", "z"], null]])).unwrap();

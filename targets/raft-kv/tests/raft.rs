@@ -1,4 +1,4 @@
-//! Golden scenarios, invalid messages of peers, and planted bugs that the simulator finds with the invariants.
+//! Integration tests: golden scenarios, invalid peer messages, and detection of planted bugs in the simulator.
 
 #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
 

@@ -34,7 +34,7 @@ impl<S: StateMachine> Raft<S> {
             cx.out.send(node, Message::Answers(ForwardResponses { incarnation, list }));
         }
 
-        // Reads may have waited for these entries.
+        // Pending reads may have been waiting for these entries.
         self.serve_reads(cx);
 
         if self.applied_index.saturating_sub(self.snapshot.index) >= self.settings.snapshot_every {
@@ -50,7 +50,8 @@ impl<S: StateMachine> Raft<S> {
         if self.settings.bugs.has(Bug::ApplyTwice) {
             return Some(self.machine.apply(&proposal.command));
         }
-        // A retried command can be in the log more than once. The sessions ensure that it is executed only once.
+        // A retried command can appear in the log more than once. The session table ensures that it executes only
+        // once.
         self.sessions.apply(proposal, index, &mut self.machine)
     }
 
@@ -73,8 +74,8 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Applies the log again from the snapshot up to an index, as a restart would. Only needed when a planted defect
-    /// overwrote entries that were applied.
+    /// Restores the snapshot and replays the log up to `upto`, as a restart would. This is needed only after a
+    /// planted bug has overwritten applied entries.
     pub(crate) fn rebuild(&mut self, upto: u64, cx: &mut Cx<'_, S>) {
         self.machine = S::default();
         self.sessions = Sessions::default();

@@ -33,8 +33,8 @@ impl<S: StateMachine> Raft<S> {
         let index = applied + u64::from(is_off_by_one);
         let term = self.log.term(index).unwrap_or(self.log.last_term());
 
-        // The snapshot includes the sessions and the configuration, because the entries from which they were built are
-        // removed.
+        // The snapshot must include the sessions and the configuration, because compaction discards the entries
+        // that they were built from.
         let sessions = match self.settings.bugs.has(Bug::LostSession) {
             true => &Sessions::default(),
             false => &self.sessions,
@@ -48,7 +48,7 @@ impl<S: StateMachine> Raft<S> {
         };
 
         self.snapshot = Snapshot { index, term, text: Arc::from(text) };
-        // Keep the last few applied entries for followers that are only a little behind.
+        // Retain the last few applied entries for slightly lagging followers.
         self.log.compact(applied.saturating_sub(self.settings.retained).max(self.log.base_index()));
         cx.out.trace("snapshot", format!("{index}, log from {}", self.log.base_index() + 1));
         self.store_snapshot(cx);
@@ -57,7 +57,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Replaces the storage by the snapshot and the remaining log.
+    /// Replaces the stored state with the snapshot and the remaining log entries.
     fn store_snapshot(&self, cx: &mut Cx<'_, S>) {
         // The snapshot replaces all earlier records, so the term, the vote and the remaining entries are written again.
         let mut records = vec![Record::Base { index: self.log.base_index(), term: self.log.base_term() }];
@@ -79,8 +79,8 @@ impl<S: StateMachine> Raft<S> {
         let Role::Leader(leader) = &mut self.role else { return };
         let Some(progress) = leader.peers.get_mut(&to) else { return };
 
-        // The progress keeps its own reference to the snapshot, so that all chunks are from the same snapshot even if
-        // the leader takes a new one meanwhile.
+        // `Progress` holds its own reference to the snapshot, so that every chunk comes from the same snapshot even
+        // if the leader takes a new one mid-transfer.
         if !matches!(progress.mode, Mode::Snapshot { .. }) {
             progress.install(self.snapshot.clone());
         }
@@ -120,8 +120,8 @@ impl<S: StateMachine> Raft<S> {
         }
         progress.last_contact = now;
 
-        // Continue at the offset that the follower asks for. A response with the current offset is ignored, so that
-        // duplicates do not multiply the chunks in flight.
+        // Resume from the offset that the follower reports. Ignore a response that repeats the current offset, so
+        // that duplicates do not multiply the chunks in flight.
         let Mode::Snapshot { snapshot, offset } = &progress.mode else { return };
         let is_valid = snapshot.text.is_char_boundary(response.offset);
         if snapshot.index == response.index && is_valid && *offset != response.offset {
@@ -142,14 +142,14 @@ impl<S: StateMachine> Raft<S> {
             return;
         }
 
-        // This node has already committed all that the snapshot covers. Installing it could move the state backwards.
+        // This node has already committed everything in the snapshot, so installing it could roll the state back.
         if install.index <= self.commit_index {
             cx.reachable("a snapshot arrived that was not needed any more");
             self.incoming = None;
             return self.answer_complete(from, install.index, cx);
         }
 
-        // Until the snapshot is complete, tell the leader how many bytes have arrived. It continues from there.
+        // Until the snapshot is complete, report how many bytes have arrived so that the leader resumes from there.
         let term = self.term;
         let index = install.index;
         let index_term = install.index_term;
@@ -175,7 +175,7 @@ impl<S: StateMachine> Raft<S> {
     /// become too large.
     fn collect(&mut self, from: NodeId, install: InstallSnapshot) -> bool {
         let InstallSnapshot { term, index, offset, data, .. } = install;
-        // Chunks of different snapshots must not be mixed, so a chunk of another snapshot discards what has arrived.
+        // Chunks from different snapshots must not be mixed, so start over if this chunk belongs to another one.
         let is_same = |held: &Incoming| (held.from, held.term, held.index) == (from, term, index);
         if !self.incoming.as_ref().is_some_and(is_same) {
             self.incoming = Some(Incoming { from, term, index, text: String::new() });
@@ -197,7 +197,8 @@ impl<S: StateMachine> Raft<S> {
         );
     }
 
-    /// Installs a leader's snapshot. Later entries stay in the log if the log matches the snapshot's last entry (§7).
+    /// Installs a leader's snapshot. If the log contains the snapshot's last entry, the entries after it are
+    /// retained (§7).
     fn install(&mut self, state: RestoredState<S>, text: String, cx: &mut Cx<'_, S>) {
         let index = state.index;
         let term = state.term;
@@ -215,7 +216,7 @@ impl<S: StateMachine> Raft<S> {
         }
         self.log.restore_configuration(index, state.configuration);
 
-        // A snapshot contains only committed entries, and they are already applied in its state.
+        // A snapshot covers only entries that are both committed and applied.
         self.machine = S::restore(state.machine);
         self.sessions = state.sessions;
         self.commit_index = index;
@@ -235,7 +236,7 @@ impl<S: StateMachine> Raft<S> {
     }
 }
 
-/// The end of a chunk: the first character boundary at or after `min_end`.
+/// Returns the offset at which a chunk ends: the first character boundary at or after `min_end`.
 fn chunk_end(text: &str, min_end: usize) -> usize {
     (min_end..text.len()).find(|end| text.is_char_boundary(*end)).unwrap_or(text.len())
 }

@@ -13,13 +13,13 @@ use serde::{Deserialize, Serialize};
 pub struct Configuration {
     /// The index of the configuration's log entry, which is preserved when a snapshot covers the entry.
     pub index: u64,
-    /// The number of the membership change request that this configuration is a step towards.
+    /// The number of the membership change request that produced this configuration.
     pub number: u64,
     /// The nodes that vote and count towards commit quorums. Never empty.
     pub voters: BTreeSet<NodeId>,
 }
 
-/// The names of some nodes: `n1 n2 n4`.
+/// Formats a set of nodes as a space-separated list, such as `n1 n2 n4`.
 pub(crate) fn names(nodes: &BTreeSet<NodeId>) -> String {
     nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ")
 }

@@ -9,8 +9,8 @@ use crate::message::{Message, Outcome};
 use crate::record::Record;
 use crate::{Raft, StateMachine, Timer};
 
-/// The core's effects, which a target's node adopts with [`Effects::embed`]. A request rejected locally
-/// receives an error; any other receives the leader's outcome.
+/// The core's effects, which a target's node merges into its own with [`Effects::embed`]. A request that fails on
+/// this node receives an error; all others receive the leader's [`Outcome`].
 impl<S: StateMachine> EffectTypes for Raft<S> {
     type Message = Message<S>;
     type Record = Record<S::Command>;
@@ -18,7 +18,7 @@ impl<S: StateMachine> EffectTypes for Raft<S> {
     type Reply = Outcome<S::Response>;
 }
 
-/// The environment and the effects of one step.
+/// The environment and effect buffer for one step.
 pub struct Cx<'a, S: StateMachine> {
     pub(crate) env: &'a mut Env,
     pub(crate) out: &'a mut Effects<Raft<S>>,
@@ -40,13 +40,13 @@ impl<'a, S: StateMachine> Cx<'a, S> {
         self.env.sometimes(point, condition);
     }
 
-    /// Reports a message that no correct node sends. It is a finding of the simulator.
+    /// Reports a message that a correct node would never send. The simulator treats this as a violation.
     pub(crate) fn reject(&mut self, what: String) {
         self.env.unreachable("a message was rejected that no correct node sends", &what);
         self.out.trace("reject-message", what);
     }
 
-    /// Reports that committed entries are overwritten, which is a finding of the simulator too.
+    /// Reports that committed entries are being overwritten. The simulator treats this as a violation.
     pub(crate) fn lose_committed(&mut self, what: String) {
         self.env.unreachable("a committed entry was overwritten", &what);
         self.out.trace("committed-entry-overwritten", what);
@@ -62,7 +62,7 @@ impl<'a, S: StateMachine> Cx<'a, S> {
         Duration::from_nanos(self.env.rng().random_range(shortest..=shortest.saturating_mul(2)))
     }
 
-    /// Returns a random number of 53 bits, which identifies this start of the node.
+    /// Returns a random 53-bit ID for this incarnation of the node.
     pub(crate) fn sample_incarnation(&mut self) -> u64 {
         self.env.rng().random::<u64>() >> 11
     }

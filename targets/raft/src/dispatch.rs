@@ -1,4 +1,4 @@
-//! Node startup, and dispatch of each event to the part of the protocol that handles it.
+//! Node startup and event dispatch.
 
 use ordalia_node::{NodeId, RecoveredState, StartError};
 
@@ -46,7 +46,7 @@ impl<S: StateMachine> Raft<S> {
             incoming: None,
             role: Role::Follower,
             leader: None,
-            // Before its restart the node may have promised not to vote against a leader.
+            // Assume recent contact with a leader, because a lease granted before the restart may still be valid.
             heard_leader: now,
             heard,
             election_deadline: now,

@@ -18,14 +18,14 @@ use crate::role::{Leader, Role};
 use crate::{Cx, Raft, StateMachine, Timer};
 
 impl<S: StateMachine> Raft<S> {
-    /// Returns true if a majority has voted for this node in its current election. Only the votes of members count, and
-    /// the node itself is not necessarily a member (thesis §4.2.2).
+    /// Returns whether a majority has voted for this node in the current election. Only members' votes count, and
+    /// this node may not be a member itself (thesis §4.2.2).
     fn has_won(&self, cx: &Cx<'_, S>) -> bool {
         let (Role::PreCandidate(votes) | Role::Candidate(votes)) = &self.role else { return false };
         votes.iter().filter(|voter| self.is_voter(**voter)).count() >= self.quorum(cx)
     }
 
-    /// Persists term and vote.
+    /// Persists the current term and vote.
     pub(crate) fn save_hard_state(&self, cx: &mut Cx<'_, S>) {
         if !self.settings.bugs.has(Bug::ForgetVote) {
             cx.out.persist(Record::Hard { term: self.term, vote: self.voted_for });
@@ -36,8 +36,8 @@ impl<S: StateMachine> Raft<S> {
     pub(crate) fn reset_election(&mut self, cx: &mut Cx<'_, S>) {
         let after = cx.sample_timeout(self.settings.election_timeout);
         self.election_deadline = cx.now() + after;
-        // A running timer is not replaced. When it fires, it is set for the remaining time. This saves one timer per
-        // message.
+        // Leave a running timer alone; when it fires, it is re-armed for the remaining time. This avoids setting a
+        // timer for every message.
         if !self.election_armed {
             self.election_armed = true;
             cx.out.set_timer(Timer::Election, after);
@@ -50,7 +50,7 @@ impl<S: StateMachine> Raft<S> {
             return;
         }
 
-        // The deadline was moved after the timer was set, so wait for the remaining time.
+        // The deadline was extended after the timer was set, so wait for the remaining time.
         if cx.now() < self.election_deadline {
             self.election_armed = true;
             cx.out.set_timer(Timer::Election, self.election_deadline.since(cx.now()));
@@ -69,8 +69,8 @@ impl<S: StateMachine> Raft<S> {
     /// Asks the voters whether they would elect this node in the next term. Neither its term nor its vote changes.
     fn become_pre_candidate(&mut self, cx: &mut Cx<'_, S>) {
         cx.out.trace("become-pre-candidate", format!("term {}", self.term));
-        // A coverage assertion: the condition should be true in at least one run of a sweep. A node that is still a candidate
-        // here has timed out without winning or hearing from a winner.
+        // A coverage point, which at least one run in a sweep should reach. A node that is still a candidate here
+        // has timed out without winning or hearing from the winner.
         cx.sometimes("an election had no winner", matches!(self.role, Role::Candidate(_)));
         self.leader = None;
         self.role = Role::PreCandidate(BTreeSet::from([self.id]));
@@ -86,8 +86,8 @@ impl<S: StateMachine> Raft<S> {
 
     /// Starts an election in the next term. `transfer` is true if the leader has asked this node to take over.
     pub(crate) fn become_candidate(&mut self, transfer: bool, cx: &mut Cx<'_, S>) {
-        // The node votes for itself. Term and vote are persisted before the requests are sent, so that it cannot vote
-        // for another node in this term after a restart.
+        // Vote for ourselves. Persist the term and vote before sending any requests, so that this node cannot vote
+        // for another candidate in this term after a restart.
         let Some(term) = self.term.checked_add(1) else { return };
         self.term = term;
         self.voted_for = if self.settings.bugs.has(Bug::ForgetVote) { None } else { Some(self.id) };
@@ -116,8 +116,8 @@ impl<S: StateMachine> Raft<S> {
     }
 
     pub(crate) fn on_request_vote(&mut self, from: NodeId, vote: &RequestVote, cx: &mut Cx<'_, S>) {
-        // Reject a candidate from an old term. Also reject a candidate while the current leader seems to be alive,
-        // without adopting the candidate's term, unless the leader has asked for this election.
+        // Reject candidates from earlier terms. While the current leader appears to be alive, also reject other
+        // candidates without adopting their term, unless the leader requested the election.
         let heard_lately = cx.now().since(self.heard_leader) < self.settings.election_timeout
             && !self.settings.bugs.has(Bug::ForgetVote);
         let has_leader = !vote.transfer && (self.is_leader() || heard_lately);
@@ -126,13 +126,13 @@ impl<S: StateMachine> Raft<S> {
             return self.answer_vote(from, vote.pre, false, cx);
         }
 
-        // A pre-vote is only a question, so it changes no state of the voter.
+        // A pre-vote does not change the voter's state.
         let is_up_to_date = self.is_up_to_date(vote);
         if vote.pre {
             return self.answer_pre_vote(from, vote, is_up_to_date, cx);
         }
 
-        // A new term clears the vote of the previous term.
+        // Entering a new term clears `voted_for`.
         if vote.term > self.term {
             self.become_follower(vote.term, None, cx);
         }
@@ -144,7 +144,7 @@ impl<S: StateMachine> Raft<S> {
         cx.sometimes("a vote was refused because the candidate's log was behind", !is_up_to_date);
         cx.sometimes("a vote was refused because the voter had voted for another", !can_vote);
         if granted {
-            // The vote is persisted before the response is sent, so that a restart cannot lead to a second vote.
+            // Persist the vote before responding, so that a restart cannot lead to a second vote.
             if self.voted_for.is_none() && !self.settings.bugs.has(Bug::ForgetVote) {
                 self.voted_for = Some(from);
                 self.save_hard_state(cx);
@@ -155,7 +155,8 @@ impl<S: StateMachine> Raft<S> {
         self.answer_vote(from, false, granted, cx);
     }
 
-    /// §5.4.1: whether the candidate's log is at least as up to date as this one: later last term, then longer log.
+    /// Returns whether the candidate's log is at least as up-to-date as this node's, comparing last terms first and
+    /// then log lengths (§5.4.1).
     fn is_up_to_date(&self, vote: &RequestVote) -> bool {
         let theirs = (vote.last_term, vote.last_index);
         theirs >= (self.log.last_term(), self.log.last_index()) || self.settings.bugs.has(Bug::AnyVote)
@@ -167,14 +168,14 @@ impl<S: StateMachine> Raft<S> {
 
     fn answer_pre_vote(&self, to: NodeId, vote: &RequestVote, is_up_to_date: bool, cx: &mut Cx<'_, S>) {
         let granted = vote.term > self.term && is_up_to_date;
-        // A granted pre-vote carries the proposed term, so that the candidate can match it with its request. A refusal
-        // carries the term of the voter, so that a candidate that is behind can catch up.
+        // A granted pre-vote carries the proposed term, so that the candidate can match it to its request. A
+        // rejection carries the voter's term, so that an outdated candidate can catch up.
         let term = if granted { vote.term } else { self.term };
         cx.out.send(to, Message::VoteResponse(VoteResponse { term, pre: true, granted }));
     }
 
     pub(crate) fn on_vote_response(&mut self, from: NodeId, response: &VoteResponse, cx: &mut Cx<'_, S>) {
-        // A refusal only matters if it shows that there is a later term.
+        // A rejection matters only if it reveals a higher term.
         if !response.granted {
             if response.term > self.term {
                 self.become_follower(response.term, None, cx);
@@ -182,8 +183,8 @@ impl<S: StateMachine> Raft<S> {
             return;
         }
 
-        // Count the vote only if it belongs to the election that is running. A pre-vote is for the next term, and a
-        // real vote is for the current term.
+        // Count the vote only if it belongs to the current election. A pre-vote is for the next term, and a real
+        // vote is for the current term.
         let term = self.term;
         match &mut self.role {
             Role::PreCandidate(votes) if response.pre && response.term.checked_sub(1) == Some(term) => {
@@ -203,7 +204,7 @@ impl<S: StateMachine> Raft<S> {
     }
 
     fn become_leader(&mut self, cx: &mut Cx<'_, S>) {
-        // The leader first assumes that each follower has its whole log. Conflicts move the next index back later.
+        // Optimistically assume that every follower has the whole log. Conflicts will move `next_index` back.
         let next_index = self.log.last_index() + 1;
         cx.out.trace("become-leader", format!("term {} from index {next_index}", self.term));
         let leader = Leader::new(&self.peers, next_index, self.settings.max_in_flight, cx.now());
@@ -213,8 +214,8 @@ impl<S: StateMachine> Raft<S> {
 
         cx.out.set_timer(Timer::Heartbeat, self.settings.heartbeat());
 
-        // The no-op announces the new leader and lets it commit entries from earlier terms. Pending requests
-        // from its own clients follow.
+        // The no-op announces the new leader and lets it commit entries from earlier terms. Pending requests from
+        // this node's clients are appended after it.
         self.append_noop(cx);
         self.resend_all(cx);
     }
@@ -225,7 +226,7 @@ impl<S: StateMachine> Raft<S> {
             return;
         }
 
-        // A vote is only valid for one term, so the node is free to vote again in the new term.
+        // A vote is valid for only one term, so the node may vote again in the new term.
         if term > self.term {
             cx.sometimes("a leader stepped down because of a higher term", self.is_leader());
             self.term = term;
@@ -257,7 +258,7 @@ impl<S: StateMachine> Raft<S> {
             return false;
         }
 
-        // The callers have rejected older terms, unless a planted defect ignores them. Even then the term must not
+        // Callers reject stale terms unless the `ignore-term` bug is enabled. Even then, the term must not
         // decrease.
         let accepted = term.max(self.term);
         self.become_follower(accepted, Some(from), cx);
@@ -266,11 +267,11 @@ impl<S: StateMachine> Raft<S> {
         true
     }
 
-    /// CheckQuorum: whether the leader still has contact with a majority.
+    /// Returns whether the leader has heard from a majority recently (CheckQuorum).
     pub(crate) fn has_contact(&self, cx: &Cx<'_, S>) -> bool {
         let bugs = self.settings.bugs;
-        // These defects are only visible while a partitioned leader does not step down, so they disable CheckQuorum
-        // (which Figure 2 does not have either).
+        // These bugs are observable only if a partitioned leader stays in power, so they disable CheckQuorum (which
+        // is not part of Figure 2 either).
         if [Bug::StaleRead, Bug::LeaseForever, Bug::IgnoreTerm].iter().any(|bug| bugs.has(*bug)) {
             return true;
         }

@@ -1,4 +1,4 @@
-//! The inputs of the protocol.
+//! Inputs to the protocol.
 
 use ordalia_node::{NodeId, RequestHandle};
 
@@ -12,7 +12,7 @@ pub enum Timer {
     Election,
     /// The leader's next round of heartbeats.
     Heartbeat,
-    /// Checks the pending client requests.
+    /// Retries and expires pending client requests.
     Gateway,
 }
 
@@ -31,16 +31,17 @@ pub enum Event<S: StateMachine> {
     Timer(Timer),
 }
 
-/// The reason for one step: an event, or an action of a leader for a membership change.
+/// The input to one step: either an event or a leader's next membership change action.
 pub(crate) enum Work<S: StateMachine> {
     Event(Event<S>),
     Action(Action),
 }
 
-/// What a leader does next for a change. Each action is a step of its own, so no step has two configurations.
+/// A leader's next action in a membership change. Each action runs as a separate step, so a step never appends more
+/// than one configuration.
 #[derive(Debug)]
 pub(crate) enum Action {
-    /// Begins or ends the replication to learners, or begins their next round.
+    /// Starts or stops replicating to learners, or starts their next catch-up round.
     UpdateLearners,
     /// Appends a configuration.
     Append(Configuration),

@@ -1,18 +1,18 @@
-//! The fault model of the core: its assumptions, and the triggers at which faults can be injected.
+//! The core's fault model: its assumptions and its fault triggers.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_node::{FaultModel, FaultTrigger, OptionInfo, Status, SystemAssumptions, TimingModel, Value};
 
-/// The triggers: protocol steps at which a fault can be injected.
+/// The protocol steps at which a fault can be triggered.
 pub const TRIGGERS: &[FaultTrigger] = &[
     FaultTrigger::ELECTION,
     FaultTrigger { name: "append", events: &["append"], in_status: Some(leads_with_uncommitted) },
     FaultTrigger {
         name: "snapshot",
         events: &["snapshot", "install-snapshot"],
-        // A snapshot is finished before a status request can see it.
+        // Snapshots complete within one step, so a status request never observes one in progress.
         in_status: None,
     },
 ];

@@ -1,4 +1,4 @@
-//! The follower's side of the log (§5.3).
+//! Log replication on the follower (§5.3).
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ impl<S: StateMachine> Raft<S> {
         append: AppendEntries<S::Command>,
         cx: &mut Cx<'_, S>,
     ) {
-        // The response tells a leader of an old term about the current term, so that it steps down.
+        // Respond to a stale leader with the current term, so that it steps down.
         if append.term < self.term && !self.settings.bugs.has(Bug::IgnoreTerm) {
             return self.answer_append(from, self.term, AppendResult::Stale, cx);
         }
@@ -39,8 +39,8 @@ impl<S: StateMachine> Raft<S> {
             prev_term = self.log.base_term();
         }
 
-        // If the logs have the same term at `prev_index`, they are equal up to that index (Log Matching). Otherwise the
-        // leader must try again at an earlier index.
+        // If both logs have the same term at `prev_index`, they are identical up to that index (Log Matching).
+        // Otherwise, the leader must retry from an earlier index.
         if self.log.term(prev_index) != Some(prev_term) {
             cx.sometimes("a follower had another entry than the leader", prev_index <= self.log.last_index());
             return self.answer_append(from, term, self.conflict(prev_index), cx);
@@ -58,10 +58,10 @@ impl<S: StateMachine> Raft<S> {
         cx.out.send(to, Message::AppendResponse(AppendResponse { term, result }));
     }
 
-    /// The response to an AppendEntries whose entry at `prev_index` does not match the log.
+    /// Builds the rejection for an AppendEntries that fails the consistency check at `prev_index`.
     fn conflict(&self, prev_index: u64) -> AppendResult {
-        // Name the first index of the conflicting term, or the end of a log that is too short. The leader can then skip
-        // many entries in one step.
+        // Report the first index of the conflicting term, or the end of the log if it is too short. This lets the
+        // leader skip a whole term at a time.
         let conflict_term = self.log.term(prev_index);
         let conflict_index = match conflict_term {
             Some(_) => self.log.first_of_term_at(prev_index),
@@ -70,7 +70,8 @@ impl<S: StateMachine> Raft<S> {
         AppendResult::Conflict { prev_index, conflict_term, conflict_index }
     }
 
-    /// Appends the new entries. Only a conflict truncates the log, because a delayed message must not undo a later one.
+    /// Appends the new entries. The log is truncated only on a conflict, because a delayed message must not remove
+    /// entries that a later one appended.
     fn merge(&mut self, prev_index: u64, mut entries: Vec<Arc<Entry<S::Command>>>, cx: &mut Cx<'_, S>) {
         // Skip the entries that the log already has.
         let indexed = entries.iter().zip(prev_index + 1..);
@@ -78,8 +79,8 @@ impl<S: StateMachine> Raft<S> {
             indexed.take_while(|(entry, index)| self.log.term(*index) == Some(entry.term)).count();
         entries.drain(..known_count);
 
-        // If the log has an entry at the index of the first remaining entry, the two conflict. That entry and all later
-        // ones are removed.
+        // Any existing entry at the first remaining index conflicts with the leader's, so delete it and all that
+        // follow it.
         let first = prev_index + known_count as u64 + 1;
         let must_truncate = !entries.is_empty() || self.settings.bugs.has(Bug::TruncateAlways);
         if must_truncate && first <= self.log.last_index() && !self.drop_from(first, cx) {
@@ -98,14 +99,14 @@ impl<S: StateMachine> Raft<S> {
         self.store_entries(first, entries, cx);
     }
 
-    /// Truncates the log from an index on. False if a snapshot covers the index, which only happens after a planted
-    /// defect lost committed entries.
+    /// Deletes the entries from `index` onwards. Returns false if the snapshot covers `index`, which can happen
+    /// only after a planted bug has lost committed entries.
     fn drop_from(&mut self, index: u64, cx: &mut Cx<'_, S>) -> bool {
         cx.out.trace("truncate", format!("{index} to {}", self.log.last_index()));
         cx.reachable("a follower truncated a conflict");
 
-        // A correct leader never overwrites a committed entry. If a planted defect does, report it and rebuild the
-        // state machine from the entries that remain.
+        // A correct leader never overwrites a committed entry. If a planted bug causes this, report it and rebuild
+        // the state machine from the remaining entries.
         if index <= self.commit_index.max(self.applied_index) {
             cx.lose_committed(format!("{index}, committed {}", self.commit_index));
             if index <= self.snapshot.index {
@@ -149,7 +150,7 @@ impl<S: StateMachine> Raft<S> {
     }
 }
 
-/// Rejects what a correct leader never sends.
+/// Checks that an AppendEntries is well formed. Messages from a correct leader always are.
 fn check<C>(append: &AppendEntries<C>) -> Result<(), &'static str> {
     if append.prev_index.checked_add(append.entries.len() as u64 + 1).is_none() {
         return Err("an index out of range");

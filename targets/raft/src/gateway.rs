@@ -1,4 +1,4 @@
-//! Client requests, which any node accepts.
+//! Client request handling. Any node can accept a request.
 //!
 //! The receiving node assigns the request a sequence number, forwards it to the leader, and responds to the
 //! client itself. It retries *with the same number* when the leader changes or no response arrives. A command
@@ -27,7 +27,7 @@ impl<S: StateMachine> Gateway<S> {
         }
     }
 
-    /// Fails the requests that have waited for too long.
+    /// Fails the requests that have timed out.
     fn expire(&mut self, now: Time, cx: &mut Cx<'_, S>) {
         let is_expired = |pending: &Pending<S>| match pending.sent {
             None => now.since(pending.since) >= NO_LEADER_TIMEOUT,
@@ -91,7 +91,7 @@ impl<S: StateMachine> Raft<S> {
             cx.out.send(leader, Message::Forward(Forward { incarnation, seq, oldest, op: Box::new(op) }));
             true
         };
-        // A sent request stays marked as sent, because the message may still arrive.
+        // Once sent, a request stays marked as sent, because the message may still arrive.
         if is_taken && let Some(pending) = self.gateway.pending.get_mut(&seq) {
             if pending.sent.is_some() {
                 cx.reachable("a request was sent to a leader again");
@@ -100,7 +100,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Executes a request as the leader. False if this is not possible now.
+    /// Executes a request as the leader. Returns false if it cannot be accepted now and must be retried.
     fn lead(&mut self, requester: Requester, oldest: u64, op: Op<S>, cx: &mut Cx<'_, S>) -> bool {
         if !self.is_leader() {
             return false;
@@ -125,8 +125,8 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Whether a forwarded command still waits in the leader's log; notes it otherwise. If a slow leader appended each
-    /// retry, its backlog would cause more retries, and so outlast the delay that caused it.
+    /// Records a forwarded command, and returns whether it was already in the log waiting to be applied. If a slow
+    /// leader appended every retry, its backlog would cause more retries and outlast the original delay.
     fn is_retry(&mut self, requester: Requester) -> bool {
         let Role::Leader(leader) = &mut self.role else { return false };
         requester.node != self.id && !leader.forwarded.insert((requester.session, requester.seq))
@@ -139,7 +139,7 @@ impl<S: StateMachine> Raft<S> {
             return cx.reject(format!("forward from {from}: request {seq} is below {oldest}"));
         }
         let session = SessionId { node: from.number(), incarnation };
-        // If this node cannot execute it, the sender will retry.
+        // If this node cannot execute the request, the sender will retry it.
         self.lead(Requester { node: from, session, seq }, oldest, op, cx);
     }
 

@@ -2,7 +2,7 @@
 
 use ordalia_node::NodeId;
 
-/// A snapshot of which some chunks have arrived.
+/// A partially received snapshot.
 #[derive(Debug)]
 pub(crate) struct Incoming {
     pub from: NodeId,

@@ -102,18 +102,19 @@ pub struct Raft<S: StateMachine> {
     incoming: Option<Incoming>,
     role: Role<S>,
     leader: Option<NodeId>,
-    /// When the last message of a leader arrived, for leader stickiness.
+    /// When this node last heard from a leader, for leader stickiness.
     heard_leader: Time,
-    /// When the last message of each peer arrived; only a planted defect uses it.
+    /// When this node last heard from each peer. Only the `quorum-of-alive` bug reads the times.
     heard: BTreeMap<NodeId, Time>,
     election_deadline: Time,
     election_armed: bool,
     gateway: Gateway<S>,
     served: Vec<S::Query>,
     read_counts: ReadCounts,
-    /// The last configuration that this node appended as the leader, for the invariants.
+    /// The last configuration that this node appended as leader. Only the invariants use it.
     appended: Option<Configuration>,
-    /// The monitor of the rules. It is present only while assertions are recorded, and until a rule is broken.
+    /// Checks each step against the rules. Present only while assertions are being recorded, and dropped after a
+    /// violation.
     monitor: Option<Box<Monitor>>,
 }
 
@@ -218,7 +219,7 @@ impl<S: StateMachine> Raft<S> {
         Status { fields, ..self.brief_status() }
     }
 
-    /// Returns this member's role, term and leader.
+    /// Returns a status with only this node's role, term and leader.
     pub fn brief_status(&self) -> Status {
         Status { term: Some(self.term), leader: self.leader, ..Status::new(self.role_name()) }
     }

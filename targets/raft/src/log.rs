@@ -13,7 +13,7 @@ pub struct Log<C> {
     base_index: u64,
     base_term: u64,
     entries: VecDeque<Arc<Entry<C>>>,
-    /// The configurations of the entries in order, after the last one that is compacted away.
+    /// The last compacted configuration, if any, followed by those in `entries`.
     configurations: Vec<Configuration>,
 }
 
@@ -62,23 +62,24 @@ impl<C> Log<C> {
         self.configurations.last()
     }
 
-    /// The index of the latest configuration, or 0.
+    /// Returns the latest configuration's index, or 0 if there is none.
     pub(crate) fn configuration_index(&self) -> u64 {
         self.configuration().map_or(0, |configuration| configuration.index)
     }
 
-    /// The latest configuration up to an index that is not before the end of the snapshot.
+    /// Returns the configuration in effect at `index`, which must not precede the snapshot's last index.
     pub(crate) fn configuration_at(&self, index: u64) -> Option<&Configuration> {
         self.configurations.iter().rfind(|configuration| configuration.index <= index)
     }
 
-    /// Replaces the configurations up to index `covered` by the configuration of the snapshot that covers them.
+    /// Replaces all configurations up to index `covered` with the one from the snapshot.
     pub(crate) fn restore_configuration(&mut self, covered: u64, configuration: Option<Configuration>) {
         self.configurations.retain(|later| later.index > covered);
         self.configurations.splice(..0, configuration);
     }
 
-    /// Makes all nodes members again, for a planted defect.
+    /// Reverts to the initial configuration, in which all nodes are members. Only the `forget-members` bug uses
+    /// this.
     pub(crate) fn forget_configurations(&mut self) {
         self.configurations.clear();
     }
@@ -91,7 +92,7 @@ impl<C> Log<C> {
         self.entries.push_back(entry);
     }
 
-    /// Removes the entry at an index above the base, and all later entries.
+    /// Removes the entry at `index` and all that follow it. Compacted entries are unaffected.
     pub fn truncate(&mut self, index: u64) {
         let keep = index.saturating_sub(self.base_index).saturating_sub(1);
         self.entries.truncate(usize::try_from(keep).unwrap_or(usize::MAX));
@@ -99,8 +100,8 @@ impl<C> Log<C> {
         self.configurations.retain(|configuration| configuration.index <= last);
     }
 
-    /// Returns the entries from index `from` on, limited to `max_entries` entries and `bytes` bytes. The first entry is
-    /// returned even if it is larger than `bytes`.
+    /// Returns up to `max_entries` entries starting at `from`, with a total size of at most `bytes`. The first
+    /// entry is returned even if it exceeds `bytes`.
     pub fn slice(
         &self,
         from: u64,
@@ -127,7 +128,8 @@ impl<C> Log<C> {
         self.entries.range(skip.min(self.entries.len())..)
     }
 
-    /// Moves the base up to an index that the log holds.
+    /// Discards the entries up to and including `index`, which becomes the new base. Does nothing if `index` is not
+    /// in the log.
     pub fn compact(&mut self, index: u64) {
         let Some(term) = self.term(index) else { return };
         let gone = usize::try_from(index - self.base_index).unwrap_or(usize::MAX);

@@ -18,7 +18,7 @@ pub trait StateMachine: Clone + Debug + Default + PartialEq + 'static {
     /// The whole state, as it is stored in a snapshot.
     type Snapshot: Clone + Serialize + DeserializeOwned;
 
-    /// Whether the leader reports the reads that it served, with [`Raft::take_served`](crate::Raft::take_served).
+    /// Whether the leader records the reads that it serves, for [`Raft::take_served`](crate::Raft::take_served).
     const REPORTS_READS: bool = false;
 
     /// Applies a command.
@@ -32,10 +32,10 @@ pub trait StateMachine: Clone + Debug + Default + PartialEq + 'static {
         false
     }
 
-    /// Takes a snapshot. It is serialized immediately, so it can borrow the state.
+    /// Takes a snapshot. The snapshot is serialized immediately, so it may borrow from the state.
     fn snapshot(&self) -> Cow<'_, Self::Snapshot>;
 
-    /// Restores a snapshot.
+    /// Rebuilds the state machine from a snapshot.
     fn restore(snapshot: Self::Snapshot) -> Self;
 
     /// Returns a cheap summary of the replicated state, such as the number of keys, or 0 if there is none.

@@ -32,7 +32,8 @@ use crate::role::{Change, Leader, Requester, Role};
 use crate::{Cx, Raft, StateMachine};
 
 impl<S: StateMachine> Raft<S> {
-    /// Takes a request as the leader. False if this node does not lead, or too many requests wait.
+    /// Accepts a membership change request. Returns false if this node is not the leader or too many requests are
+    /// pending.
     pub(crate) fn lead_change(
         &mut self,
         requester: Requester,
@@ -46,7 +47,8 @@ impl<S: StateMachine> Raft<S> {
             return true;
         }
 
-        // A request with a higher number replaces the current change. A request with the same number joins it.
+        // A request with a higher number supersedes the current change. One with the same number waits for that
+        // change.
         let Role::Leader(leader) = &mut self.role else { return false };
         let superseded = leader.change.take_if(|change| change.number < number);
         let change = leader.change.get_or_insert(Change { number, members, requesters: BTreeMap::new() });
@@ -56,7 +58,7 @@ impl<S: StateMachine> Raft<S> {
         change.requesters.insert((requester.node, requester.seq), requester);
 
         if let Some(superseded) = superseded {
-            // The code is an indefinite one, because a part of the change may be done.
+            // Use an indeterminate error code, because the change may have been partially applied.
             let refusal = ErrorReply::new(ErrorCode::Timeout, format!("change {number} has superseded it"));
             self.answer_change(superseded, &Outcome::Refused(refusal), cx);
         }
@@ -74,8 +76,8 @@ impl<S: StateMachine> Raft<S> {
             return Err(ErrorReply::new(ErrorCode::NodeNotFound, format!("{node} is not in this cluster")));
         }
 
-        // Refuse a request that is older than the latest change, or that reuses the number of the current change for
-        // other members.
+        // Reject a request that is older than the latest change, or that reuses the current change's number with
+        // different members.
         let current = match &self.role {
             Role::Leader(leader) => leader.change.as_ref(),
             _ => None,
@@ -92,7 +94,7 @@ impl<S: StateMachine> Raft<S> {
         self.log.configuration().map_or(0, |configuration| configuration.number)
     }
 
-    /// Returns the next step of a membership change, or `None` if this node does not lead or must wait.
+    /// Returns the next action in a membership change, or `None` if this node is not the leader or must wait.
     pub(crate) fn next_action(&self, now: Time) -> Option<Action> {
         let Role::Leader(leader) = &self.role else { return None };
 
@@ -102,7 +104,7 @@ impl<S: StateMachine> Raft<S> {
         }
 
         let change = leader.change.as_ref()?;
-        // The standings come first, because the next configuration depends on which learners have caught up.
+        // Update peer statuses first, because the next configuration depends on which learners have caught up.
         let has_outdated_standing = leader
             .peers
             .iter()
@@ -116,7 +118,7 @@ impl<S: StateMachine> Raft<S> {
             return self.is_configuration_committed().then_some(Action::Conclude);
         }
 
-        // Otherwise move one server closer to the wanted members.
+        // Otherwise, move one server closer to the requested membership.
         if !self.may_append_configuration(leader) {
             return None;
         }
@@ -128,15 +130,15 @@ impl<S: StateMachine> Raft<S> {
         }))
     }
 
-    /// Returns true if the latest configuration has the members and the number of the change. Because the number must
-    /// match, a change that alters nothing gets an entry too. The commit of that entry shows that this node still
-    /// leads, and its number keeps older requests out.
+    /// Returns whether the latest configuration has the change's members and number. Because the number must match,
+    /// even a no-op change appends an entry. Committing that entry proves that this node is still the leader, and
+    /// its number fences off older requests.
     fn has_reached(&self, change: &Change) -> bool {
         self.configuration_number() == change.number && self.voters() == change.members
     }
 
-    /// Returns true if the previous configuration and an entry of the leader's own term are committed, and no
-    /// leadership transfer is running.
+    /// Returns whether the previous configuration and an entry from the leader's own term are both committed, and
+    /// no leadership transfer is in progress.
     fn may_append_configuration(&self, leader: &Leader<S>) -> bool {
         let bugs = self.settings.membership_bugs;
         let is_previous_committed = self.is_configuration_committed() || bugs.has(Bug::OverlappingChanges);
@@ -144,7 +146,7 @@ impl<S: StateMachine> Raft<S> {
         is_previous_committed && is_noop_committed && leader.transfer.is_none()
     }
 
-    /// The voters after the next step. `None` while servers must join, and none has caught up.
+    /// Returns the voters in the next configuration, or `None` if servers need to join but none has caught up yet.
     fn next_voters(&self, leader: &Leader<S>, change: &Change) -> Option<BTreeSet<NodeId>> {
         let mut voters = self.voters();
 
@@ -155,8 +157,8 @@ impl<S: StateMachine> Raft<S> {
             return Some(voters);
         }
 
-        // The server that was silent for the longest time leaves first, so that a majority keeps working. The leader
-        // leaves last.
+        // Remove the server that has been unresponsive the longest first, to preserve a working majority. Remove
+        // the leader last.
         let last_contact = |node: &NodeId| leader.peers.get(node).map(|progress| progress.last_contact);
         let leaving = voters.difference(&change.members).copied();
         if let Some(node) = leaving.min_by_key(|node| (*node == self.id, last_contact(node))) {
@@ -165,8 +167,8 @@ impl<S: StateMachine> Raft<S> {
         Some(voters)
     }
 
-    /// Returns the standing that a peer should have now. A learner whose catch-up round took an election
-    /// timeout or longer gets another round.
+    /// Returns the status that a peer should have now. A learner whose catch-up round took an election timeout or
+    /// longer must complete another round.
     fn standing(&self, leader: &Leader<S>, peer: NodeId, progress: &Progress, now: Time) -> Standing {
         let is_wanted = leader.change.as_ref().is_some_and(|change| change.members.contains(&peer));
         let is_slow =
@@ -179,7 +181,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Updates the standing of each peer from the latest configuration and the current change.
+    /// Updates each peer's status from the latest configuration and the current change.
     pub(crate) fn update_standings(&mut self, now: Time) {
         let Role::Leader(leader) = &self.role else { return };
         let standings: Vec<Standing> =

@@ -1,6 +1,6 @@
-//! The messages between nodes, and the entries of the log.
+//! Raft messages and log entries.
 //!
-//! Field names of entries are short on the wire, because most bytes sent and stored are entries.
+//! Entries use short field names on the wire, because they account for most of the bytes sent and stored.
 
 use std::fmt;
 use std::sync::Arc;
@@ -16,7 +16,8 @@ pub struct Entry<C> {
     /// The term of the leader that appended the entry.
     #[serde(rename = "t")]
     pub term: u64,
-    /// The command; `None` in a configuration, and in the no-op with which a leader begins its term (§8).
+    /// The client command. `None` for a configuration, or for the no-op that a leader appends at the start of its
+    /// term (§8).
     #[serde(rename = "p", default = "none", skip_serializing_if = "Option::is_none")]
     pub proposal: Option<Proposal<C>>,
     /// The new membership, if this entry changes it (thesis §4.1).
@@ -31,7 +32,7 @@ impl<C> Entry<C> {
     }
 }
 
-/// Traces show entries in this form, so it leaves out the configuration that almost none has.
+/// Omits `configuration` when it is `None`, as it almost always is, to keep traces short.
 impl<C: fmt::Debug> fmt::Debug for Entry<C> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut entry = f.debug_struct("Entry");
@@ -43,7 +44,7 @@ impl<C: fmt::Debug> fmt::Debug for Entry<C> {
     }
 }
 
-/// A default without the bound `C: Default`.
+/// A serde default that avoids a `C: Default` bound.
 fn none<T>() -> Option<T> {
     None
 }
@@ -68,7 +69,7 @@ pub struct Proposal<C> {
     /// The session that proposed the command.
     #[serde(rename = "i")]
     pub session: SessionId,
-    /// The number of the command in its session.
+    /// The command's sequence number within its session.
     #[serde(rename = "s")]
     pub seq: u64,
     /// The session's lowest pending sequence number. Responses to earlier commands can be discarded.
@@ -87,9 +88,9 @@ pub enum Message<S: StateMachine> {
     RequestVote(RequestVote),
     /// The response to a RequestVote or a PreVote.
     VoteResponse(VoteResponse),
-    /// AppendEntries, with entries or to find where the logs match.
+    /// AppendEntries, which either carries entries or probes for the point where the logs match.
     AppendEntries(AppendEntries<S::Command>),
-    /// The response to an AppendEntries, and to the last chunk of a snapshot.
+    /// The response to an AppendEntries, or to the last chunk of a snapshot.
     AppendResponse(AppendResponse),
     /// Keeps followers from starting an election. The responses confirm that the sender is still the leader.
     Heartbeat(Heartbeat),
@@ -97,7 +98,7 @@ pub enum Message<S: StateMachine> {
     HeartbeatResponse(HeartbeatResponse),
     /// InstallSnapshot, with one chunk of the snapshot.
     InstallSnapshot(InstallSnapshot),
-    /// The response to a chunk of a snapshot.
+    /// The response to any other snapshot chunk.
     InstallResponse(InstallResponse),
     /// The leader asks the receiver to start an election immediately (thesis §3.10).
     TimeoutNow(TimeoutNow),
@@ -120,7 +121,7 @@ impl<S: StateMachine> Message<S> {
 }
 
 impl<S: StateMachine> Message<S> {
-    /// The term of the protocol's own messages. Those that carry the requests of clients have none.
+    /// Returns the message's term. Forwarded requests and their responses have none.
     pub(crate) fn term(&self) -> Option<u64> {
         match self {
             Message::RequestVote(RequestVote { term, .. })
@@ -156,9 +157,9 @@ pub struct RequestVote {
 /// The response to [`RequestVote`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct VoteResponse {
-    /// The term of the request if the vote is granted, else the voter's own term.
+    /// The request's term if the vote was granted; otherwise, the voter's current term.
     pub term: u64,
-    /// Whether this responds to a PreVote.
+    /// Whether this is a response to a PreVote.
     pub pre: bool,
     /// Whether the vote was granted.
     pub granted: bool,
@@ -169,7 +170,7 @@ pub struct VoteResponse {
 pub struct AppendEntries<C> {
     /// The leader's term.
     pub term: u64,
-    /// The index before the first entry.
+    /// The index of the entry immediately preceding the new ones (`prevLogIndex`).
     #[serde(rename = "pi")]
     pub prev_index: u64,
     /// The term of the entry at `prev_index`.
@@ -203,11 +204,12 @@ pub enum AppendResult {
     /// The logs do not match at `prev_index`.
     #[serde(rename = "no")]
     Conflict {
-        /// The `prev_index` of the request.
+        /// The rejected request's `prev_index`.
         prev_index: u64,
         /// The term of the follower's entry at `prev_index`, if it has one.
         conflict_term: Option<u64>,
-        /// The first index of that term, or the index after the follower's last entry.
+        /// The first index with `conflict_term`, or the index after the follower's last entry if its log is too
+        /// short.
         conflict_index: u64,
     },
     /// The sender's term is older than the follower's.
@@ -233,7 +235,7 @@ pub struct Heartbeat {
 pub struct HeartbeatResponse {
     /// The follower's term.
     pub term: u64,
-    /// The round of the request.
+    /// The heartbeat round being acknowledged.
     pub round: u64,
 }
 
@@ -244,9 +246,9 @@ pub struct InstallSnapshot {
     pub term: u64,
     /// The last index that the snapshot covers.
     pub index: u64,
-    /// The term of the last entry that the snapshot covers.
+    /// The term of the entry at `index` (`lastIncludedTerm`).
     pub index_term: u64,
-    /// Where the chunk begins, in bytes.
+    /// The chunk's byte offset within the snapshot.
     pub offset: usize,
     /// The part of the serialized snapshot that begins at `offset`.
     pub data: String,
@@ -254,7 +256,7 @@ pub struct InstallSnapshot {
     pub done: bool,
 }
 
-/// The response to [`InstallSnapshot`], unless the snapshot is complete.
+/// The response to [`InstallSnapshot`] while the follower still needs more chunks.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct InstallResponse {
     /// The follower's term.
@@ -278,7 +280,7 @@ pub struct TimeoutNow {
 pub struct Forward<S: StateMachine> {
     /// The sender's incarnation.
     pub incarnation: u64,
-    /// The request's number in the session.
+    /// The request's sequence number within the sender's session.
     pub seq: u64,
     /// The sequence number of the sender's oldest pending command.
     pub oldest: u64,
@@ -307,9 +309,9 @@ pub enum Op<S: StateMachine> {
 /// The leader's responses to forwarded requests.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ForwardResponses<R> {
-    /// The receiver's incarnation that sent the requests.
+    /// The incarnation of the node that forwarded the requests.
     pub incarnation: u64,
-    /// The requests' numbers and outcomes.
+    /// Each request's sequence number and outcome.
     #[serde(rename = "a")]
     pub list: Vec<(u64, Outcome<R>)>,
 }

@@ -9,7 +9,7 @@ use crate::{Reads, Settings};
 
 const READS: OptionInfo = OptionInfo {
     values: &[Reads::ReadIndex.name(), Reads::Lease.name(), Reads::Local.name()],
-    // Never local, which is not linearizable.
+    // Never sample `local`, because it is not linearizable.
     distribution: Some(OptionDistribution::OneOf(&[Reads::Lease.name()])),
     ..OptionInfo::new(
         "reads",
@@ -43,7 +43,7 @@ const CHUNK: OptionInfo = OptionInfo {
     distribution: Some(OptionDistribution::LogUniform(256, 4096)),
     ..OptionInfo::new("snapshot-chunk-bytes", "65536", "the maximum size of a snapshot chunk")
 };
-// With less than this the followers cannot keep up with the load on slow links.
+// With fewer than 32 entries per message, followers on slow links cannot keep up with the load.
 const MAX_ENTRIES: OptionInfo = OptionInfo {
     distribution: Some(OptionDistribution::LogUniform(32, 256)),
     extremes: &["1", "2", "4"],

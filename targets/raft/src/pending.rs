@@ -15,7 +15,7 @@ pub(crate) struct Gateway<S: StateMachine> {
     pub pending: BTreeMap<u64, Pending<S>>,
     /// The sequence numbers of the pending commands.
     pub commands: BTreeSet<u64>,
-    /// The last command whose client got the state machine's response, for the invariants; 0 if there is none.
+    /// The last command acknowledged to a client, or 0 if there is none. Only the invariants use it.
     pub acknowledged: u64,
     pub is_timer_set: bool,
 }
@@ -28,7 +28,7 @@ pub(crate) struct Pending<S: StateMachine> {
     pub sent: Option<Sent>,
 }
 
-/// The last time that a request was sent, and to whom.
+/// The most recent attempt to send a request to a leader.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sent {
     pub at: Time,

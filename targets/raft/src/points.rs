@@ -1,7 +1,7 @@
 //! This crate's coverage points. As in the Antithesis SDK, each must be reached by at least one run.
 
-/// The messages of [`Env::reachable`](ordalia_node::Env::reachable) and
-/// [`Env::sometimes`](ordalia_node::Env::sometimes) in the core, for
+/// The labels that the core passes to [`Env::reachable`](ordalia_node::Env::reachable) and
+/// [`Env::sometimes`](ordalia_node::Env::sometimes). Targets declare them in
 /// [`Node::POINTS`](ordalia_node::Node::POINTS).
 pub const POINTS: &[&str] = &[
     "a follower had another entry than the leader",

@@ -1,8 +1,8 @@
 //! The leader's view of one follower.
 //!
-//! As in etcd's raft, there are three modes. *Probe* sends one message at a time until the leader knows where the logs
-//! match. *Replicate* sends entries without waiting for the responses. *Snapshot* is for a follower that needs entries
-//! which are compacted away.
+//! As in etcd's raft, there are three modes. *Probe* sends one message at a time until the leader knows where the
+//! logs match. *Replicate* pipelines entries without waiting for responses. *Snapshot* is used when the follower
+//! needs entries that have been compacted.
 
 use std::collections::VecDeque;
 
@@ -13,23 +13,23 @@ use crate::record::Snapshot;
 /// How the leader sends entries to the follower.
 #[derive(Clone, Debug)]
 pub(crate) enum Mode {
-    /// The leader sends one message at a time.
+    /// Sends one message at a time.
     Probe,
-    /// Several messages, without waiting for the responses.
+    /// Pipelines messages without waiting for responses.
     Replicate,
-    /// The next chunk of a snapshot, from this offset.
+    /// Sends a snapshot one chunk at a time, continuing from `offset`.
     Snapshot { snapshot: Snapshot, offset: usize },
 }
 
-/// What a peer is to the leader.
+/// A peer's membership status, as tracked by the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Standing {
     /// A member of the latest configuration.
     Voter,
-    /// A peer that gets the log, but is not part of any majority. Its current round of catching up began at `since`, and
-    /// ends when it has the entry at `goal` (thesis §4.2.1).
+    /// A non-voting peer that receives the log. Its current catch-up round began at `since` and ends once it has
+    /// the entry at index `goal` (thesis §4.2.1).
     Learner { goal: u64, since: Time },
-    /// A peer that gets neither entries nor heartbeats.
+    /// A peer that receives neither entries nor heartbeats.
     Outside,
 }
 
@@ -43,11 +43,11 @@ struct InFlight {
     round: u64,
 }
 
-/// A follower, as the leader sees it.
+/// A follower's replication progress.
 #[derive(Clone, Debug)]
 pub(crate) struct Progress {
     pub standing: Standing,
-    /// The highest index up to which the follower's log is known to match and to be durable.
+    /// The highest index known to be durably replicated on the follower.
     pub match_index: u64,
     /// The index of the next entry to send.
     pub next_index: u64,
@@ -57,7 +57,7 @@ pub(crate) struct Progress {
     max_in_flight: usize,
     /// The last heartbeat round that the follower acknowledged.
     pub acked_round: u64,
-    /// When the follower's last response of this term arrived.
+    /// When the follower last responded in this term.
     pub last_contact: Time,
 }
 
@@ -83,7 +83,8 @@ impl Progress {
         self.standing == Standing::Outside
     }
 
-    /// Returns true if the peer is a learner that has responded during its current round and has reached the goal.
+    /// Returns whether the peer is a learner that has responded during its current catch-up round and reached the
+    /// goal.
     pub fn has_ended_round(&self) -> bool {
         matches!(self.standing, Standing::Learner { goal, since } if self.match_index >= goal && self.last_contact >= since)
     }
@@ -97,7 +98,7 @@ impl Progress {
         }
     }
 
-    /// Records a message that was sent, with entries up to `last_index`.
+    /// Records an in-flight message containing entries up to `last_index`.
     pub fn sent(&mut self, last_index: u64, round: u64) {
         self.in_flight.push_back(InFlight { last_index, round });
         if matches!(self.mode, Mode::Replicate) {
@@ -114,8 +115,8 @@ impl Progress {
             self.in_flight.pop_front();
         }
 
-        // An acknowledgement shows where the logs match, which ends probing. It ends the sending of a snapshot only if
-        // it covers the whole snapshot.
+        // An acknowledgement shows where the logs match, so it ends probing. It ends snapshot mode only if it
+        // covers the whole snapshot.
         let done = match &self.mode {
             Mode::Snapshot { snapshot, .. } => self.match_index >= snapshot.index,
             Mode::Probe | Mode::Replicate => true,
@@ -139,7 +140,7 @@ impl Progress {
         match self.mode {
             // Only the response to the latest probe counts.
             Mode::Probe => prev_index == self.next_index - 1,
-            // The conflict must concern an entry that was sent and is not acknowledged yet.
+            // The conflict must be for an entry that has been sent but not yet acknowledged.
             Mode::Replicate => prev_index > self.match_index && prev_index < self.next_index,
             Mode::Snapshot { .. } => false,
         }

@@ -1,4 +1,4 @@
-//! The voters and the majority under a node's latest configuration (thesis §4.1).
+//! Voters and quorum size under a node's latest configuration (thesis §4.1).
 
 use std::collections::BTreeSet;
 
@@ -24,7 +24,7 @@ impl<S: StateMachine> Raft<S> {
         self.log.configuration().map_or(self.peers.len() + 1, |configuration| configuration.voters.len())
     }
 
-    /// The size of a majority.
+    /// Returns the number of voters that form a majority.
     pub(crate) fn quorum(&self, cx: &Cx<'_, S>) -> usize {
         if self.settings.bugs.has(Bug::QuorumOfAlive) {
             let window = self.settings.longest_timeout();
@@ -34,13 +34,13 @@ impl<S: StateMachine> Raft<S> {
         self.voter_count() / 2 + 1
     }
 
-    /// Whether the node knows that its latest configuration is committed.
+    /// Returns whether this node knows that its latest configuration is committed.
     pub(crate) fn is_configuration_committed(&self) -> bool {
         self.log.configuration_index() <= self.commit_index
     }
 
-    /// Whether the node knows that it is no member. Until its removal is committed, it may be needed as the leader
-    /// (thesis §4.2.2).
+    /// Returns whether this node knows that its removal is committed. Until then, it may still be needed as the
+    /// leader (thesis §4.2.2).
     pub(crate) fn is_removed(&self) -> bool {
         !self.is_voter(self.id) && self.is_configuration_committed()
     }

@@ -16,7 +16,7 @@ use crate::role::{Requester, Role, Waiting};
 use crate::{Cx, Raft, Reads, StateMachine};
 
 impl<S: StateMachine> Raft<S> {
-    /// Handles a read as the leader. False if this node does not lead or has too many reads.
+    /// Queues a read on the leader. Returns false if this node is not the leader or the queue is full.
     pub(crate) fn lead_read(&mut self, requester: Requester, query: S::Query, cx: &mut Cx<'_, S>) -> bool {
         let at_once = self.may_read_at_once(cx);
         let Role::Leader(leader) = &mut self.role else { return false };
@@ -24,16 +24,16 @@ impl<S: StateMachine> Raft<S> {
             return false;
         }
 
-        // A round that was sent before the read arrived does not prove that this node still leads, so the read waits
-        // for the next round. A read under a lease gets round 0, which always counts as confirmed.
+        // A round sent before the read arrived does not prove that this node is still the leader, so the read waits
+        // for the next round. A lease read is assigned round 0, which is always considered confirmed.
         let is_round_under_way = leader.reads.back().is_some_and(|read| read.round <= leader.round)
             || leader.reads.front().is_some_and(|read| read.round <= leader.round);
         let round = if at_once { 0 } else { leader.round + 1 };
         self.read_counts.arrived += 1;
         leader.reads.push_back(Waiting { requester, query, round, number: self.read_counts.arrived });
 
-        // If earlier reads still wait for a round, the next round is not sent yet. `confirm_rounds` or the heartbeat
-        // timer sends it later.
+        // If a round is already in flight for earlier reads, `confirm_rounds` or the heartbeat timer sends the next
+        // one.
         if at_once {
             cx.reachable("a read did not wait, thanks to a lease");
             self.serve_reads(cx);
@@ -43,7 +43,7 @@ impl<S: StateMachine> Raft<S> {
         true
     }
 
-    /// Returns true if the leader holds a lease, so that a read does not have to wait for a round.
+    /// Returns whether the leader holds a valid lease, which lets it serve reads without a heartbeat round.
     fn may_read_at_once(&self, cx: &Cx<'_, S>) -> bool {
         let bugs = self.settings.bugs;
         if bugs.has(Bug::StaleRead) {
@@ -53,7 +53,7 @@ impl<S: StateMachine> Raft<S> {
         let Role::Leader(leader) = &self.role else { return false };
         let Some((_, sent)) = leader.confirmed else { return false };
         let is_recent = cx.now().since(sent) < self.settings.lease() || bugs.has(Bug::LeaseForever);
-        // A leadership transfer ends the lease, because voters take part in that election although they have a leader.
+        // A leadership transfer revokes the lease, because the resulting election bypasses leader stickiness.
         let is_void = (leader.lease_void || leader.transfer.is_some()) && !bugs.has(Bug::LeaseKept);
         self.settings.reads == Reads::Lease && is_recent && !is_void
     }
@@ -82,13 +82,13 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Serves the reads whose round is confirmed.
+    /// Serves the reads whose heartbeat round has been confirmed.
     pub(crate) fn serve_reads(&mut self, cx: &mut Cx<'_, S>) {
         let bugs = self.settings.bugs;
         let Role::Leader(leader) = &mut self.role else { return };
 
-        // A read must see every committed entry. A new leader only knows which entries are committed once its no-op is
-        // committed.
+        // A read must reflect every committed entry, and a new leader does not know which entries are committed
+        // until its no-op is.
         let has_applied_noop = self.applied_index >= leader.noop_index || bugs.has(Bug::NoNoopRead);
         let is_all_applied = self.applied_index >= self.commit_index;
         if !has_applied_noop || !is_all_applied || leader.reads.is_empty() {
@@ -98,8 +98,8 @@ impl<S: StateMachine> Raft<S> {
             return;
         }
 
-        // Take the reads with a confirmed round out of the queue. They are not always at its front, because a read
-        // under a lease can overtake earlier reads.
+        // Dequeue the confirmed reads. They are not always at the front, because a lease read can overtake earlier
+        // reads.
         let confirmed = leader.confirmed.map_or(0, |(round, _)| round);
         let ready = leader.reads.iter().filter(|read| read.round <= confirmed).count();
         if ready == 0 {

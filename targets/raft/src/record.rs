@@ -13,7 +13,7 @@ use crate::{Configuration, StateMachine};
 /// A record in durable storage.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Record<C> {
-    /// The current term, and the vote in it.
+    /// The current term and vote (`currentTerm` and `votedFor` in Figure 2).
     #[serde(rename = "h")]
     Hard {
         /// The current term.
@@ -23,10 +23,10 @@ pub enum Record<C> {
         #[serde(rename = "v")]
         vote: Option<NodeId>,
     },
-    /// The log starts after this index; the first log record after a snapshot.
+    /// The log's base. This is the first record written after a snapshot.
     #[serde(rename = "b")]
     Base {
-        /// The index.
+        /// The index of the last compacted entry.
         #[serde(rename = "i")]
         index: u64,
         /// The term of the entry at `index`.
@@ -39,13 +39,14 @@ pub enum Record<C> {
         /// The index of the first entry.
         #[serde(rename = "i")]
         first: u64,
-        /// The entries, in order of index.
+        /// The entries, in index order.
         #[serde(rename = "e")]
         entries: Vec<Arc<Entry<C>>>,
     },
 }
 
-/// A snapshot's content, stored and sent as JSON. For writing, the machine and the sessions are borrowed.
+/// A snapshot's contents, stored and sent as JSON. The type is generic so that serialization can borrow the state
+/// machine and sessions.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct State<M, S> {
     /// The index of the last entry that the snapshot covers.
@@ -62,7 +63,7 @@ pub(crate) struct State<M, S> {
     pub configuration: Option<Configuration>,
 }
 
-/// The content of a snapshot that was parsed.
+/// A parsed snapshot, which owns its contents.
 pub(crate) type RestoredState<S> =
     State<<S as StateMachine>::Snapshot, Sessions<<S as StateMachine>::Response>>;
 
@@ -109,8 +110,8 @@ impl<S: StateMachine> Stored<S> {
             stored.log = Log::new(stored.snapshot.index, stored.snapshot.term);
         }
         stored.log.restore_configuration(stored.snapshot.index, configuration);
-        // A term is stored before any entry of it, so this changes nothing unless a planted defect did not store the
-        // terms.
+        // A term is persisted before any of its entries, so this has no effect unless the `forget-vote` bug is
+        // enabled.
         stored.term = stored.term.max(stored.log.last_term());
         Ok(stored)
     }

@@ -1,4 +1,4 @@
-//! A minimal state machine for the tests of the core: one number with compare-and-set.
+//! A minimal state machine for unit tests: a compare-and-set register.
 
 use std::borrow::Cow;
 
@@ -10,7 +10,7 @@ use crate::StateMachine;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Register(pub u64);
 
-/// Compare-and-set: replaces the first number by the second.
+/// Compare-and-set: if the register holds the first number, replaces it with the second.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Swap(pub u64, pub u64);
 

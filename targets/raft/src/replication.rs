@@ -1,4 +1,4 @@
-//! The leader's side of the log (§5.3), and when an entry is committed (§5.4.2).
+//! Log replication on the leader (§5.3), and the commit rule (§5.4.2).
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -17,8 +17,8 @@ use crate::settings::ENTRY_BYTES;
 use crate::{Cx, Raft, Settings, StateMachine, Timer};
 
 impl<S: StateMachine> Raft<S> {
-    /// Appends the no-op with which a leader begins its term. Entries of older terms are only committed together with
-    /// an entry of the leader's own term (§5.4.2, §8).
+    /// Appends the no-op that starts a leader's term. Entries from earlier terms can be committed only indirectly,
+    /// by committing an entry from the current term (§5.4.2, §8).
     pub(crate) fn append_noop(&mut self, cx: &mut Cx<'_, S>) {
         if self.settings.bugs.has(Bug::CommitOldTerm) {
             if let Role::Leader(leader) = &mut self.role {
@@ -49,11 +49,12 @@ impl<S: StateMachine> Raft<S> {
             self.update_standings(cx.now());
         }
 
-        // The entry is sent before the leader's own write, so that all nodes write at the same time.
+        // Send the entry before persisting it, so that the leader and followers write in parallel.
         self.replicate_to_all(cx);
         self.store_entries(self.log.last_index(), vec![entry], cx);
 
-        // The leader counts itself already: no effect of a commit is released before the write is durable.
+        // The leader can count itself immediately, because a commit's effects are held back until the write is
+        // durable.
         self.advance_commit(cx);
     }
 
@@ -67,7 +68,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Sends each peer the entries that it lacks, or the snapshot if these entries are compacted away.
+    /// Sends each peer its missing entries, or the snapshot if they have been compacted.
     pub(crate) fn replicate_to_all(&mut self, cx: &mut Cx<'_, S>) {
         let Role::Leader(leader) = &mut self.role else { return };
         let term = self.term;
@@ -87,7 +88,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Sends one peer the entries that it lacks, or the snapshot if these entries are compacted away.
+    /// Sends one peer its missing entries, or the snapshot if they have been compacted.
     pub(crate) fn replicate_to(&mut self, peer: NodeId, cx: &mut Cx<'_, S>) {
         let Role::Leader(leader) = &mut self.role else { return };
         let term = self.term;
@@ -109,17 +110,17 @@ impl<S: StateMachine> Raft<S> {
         let now = cx.now();
         let Role::Leader(leader) = &mut self.role else { return };
         let Some(progress) = leader.peers.get_mut(&from) else { return };
-        // A response from an earlier term says nothing about the current log of the follower.
+        // A response from an earlier term says nothing about the follower's current log.
         if response.term < self.term {
             return;
         }
 
         progress.last_contact = now;
         match response.result {
-            // The follower's log is equal to the leader's log up to this index.
+            // The follower's log matches the leader's up to this index.
             AppendResult::Match(index) if index <= last => progress.acked(index),
-            // The logs differ at `prev_index`, so try again at an earlier index. Several messages in flight can run
-            // into the same conflict, and only the first response may move the index.
+            // The logs differ at `prev_index`, so retry from an earlier index. Several in-flight messages can hit
+            // the same conflict, and only the first response may move `next_index`.
             AppendResult::Conflict { prev_index, conflict_term, conflict_index } => {
                 if progress.is_current_conflict(prev_index) {
                     let next = next_after_conflict(&self.log, prev_index, conflict_term, conflict_index);
@@ -136,13 +137,13 @@ impl<S: StateMachine> Raft<S> {
         self.proceed_transfer(cx);
     }
 
-    /// Commits the entries that a majority holds, if the last of them is of the leader's own term (§5.4.2).
+    /// Commits the entries stored on a majority, provided that the last one is from the current term (§5.4.2).
     pub(crate) fn advance_commit(&mut self, cx: &mut Cx<'_, S>) {
         let quorum = self.quorum(cx);
         let last = self.log.last_index();
         let Role::Leader(leader) = &self.role else { return };
 
-        // Find the highest index that a majority of the voters holds. The leader counts only if it is a voter itself.
+        // Find the highest index stored on a majority of voters. The leader counts itself only if it is a voter.
         let own_index = self.is_voter(self.id).then_some(last);
         let mut held = majority_of(leader, own_index, quorum, |progress| progress.match_index);
         let bugs = self.settings.bugs;
@@ -150,8 +151,8 @@ impl<S: StateMachine> Raft<S> {
             held = last;
         }
 
-        // An entry of an earlier term can still be overwritten although a majority holds it (Figure 8 of the paper). It
-        // only becomes safe when a majority holds a later entry of the leader's own term.
+        // An entry from an earlier term can be overwritten even if it is stored on a majority (Figure 8). It
+        // becomes safe only once a majority stores a later entry from the current term.
         let is_own_term = self.log.term(held) == Some(self.term) || bugs.has(Bug::CommitOldTerm);
         if held <= self.commit_index || !is_own_term {
             return;
@@ -189,7 +190,7 @@ impl<S: StateMachine> Raft<S> {
     pub(crate) fn send_round(&mut self, cx: &mut Cx<'_, S>) {
         let Role::Leader(leader) = &mut self.role else { return };
         leader.round += 1;
-        // The time is remembered because a lease begins when its round is sent, not when the round is confirmed.
+        // Record the send time, because a lease starts when its round is sent rather than when it is confirmed.
         leader.rounds.push_back((leader.round, cx.now()));
 
         let term = self.term;
@@ -221,8 +222,8 @@ impl<S: StateMachine> Raft<S> {
             return;
         }
 
-        // The response may confirm a round for which reads wait. It may also show that earlier messages were lost, and
-        // their entries are then sent again.
+        // The response may confirm a round that reads are waiting for. It may also reveal that earlier messages
+        // were lost, in which case their entries are retransmitted.
         progress.last_contact = now;
         progress.answered_round(response.round);
         self.confirm_rounds(cx);
@@ -230,7 +231,7 @@ impl<S: StateMachine> Raft<S> {
     }
 }
 
-/// The common part of a leader's messages.
+/// The leader state needed to build an AppendEntries.
 struct Head<'a> {
     term: u64,
     commit: u64,
@@ -238,7 +239,7 @@ struct Head<'a> {
     settings: &'a Settings,
 }
 
-/// Sends as many entries as flow control allows. False if the follower needs entries that are compacted away.
+/// Sends as many entries as flow control allows. Returns false if the follower needs a snapshot instead.
 fn send_entries<S: StateMachine>(
     to: NodeId,
     progress: &mut Progress,
@@ -251,8 +252,8 @@ fn send_entries<S: StateMachine>(
             return false;
         }
 
-        // While probing, `next_index` is only a guess. So a message is sent, even without entries, until the follower
-        // has acknowledged the whole log.
+        // While probing, `next_index` is only a guess, so keep sending (even empty messages) until the follower has
+        // acknowledged the whole log.
         let is_behind = match progress.mode {
             Mode::Probe => progress.match_index < log.last_index(),
             _ => progress.next_index <= log.last_index(),
@@ -261,8 +262,8 @@ fn send_entries<S: StateMachine>(
             return true;
         }
 
-        // The follower accepts the entries only if it has the entry before them with the same term. If that term is
-        // compacted away, only the snapshot can help.
+        // The consistency check needs the preceding entry's term. If that entry has been compacted, the follower
+        // needs a snapshot.
         let prev_index = progress.next_index - 1;
         let Some(prev_term) = log.term(prev_index) else { return false };
         let entries =
@@ -281,8 +282,8 @@ fn weight<S: StateMachine>(entry: &Entry<S::Command>) -> usize {
     ENTRY_BYTES + entry.proposal.as_ref().map_or(0, |proposal| S::weight(&proposal.command))
 }
 
-/// Returns the highest value that a majority of the voters has reached. `own` is the value of the leader, or `None` if
-/// the leader is not a voter.
+/// Returns the highest value that a majority of voters has reached. `own` is the leader's value, or `None` if the
+/// leader is not a voter.
 pub(crate) fn majority_of<S: StateMachine>(
     leader: &Leader<S>,
     own: Option<u64>,
@@ -292,24 +293,24 @@ pub(crate) fn majority_of<S: StateMachine>(
     let mut values: Vec<u64> = Vec::with_capacity(leader.peers.len() + 1);
     values.extend(leader.peers.values().filter(|progress| progress.is_voter()).map(value).chain(own));
 
-    // In descending order, the first `quorum` values are all at least as high as the last of them.
+    // Sort in descending order, so that `quorum` voters have reached the value at position `quorum - 1`.
     values.sort_unstable_by(|a, b| b.cmp(a));
     values.get(quorum - 1).copied().unwrap_or(0)
 }
 
-/// The next index to try after a conflict (§5.3, end): after the leader's last entry of the conflicting term, or, if it
-/// has none, the first index of that term in the follower's log.
+/// Returns the next index to try after a conflict (end of §5.3). This is the index after the leader's last entry
+/// from the conflicting term or, if it has none, the follower's first index for that term.
 fn next_after_conflict<C>(log: &Log<C>, prev_index: u64, term: Option<u64>, first: u64) -> u64 {
     let hint = match term.and_then(|term| log.last_of_term(term)) {
         Some(last) => last + 1,
         None => first,
     };
-    // The hint comes from the follower. Limit it, so that the search moves backwards and stays within the leader's log.
+    // Clamp the follower's hint, so that the search always moves backwards and stays within the leader's log.
     hint.clamp(1, prev_index.max(1)).min(log.last_index() + 1)
 }
 
-/// Removes the rounds up to `confirmed`, and returns the time at which the last of them was sent. Returns `None` if
-/// there is no such round, which means that no new round is confirmed.
+/// Removes the rounds up to `confirmed` and returns when the last one was sent, or `None` if no new round was
+/// confirmed.
 pub(crate) fn sent_at(rounds: &mut VecDeque<(u64, Time)>, confirmed: u64) -> Option<Time> {
     let mut sent = None;
     while let Some((round, at)) = rounds.front().copied() {

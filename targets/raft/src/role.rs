@@ -1,4 +1,4 @@
-//! The roles of a node, and the state of each.
+//! Server roles and their volatile state.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -8,17 +8,17 @@ use crate::StateMachine;
 use crate::message::SessionId;
 use crate::progress::Progress;
 
-/// The role of a node.
+/// A node's role: one of the server states in Figure 4, or pre-candidate.
 #[derive(Debug)]
 #[expect(clippy::large_enum_variant, reason = "a node has only one, and the leader's is used most")]
 pub(crate) enum Role<S: StateMachine> {
     /// Replicates a leader's log.
     Follower,
-    /// Asks whether it would win an election. Holds the nodes that granted the pre-vote.
+    /// Checks whether it would win an election. Contains the nodes that have granted a pre-vote.
     PreCandidate(BTreeSet<NodeId>),
-    /// Runs for leader. Holds the nodes that voted for it.
+    /// Campaigns for leadership. Contains the nodes that have voted for it.
     Candidate(BTreeSet<NodeId>),
-    /// The leader.
+    /// Handles client requests and replicates its log.
     Leader(Leader<S>),
 }
 
@@ -38,22 +38,22 @@ impl<S: StateMachine> Role<S> {
 pub(crate) struct Leader<S: StateMachine> {
     /// All other nodes, including non-members.
     pub peers: BTreeMap<NodeId, Progress>,
-    /// The index of the no-op, the first entry of the term. Until it is committed, the leader does not know which
-    /// entries are committed.
+    /// The index of this term's no-op. Until the no-op is committed, the leader does not know which entries are
+    /// committed.
     pub noop_index: u64,
-    /// The last round of heartbeats sent.
+    /// The most recently sent heartbeat round.
     pub round: u64,
     /// The rounds that a majority has not confirmed yet, and when they were sent.
     pub rounds: VecDeque<(u64, Time)>,
     /// The last round that a majority acknowledged, and when it was sent.
     pub confirmed: Option<(u64, Time)>,
-    /// Reads that wait for a round.
+    /// Reads waiting for a heartbeat round to be confirmed.
     pub reads: VecDeque<Waiting<S::Query>>,
-    /// The forwarded commands that it has appended and not applied yet, by their sessions and numbers.
+    /// Forwarded commands that have been appended but not yet applied, identified by session and sequence number.
     pub forwarded: BTreeSet<(SessionId, u64)>,
     pub transfer: Option<Transfer>,
-    /// Set for the rest of the term once a TimeoutNow was sent: it may arrive at any time, and the election that it
-    /// starts ignores leader stickiness.
+    /// Set for the rest of the term once TimeoutNow has been sent, because that message may arrive at any time and
+    /// starts an election that bypasses leader stickiness.
     pub lease_void: bool,
     pub change: Option<Change>,
 }
@@ -84,14 +84,14 @@ pub(crate) struct Requester {
     pub seq: u64,
 }
 
-/// A read that waits for a round.
+/// A read queued on the leader.
 #[derive(Clone, Debug)]
 pub(crate) struct Waiting<Q> {
     pub requester: Requester,
     pub query: Q,
-    /// The first round that is sent after the read arrived.
+    /// The round that must be confirmed first: the next one sent after the read arrived, or 0 for a lease read.
     pub round: u64,
-    /// The number of the read, in order of arrival.
+    /// The read's position in arrival order.
     pub number: u64,
 }
 
@@ -103,7 +103,7 @@ pub(crate) struct ReadCounts {
     pub served: u64,
 }
 
-/// A transfer that has started.
+/// A leadership transfer in progress.
 #[derive(Debug)]
 pub(crate) struct Transfer {
     pub to: NodeId,
@@ -112,11 +112,11 @@ pub(crate) struct Transfer {
     pub is_sent: bool,
 }
 
-/// A change that the leader works on.
+/// A membership change in progress.
 #[derive(Debug)]
 pub(crate) struct Change {
     pub number: u64,
     pub members: BTreeSet<NodeId>,
-    /// The requests that wait for this change, by node and request number.
+    /// The requests waiting for this change, keyed by node and sequence number.
     pub requesters: BTreeMap<(NodeId, u64), Requester>,
 }

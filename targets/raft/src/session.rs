@@ -12,9 +12,9 @@ use crate::settings::MAX_SESSIONS;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Session<R> {
     id: SessionId,
-    /// The lowest command that the session still waits for; lower numbers are late duplicates.
+    /// The lowest sequence number that the client is still waiting for. Lower numbers are late duplicates.
     oldest: u64,
-    /// The log index of the session's last command, for eviction.
+    /// The log index of the session's last command, for LRU eviction.
     used: u64,
     responses: Vec<(u64, R)>,
 }
@@ -37,7 +37,8 @@ impl<R> Default for Sessions<R> {
 }
 
 impl<R: Clone> Sessions<R> {
-    /// Applies a command once, and returns its response each time; `None` if the session no longer waits for it.
+    /// Applies a command, or returns the cached response if it is a retry. Returns `None` for a late duplicate that
+    /// the client is no longer waiting for.
     pub fn apply<S: StateMachine<Response = R>>(
         &mut self,
         proposal: &Proposal<S::Command>,
@@ -71,8 +72,8 @@ impl<R: Clone> Sessions<R> {
         self.sessions.entry(id).or_insert_with(|| Session { id, oldest: 0, used: 0, responses: Vec::new() })
     }
 
-    /// Whether an applied command can never be applied again: its response is remembered, or its session no longer waits
-    /// for it.
+    /// Returns whether a command is protected from being applied again, either because its response is cached or
+    /// because the client is no longer waiting for it.
     pub(crate) fn knows(&self, id: SessionId, seq: u64) -> bool {
         self.sessions.get(&id).is_some_and(|session| {
             seq < session.oldest || session.responses.binary_search_by_key(&seq, |(seq, _)| *seq).is_ok()

@@ -43,7 +43,7 @@ pub struct Settings {
     pub max_reads: usize,
     /// How reads are served.
     pub reads: Reads,
-    /// Whether the node checks its own steps, if assertions are recorded.
+    /// Whether the node checks its own steps against the rules. Has no effect unless assertions are being recorded.
     pub checks_rules: bool,
     /// The planted bugs.
     pub bugs: Bugs,
@@ -95,17 +95,17 @@ impl Settings {
 /// maximum term would prevent all further elections. A correct peer is never this far ahead: each election
 /// adds one, so even with the shortest timeouts it would take weeks of continuous elections.
 pub(crate) const MAX_TERM_STEP: u64 = 1 << 32;
-/// About the size of an entry without its command, in bytes.
+/// The approximate size of an entry excluding its command, in bytes.
 pub(crate) const ENTRY_BYTES: usize = 64;
 /// The maximum size of a client command, in bytes.
 pub const MAX_COMMAND_BYTES: usize = 1 << 20;
-/// The maximum of client sessions in the replicated state.
+/// The maximum number of client sessions in the replicated state.
 pub(crate) const MAX_SESSIONS: usize = 256;
 /// The interval at which a node checks its pending requests.
 pub(crate) const GATEWAY_TICK: Duration = Duration::from_millis(50);
-/// The time after which a pending request is resent to the leader.
+/// How long to wait before resending a pending request to the leader.
 pub(crate) const RETRY_AFTER: Duration = Duration::from_millis(300);
-/// The time after which a request that was never sent to a leader is refused.
+/// How long a request waits for a leader before it fails with a definite error.
 pub(crate) const NO_LEADER_TIMEOUT: Duration = Duration::from_secs(1);
-/// The time after which a request fails with an unknown outcome.
+/// How long a sent request waits for a response before it fails with an indeterminate error.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);

@@ -13,12 +13,12 @@ use crate::role::{Role, Transfer};
 use crate::{Cx, Raft, StateMachine};
 
 impl<S: StateMachine> Raft<S> {
-    /// Whether commands must wait for the next leader.
+    /// Returns whether a leadership transfer is in progress, during which the leader accepts no commands.
     pub(crate) fn is_transferring(&self) -> bool {
         matches!(&self.role, Role::Leader(leader) if leader.transfer.is_some())
     }
 
-    /// Starts a transfer.
+    /// Starts transferring leadership to `to`, or to the most up-to-date follower if `to` is `None`.
     pub(crate) fn lead_transfer(&mut self, to: Option<NodeId>, cx: &mut Cx<'_, S>) -> Outcome<S::Response> {
         if to == Some(self.id) {
             return Outcome::Transferring;
@@ -62,7 +62,7 @@ impl<S: StateMachine> Raft<S> {
         Outcome::Transferring
     }
 
-    /// Sends TimeoutNow once the target's log is complete.
+    /// Sends TimeoutNow once the target has caught up.
     pub(crate) fn proceed_transfer(&mut self, cx: &mut Cx<'_, S>) {
         let Role::Leader(leader) = &mut self.role else { return };
         let Some(transfer) = &mut leader.transfer else { return };
@@ -78,7 +78,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Continues as the leader if the target did not become leader in time.
+    /// Aborts a transfer that has timed out, and resumes accepting commands.
     pub(crate) fn expire_transfer(&mut self, cx: &mut Cx<'_, S>) {
         let Role::Leader(leader) = &mut self.role else { return };
         if leader.transfer.as_ref().is_some_and(|transfer| cx.now() >= transfer.deadline) {

@@ -3,10 +3,10 @@
 //! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
 //!
 //! The first nodes in the cluster form the service's *ensemble* ([`ordalia_coordination`]), and the rest are
-//! *sensors*. In each round, every sensor takes a measurement, writes it to an ephemeral node, and waits at
-//! the barrier. The sensors elect a leader, which reads the measurements, posts their mean to an HTTP
-//! endpoint, and opens the barrier. Every sensor then increments a shared counter. The sampling period and
-//! the URL can be changed at run time.
+//! *sensors*. In each round, every sensor takes a measurement, writes it to an ephemeral znode, and waits at the
+//! barrier. The sensors elect a leader, which reads the measurements, posts their mean to an HTTP endpoint, and
+//! releases the barrier. Every sensor then increments a shared counter to record its *pass* through the barrier.
+//! The sampling period and the URL can be changed at run time.
 //!
 //! ```text
 //! /sensors/nN          ephemeral: the live sensors        /election/c-…   ephemeral, sequential: the candidates
@@ -24,11 +24,11 @@
 //!   new leader posts the same mean.
 //! - A round waits until every sensor that was alive when it opened has either written a measurement or lost
 //!   its session.
-//! - The counter is incremented in the same `multi` that creates a marker node, so each pass is counted once
-//!   even if the session ends.
+//! - The counter is incremented in the same `multi` that creates a marker znode, so each pass is counted once even
+//!   if the session ends.
 //!
-//! Limitations: there is no database behind the API. A pass is not counted if the sensor's process exits
-//! first, or if its session is lost for so long that the round has been removed.
+//! Limitations: a pass is not counted if the sensor's process exits first, or if the sensor is disconnected for so
+//! long that the round has been deleted.
 
 pub mod bugs;
 mod leader;

@@ -25,7 +25,7 @@ enum Part {
     Sensor(Box<Sensor>),
 }
 
-/// The timers of a node, which is a member of the ensemble or a sensor.
+/// A timer belonging to either an ensemble member or a sensor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     /// An ensemble member's timer.
@@ -42,7 +42,7 @@ impl SensorBarrier {
         }
     }
 
-    /// The number of the last watch event that a session received, if this node has it.
+    /// Returns the number of the last watch event that `session` received, if the session belongs to this node.
     fn received(&self, session: u64) -> Option<u64> {
         match &self.part {
             Part::Member(_) => None,
@@ -109,7 +109,7 @@ impl Node for SensorBarrier {
                     Input::Message { from, message } => member.on_message(from, message, env, &mut part),
                     Input::Request { handle, request } => member.on_request(handle, request, env, &mut part),
                     Input::Timer(Timer::Member(timer)) => member.on_timer(timer, env, &mut part),
-                    // A member makes no HTTP calls and has no sensor's timer.
+                    // Ensemble members neither make HTTP calls nor set sensor timers.
                     Input::Timer(Timer::Sensor(_)) | Input::HttpReply { .. } => {}
                 }
                 out.embed(&mut part, identity, identity, Timer::Member, Effects::reply);

@@ -1,4 +1,4 @@
-//! The options of the target.
+//! The target's options.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use crate::sink;
 
 /// The valid sampling periods, in ms.
 pub const PERIODS_MS: RangeInclusive<u64> = 10..=60_000;
-/// The default address of the API.
+/// The API's default base URL.
 const DEFAULT_API: &str = "http://127.0.0.1:8080";
 const SESSIONS_MS: RangeInclusive<u64> = 200..=600_000;
 
@@ -36,7 +36,7 @@ const SAMPLING_PERIOD: OptionInfo = OptionInfo {
         "how long a measurement takes, unless overridden by /config/sampling_period_ms",
     )
 };
-/// How the API fails.
+/// Selects the API's failure mode.
 pub(crate) const API: OptionInfo = OptionInfo {
     values: &["ok", "slow", "errors", "breaks", "mixed"],
     distribution: Some(OptionDistribution::OneOf(&["slow", "errors", "breaks", "mixed"])),
@@ -54,14 +54,14 @@ pub const INFO: &[OptionInfo] =
 /// The sensor bugs, plus the coordination service bugs that affect the sensors.
 pub const BUGS: &[BugInfo] = joined!(bugs::INFO, bugs::SERVICE);
 
-/// The settings of a sensor.
+/// A sensor's settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// The session timeout.
     pub session_timeout: Duration,
     /// The default sampling period, in milliseconds.
     pub period_ms: u64,
-    /// The default address of the API.
+    /// The default URL to which means are posted.
     pub api_url: String,
     /// The planted bugs.
     pub bugs: Bugs,

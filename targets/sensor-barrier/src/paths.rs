@@ -1,21 +1,21 @@
-//! The paths in the tree.
+//! The znode paths that the sensors use.
 
 use ordalia_node::NodeId;
 
-/// The path under which the live sensors are listed.
+/// The parent of the live sensors' ephemeral znodes.
 pub const SENSORS: &str = "/sensors";
-/// The path under which the candidates are listed.
+/// The parent of the candidates' ephemeral sequential znodes.
 pub const ELECTION: &str = "/election";
-/// The path of the node that names the leader. Its version fences the leader's writes.
+/// Identifies the current leader. The znode's version fences the leader's writes.
 pub const LEADER: &str = "/leader";
-/// The path under which all rounds are stored.
+/// The parent of the per-round znodes.
 pub const ROUNDS: &str = "/rounds";
-/// The path of the node that holds the number of the current round.
+/// Holds the current round number.
 pub const CURRENT: &str = "/current";
-/// The path of the node that counts all passes.
+/// Holds the total number of barrier passes.
 pub const COUNTER: &str = "/counter";
 
-/// The path under which the settings are stored.
+/// The parent of the run-time settings.
 pub const CONFIG: &str = "/config";
 
 /// Returns a round's path.
@@ -28,10 +28,10 @@ pub fn measurement(number: u64, sensor: &str) -> String {
     format!("{ROUNDS}/{number}/{MEASURED}{sensor}")
 }
 
-/// The name prefix for measurement nodes.
+/// The name prefix for measurement znodes.
 pub const MEASURED: &str = "m-";
 
-/// Returns the path of the node that marks a sensor's pass as counted.
+/// Returns the path of the marker znode that shows that a sensor's pass has been counted.
 pub fn pass(number: u64, sensor: &str) -> String {
     format!("{ROUNDS}/{number}/p-{sensor}")
 }
@@ -41,7 +41,7 @@ pub fn mean(number: u64) -> String {
     format!("{ROUNDS}/{number}/mean")
 }
 
-/// Returns the path of the node that exists once the round's barrier is open.
+/// Returns the path of the znode whose creation releases a round's barrier.
 pub fn released(number: u64) -> String {
     format!("{ROUNDS}/{number}/released")
 }

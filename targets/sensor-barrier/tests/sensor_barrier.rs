@@ -1,4 +1,4 @@
-//! The sensors in the simulator: golden scenarios, regressions, and clusters with many sensors.
+//! Simulator tests for the sensors: golden scenarios, regression tests and scale tests.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test may fail by panicking")]
 

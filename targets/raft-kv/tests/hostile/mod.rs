@@ -1,4 +1,4 @@
-//! Invalid messages are rejected: whatever a peer sends, a node in any role neither panics nor loses committed entries.
+//! Fuzzes a node with invalid messages. Whatever its peers send, it must not panic or corrupt its log indices.
 
 use std::time::Duration;
 
@@ -85,7 +85,8 @@ fn body() -> impl Strategy<Value = Value> {
     ]
 }
 
-/// An event: a message from n1 to n4 (n1 is the node itself, n4 is unknown), a timer, or a request.
+/// Generates a timer, a client request, an election, or a message from one of n1 to n4. The node under test is n1,
+/// and n4 is not in the cluster.
 fn event() -> impl Strategy<Value = (u16, Value)> {
     prop_oneof![
         12 => (1..5u16, body()),
@@ -130,7 +131,7 @@ impl Victim {
         self.step(Input::Message { from: NodeId::new(from), message });
     }
 
-    /// Lets n2 vote for the node, so that leaders get invalid messages too.
+    /// Elects the node with n2's vote, so that leaders are fuzzed too.
     fn elect(&mut self) {
         self.now = self.now + Duration::from_secs(1);
         self.step(Input::Timer(Timer::Election));

@@ -1,5 +1,5 @@
-//! Membership changes in the simulator: correct nodes stay valid, and each planted bug shows in a rule, in an invariant, and
-//! to clients.
+//! Simulates membership changes. Correct nodes must pass, and the planted bugs must be caught by the rules, the
+//! invariants and the history checker.
 
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_nemesis::{
@@ -11,7 +11,7 @@ use ordalia_raft_kv::RaftKv;
 use ordalia_sim::{RecordingOptions, SimRun, SimSettings, simulate};
 use ordalia_tiers::second_tier;
 
-/// What is checked, in addition to the history.
+/// Which checks run in addition to the history checker.
 #[derive(Clone, Copy, PartialEq)]
 enum Checked {
     Rules,
@@ -52,14 +52,14 @@ fn nodes(numbers: &[u16]) -> Targets {
     Targets::Nodes(numbers.iter().copied().map(NodeId::new).collect())
 }
 
-/// Removes n3 of three nodes for two seconds, within another fault.
+/// Removes n3 from a three-node cluster for two seconds, optionally while another fault is active.
 fn remove_n3_during(other: Option<Fault>) -> (SimRun, TestVerdict) {
     let removal = TimedFault::new(600, 2_000, Membership { targets: nodes(&[3]), replaces: false });
     let faults = other.map(|other| TimedFault::new(500, 2_200, other)).into_iter().chain([removal]);
     judged(&SimSettings::under(Schedule::new(3, None, faults.collect())))
 }
 
-/// The runs of the first seeds with a bug, under the faults that the target names for it.
+/// Simulates the first 40 seeds with `bug` enabled, using the faults that the target recommends for it.
 fn runs_with(bug: &str, checked: Checked) -> impl Iterator<Item = (SimRun, TestVerdict)> {
     let (_, faults) = RaftKv::SHOWN_UNDER.iter().find(|(name, _)| *name == bug).unwrap();
     (0..40).map(move |seed| run(seed, faults, &[bug], checked))

@@ -1,6 +1,6 @@
-//! Which of Raft's invariants each planted bug violates; the simulator finds it within a few seeds. What the core itself
-//! reports as impossible is in `assertions`. Without a bug reads are linearizable, also while clients transfer the
-//! leadership.
+//! Checks that the simulator finds each planted bug within a few seeds, and that the bug violates the expected
+//! invariant. The core's own assertions are reported as `assertions`. Without a bug, reads must be linearizable
+//! even during leadership transfers.
 
 mod membership;
 mod rotate_leaders;
@@ -14,7 +14,7 @@ use ordalia_raft_kv::RaftKv;
 use ordalia_sim::{RecordingOptions, SimRun, SimSettings, simulate};
 use ordalia_tiers::{nightly, second_tier};
 
-/// Runs the test with this seed. Some of its faults happen during elections.
+/// Simulates one seed under a mix of faults, some of which are triggered during elections.
 fn run(
     seed: u64,
     workload: &str,
@@ -41,21 +41,21 @@ fn run(
     (run, settings, workload)
 }
 
-/// The first invariant that is violated.
+/// Returns the first invariant or rule violated with this seed, if any.
 fn violated(seed: u64, bugs: &[&str], options: [&str; 2]) -> Option<String> {
     let workload = if bugs == ["lease-kept"] { "transfer" } else { "register" };
     let (run, ..) = run(seed, workload, options, bugs);
     run.info.findings.first().map(|finding| finding.property.clone())
 }
 
-/// Asserts that the first invariant or rule that a bug violates is one of these.
+/// Asserts that the first invariant or rule that `bug` violates is one of `names`.
 fn assert_first(bug: &str, rules: &str, names: &[&str]) {
     let reads = if bug.starts_with("lease") { "lease" } else { "read-index" };
     let found = (0..60).find_map(|seed| violated(seed, &[bug], [reads, rules]));
     assert!(found.as_deref().is_some_and(|found| names.contains(&found)), "{bug}: found {found:?}");
 }
 
-/// Asserts that a bug violates these invariants. The rules are not checked, because they would end the run earlier.
+/// Asserts that `bug` violates one of `invariants`. The rules are disabled, because they would end the run first.
 fn assert_violates(bug: &str, invariants: &[&str]) {
     assert_first(bug, "off", invariants);
 }
@@ -113,7 +113,7 @@ fn a_leader_that_answers_at_once_has_no_quorum() {
     assert_violates("ack-before-commit", &["committed-on-quorum"]);
 }
 
-/// The invariants of committed entries. Which is violated first depends on who writes first.
+/// The invariants that protect committed entries. Which one fails first depends on the interleaving.
 const COMMITTED: [&str; 5] = [
     "leader-completeness",
     "state-machine-safety",

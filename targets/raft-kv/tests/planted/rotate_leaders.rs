@@ -1,4 +1,5 @@
-//! In the final phase each node leads, so that clients read the state of each replica.
+//! Tests leader rotation, which makes each node the leader during the final phase so that clients read every
+//! replica.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +10,7 @@ use ordalia_raft_kv::RaftKv;
 use ordalia_sim::{RecordingOptions, SimSettings, simulate};
 use ordalia_store::plan::Rate;
 
-/// The number of nodes that have led, and the number of events of the history.
+/// Runs a fault-free simulation, and returns the number of distinct leaders and the number of history events.
 fn leaders_and_events(nodes: u16, rotate_leaders: bool) -> (usize, usize) {
     let mut settings = SimSettings::under(Schedule::empty(nodes));
     settings.plan.rotate_leaders = rotate_leaders;
@@ -37,7 +38,7 @@ fn each_node_leads_and_the_final_reads_are_repeated() {
         let (one, few) = leaders_and_events(nodes, false);
         let (all, many) = leaders_and_events(nodes, true);
         assert_eq!((one, all), (1, nodes.into()));
-        // Each round has an invocation and a completion for a read of at least 12 keys.
+        // Each round reads at least 12 keys, and each read produces an invocation and a completion.
         assert!(many >= few + usize::from(nodes) * 24, "{few} and {many}");
     }
 }

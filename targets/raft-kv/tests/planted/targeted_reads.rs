@@ -1,4 +1,4 @@
-//! Aimed reads show a stale read that a light load misses.
+//! Checks that targeted reads expose stale reads that a light load would otherwise miss.
 
 use ordalia_checker::{Budget, Verdict};
 use ordalia_nemesis::{ClusterUnderTest, FaultSelection, generate_for};
@@ -6,7 +6,7 @@ use ordalia_raft_kv::RaftKv;
 use ordalia_sim::{RecordingOptions, SimSettings, simulate};
 use ordalia_store::plan::{Concurrency, Rate};
 
-/// How many of ten tests with cuts of the leader are invalid by their histories alone.
+/// Runs ten seeds that partition the leader, and returns how many produce an invalid history.
 fn invalid(bugs: &[&str], targeted_reads: bool) -> usize {
     let selection =
         FaultSelection { interval_ms: 3_000, ..FaultSelection::parse("partition:leader").unwrap() };

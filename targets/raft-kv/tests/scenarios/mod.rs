@@ -1,8 +1,8 @@
 //! Golden scenarios, one per file.
 //!
-//! In addition to the commands of all targets (`ordalia_sim::testing`):
+//! Scenarios can use these commands in addition to the standard ones in `ordalia_sim::testing`:
 //!
-//! | command | does |
+//! | command | effect |
 //! |---|---|
 //! | `tick n1` | waits until n1's election timeout and fires the timer |
 //! | `heartbeat n1`, `retry n1` | waits 50 or 300 ms and fires n1's timer |
@@ -77,7 +77,7 @@ fn node(word: &str) -> NodeId {
     word.parse().unwrap()
 }
 
-/// Fires the election timer when it is due, and again if it was only extended.
+/// Advances to the election timer and fires it. Fires it a second time if the first merely re-armed it.
 fn tick(driver: &mut ScriptedCluster<Kv>, id: NodeId) -> bool {
     for _ in 0..2 {
         driver.cluster.fire_when_due(id, Timer::Election);

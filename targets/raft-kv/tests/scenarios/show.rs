@@ -1,4 +1,4 @@
-//! Messages, results and nodes as text.
+//! Formats messages, results and node state for scenario transcripts.
 
 use ordalia_node::{ErrorReply, NodeId};
 use ordalia_raft::Raft;

@@ -14,15 +14,17 @@ const INFO: InvariantInfo = InvariantInfo {
     otherwise: "the cluster tolerates fewer failures than its size implies",
 };
 
-/// A member that has come further in so many checks is not stuck. With small batches on slow links it may need minutes.
+/// A member that has made progress in this many checks is considered slow rather than stuck. With small batches on
+/// slow links, catching up can take minutes.
 const ADVANCES: u32 = 50;
 
 pub(super) fn invariant<N: 'static, S: StateMachine>(
     raft: impl Fn(&N) -> Option<&Raft<S>> + 'static,
 ) -> Invariant<N> {
-    // The leader's term and last index when it was first seen. Nodes may keep proposing commands.
+    // The leader's term and last index when it was first observed. The goal is fixed because the log may keep
+    // growing.
     let mut goal = (0, 0);
-    // For each member, the furthest that it has come, and how often that has changed.
+    // Each member's high-water mark, and how many times it has advanced.
     let mut progress = BTreeMap::new();
     Invariant::eventually(INFO, move |cluster: &dyn GlobalClusterState<N>| {
         let members = || cluster.nodes().filter_map(|(_, node)| raft(node));
@@ -37,7 +39,7 @@ pub(super) fn invariant<N: 'static, S: StateMachine>(
             *advances += u32::from(now > *furthest && !member.is_leader());
             *furthest = now.max(*furthest);
         }
-        // The leader may have to wait for a slow member too, so it is enough to have its entries then.
+        // A slow member may be holding up commits. In that case, the others need only have stored the entries.
         let is_slow = |member: &Raft<S>| progress[&member.id].1 >= ADVANCES;
         let waits = members().any(|member| is_slow(member) && member.log.last_index() < goal.1);
         let reached = |member: &Raft<S>| if waits { member.log.last_index() } else { member.applied_index };

@@ -2,24 +2,25 @@
 
 use ordalia_node::NodeId;
 
-/// The term of each committed entry, and who showed it first.
+/// The term of each committed entry, and the node on which it was first observed as committed.
 #[derive(Debug, Default)]
 pub(super) struct Committed {
-    /// The term of each committed entry, by index from 1. It is 0 if the entry was compacted away before any check saw it
+    /// Terms by index, starting at 1. A term is 0 if the entry was compacted before any check observed it as
     /// committed.
     terms: Vec<u64>,
-    /// From which index on each node showed the committed entries first, in order of index.
+    /// One observation per run of consecutive entries, in index order.
     shown: Vec<Shown>,
-    /// Whether some committed entry was in no log at any check. A single voter can append, commit and compact it in one step.
+    /// Whether some committed entry was never observed in any log. A sole voter can append, commit and compact an
+    /// entry in one step.
     pub has_unseen: bool,
 }
 
-/// The node that showed committed entries first.
+/// Records which node was first observed to have committed the entries starting at index `from`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Shown {
     from: u64,
     pub by: NodeId,
-    /// The term of that node. The entries were committed in this term or an earlier one.
+    /// The node's term at the time. The entries were committed in this term or an earlier one.
     pub in_term: u64,
 }
 
@@ -41,7 +42,7 @@ impl Committed {
         self.shown.get(after.checked_sub(1)?).copied()
     }
 
-    /// Adds an entry after the last one.
+    /// Records a newly committed entry. Any indices that were skipped are marked as unknown.
     pub fn add(&mut self, index: u64, term: u64, by: NodeId, in_term: u64) {
         if self.shown.last().is_none_or(|last| (last.by, last.in_term) != (by, in_term)) {
             self.shown.push(Shown { from: self.last() + 1, by, in_term });

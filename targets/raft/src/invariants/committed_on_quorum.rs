@@ -23,7 +23,7 @@ pub(super) const ACKNOWLEDGED: InvariantInfo = InvariantInfo {
     otherwise: "losing a few nodes can lose an acknowledged write",
 };
 
-/// Checks this node's commit index, if it is the highest so far, and the last command that it responded to.
+/// Checks this node's commit index if it is the highest so far, and the last command that the node acknowledged.
 pub(super) fn check<S: StateMachine>(
     step: &Step<'_, S>,
     committed: &Committed,
@@ -56,18 +56,18 @@ pub(super) fn check<S: StateMachine>(
         .violated(format!("{node} acknowledged its command {seq}, which is not durable on a majority"))
 }
 
-/// Whether a majority has a command. It may be in the log more than once, because it is sent again with the same number.
+/// Returns whether a command is durable on a majority. Retries can put the same command in the log more than once.
 fn is_safe<S: StateMachine>(
     step: &Step<'_, S>,
     committed: &Committed,
     entries: &Entries,
     command: Identity,
 ) -> bool {
-    // The known copies may come from a deposed leader.
+    // The command may be in an unobserved entry, while the observed copies come from a deposed leader.
     if committed.has_unseen {
         return true;
     }
-    // A response closely follows its commit, so the search is short.
+    // Commands are acknowledged soon after they commit, so this search is short.
     let mut uncommitted = (committed.last() + 1..=entries.last())
         .flat_map(|index| entries.terms_of(index, command).map(move |term| (index, term)))
         .peekable();
@@ -76,7 +76,7 @@ fn is_safe<S: StateMachine>(
     {
         return true;
     }
-    // A node may commit and compact an entry in one step. Then nobody has seen which entry is committed there.
+    // If a node commits and compacts an entry in one step, the committed term at that index is unknown.
     let is_committed = |index| {
         let mut terms = entries.terms_of(index, command);
         terms.any(|term| committed.term(index).is_none_or(|committed| committed == term))

@@ -26,7 +26,7 @@ pub(super) const ONE_CHANGE: InvariantInfo = InvariantInfo {
     otherwise: "majorities of the active configurations may not overlap",
 };
 
-/// All configurations that were in any log, by index and term of their entries.
+/// Every configuration observed in any log, keyed by its entry's index and term.
 #[derive(Debug, Default)]
 pub(super) struct Configurations(BTreeMap<(u64, u64), Configuration>);
 
@@ -52,7 +52,8 @@ impl Configurations {
         possible.map(|(_, configuration)| Some(configuration)).chain(last.is_none().then_some(None))
     }
 
-    /// The configurations that are or were in the log of a node, each with the term of its entry, the latest first.
+    /// Returns the configurations in this node's log, including compacted ones, newest first. Each is paired with
+    /// its entry's term.
     fn held<'a, S: StateMachine>(
         &'a self,
         step: &'a Step<'_, S>,
@@ -87,7 +88,7 @@ pub(super) fn check<S: StateMachine>(
     }
 }
 
-/// `term` is the term of the earlier configuration entry.
+/// Checks that `earlier`, which was appended in `term`, is durable on a majority of its members.
 fn check_earlier<S: StateMachine>(
     step: &Step<'_, S>,
     latest: &Configuration,
@@ -112,7 +113,7 @@ fn check_latest<S: StateMachine>(
     latest: Option<&Configuration>,
 ) -> Result<(), InvariantViolation> {
     let used = step.raft.log.configuration();
-    // A node may append, commit and compact an entry before any check has seen it committed.
+    // A node may append, commit and compact an entry before any check observes it as committed.
     let is_unseen = |used: &Configuration| {
         used.index <= step.now.base && latest.is_none_or(|latest| latest.index < used.index)
     };

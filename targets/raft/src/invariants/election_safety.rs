@@ -1,5 +1,5 @@
-//! Election Safety (§5.2): at most one leader is elected in a given term. Two leaders of one term would write different
-//! entries with the same index and term, and no node could distinguish them.
+//! Election Safety (§5.2): at most one leader can be elected in a given term. Two leaders in the same term would
+//! write different entries with the same index and term, and no node could distinguish them.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! The response to a command is part of the replicated state as long as its client may send the command again (thesis
-//! §6.3). Otherwise the command would be applied twice.
+//! A command's response remains in the replicated state for as long as its client may retry (thesis §6.3).
+//! Otherwise, a retried command would be applied twice.
 
 use ordalia_node::{InvariantInfo, InvariantViolation};
 
@@ -13,10 +13,11 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
     otherwise: "a retried command is applied twice",
 };
 
-/// How many of the last applied entries are checked. A later command can remove the response to an earlier one.
+/// The number of recently applied entries to check. It is small because a later command can discard an earlier
+/// one's response.
 const RECENT: u64 = 3;
 
-/// Checks the last commands that the node applied.
+/// Checks the commands that the node applied most recently.
 pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), InvariantViolation> {
     if step.now.applied == step.before.applied {
         return Ok(());

@@ -1,4 +1,4 @@
-//! Committed entries never change, and neither do a node's entries while it is the leader (Figure 3).
+//! Committed entries never change, and a leader never overwrites or deletes entries in its log (Figure 3).
 
 use ordalia_node::{InvariantInfo, InvariantViolation};
 
@@ -20,8 +20,8 @@ pub(super) const COMMITTED: InvariantInfo = InvariantInfo {
     otherwise: "an acknowledged command is lost",
 };
 
-/// Checks the ends of the log and of its committed part as they were before. Everything before an entry follows from it
-/// (Log Matching).
+/// Checks that the previous last entry and last committed entry are still in the log. By Log Matching, this also
+/// covers all earlier entries.
 pub(super) fn check<S: StateMachine>(
     step: &Step<'_, S>,
     committed: &Committed,

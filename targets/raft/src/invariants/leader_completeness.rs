@@ -1,5 +1,5 @@
-//! Leader Completeness (§5.4): an entry that was committed in a term is in the logs of the leaders of all later terms.
-//! Otherwise an acknowledged command could be lost.
+//! Leader Completeness (§5.4): if an entry is committed in a given term, it is present in the logs of the leaders
+//! for all higher terms. Otherwise, an acknowledged command could be lost.
 
 use ordalia_node::{InvariantInfo, InvariantViolation, NodeId};
 
@@ -15,7 +15,8 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
     otherwise: "acknowledged commands are lost",
 };
 
-/// Checks the log of a new leader. `see` gives the nodes that can be seen now.
+/// Checks a new leader's log, or a new commit against the latest leader's log. `see` returns a node if its state is
+/// currently observable.
 pub(super) fn check<'a, S: StateMachine>(
     step: &Step<'_, S>,
     committed: &Committed,
@@ -23,12 +24,12 @@ pub(super) fn check<'a, S: StateMachine>(
     see: &dyn Fn(NodeId) -> Option<&'a Raft<S>>,
 ) -> Result<(), InvariantViolation> {
     if step.is_elected() {
-        // Up to its own commit index its entries were compared already.
+        // State Machine Safety already covers the entries up to the node's own commit index.
         let from = step.now.commit.max(step.now.base);
         return (from + 1..=committed.last())
             .try_for_each(|index| compare(step.id, step.raft, index, committed));
     }
-    // An older leader may commit something after the election.
+    // A deposed leader may commit entries after its successor has been elected.
     let latest = leaders.last_key_value().filter(|(term, _)| **term > step.now.term);
     match latest.and_then(|(_, leader)| Some((*leader, see(*leader)?))) {
         Some((leader, raft)) if step.now.commit > step.before.commit && raft.is_leader() => {

@@ -1,5 +1,5 @@
-//! Log Matching (§5.3): if two logs contain an entry with the same index and term, they are identical up to it.
-//! Otherwise the acknowledgement of an entry would not cover the entries before it.
+//! Log Matching (§5.3): if two logs contain an entry with the same index and term, they are identical up to that
+//! index. Otherwise, acknowledging an entry would not imply having the entries before it.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -17,7 +17,7 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
     otherwise: "a follower can acknowledge an entry while its earlier entries differ from the leader's",
 };
 
-/// The identity of an entry's command: session and number. `None` for a no-op or a configuration.
+/// Identifies an entry's command by session and sequence number. `None` for a no-op or a configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Identity(pub Option<(SessionId, u64)>);
 
@@ -36,22 +36,21 @@ impl fmt::Display for Identity {
     }
 }
 
-/// An entry and the term of its predecessor. If these match for all entries, the whole logs match.
+/// An entry and its predecessor's term. By induction, two logs match if these agree at every index.
 #[derive(Clone, Copy, Debug)]
 struct Known {
     term: u64,
-    /// The term of the entry before this one.
     after_term: u64,
     command: Identity,
     node: NodeId,
 }
 
-/// All entries that were in any log.
+/// Every entry observed in any log.
 #[derive(Debug, Default)]
 pub(super) struct Entries {
-    /// The first entry that was seen at each index, from 1. Mostly there is no other.
+    /// The first entry observed at each index, starting at 1. Most indices never have another.
     first: Vec<Option<Known>>,
-    /// The entries that differ from the first one seen at their index, by index and term.
+    /// Entries with a different term from the first one observed at their index, keyed by index and term.
     others: BTreeMap<(u64, u64), Known>,
 }
 
@@ -69,7 +68,7 @@ impl Entries {
         first.into_iter().chain(others).filter(move |known| known.command == command).map(|known| known.term)
     }
 
-    /// The entry of that index and term, which is the new one if there was none.
+    /// Returns the entry recorded for this index and term, inserting `new` if there is none.
     fn known(&mut self, index: u64, new: Known) -> Known {
         let position = index as usize - 1;
         if position >= self.first.len() {
@@ -80,7 +79,7 @@ impl Entries {
     }
 }
 
-/// Checks the entries that are new in the log of this node.
+/// Checks the entries that were added to this node's log since the last check.
 pub(super) fn check<S: StateMachine>(
     step: &Step<'_, S>,
     entries: &mut Entries,

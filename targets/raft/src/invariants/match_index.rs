@@ -19,7 +19,7 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Invariant
         return Ok(());
     }
     for (peer, progress) in &leader.peers {
-        // In a later term another leader may have replaced entries, and this one has not heard of it.
+        // Skip followers in a later term, where a newer leader may have replaced entries without this one knowing.
         let follower = step.nodes.get(peer.index()).filter(|follower| follower.term <= step.now.term);
         if let Some(follower) = follower.filter(|follower| follower.last < progress.match_index) {
             let node = step.id;

@@ -55,7 +55,7 @@ const INFOS: &[InvariantInfo] = &[
     configurations::ONE_CHANGE,
 ];
 
-/// Returns the invariants for a node that is or contains a Raft member. `raft` returns the member.
+/// Returns the invariants for a node that embeds a Raft server. `raft` extracts the server from the node.
 pub fn invariants<N: 'static, S: StateMachine>(
     raft: impl Fn(&N) -> Option<&Raft<S>> + Copy + 'static,
 ) -> Vec<Invariant<N>> {
@@ -71,7 +71,7 @@ pub fn invariants<N: 'static, S: StateMachine>(
     ]
 }
 
-/// What the nodes have shown so far.
+/// Everything observed on the nodes so far.
 #[derive(Debug, Default)]
 struct History {
     nodes: Vec<Seen>,
@@ -85,7 +85,7 @@ struct History {
 }
 
 impl History {
-    /// Checks a node that changed. `see` gives the nodes that can be seen now.
+    /// Checks a node after it has taken a step. `see` returns a node if its state is currently observable.
     fn check<'a, S: StateMachine>(
         &mut self,
         id: NodeId,

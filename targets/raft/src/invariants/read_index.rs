@@ -13,12 +13,12 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
     otherwise: "a deposed leader serves stale reads",
 };
 
-/// The reads of one node. Only one at a time is followed.
+/// Tracks one node's reads, sampling one at a time.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Reads {
-    /// The last index that was committed anywhere when this node was last checked.
+    /// The cluster-wide commit index when this node was last checked.
     committed: u64,
-    /// A pending read: its number, and what was committed before it arrived.
+    /// The sampled read's number, and the cluster-wide commit index before it arrived.
     followed: Option<(u64, u64)>,
 }
 
@@ -29,8 +29,8 @@ impl Reads {
     }
 }
 
-/// `committed` is the last index that was committed anywhere at the last check of this node, so before the reads that are
-/// new now.
+/// Checks the sampled read once it has been served. `committed` is the cluster-wide commit index at this node's
+/// previous check, which preceded any reads that arrived in this step.
 pub(super) fn check<S: StateMachine>(
     step: &Step<'_, S>,
     reads: &mut Reads,

@@ -1,5 +1,6 @@
-//! State machines that applied the same entries are equal (§2). Their fingerprints are compared after every step, and the
-//! whole states, with the client sessions, after each restart and installed snapshot, and rarely otherwise.
+//! State machines that have applied the same entries are identical (§2). Fingerprints are compared after every
+//! step. Full states, including client sessions, are compared after each restart or snapshot installation, and at
+//! exponentially increasing intervals.
 
 use ordalia_node::{InvariantInfo, InvariantViolation, NodeId};
 
@@ -13,15 +14,15 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
     otherwise: "the result of a read depends on which node is the leader or whether it has restarted",
 };
 
-/// The first applied index at which whole states are compared without a reason. Each later one is twice as high.
+/// The applied index of the first periodic full comparison. The index doubles for each subsequent one.
 const FIRST: u64 = 256;
 
-/// What is known of the states.
+/// The state used to compare replicas.
 #[derive(Debug)]
 pub(super) struct Replicas {
-    /// The fingerprint of the state after each index, and who showed it first; 0 if no node stopped there.
+    /// The fingerprint at each applied index (0 if none was observed), and the first node that reported it.
     fingerprints: Vec<(u64, u16)>,
-    /// The nodes whose states were restored and not compared since, by index.
+    /// For each node, whether its state has been restored since its last full comparison.
     restored: Vec<bool>,
     next: u64,
 }
@@ -32,7 +33,7 @@ impl Default for Replicas {
     }
 }
 
-/// `see` gives the nodes that can be seen now.
+/// Compares this node's state with other replicas. `see` returns a node if its state is currently observable.
 pub(super) fn check<'a, S: StateMachine>(
     step: &Step<'_, S>,
     replicas: &mut Replicas,
@@ -43,7 +44,7 @@ pub(super) fn check<'a, S: StateMachine>(
     if position >= replicas.restored.len() {
         replicas.restored.resize(position + 1, false);
     }
-    // After an installed snapshot the log begins where the snapshot ends.
+    // After a snapshot is installed, the log starts where the snapshot ends.
     let is_installed = step.now.snapshot != step.before.snapshot && step.now.snapshot == step.now.base;
     replicas.restored[position] |= step.restarted() || is_installed;
     if applied == 0 || (applied == step.before.applied && !replicas.restored[position]) {

@@ -1,5 +1,6 @@
-//! State Machine Safety (§5.4.3): no two nodes apply different entries at the same index. Otherwise the replicas
-//! differ, and the result of a read depends on which node is the leader. What is committed is applied in the same step.
+//! State Machine Safety (§5.4.3): no two nodes apply different entries at the same index. Otherwise, the replicas
+//! diverge, and the result of a read depends on which node is the leader. Entries are applied in the step that
+//! commits them, so the check uses the commit index.
 
 use ordalia_node::{InvariantInfo, InvariantViolation};
 
@@ -14,14 +15,14 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
     otherwise: "the replicas diverge, and the result of a read depends on which node is the leader",
 };
 
-/// Checks the entries that this node committed since its last check, and remembers them.
+/// Checks and records the entries that this node has committed since its last check.
 pub(super) fn check<S: StateMachine>(
     step: &Step<'_, S>,
     committed: &mut Committed,
 ) -> Result<(), InvariantViolation> {
     committed.has_unseen |= step.now.is_leader && step.now.base > step.before.last.max(committed.last());
     let known = if step.restarted() { 0 } else { step.before.commit };
-    // The last entry that is compacted away still has its term.
+    // Include the last compacted entry, because the log retains its term.
     let from = known.max(step.now.base.saturating_sub(1));
     for index in from + 1..=step.now.commit {
         let Some(term) = step.raft.log.term(index) else { continue };

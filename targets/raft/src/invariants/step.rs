@@ -1,4 +1,4 @@
-//! One step of a node, as the invariants see it.
+//! A node's step, as observed by the invariants.
 
 use ordalia_node::NodeId;
 
@@ -7,25 +7,25 @@ use super::configurations::Configurations;
 use crate::role::Role;
 use crate::{Configuration, Log, Raft, StateMachine};
 
-/// What the last check saw of a node: numbers only, so that most steps are recognised as irrelevant at once. Only
-/// durable state is checked, so this is also what the disk of the node holds at least.
+/// A summary of a node's state. It contains only scalars, so irrelevant steps can be skipped with a cheap
+/// comparison. Only durable state is checked, so the summary is also a lower bound on what is on disk.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Seen {
-    /// The incarnation of the node, which differs after each start.
+    /// Changes each time the node starts.
     pub incarnation: u64,
     pub term: u64,
     pub vote: Option<NodeId>,
     pub is_leader: bool,
-    /// The last index that is compacted away, covered by the snapshot, applied, committed, and in the log.
+    /// The last compacted index.
     pub base: u64,
     pub snapshot: u64,
     pub applied: u64,
     pub commit: u64,
     pub last: u64,
     pub last_term: u64,
-    /// The sum of the leader's match indices. It changes when one of them does.
+    /// The sum of the leader's match indices, used to detect a change in any of them.
     pub matched: u64,
-    /// The last command from this node's clients that received a state machine response.
+    /// The sequence number of the last command that this node acknowledged to one of its clients.
     pub acknowledged: u64,
     /// The number of reads received as leader, and the last one served.
     pub reads_arrived: u64,
@@ -59,7 +59,7 @@ impl Seen {
     /// Returns an index, no lower than the base, up to which the log is unchanged since an earlier check.
     pub fn unchanged_since<C>(&self, before: &Self, log: &Log<C>) -> u64 {
         match log.term(before.last) {
-            // After a restart everything is read from the disk again.
+            // A restart reloads the whole log from disk.
             _ if before.incarnation != self.incarnation => self.base,
             Some(term) if term == before.last_term => before.last,
             // Only entries after the commit index can conflict with a new leader's.
@@ -74,15 +74,15 @@ impl Seen {
     }
 }
 
-/// One step of a node.
+/// A node's state before and after a step.
 pub(super) struct Step<'a, S: StateMachine> {
     pub id: NodeId,
     pub raft: &'a Raft<S>,
     pub before: Seen,
     pub now: Seen,
-    /// All nodes, as of their last checks.
+    /// The latest summary of every node.
     pub nodes: &'a [Seen],
-    /// The size of the real cluster, whatever a node believes.
+    /// The actual cluster size, regardless of what any node believes.
     pub members: usize,
     pub configurations: &'a Configurations,
 }
@@ -121,7 +121,8 @@ impl<S: StateMachine> Step<'_, S> {
     /// configuration. This node may have learned of the commit second-hand and be several configurations
     /// behind.
     pub fn is_on_quorum(&self, index: u64, term: u64, committed: &Committed) -> bool {
-        // Between two checks a leader may append a configuration, commit under it, and then compact or lose its entry.
+        // Between two checks, a leader may append a configuration, commit under it, and then compact or lose that
+        // entry.
         let later = self.raft.appended.as_ref().filter(|configuration| configuration.index > index);
         let own = self.raft.log.configuration_at(index).into_iter().chain(later).map(Some);
         self.configurations.current(committed).chain(own).any(|configuration| match configuration {

@@ -1,4 +1,4 @@
-//! The input of a step without its payload, and what it meant for the node before the step.
+//! A summary of a step's input, captured before the node consumes it.
 
 use ordalia_node::NodeId;
 
@@ -10,14 +10,14 @@ use crate::message::{
 use crate::role::Role;
 use crate::{Event, Log, StateMachine, Timer};
 
-/// The input of a step.
+/// A step's input, without its payload.
 #[derive(Debug)]
 pub(super) enum Cause {
     Timer(Timer),
     RequestVote(RequestVote),
     VoteResponse(VoteResponse),
     Append(Append),
-    /// `is_awaited`: a conflict is about the entries that the leader is sending now.
+    /// `is_awaited` is true if the response reports a conflict that is still relevant, rather than a late one.
     AppendResponse {
         response: AppendResponse,
         is_awaited: bool,
@@ -35,27 +35,27 @@ pub(super) enum Cause {
     ForwardedRead,
     ForwardedTransfer(Option<NodeId>),
     ForwardedChange,
-    /// An action of the leader for a membership change.
+    /// A leader's membership change action.
     Change,
     /// A request from, or a response to, one of the node's own clients.
     Client,
 }
 
-/// An AppendEntries.
+/// A summary of an AppendEntries.
 #[derive(Debug)]
 pub(super) struct Append {
     pub term: u64,
     pub prev_index: u64,
-    /// The index and the term of its last entry.
+    /// The index and term of the message's last entry.
     pub end: (u64, u64),
     pub commit: u64,
-    /// Whether the log had the entry before the new ones.
+    /// Whether the log passed the consistency check at `prev_index`.
     pub fits: bool,
-    /// Whether the log had another entry in the place of a new one.
+    /// Whether an existing entry conflicted with a new one (same index, different term).
     pub conflicts: bool,
 }
 
-/// An InstallSnapshot.
+/// A summary of an InstallSnapshot.
 #[derive(Debug)]
 pub(super) struct Chunk {
     pub term: u64,
@@ -63,7 +63,7 @@ pub(super) struct Chunk {
     pub offset: usize,
     pub bytes: usize,
     pub done: bool,
-    /// Whether the log had the last entry that the snapshot covers.
+    /// Whether the log contained the snapshot's last included entry.
     pub fits: bool,
 }
 

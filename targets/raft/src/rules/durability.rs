@@ -1,4 +1,4 @@
-//! The persistent state of Figure 2 is stored before any message that relies on it.
+//! Checks that the persistent state in Figure 2 is stored before any message that depends on it is sent.
 
 use ordalia_node::{Effect, InvariantInfo, InvariantViolation, NodeId};
 
@@ -13,12 +13,12 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
     otherwise: "a node breaks its promises after a crash",
 };
 
-/// What the node has stored.
+/// The node's durable state, reconstructed from the records that it has persisted.
 #[derive(Debug, Default)]
 pub(super) struct Disk {
-    /// The term, and the vote in it.
+    /// The current term and vote.
     hard: (u64, Option<NodeId>),
-    /// The index and the term of the last entry.
+    /// The last entry's index and term.
     end: (u64, u64),
     snapshot: u64,
 }

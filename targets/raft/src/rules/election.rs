@@ -41,17 +41,17 @@ pub(super) const TIMEOUT: InvariantInfo = InvariantInfo {
     otherwise: "elections either disrupt a healthy leader or never start",
 };
 
-/// What a node must know of elections.
+/// The monitor's election state for one node.
 #[derive(Debug)]
 pub(super) struct Election {
-    /// The last request of a leader, or the start of the node.
+    /// When the node last received a request from a leader, or when it started.
     heard_leader: Time,
-    /// The peers that granted the node's current request for votes.
+    /// The peers that have granted a vote or pre-vote in the current election.
     voters: BTreeSet<NodeId>,
     is_timer_set: bool,
 }
 
-/// A role, its term, and the leader.
+/// A node's role, term and known leader.
 type Standing = (RoleKind, u64, Option<NodeId>);
 
 impl Election {
@@ -77,13 +77,13 @@ impl Election {
         self.check_timeout(step, has_voted || transition.is_some())
     }
 
-    /// Leader stickiness: whether the node must ignore this candidate.
+    /// Returns whether leader stickiness requires the node to ignore this candidate.
     fn has_leader<S: StateMachine>(&self, step: &Step<'_, S>, request: &RequestVote) -> bool {
         let is_recent = step.now.since(self.heard_leader) < step.raft.settings.election_timeout;
         !request.transfer && (step.before.role == Leader || is_recent)
     }
 
-    /// Returns whether the vote was granted.
+    /// Checks the response to a RequestVote, and returns whether the vote was granted.
     fn check_vote<S: StateMachine>(
         &self,
         step: &Step<'_, S>,
@@ -117,7 +117,8 @@ impl Election {
         }
     }
 
-    /// What the node must become, or become again.
+    /// Returns the state that this step must put the node in, or `None` if there is no transition. Re-entering the
+    /// same state counts as a transition, because it resets the election timeout.
     fn transition<S: StateMachine>(
         &mut self,
         step: &Step<'_, S>,

@@ -34,7 +34,7 @@ fn check_accepted<S: StateMachine>(step: &Step<'_, S>, append: &Append) -> Resul
     check_indices(step, last, append.commit.min(end))
 }
 
-/// The response must let the leader skip the whole term that conflicts, or all that is missing.
+/// Checks that the rejection lets the leader skip the whole conflicting term, or all of the missing entries.
 fn check_conflict<S: StateMachine>(step: &Step<'_, S>, prev_index: u64) -> Result<(), InvariantViolation> {
     let log = &step.raft.log;
     let conflict_term = log.term(prev_index);
@@ -62,7 +62,8 @@ fn check_heartbeat<S: StateMachine>(
     check_indices(step, step.before.last, commit.min(match_index))
 }
 
-/// `known` is the last index that the leader's message shows to be committed in this log.
+/// Checks the last, commit and applied indices. `known` is the highest index in this log that the message shows to
+/// be committed.
 fn check_indices<S: StateMachine>(
     step: &Step<'_, S>,
     last: u64,

@@ -27,15 +27,15 @@ pub(super) const HEARTBEATS: InvariantInfo = InvariantInfo {
     otherwise: "followers depose a healthy leader",
 };
 
-/// The account of one term as the leader.
+/// The monitor's state for one term of leadership.
 #[derive(Debug)]
 pub(super) struct Leadership {
-    /// The followers, in the order of their names.
+    /// The followers, sorted by ID.
     peers: Vec<Peer>,
-    /// The index of the first entry of the term.
+    /// The index of the term's first entry.
     first: u64,
     rounds: reads::Rounds,
-    /// When the rounds after the confirmed one were sent.
+    /// The send times of the unconfirmed rounds, oldest first.
     unconfirmed: VecDeque<Time>,
     reads: reads::Reads,
     transfer: transfer::Transfer,

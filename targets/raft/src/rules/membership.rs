@@ -29,13 +29,13 @@ pub(super) const LEARNERS: InvariantInfo = InvariantInfo {
     otherwise: "a minority can commit, or the cluster stalls while a new server catches up",
 };
 
-/// The members and the learners of a leader.
+/// The monitor's view of a leader's voters and learners.
 #[derive(Debug)]
 pub(super) struct Members {
     voters: BTreeSet<NodeId>,
-    /// The number of the change that made the voters.
+    /// The number of the change that produced `voters`.
     number: u64,
-    /// Each learner, with the last index of the log when it became one.
+    /// Maps each learner to the leader's last index at the time it became a learner.
     learners: BTreeMap<NodeId, u64>,
 }
 
@@ -67,8 +67,8 @@ impl Members {
         Ok(())
     }
 
-    /// Checks that the leader was allowed to append the configuration `new` in this step. `self` still describes the previous
-    /// configuration, and `first` is the index of the first entry of the term.
+    /// Checks that the leader was allowed to append `new` in this step. `self` still describes the previous
+    /// configuration, and `first` is the index of the term's first entry.
     fn check_change<S: StateMachine>(
         &self,
         step: &Step<'_, S>,
@@ -82,7 +82,7 @@ impl Members {
             (before.commit >= before.configuration, "before the previous configuration was committed"),
             (before.commit >= first, "before committing an entry from its own term"),
             (self.voters.symmetric_difference(&new.voters).count() <= 1, "by more than one server at once"),
-            // A requested change can take several configurations, which all have its number.
+            // One request can produce several configurations, which all share its number.
             (new.number >= self.number, "for a superseded change"),
         ] {
             ensure!(CHANGE, holds, "changed the membership to {members} {objection}");
@@ -155,7 +155,7 @@ mod tests {
     use crate::register::Register;
     use crate::{Cx, Event, Raft, Settings, Timer};
 
-    /// The leader n1 of three nodes. It takes only the actions that a test gives to it, so these can be wrong.
+    /// Node n1, the leader of a three-node cluster. The test chooses its actions, so they can be illegal.
     struct Tested {
         raft: Raft<Register>,
         monitor: Monitor,
@@ -181,7 +181,7 @@ mod tests {
             tested
         }
 
-        /// The leader, after it has committed its no-op and the removal of n3 as change 5.
+        /// Returns a leader that has committed its no-op and then removed n3 in change 5.
         fn without_n3() -> Self {
             let mut tested = Self::elected();
             tested.acknowledge(2);

@@ -6,7 +6,8 @@
 //! received, sent and stored, so it does not depend on the node's own state. It needs no access to other
 //! nodes, so it also works with real processes.
 
-/// Fails with a violation of the rule unless the condition holds. The text continues a sentence about the node.
+/// Returns a violation of `$rule` unless the condition holds. The message completes a sentence whose subject is the
+/// node.
 macro_rules! ensure {
     ($rule:expr, $condition:expr, $($text:tt)+) => {
         let holds: bool = $condition;
@@ -37,7 +38,7 @@ use step::{State, Step};
 use crate::role::Role;
 use crate::{Raft, StateMachine};
 
-/// All rules.
+/// Every rule that the monitor checks.
 pub(crate) const INFOS: &[InvariantInfo] = &[
     election::TERMS,
     election::VOTES,
@@ -57,7 +58,7 @@ pub(crate) const INFOS: &[InvariantInfo] = &[
     membership::LEARNERS,
 ];
 
-/// The account of one node since its start.
+/// Tracks one incarnation of a node and checks its steps against the rules.
 #[derive(Debug)]
 pub(crate) struct Monitor {
     state: State,

@@ -1,4 +1,4 @@
-//! What a leader has heard from one follower.
+//! The monitor's view of one follower.
 
 use ordalia_node::{NodeId, Time};
 
@@ -7,14 +7,14 @@ use super::step::Step;
 use crate::StateMachine;
 use crate::message::{AppendResponse, AppendResult};
 
-/// What a follower has responded in this term.
+/// A summary of a follower's responses in the current term.
 #[derive(Debug)]
 pub(super) struct Peer {
     pub id: NodeId,
     pub matched: u64,
     pub round: u64,
     pub contact: Time,
-    /// The index and the offset of the last chunk, while it gets a snapshot.
+    /// The snapshot index and offset of the last chunk sent, while a snapshot transfer is in progress.
     pub chunk: Option<(u64, usize)>,
 }
 

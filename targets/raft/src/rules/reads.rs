@@ -17,21 +17,21 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
     otherwise: "a deposed leader serves stale reads, or reads time out",
 };
 
-/// The rounds of heartbeats of a term.
+/// The heartbeat rounds in the current term.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Rounds {
     pub sent: u64,
-    /// The last round that a majority has responded to.
+    /// The last round that a majority has acknowledged.
     pub confirmed: u64,
     /// When the confirmed round was sent.
     pub confirmed_sent_at: Option<Time>,
 }
 
-/// The state on which read responses depend in one step.
+/// The leader state that determines whether reads may be served in a step.
 pub(super) struct Basis {
     pub before: Rounds,
     pub after: Rounds,
-    /// Whether an entry of this term is committed.
+    /// Whether an entry from this term is committed.
     pub knows_commits: bool,
     /// Whether a TimeoutNow was sent in this term.
     pub has_handed_over: bool,
@@ -40,7 +40,8 @@ pub(super) struct Basis {
 impl Basis {
     fn has_lease<S: StateMachine>(&self, step: &Step<'_, S>) -> bool {
         let settings = &step.raft.settings;
-        // Voters wait no longer than this, whatever the leader takes for the length of its lease.
+        // Voters withhold their votes for only one election timeout, however long the leader thinks its lease
+        // lasts.
         let is_recent = |sent| step.now.since(sent) < settings.lease().min(settings.election_timeout);
         settings.reads == crate::Reads::Lease
             && !self.has_handed_over
@@ -126,7 +127,8 @@ impl Reads {
     }
 }
 
-/// Reads share their rounds: none is sent for them while another one runs for them.
+/// Checks that reads are batched: a leader must not start a round for new reads while one is in flight for earlier
+/// reads.
 fn check_sharing<S: StateMachine>(
     step: &Step<'_, S>,
     leader: &Leader<S>,

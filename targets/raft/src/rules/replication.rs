@@ -69,7 +69,7 @@ fn check_progress<S: StateMachine>(
     Ok(())
 }
 
-/// Checks that the leader continues at the position that a follower has asked for in its response.
+/// Checks that the leader resumes from the position that the follower's response indicates.
 fn check_reaction<S: StateMachine>(
     step: &Step<'_, S>,
     peer: &Peer,
@@ -89,8 +89,8 @@ fn check_reaction<S: StateMachine>(
                 "reacted to an outdated conflict"
             );
 
-            // The leader must continue after its own last entry of the conflicting term. If it has no such entry, it
-            // must continue at the index that the follower has named.
+            // The leader must resume after its own last entry from the conflicting term or, if it has none, at the
+            // index that the follower reported.
             let mut own = (step.after.base..=step.after.last).rev();
             let common =
                 conflict_term.and_then(|_| own.find(|index| step.raft.log.term(*index) == conflict_term));
@@ -103,8 +103,8 @@ fn check_reaction<S: StateMachine>(
             );
         }
         (Cause::InstallResponse(response), Mode::Snapshot { .. }) => {
-            // The leader must send a chunk exactly if the response reports a new offset for the snapshot that is being
-            // sent.
+            // The leader must send a chunk if and only if the response reports a new offset for the current
+            // snapshot.
             let is_news =
                 peer.chunk.is_some_and(|(index, at)| index == response.index && at != response.offset);
             let sent = step.responses().find_map(|message| match message {
@@ -158,7 +158,7 @@ fn check_chunk<S: StateMachine>(
     let is_first = peer.chunk.replace((chunk.index, chunk.offset)).is_none();
     let is_needed = !is_first || progress.next_index <= step.after.base;
     ensure!(INFO, is_needed, "sent a snapshot to {id}, although it has the entries");
-    // A chunk ends with a whole character, which has up to four bytes.
+    // Chunks are extended to a UTF-8 character boundary, which can add up to three bytes.
     ensure!(
         INFO,
         bytes < step.raft.settings.chunk_bytes.saturating_add(4),

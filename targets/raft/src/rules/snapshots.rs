@@ -22,10 +22,10 @@ pub(super) const COMPACTION: InvariantInfo = InvariantInfo {
     otherwise: "its memory and disk fill up",
 };
 
-/// The snapshot whose chunks arrive.
+/// The monitor's view of a partially received snapshot.
 #[derive(Debug, Default)]
 pub(super) struct Incoming {
-    /// The term of the snapshot's sender, and the index of the snapshot.
+    /// The sender's term and the snapshot's last included index.
     id: (u64, u64),
     bytes: usize,
 }

@@ -1,4 +1,4 @@
-//! One step of a node, as the rules see it.
+//! A node's step, as observed by the rules.
 
 use ordalia_node::{Effect, NodeId, Time};
 
@@ -18,7 +18,7 @@ ordalia_node::named! {
     }
 }
 
-/// What the rules compare before and after a step.
+/// The node state that the rules compare before and after a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct State {
     pub term: u64,
@@ -27,7 +27,7 @@ pub(super) struct State {
     pub leader: Option<NodeId>,
     pub is_transferring: bool,
     pub election_deadline: Time,
-    /// The last index that is compacted away, covered by the snapshot, committed, and in the log.
+    /// The last compacted index.
     pub base: u64,
     pub snapshot: u64,
     pub commit: u64,
@@ -35,7 +35,7 @@ pub(super) struct State {
     pub last_term: u64,
     /// The index of the latest configuration, or 0.
     pub configuration: u64,
-    /// Whether that configuration lacks the node, and is committed.
+    /// Whether the latest configuration is committed and excludes this node.
     pub is_removed: bool,
     /// The number of reads that the node received as leader.
     pub reads: u64,
@@ -69,12 +69,12 @@ impl State {
     }
 }
 
-/// One step of a node.
+/// A step's cause and effects, with the node's state before and after it.
 pub(super) struct Step<'a, S: StateMachine> {
     /// The node after the step.
     pub raft: &'a Raft<S>,
     pub now: Time,
-    /// The sender of the message, or else the node itself.
+    /// The message's sender, or the node itself if the cause is not a message.
     pub from: NodeId,
     pub cause: Cause,
     pub before: State,
@@ -132,7 +132,7 @@ impl<S: StateMachine> Step<'_, S> {
     }
 }
 
-/// Names a node in a sentence.
+/// Formats an optional node for a violation message.
 pub(super) fn name(node: Option<NodeId>) -> String {
     node.map_or("nobody".to_owned(), |node| node.to_string())
 }

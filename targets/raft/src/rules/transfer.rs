@@ -1,4 +1,4 @@
-//! Leadership transfer.
+//! Rules for leadership transfer.
 
 use ordalia_node::{InvariantInfo, InvariantViolation, NodeId, Time};
 
@@ -17,7 +17,7 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
     otherwise: "the target loses its election, or the cluster stops accepting commands",
 };
 
-/// The transfers of a term.
+/// The monitor's view of the leadership transfers in one term.
 #[derive(Debug, Default)]
 pub(super) struct Transfer {
     current: Option<Current>,
@@ -60,7 +60,8 @@ impl Transfer {
         Ok(())
     }
 
-    /// Without a wish of the client, the target is a reachable follower with the longest log.
+    /// Checks how the leader handled a transfer request. If the client names no target, the leader must choose the
+    /// reachable voter with the highest match index.
     fn check_request<S: StateMachine>(
         &self,
         step: &Step<'_, S>,

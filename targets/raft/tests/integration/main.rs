@@ -1,5 +1,5 @@
-//! A node that wraps the core: its own commands, queries that need the leader, reports of served reads, and its own
-//! timers and messages.
+//! Tests the core's extension points: node-issued commands, leader-only queries, reporting of served reads, and
+//! custom timers and messages.
 
 #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
 

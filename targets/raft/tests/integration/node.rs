@@ -1,4 +1,4 @@
-//! A node around the core with its own timer, message and command.
+//! A node that embeds the Raft core and adds a custom timer, message and command.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +13,7 @@ use ordalia_raft::{Cx, Event, Raft, Record, StateMachine, bugs, options};
 use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use serde::{Deserialize, Serialize};
 
-/// Counts the commands for each key.
+/// A state machine that counts the commands applied to each key.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Counts(pub BTreeMap<Key, u64>);
 
@@ -55,7 +55,7 @@ impl StateMachine for Counts {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     Raft(ordalia_raft::Timer),
-    /// Increments `own`, if this node is the leader.
+    /// Increments the `own` key if this node is the leader.
     Own,
 }
 

@@ -1,4 +1,4 @@
-//! Three nodes whose messages arrive at once, except from and to an isolated node.
+//! A three-node cluster that delivers messages immediately, unless the sender or recipient is isolated.
 
 use std::time::Duration;
 
@@ -11,12 +11,12 @@ use crate::node::{Timer, Wrapping};
 pub struct Trio {
     cluster: TestCluster<Wrapping>,
     handles: u64,
-    /// The values of all reads, in order.
+    /// The values returned to clients, in order.
     pub answers: Vec<Value>,
 }
 
 impl Trio {
-    /// The first node is the leader.
+    /// Creates a cluster with the given `--reads` mode, and elects the first node.
     pub fn new(reads: &str) -> Self {
         let cluster = TestCluster::new(3, &[("reads", reads)]);
         let mut trio = Self { cluster, handles: 0, answers: Vec::new() };
@@ -28,7 +28,7 @@ impl Trio {
         self.cluster.node(id(node)).unwrap()
     }
 
-    /// Lets a node win an election, after the others' leader stickiness has ended.
+    /// Waits for leader stickiness to expire, then elects `node`.
     pub fn campaign(&mut self, node: usize) {
         self.wait(1000);
         self.fire(node, Timer::Raft(ordalia_raft::Timer::Election));
@@ -52,7 +52,7 @@ impl Trio {
         self.settle();
     }
 
-    /// Sends heartbeats, from which the followers also learn the commit index.
+    /// Sends a round of heartbeats, which also propagates the commit index.
     pub fn heartbeat(&mut self, node: usize) {
         self.wait(50);
         self.fire(node, Timer::Raft(ordalia_raft::Timer::Heartbeat));
@@ -70,7 +70,7 @@ impl Trio {
         self.request(node, KvRequest::Transfer { to: Some(id(to)) });
     }
 
-    /// The count of a key on each node.
+    /// Returns each node's count for `key`.
     pub fn counts(&self, key: &str) -> Vec<u64> {
         let count = |node| self.node(node).raft.machine().0.get(&Key::new(key)).copied();
         (0..3).map(|node| count(node).unwrap_or(0)).collect()

@@ -1,27 +1,27 @@
-//! The result of a round.
+//! A round's measurements and their mean.
 
 use std::collections::BTreeMap;
 
 use ordalia_node::Value;
 use serde_json::json;
 
-/// The measurements of a round, in tenths, so that sums are exact.
+/// A round's measurements, stored in tenths so that sums are exact.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Mean {
     pub round: u64,
-    /// The sensors that were expected.
+    /// The sensors that the round waited for.
     pub expected: Vec<String>,
-    /// The measurements by sensor.
+    /// Each sensor's measurement, in tenths.
     pub values: BTreeMap<String, i64>,
 }
 
 impl Mean {
-    /// Returns the value to store in the tree.
+    /// Returns the data to store in the round's `mean` znode.
     pub fn to_value(&self) -> Value {
         json!({"mean": self.mean(), "values": self.readings(), "expected": self.expected, "id": self.id()})
     }
 
-    /// Parses a stored value; `None` if it is malformed.
+    /// Parses the data in a `mean` znode. Returns `None` if it is malformed.
     pub fn read(round: u64, value: &Value) -> Option<Self> {
         let expected = value.get("expected")?.as_array()?;
         let expected = expected.iter().map(|name| Some(name.as_str()?.to_owned())).collect::<Option<_>>()?;
@@ -49,7 +49,7 @@ impl Mean {
     }
 }
 
-/// The tenths of a value in the tree.
+/// Converts a stored measurement to tenths. Returns `None` if it is not a number or is out of range.
 pub(super) fn tenths(value: &Value) -> Option<i64> {
     value.as_f64().filter(|value| value.abs() < 1e9).map(|value| (value * 10.0).round() as i64)
 }

@@ -1,8 +1,8 @@
-//! The leader: it registers in `/leader`, gathers each round's measurements, stores and posts their mean, and releases
-//! the round.
+//! The leader role. A leader registers in `/leader` and then, for each round, gathers the measurements, stores and
+//! posts their mean, and releases the barrier.
 //!
-//! Every write includes a check of `/leader`'s version. If the check fails, there is a new leader, and this one stops.
-//! A new leader continues the current round, with the stored mean if there is one.
+//! Every write is fenced by a check on `/leader`'s version. If the check fails, another leader has taken over, and
+//! this one stops. A new leader resumes the current round, reusing the stored mean if there is one.
 
 mod mean;
 mod posting;
@@ -25,48 +25,48 @@ use crate::bugs::Bug;
 use crate::paths;
 use crate::sensor::{Cx, EVENTS, LEADER, config};
 
-/// The current step.
+/// The state of the leader's state machine.
 #[derive(Debug)]
 enum Step {
-    /// Creating the common nodes, with these calls.
+    /// Creating the shared znodes. Contains the outstanding calls.
     Preparing(Vec<CallId>),
     /// Reading `/leader`.
     ReadingLeader(CallId),
-    /// Setting `/leader`, from this version.
+    /// Setting `/leader`, conditional on this version.
     Registering(CallId, u64),
-    /// Reading the number of the current round.
+    /// Reading the current round number.
     ReadingCurrent(CallId),
-    /// There is no round yet, and no sensor is known.
+    /// Waiting for a sensor to join, so that the first round can be opened.
     AwaitingMembers,
     /// Opening round 1, which expects these sensors.
     OpeningFirst(CallId, Vec<String>),
-    /// Reading which sensors the round with this number expects.
+    /// Reading the list of sensors that this round expects.
     ReadingRound(u64, CallId),
-    /// Reading whether a mean is already stored for the round with this number.
+    /// Checking whether this round already has a stored mean.
     ReadingMean(u64, CallId),
-    /// Waiting for the measurements of the expected sensors.
+    /// Waiting for the expected sensors' measurements.
     Gathering,
-    /// Storing the mean in the tree.
+    /// Storing the mean in the round's `mean` znode.
     StoringMean(CallId, Mean),
     /// Posting the mean to the API.
     Posting(Posting),
     /// Releasing the round and opening the next round, which expects these sensors.
     Releasing(CallId, Mean, Vec<String>),
-    /// The leadership is over.
+    /// No longer the leader.
     Deposed,
 }
 
-/// The leadership of one sensor in one epoch.
+/// A sensor's leader state for one epoch.
 #[derive(Debug)]
 pub(crate) struct Leader {
     epoch: u64,
-    /// The path of the leader's node in the election.
+    /// The path of this leader's election znode.
     candidate: String,
-    /// The version of `/leader` that this leader has set.
+    /// The version of `/leader` after this leader registered.
     version: u64,
     is_registered: bool,
     members: Members,
-    /// The sensors that the leader has seen leave; only a planted defect collects them.
+    /// The sensors that this leader has seen leave. Only the `ignore-rejoined` bug populates it.
     departed: BTreeSet<String>,
     round: Round,
     sweep: Sweep,
@@ -76,7 +76,7 @@ pub(crate) struct Leader {
 impl Leader {
     /// Starts the leader role after this candidate is elected.
     pub fn start(epoch: u64, candidate: String, cx: &mut Cx<'_>) -> Self {
-        // Create the nodes that all sensors share. If a node exists already, its creation fails and changes nothing.
+        // Create the shared znodes. Creating one that already exists fails harmlessly.
         let period = Value::from(cx.settings.period_ms);
         let needed = [
             (paths::LEADER.to_owned(), Value::Null),
@@ -126,7 +126,7 @@ impl Leader {
         };
     }
 
-    /// Ends the leadership.
+    /// Steps down as leader.
     pub fn end(&mut self, why: &str, cx: &mut Cx<'_>) {
         // A pending post or release may still take effect, so the history records it as indeterminate.
         let step = std::mem::replace(&mut self.step, Step::Deposed);
@@ -160,7 +160,7 @@ impl Leader {
 
     /// Processes a session event.
     pub fn on(&mut self, event: &SessionEvent, posts: &mut u64, cx: &mut Cx<'_>) {
-        // The members, the sweep and the round get every event, whatever the current step is.
+        // The member list, the cleanup and the round receive every event, regardless of the current step.
         let has_members = matches!(self.members.on(event, cx.session), Some(Ok(_)));
         self.sweep.on(event, cx);
         let has_values = self.round.on(event, cx.session);
@@ -173,7 +173,7 @@ impl Leader {
                 }
             }
             Step::AwaitingMembers => self.open_first(cx),
-            // Posts the mean if this had to wait while the session was suspended.
+            // Send the post if it was deferred while the session was suspended.
             Step::Posting(posting) => posting.send(posts, cx),
             _ => self.on_answer(event, posts, cx),
         }
@@ -183,7 +183,7 @@ impl Leader {
     fn on_answer(&mut self, event: &SessionEvent, posts: &mut u64, cx: &mut Cx<'_>) {
         let result = |call: &CallId| event.answer_to(Some(*call)).cloned();
         match &mut self.step {
-            // A new leader first creates the shared nodes and registers in `/leader`.
+            // A new leader first creates the shared znodes and registers in `/leader`.
             Step::Preparing(calls) => {
                 calls.retain(|call| event.answer_to(Some(*call)).is_none());
                 if calls.is_empty() {
@@ -202,7 +202,7 @@ impl Leader {
                 }
             }
 
-            // Then it finds out how far the previous leader has come, or opens the first round.
+            // It then picks up where the previous leader left off, or opens the first round.
             Step::ReadingCurrent(call) => {
                 if let Some(result) = result(call) {
                     self.on_current(&result, cx);
@@ -229,7 +229,7 @@ impl Leader {
                 }
             }
 
-            // Each round ends with storing its mean, posting it, and releasing the sensors.
+            // To finish a round, it stores the mean, posts it, and releases the barrier.
             Step::StoringMean(call, mean) => {
                 let mean = mean.clone();
                 if let Some(result) = result(call) {
@@ -255,12 +255,12 @@ impl Leader {
         self.step = Step::ReadingLeader(call);
     }
 
-    /// Registers this leader in `/leader`. The write raises the version of that node, so all later writes of earlier
-    /// leaders fail.
+    /// Registers this leader in `/leader`. The write increments the znode's version, which fences off earlier
+    /// leaders.
     fn on_leader(&mut self, result: &Result<CoordinationResponse, ErrorReply>, cx: &mut Cx<'_>) {
         let Ok(CoordinationResponse::Got { stat, .. }) = result else { return self.step = Step::Deposed };
         let ops = vec![
-            // While this node exists, no other candidate is elected.
+            // No other candidate can be elected while this znode exists.
             WriteOp::Check { path: self.candidate.clone(), version: None },
             WriteOp::Set {
                 path: paths::LEADER.to_owned(),
@@ -287,7 +287,7 @@ impl Leader {
                 cx.out.trace("take-leadership", format!("epoch {}", self.epoch));
                 self.step = read_current(cx);
             }
-            // `/leader` has another version than the one that was read, so read it again.
+            // `/leader` has changed since it was read, so read it again.
             Err(refusal) if refusal.code == ErrorCode::PreconditionFailed => self.read_leader(cx),
             Err(_) => self.step = Step::Deposed,
         }
@@ -342,8 +342,7 @@ impl Leader {
         cx: &mut Cx<'_>,
     ) {
         match result {
-            // A mean is already stored. It is unknown whether it was also posted, so the same mean is posted again. The
-            // API records it only once.
+            // A mean is already stored, but it may not have been posted. Post it again; the API deduplicates it.
             Ok(CoordinationResponse::Got { value, .. }) if !cx.has(Bug::MeanAnew) => {
                 match Mean::read(number, value) {
                     Some(mean) if cx.has(Bug::SkipRepost) => self.release(mean, cx),
@@ -367,7 +366,7 @@ impl Leader {
         self.begin_gathering(cx);
     }
 
-    /// Stores the mean if all expected sensors have written.
+    /// Stores the mean once every expected live sensor has written its measurement.
     fn gather(&mut self, cx: &mut Cx<'_>) {
         let Some(present) = self.members.names() else { return };
         if cx.has(Bug::IgnoreRejoined) {
@@ -377,7 +376,7 @@ impl Leader {
             present.iter().filter(|name| !self.departed.contains(*name)).cloned().collect();
         let Some(mean) = self.round.complete(&present, &cx.settings.bugs) else { return };
         if mean.values.is_empty() {
-            // All sensors of the round have left: there is no mean to post.
+            // All of the round's sensors have left, so there is no mean to post.
             return self.release(mean, cx);
         }
 
@@ -397,7 +396,7 @@ impl Leader {
     ) {
         match result {
             Ok(_) => self.post(mean, posts, cx),
-            // Another mean is already stored for this round. The stored mean counts, so read it.
+            // A mean is already stored for this round. It takes precedence, so read it.
             Err(refusal) if refusal.code == ErrorCode::KeyAlreadyExists => {
                 if cx.has(Bug::MeanAnew) {
                     return self.post(mean, posts, cx);
@@ -420,8 +419,8 @@ impl Leader {
         let value = self.release_value(&mean, &mean.expected, cx);
         cx.record(LEADER, NodeEventKind::Invoke, "release", value);
 
-        // One `multi` releases this round and opens the next, so that a new leader never finds only one of the two
-        // done.
+        // Release this round and open the next in a single `multi`, so that a new leader never sees one without the
+        // other.
         let mut ops = self.fence(cx);
         ops.extend([
             create(paths::released(mean.round), json!({"values": mean.readings()})),
@@ -461,12 +460,12 @@ impl Leader {
         }
     }
 
-    /// Handles a failed request. If a node unexpectedly exists or is missing, the leader reads the current round again.
-    /// Any other error ends the leadership.
+    /// Handles a failed request. If a znode unexpectedly exists or is missing, the leader rereads the current
+    /// round. Any other error makes it step down.
     fn on_refusal(&mut self, refusal: &ErrorReply, cx: &mut Cx<'_>) {
         self.step = match refusal.code {
             ErrorCode::KeyAlreadyExists | ErrorCode::KeyDoesNotExist => read_current(cx),
-            // A planted defect: waits for another session and continues there.
+            // Planted bug: wait for a new session and carry on as leader.
             ErrorCode::Timeout | ErrorCode::SessionExpired if cx.has(Bug::TwoLeaders) => Step::Gathering,
             _ => Step::Deposed,
         };
@@ -480,7 +479,8 @@ impl Leader {
         }
     }
 
-    /// Returns the check with which every write of this leader begins. It fails once another leader has registered.
+    /// Returns the version check that starts each of this leader's writes. It fails once another leader has
+    /// registered.
     fn fence(&self, cx: &Cx<'_>) -> Vec<WriteOp> {
         if cx.has(Bug::TwoLeaders) {
             return Vec::new();

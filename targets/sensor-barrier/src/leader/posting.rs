@@ -1,8 +1,7 @@
 //! Posts a mean to the API, with one retry.
 //!
-//! Posts cannot be fenced, so none is sent while the session is suspended; until suspension, no other leader
-//! can exist. A post that is in flight when the leadership ends may still arrive, but its ID identifies the
-//! round.
+//! Posts cannot be fenced, so they are sent only while the session is live, when no other leader can exist. A post
+//! that is in flight when the leader steps down may still arrive, but the API deduplicates it by round.
 
 use std::time::Duration;
 
@@ -18,31 +17,31 @@ const TIMEOUT: Duration = Duration::from_millis(500);
 /// The maximum number of attempts to post one mean.
 const ATTEMPTS: u32 = 2;
 
-/// A mean that is being posted.
+/// Posts one mean, and tracks the attempts.
 #[derive(Debug)]
 pub(super) struct Posting {
     mean: Mean,
     epoch: u64,
     attempt: u32,
-    /// The number of the pending post; `None` while no post may be sent.
+    /// The in-flight HTTP call's ID, or `None` if the attempt is waiting for the session to become live.
     call: Option<u64>,
 }
 
-/// The mean was accepted, or all attempts failed.
+/// Signals that the API accepted the mean or that every attempt failed.
 #[derive(Debug)]
 pub(super) struct Posted {
     pub mean: Mean,
 }
 
 impl Posting {
-    /// Posts the mean, as soon as the session is live.
+    /// Starts posting the mean. The first attempt is sent as soon as the session is live.
     pub fn begin(mean: Mean, epoch: u64, posts: &mut u64, cx: &mut Cx<'_>) -> Self {
         let mut posting = Self { mean, epoch, attempt: 1, call: None };
         posting.send(posts, cx);
         posting
     }
 
-    /// Sends the next attempt, if it is due and allowed.
+    /// Sends the current attempt, unless it is already in flight or the session is not live.
     pub fn send(&mut self, posts: &mut u64, cx: &mut Cx<'_>) {
         let may_post = cx.session.is_live() || cx.has(Bug::TwoLeaders);
         if self.call.is_some() || !may_post {
@@ -73,7 +72,8 @@ impl Posting {
         })
     }
 
-    /// Processes the response. The API guarantees that nothing was recorded if it returns an error.
+    /// Handles an HTTP response, and returns `Some` once posting is finished. An error status guarantees that
+    /// nothing was recorded.
     pub fn on_http_reply(
         &mut self,
         call: u64,
@@ -86,7 +86,7 @@ impl Posting {
             return None;
         }
 
-        // Record the outcome of the attempt in the history.
+        // Record the attempt's outcome in the history.
         let mut value = self.value(cx);
         let is_accepted = matches!(outcome, Ok(200..=299));
         match outcome {
@@ -105,8 +105,8 @@ impl Posting {
             }
         }
 
-        // A retry is safe even if the first post was recorded, because both have the same id. After the last attempt
-        // the leader continues, whatever the outcome was.
+        // Retrying is safe even if the first post was recorded, because both use the same ID. After the last
+        // attempt, the leader moves on regardless of the outcome.
         if !is_accepted && self.attempt < ATTEMPTS {
             self.attempt += 1;
             self.call = None;
@@ -116,7 +116,7 @@ impl Posting {
         Some(Posted { mean: self.mean.clone() })
     }
 
-    /// Records the pending post in the history when the leadership ends.
+    /// Records an in-flight post as indeterminate when the leader steps down.
     pub fn abandon(&self, cx: &mut Cx<'_>) {
         if self.call.is_some() {
             let value = self.value(cx);

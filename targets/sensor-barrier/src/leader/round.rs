@@ -1,4 +1,4 @@
-//! Gathering the measurements of one round.
+//! Gathers the measurements for one round.
 
 use std::collections::BTreeMap;
 
@@ -11,16 +11,16 @@ use super::mean::{Mean, tenths};
 use crate::bugs::{Bug, Bugs};
 use crate::paths;
 
-/// One round, with the measurements that are known so far.
+/// A round and the measurements received so far.
 #[derive(Debug, Default)]
 pub(super) struct Round {
     number: u64,
     expected: Vec<String>,
     values: BTreeMap<String, i64>,
-    /// The names of the measurements.
+    /// A watch on the round's children, which include the measurement znodes.
     names_node: Option<WatchedNode>,
     reading: BTreeMap<CallId, String>,
-    /// The measurements of earlier rounds; only a planted defect uses them.
+    /// Measurements from earlier rounds. Only the `mean-of-all` bug uses them.
     leftovers: BTreeMap<String, i64>,
 }
 
@@ -45,7 +45,7 @@ impl Round {
 
     /// Processes a session event. Returns true if there is a new measurement.
     pub fn on(&mut self, event: &SessionEvent, session: &mut Session) -> bool {
-        // The listing only has the names of the measurements, so each new value is read with a call of its own.
+        // `getChildren` returns only names, so each new measurement needs a separate read.
         if let Some(Ok(CoordinationResponse::Listing { names, .. })) =
             self.names_node.as_mut().and_then(|names_node| names_node.on(event, session))
         {
@@ -57,7 +57,7 @@ impl Round {
         self.take(name, result)
     }
 
-    /// Reads the listed measurements that are not known yet.
+    /// Starts a read for each listed measurement that has not been read or requested yet.
     fn read_new(&mut self, names: &[String], session: &mut Session) {
         for name in names.iter().filter_map(|name| name.strip_prefix(paths::MEASURED)) {
             let is_known = self.values.contains_key(name) || self.reading.values().any(|other| other == name);
@@ -69,7 +69,8 @@ impl Round {
         }
     }
 
-    /// Stores a measurement. If its node was removed meanwhile, it is ignored; a new node appears in the list again.
+    /// Stores a measurement and returns whether it is new. A znode that was deleted in the meantime is ignored; if
+    /// it is recreated, the watch fires again.
     fn take(&mut self, name: String, result: &Result<CoordinationResponse, ErrorReply>) -> bool {
         match result {
             Ok(CoordinationResponse::Got { value, .. }) => match tenths(value) {
@@ -87,7 +88,7 @@ impl Round {
 
     /// Returns the round's result once every expected sensor that is still alive has written its measurement.
     pub fn complete(&self, present: &[String], bugs: &Bugs) -> Option<Mean> {
-        // Sensors that have left are not waited for, and their measurements do not count.
+        // Do not wait for sensors that have left, and exclude their measurements.
         let expected = self.expected.iter().filter(|name| present.contains(name));
         let expected: Vec<String> = expected.cloned().collect();
         let written = expected.iter().filter_map(|name| Some((name.clone(), *self.values.get(name)?)));

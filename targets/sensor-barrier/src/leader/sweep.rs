@@ -1,8 +1,8 @@
-//! Removing old rounds.
+//! Deletes old rounds.
 //!
-//! The last released rounds are kept for sensors that have not counted their pass yet, because a sensor may be
-//! partitioned for several rounds. Each older round is removed with its children in one `multi`. If that fails, it is
-//! tried again after the next release.
+//! Recent rounds are retained for sensors that have not yet counted their pass, because a sensor may be partitioned
+//! for several rounds. Each older round is deleted together with its children in one `multi`. A failed deletion is
+//! retried after the next release.
 
 use ordalia_coordination::client::{CallId, SessionEvent};
 use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, WriteOp};
@@ -10,27 +10,28 @@ use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse
 use crate::paths;
 use crate::sensor::Cx;
 
-/// The number of released rounds that are kept. A sensor loses a pass only if it is absent for more rounds.
+/// The number of released rounds to retain. A sensor's pass goes uncounted if it is disconnected for longer than
+/// this.
 const KEPT: u64 = 64;
-/// The maximum of removals in one `multi`.
+/// The maximum number of children to delete in one `multi`.
 const MAX_AT_ONCE: usize = 500;
 
-/// The removal of old rounds after a release.
+/// Deletes old rounds in the background after each release.
 #[derive(Debug, Default)]
 pub(super) struct Sweep {
     limit: u64,
     fence: Vec<WriteOp>,
-    /// The rounds to remove, the oldest last.
+    /// The rounds to delete, with the oldest last.
     due: Vec<u64>,
     listing: Option<CallId>,
     /// The round whose children are being listed.
     looking: Option<(CallId, u64)>,
-    /// The round that is being removed, and whether some of its children will remain.
+    /// The round being deleted, and whether it has more children than fit in this `multi`.
     removing: Option<(CallId, u64, bool)>,
 }
 
 impl Sweep {
-    /// Starts, unless an earlier removal is unfinished.
+    /// Starts deleting old rounds, unless a previous cleanup is still running.
     pub fn begin(&mut self, released: u64, fence: Vec<WriteOp>, cx: &mut Cx<'_>) {
         if self.listing.is_some() || self.looking.is_some() || self.removing.is_some() {
             return;
@@ -43,7 +44,7 @@ impl Sweep {
     /// Processes a session event.
     pub fn on(&mut self, event: &SessionEvent, cx: &mut Cx<'_>) {
         if let Some(result) = event.answer_to(self.listing) {
-            // The rounds are listed. Queue those that are old enough.
+            // Got the list of rounds. Queue the ones that are old enough.
             self.listing = None;
             let Ok(CoordinationResponse::Listing { names, .. }) = result else { return };
             let numbers = names.iter().filter_map(|name| name.parse::<u64>().ok());
@@ -53,7 +54,7 @@ impl Sweep {
         } else if let Some((call, round)) = self.looking
             && let Some(result) = event.answer_to(Some(call))
         {
-            // The children of a round are listed, so they can be removed.
+            // Got the round's children, so delete them.
             self.looking = None;
             match result {
                 Ok(CoordinationResponse::Listing { names, .. }) => self.remove(round, names, cx),
@@ -62,7 +63,7 @@ impl Sweep {
         } else if let Some((call, round, has_more_children)) = self.removing
             && let Some(result) = event.answer_to(Some(call))
         {
-            // A removal has completed. A round with too many children for one `multi` is requeued.
+            // A deletion has finished. Requeue the round if it had too many children for one `multi`.
             self.removing = None;
             if has_more_children && result.is_ok() {
                 self.due.push(round);

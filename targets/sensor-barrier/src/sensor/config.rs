@@ -11,14 +11,14 @@ use crate::bugs::Bug;
 use crate::options::{PERIODS_MS, Settings};
 use crate::paths;
 
-/// How long a measurement takes, in ms.
+/// The setting that controls how long a measurement takes, in ms.
 pub(crate) const PERIOD: &str = "sampling_period_ms";
-/// The address to which means are posted.
+/// The setting that holds the URL to which means are posted.
 pub(crate) const API_URL: &str = "api_url";
-/// The longest valid address, in bytes.
+/// The maximum URL length, in bytes.
 const MAX_URL: usize = 2000;
 
-/// The settings in force.
+/// The current settings, kept up to date by watches.
 #[derive(Debug)]
 pub(crate) struct Config {
     period: Configuration<u64>,
@@ -39,7 +39,7 @@ impl Config {
         }
     }
 
-    /// Continues in a new session.
+    /// Restores the watches in a new session.
     pub fn renew(&mut self, session: &mut Session) {
         self.period.renew(session);
         self.api.renew(session);
@@ -67,7 +67,7 @@ impl Config {
     }
 }
 
-/// Records a new setting in the history, and a malformed one also in the log.
+/// Records a setting change in the history. Malformed values are also logged.
 fn report(
     name: &'static str,
     outcome: Option<ConfigurationOutcome>,
@@ -100,7 +100,7 @@ fn period(value: &Value) -> Result<u64, BoxError> {
     })
 }
 
-/// A planted defect: accepts every value, with a default for those that are not numbers.
+/// Implements the `any-config` bug, which accepts any value and substitutes a default for non-numbers.
 #[expect(clippy::unnecessary_wraps, reason = "it replaces a function that can fail")]
 fn any_period(value: &Value) -> Result<u64, BoxError> {
     Ok(value.as_u64().or_else(|| value.as_str()?.parse().ok()).unwrap_or(1000).clamp(0, 60_000))
@@ -114,7 +114,7 @@ fn url(value: &Value) -> Result<String, BoxError> {
     }
 }
 
-/// Returns true if the URL begins with `http://` and a host name, and its port is valid or absent.
+/// Returns whether `url` starts with `http://` and a host name, optionally followed by a valid port.
 fn has_http_host(url: &str) -> bool {
     let Some(rest) = url.strip_prefix("http://") else { return false };
     let host = rest.split(['/', '?', '#']).next().unwrap_or_default();

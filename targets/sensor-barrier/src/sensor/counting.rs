@@ -1,4 +1,4 @@
-//! Counts each pass exactly once.
+//! Increments the shared counter exactly once per barrier pass.
 //!
 //! A single `multi` writes the round's `p-nN` marker and the counter's new value. If an earlier session
 //! counted the pass but the response was lost, the marker already exists. When several sensors read the same
@@ -17,20 +17,20 @@ use super::{Cx, ROUND, Timer};
 use crate::bugs::Bug;
 use crate::paths;
 
-/// The limit of the random pause before the first retry, in ms. It doubles with each further retry.
+/// The maximum backoff before the first retry, in ms. It doubles with each retry.
 const FIRST_PAUSE_MS: u64 = 4;
-/// The limit of the random pause before any retry, in ms.
+/// The cap on the backoff, in ms.
 const MAX_PAUSE_MS: u64 = 500;
 
 #[derive(Debug)]
 enum Step {
     Reading(CallId),
     Writing(CallId, u64),
-    /// Waiting for the next attempt.
+    /// Backing off before the next attempt.
     Pausing,
 }
 
-/// One pass that is being counted.
+/// An in-progress increment for one round.
 #[derive(Debug)]
 pub(super) struct Counting {
     round: u64,
@@ -41,9 +41,9 @@ pub(super) struct Counting {
 /// The outcome of counting a pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Counted {
-    /// The pass is counted, or it cannot be counted any more.
+    /// The pass has been counted, or can no longer be counted.
     Settled,
-    /// It is unknown whether the pass is counted.
+    /// The pass may not have been counted, so the increment must be retried.
     Unknown,
 }
 
@@ -72,7 +72,7 @@ impl Counting {
             Step::Reading(call) => match event.answer_to(Some(call))? {
                 Ok(CoordinationResponse::Got { value, stat }) => self.add(value, stat.version, cx),
                 Ok(_) => self.end(NodeEventKind::Fail, "crash", "unexpected answer", Counted::Settled, cx),
-                // Nothing was written in this attempt; if the session has ended, the next session counts the pass.
+                // This attempt wrote nothing. If the session has ended, the next session will retry.
                 Err(refusal) => {
                     let counted = match refusal.code {
                         ErrorCode::KeyDoesNotExist => Counted::Settled,
@@ -102,8 +102,8 @@ impl Counting {
         let request = if cx.has(Bug::LostIncrement) {
             CoordinationRequest::Set { path, value, version: None, session: None, seq: None }
         } else {
-            // Creating the mark fails if this pass is already counted. Setting the counter fails if another sensor has
-            // changed it since the read. In both cases the `multi` writes nothing.
+            // Creating the marker fails if this pass was already counted, and setting the counter fails if another
+            // sensor has changed it since the read. Either way, the `multi` has no effect.
             let mark = WriteOp::Create {
                 path: paths::pass(self.round, cx.name),
                 value: json!(total),
@@ -120,7 +120,7 @@ impl Counting {
         let code = refusal.code.name();
         let text = refusal.text.as_str();
         match refusal.code {
-            // Another sensor was faster.
+            // Another sensor updated the counter first.
             ErrorCode::PreconditionFailed => {
                 let bound = FIRST_PAUSE_MS.saturating_mul(1 << self.attempts.min(10)).min(MAX_PAUSE_MS);
                 self.attempts = self.attempts.saturating_add(1);
@@ -129,7 +129,7 @@ impl Counting {
                 self.step = Step::Pausing;
                 None
             }
-            // An earlier session has counted it, or the round was removed with its marks.
+            // Either an earlier session counted this pass, or the round has been deleted along with its markers.
             ErrorCode::KeyAlreadyExists | ErrorCode::KeyDoesNotExist => {
                 self.end(NodeEventKind::Fail, code, text, Counted::Settled, cx)
             }
@@ -156,7 +156,7 @@ impl Counting {
         Some(counted)
     }
 
-    /// Gives up, because the session ended during a pause.
+    /// Abandons the increment because the session ended during a backoff.
     pub fn abandon(&self, cx: &mut Cx<'_>) {
         let code = "session-expired";
         let text = "the session ended between two attempts";

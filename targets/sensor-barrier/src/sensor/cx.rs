@@ -10,7 +10,7 @@ use super::effects::{Out, Timer};
 use crate::bugs::Bug;
 use crate::options::Settings;
 
-/// The context of all parts of a sensor while it processes one input.
+/// The state that a sensor's components share while handling one input.
 pub(crate) struct Cx<'a> {
     pub name: &'a str,
     pub settings: &'a Settings,
@@ -26,7 +26,7 @@ impl Cx<'_> {
         self.out.node_event(NodeEvent::new(slot, kind, f, value));
     }
 
-    /// Adds a failure, or an unknown outcome, to the history.
+    /// Adds a failed or indeterminate event to the history.
     pub fn record_error(
         &mut self,
         slot: u16,

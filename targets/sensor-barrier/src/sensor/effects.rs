@@ -1,25 +1,26 @@
-//! The effects of a sensor: its messages, its timers, and the slots of its events in the history.
+//! A sensor's effect types, timers and history slots. A slot is a logical process with at most one operation in
+//! flight.
 
 use std::convert::Infallible;
 
 use ordalia_coordination::Message;
 use ordalia_node::{EffectTypes, Effects};
 
-/// The slot of a sensor's own round.
+/// The slot for a sensor's `measure`, `wait` and `increment` operations.
 pub(crate) const ROUND: u16 = 0;
-/// The slot of the leader's operations.
+/// The slot for the leader's `post` and `release` operations.
 pub(crate) const LEADER: u16 = 1;
-/// The slot of events without a duration.
+/// The slot for instantaneous events.
 pub(crate) const EVENTS: u16 = 2;
 
-/// The timers of a sensor.
+/// A sensor's timers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// The session has something to send.
+    /// The session is due to send a heartbeat, retry a request or time out.
     Session,
-    /// The measurement is complete.
+    /// The sampling period has elapsed.
     Measured,
-    /// The next attempt to increment the counter.
+    /// The backoff before retrying an increment has elapsed.
     Count,
     /// The barrier timeout, which is set only by a planted bug.
     BarrierTimeout,
@@ -36,5 +37,5 @@ impl EffectTypes for SensorEffects {
     type Reply = Infallible;
 }
 
-/// The list that a sensor writes its effects to. The node merges them into its own with [`Effects::embed`].
+/// A sensor's effect buffer. The node merges it into its own with [`Effects::embed`].
 pub type Out = Effects<SensorEffects>;

@@ -29,7 +29,7 @@ use crate::leader::Leader;
 use crate::options::Settings;
 use crate::paths;
 
-/// One sensor.
+/// A sensor: a client of the coordination service that takes part in rounds and may become the leader.
 #[derive(Debug)]
 pub struct Sensor {
     me: NodeId,
@@ -37,14 +37,14 @@ pub struct Sensor {
     ensemble: Vec<NodeId>,
     settings: Settings,
     session: Session,
-    /// The number of the session that was opened last.
+    /// The ID of the most recently opened session.
     number: Option<u64>,
     membership: Membership,
     election: Option<Election>,
     config: Config,
     participant: Participant,
     leader: Option<Leader>,
-    /// The number of posts so far. Each new post takes the next number as the id of its call.
+    /// The number of posts sent so far, which is used to assign HTTP call IDs.
     posts: u64,
 }
 
@@ -85,7 +85,7 @@ impl Sensor {
         self.session.received(session)
     }
 
-    /// Handles a message from a member of the ensemble.
+    /// Handles a message from an ensemble member.
     pub fn on_message(&mut self, from: NodeId, message: Message, env: &mut Env, out: &mut Out) {
         self.update_session(env);
         let now = env.now();
@@ -122,11 +122,11 @@ impl Sensor {
         env: &mut Env,
         out: &mut Out,
     ) {
-        // Process the events of the session first: if it has expired meanwhile, this sensor no longer leads.
+        // Process session events first, because this sensor is no longer the leader if its session has expired.
         self.update_session(env);
         self.settle(env, out);
 
-        // The leader is taken out for the call, because the context borrows the whole sensor.
+        // Temporarily take the leader out of `self`, because the context borrows the whole sensor.
         let mut leader = self.leader.take();
         if let Some(leader) = &mut leader {
             let mut posts = self.posts;
@@ -156,14 +156,14 @@ impl Sensor {
         Status { role: "sensor".to_owned(), term: None, leader: None, fields }
     }
 
-    /// Updates the session's time, before anything relies on the session.
+    /// Advances the session's clock. Call this before relying on the session's state.
     fn update_session(&mut self, env: &Env) {
         if !self.is_blocked() {
             self.session.on_tick(env.now());
         }
     }
 
-    /// A planted defect: the process sleeps while it measures.
+    /// Implements the `session-idle` bug, in which the process blocks while it is measuring.
     fn is_blocked(&self) -> bool {
         self.settings.bugs.has(Bug::SessionIdle) && self.participant.is_measuring()
     }
@@ -174,9 +174,9 @@ impl Sensor {
         (participant, Cx { name, settings, config, session, env, out })
     }
 
-    /// Processes all events of the session, sends its messages, and sets its timer.
+    /// Drains the session's events, sends its queued messages, and sets its timer.
     fn settle(&mut self, env: &mut Env, out: &mut Out) {
-        // A new session can have its own events, so loop until the current session has not ended.
+        // A replacement session can produce events too, so loop until there is one that has not ended.
         loop {
             while let Some(event) = self.session.next_event() {
                 self.on_event(&event, env, out);
@@ -205,8 +205,8 @@ impl Sensor {
             _ => {}
         }
 
-        // A sensor becomes a candidate once it has joined the group. If it loses its membership while the session
-        // lasts, it joins again.
+        // A sensor becomes a candidate once it has joined the group. It rejoins if it loses its membership while
+        // the session is still open.
         match self.membership.on(event, &mut self.session) {
             Some(MembershipOutcome::Joined) => self.campaign(),
             Some(MembershipOutcome::Failed(_) | MembershipOutcome::Left) if !self.session.is_ended() => {
@@ -216,7 +216,7 @@ impl Sensor {
         }
         self.on_election(event, env, out);
 
-        // A new sampling period also applies to the measurement that is running.
+        // A new sampling period also applies to the measurement in progress.
         if self.config.on(event, &self.name, &mut self.session, out) {
             let (participant, mut cx) = self.split(env, out);
             participant.on_period(&mut cx);
@@ -246,7 +246,7 @@ impl Sensor {
                     earlier.end("a new epoch began", &mut cx);
                 }
             }
-            // The candidacy is over. The sensor runs again if it is still a member.
+            // The candidacy has ended. Campaign again if the sensor is still in the group.
             Some(ElectionOutcome::Resigned | ElectionOutcome::Lost | ElectionOutcome::Failed(_)) => {
                 self.election = None;
                 self.end_leadership("the candidacy ended", env, out);
@@ -281,14 +281,14 @@ impl Sensor {
         }
     }
 
-    /// After the end of a session: ends everything that depends on it, and starts a new session.
+    /// Tears down everything that depended on the ended session, and starts a new one.
     fn restart_session(&mut self, env: &mut Env, out: &mut Out) {
         let continues = self.settings.bugs.has(Bug::TwoLeaders);
         if !continues {
             self.end_leadership("the session ended", env, out);
         }
 
-        // The ephemeral nodes and the watches belonged to the old session, so they are created again.
+        // Ephemeral znodes and watches belonged to the old session, so recreate them.
         self.election = None;
         self.session = new_session(self.me, &self.ensemble, &self.settings, env);
         self.membership = join(&self.name, &mut self.session);
@@ -296,7 +296,7 @@ impl Sensor {
             self.config.renew(&mut self.session);
         }
 
-        // A leader is only left at this point if a planted defect has kept it.
+        // Only the `two-leaders` bug keeps a leader running at this point.
         let mut leader = self.leader.take();
         let (participant, mut cx) = self.split(env, out);
         participant.renew(&mut cx);
@@ -313,7 +313,8 @@ impl Sensor {
     }
 }
 
-/// A new session with random request numbers.
+/// Creates a session whose request IDs start at a random value, so that responses to earlier sessions are not
+/// mistaken for its own.
 fn new_session(me: NodeId, ensemble: &[NodeId], settings: &Settings, env: &mut Env) -> Session {
     let first_request = env.rng().random::<u64>() >> 12;
     let settings = SessionSettings { timeout: settings.session_timeout, first_request };

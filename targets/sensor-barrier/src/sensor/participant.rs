@@ -1,4 +1,4 @@
-//! A sensor's part in the rounds: measure, write, wait, count.
+//! A sensor's role in each round: measure, write the result, wait at the barrier, and increment the counter.
 
 use std::time::Duration;
 
@@ -14,12 +14,12 @@ use super::{Cx, ROUND, Timer};
 use crate::bugs::Bug;
 use crate::paths;
 
-/// The current step of a sensor.
+/// A sensor's progress through the current round.
 #[derive(Debug)]
 enum Step {
-    /// Waiting for a round in which it can take part.
+    /// Waiting for a round to take part in.
     Idle,
-    /// Reading whether the round expects this sensor.
+    /// Checking whether the round expects this sensor.
     Reading(u64, CallId),
     Measuring {
         round: u64,
@@ -38,25 +38,25 @@ enum Step {
     Counting(Counting),
 }
 
-/// One sensor as a participant of the rounds.
+/// The state machine that takes a sensor through the rounds.
 #[derive(Debug)]
 pub(crate) struct Participant {
-    /// The node with the number of the current round.
+    /// A watch on `/current`.
     current: WatchedNode,
-    /// The number of the current round, as last read in this session.
+    /// The current round number, as last read in this session.
     round: Option<u64>,
-    /// A round in which the sensor does not take part.
+    /// The latest round that the sensor was unable to join.
     missed: Option<u64>,
     /// The last round whose barrier the sensor has passed.
     passed: Option<u64>,
     /// How long the sensor waited at the last barrier that it passed.
     pub last_wait: Option<Duration>,
-    /// A round whose pass is not known to be counted.
+    /// A round that the sensor has passed but may not have counted yet.
     uncounted: Option<u64>,
-    /// The round with which the sensor continues; only a planted defect uses it.
+    /// The round to enter next without checking `/current`. Only the `stale-round` bug sets it.
     assumed: Option<u64>,
     step: Step,
-    /// The level around which measurements vary, in tenths.
+    /// The simulated sensor reading, in tenths.
     level: i64,
 }
 
@@ -103,7 +103,7 @@ impl Participant {
 
     /// Processes a session event.
     pub fn on(&mut self, event: &SessionEvent, is_member: bool, cx: &mut Cx<'_>) {
-        // The node does not exist until the first round is opened.
+        // `/current` does not exist until the first round is opened.
         if let Some(Ok(CoordinationResponse::Got { value, .. })) = self.current.on(event, cx.session) {
             self.round = value.as_u64().or(self.round);
         }
@@ -127,8 +127,8 @@ impl Participant {
             }
             Step::Waiting { round, barrier, .. } => {
                 let outcome = barrier.on(event, cx.session);
-                // A later round is only opened together with the release of this round, so it also shows that the
-                // barrier is open.
+                // The next round is opened atomically with this round's release, so a higher round number also
+                // means that the barrier is open.
                 let is_over = self.round.is_some_and(|current| current > *round);
                 match outcome {
                     Some(BarrierOutcome::Open(_)) => self.pass(cx),
@@ -154,7 +154,7 @@ impl Participant {
             return;
         }
 
-        // A pass that may not be counted yet comes first. Only then does the sensor ask whether a new round expects it.
+        // Finish counting the previous pass before checking whether a new round expects this sensor.
         if let Some(round) = self.uncounted {
             self.step = Step::Counting(Counting::begin(round, cx));
         } else if let Some(round) = self.assumed.take() {
@@ -175,7 +175,7 @@ impl Participant {
             Ok(CoordinationResponse::Got { value, .. }) if is_expected(value, cx.name) => {
                 self.measure(round, cx);
             }
-            // The sensor came too late, or the round was removed.
+            // The sensor joined too late for this round, or the round has been deleted.
             Ok(_) => self.missed = Some(round),
             Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => self.missed = Some(round),
             Err(_) => {}
@@ -200,11 +200,11 @@ impl Participant {
     /// Handles the end of the sampling period.
     pub fn on_measured(&mut self, cx: &mut Cx<'_>) {
         let Step::Measuring { round, .. } = self.step else { return };
-        // A random walk that returns slowly to 20.
+        // A random walk that slowly reverts to 20.0.
         self.level += cx.env.rng().random_range(-8..=8) - (self.level - 200) / 16;
         let tenths = self.level;
 
-        // The node is ephemeral, so the measurement disappears if the session of the sensor ends.
+        // The znode is ephemeral, so the measurement disappears if the sensor's session ends.
         let path = paths::measurement(round, cx.name);
         let value = reading(tenths);
         let mode = CreateMode::Ephemeral;
@@ -311,7 +311,7 @@ impl Participant {
         }
     }
 
-    /// Continues in a new session.
+    /// Resets the per-session state after a new session has started.
     pub fn renew(&mut self, cx: &mut Cx<'_>) {
         self.interrupt(cx);
         self.current = watch_current(cx.session);
@@ -324,7 +324,7 @@ fn watch_current(session: &mut Session) -> WatchedNode {
     WatchedNode::new(paths::CURRENT, View::Data, WatchMode::Once, session)
 }
 
-/// Converts a measurement in tenths to the value that is stored in the tree.
+/// Converts a measurement from tenths to the value stored in its znode.
 fn reading(tenths: i64) -> Value {
     json!(tenths as f64 / 10.0)
 }
@@ -334,7 +334,7 @@ fn is_expected(round: &Value, name: &str) -> bool {
     expected.is_some_and(|expected| expected.iter().any(|sensor| sensor.as_str() == Some(name)))
 }
 
-/// The kind of node event for a failed operation: definite or unknown.
+/// Classifies a failed operation as `Fail` if the error is definite, or `Info` if it is indeterminate.
 pub(crate) fn kind(refusal: &ErrorReply) -> NodeEventKind {
     if refusal.code.is_definite() { NodeEventKind::Fail } else { NodeEventKind::Info }
 }

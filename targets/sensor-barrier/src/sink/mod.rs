@@ -1,4 +1,4 @@
-//! The API that receives the means, which is an unreliable external service.
+//! The unreliable HTTP API that receives the means.
 //!
 //! It records the first post for each `id` and also responds to duplicates with 200, so a post whose response
 //! was lost can safely be retried. A 500 response means that nothing was recorded.
@@ -9,10 +9,10 @@ use std::time::Duration;
 use ordalia_node::{ExternalService, ExternalServiceReply, NodeEvent, NodeEventKind, Value};
 use serde_json::json;
 
-/// The longest valid id, in bytes.
+/// The maximum length of a post's ID, in bytes.
 const MAX_ID: usize = 64;
 
-/// How the API fails.
+/// The API's failure mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Mode {
     Ok,
@@ -22,11 +22,11 @@ enum Mode {
     Mixed,
 }
 
-/// What happens to one post.
+/// The outcome of one post.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum PostOutcome {
     Success,
-    /// The response takes this many milliseconds.
+    /// The response is delayed by this many milliseconds.
     Late(u64),
     Refused,
     BrokenBefore,
@@ -89,7 +89,7 @@ impl ExternalService for Sink {
         }
         let Some((id, mut record)) = record(body) else { return reply(Some(400), Vec::new()) };
 
-        // Two kinds of failure happen before the post is recorded.
+        // These two failures occur before the post is recorded.
         let outcome = self.outcome(rng);
         match outcome {
             PostOutcome::Refused => return reply(Some(500), Vec::new()),
@@ -111,16 +111,16 @@ impl ExternalService for Sink {
     }
 }
 
-/// The path for posts.
+/// The URL path to which means are posted.
 pub(crate) const PATH: &str = "/means";
 
-/// Whether posts to this path are accepted: [`PATH`] and all paths below it.
+/// Returns whether `path` is [`PATH`] or one of its subpaths.
 fn is_means(path: &str) -> bool {
     let path = path.split('?').next().unwrap_or_default();
     path.strip_prefix(PATH).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
-/// The id and the record of a post; `None` if the body is malformed.
+/// Parses a post's body into its ID and the record to store. Returns `None` if the body is malformed.
 fn record(body: &Value) -> Option<(String, Value)> {
     let id = body.get("id")?.as_str().filter(|id| !id.is_empty() && id.len() <= MAX_ID)?;
     let round = body.get("round")?.as_u64()?;

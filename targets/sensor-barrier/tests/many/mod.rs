@@ -1,4 +1,4 @@
-//! Clusters with many sensors and three members of the ensemble.
+//! Scale tests with many sensors and a three-member ensemble.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,8 @@ use ordalia_workloads::sensors::checkers;
 
 use crate::play::Play;
 
-/// Runs without faults for `for_ms`, and expects at least `least` rounds with all sensors, and no violation.
+/// Runs without faults for `for_ms`. Asserts that there are no violations, and that every sensor passes in at least
+/// `least` rounds.
 fn rounds_of(sensors: u16, for_ms: u64, period_ms: u64, least: usize) {
     let options = BTreeMap::from([("sampling-period-ms".to_owned(), period_ms.to_string())]);
     let events = Play { options, for_ms, ..Play::new(3 + sensors) }.run();
@@ -35,7 +36,7 @@ fn thirty_sensors_stay_synchronised() {
     rounds_of(30, 2_500, 100, 3);
 }
 
-/// `cargo test --release -p ordalia-sensor-barrier -- --ignored two_hundred`
+/// Run with `cargo test --release -p ordalia-sensor-barrier -- --ignored two_hundred`.
 #[test]
 #[ignore = "takes long in a debug build"]
 fn two_hundred_sensors_stay_synchronised() {

@@ -1,4 +1,4 @@
-//! One run of the simulator, with given faults and settings, and with the same latency on every link.
+//! Runs the simulator with scripted faults and setting changes, and a fixed latency on every link.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use ordalia_store::plan::Concurrency;
 use ordalia_vocabulary::coordination::CoordinationRequest;
 use serde_json::json;
 
-/// A run.
+/// The parameters of one simulation.
 #[derive(Clone, Debug)]
 pub struct Play {
     pub nodes: u16,
@@ -22,7 +22,7 @@ pub struct Play {
     pub bugs: Vec<String>,
     /// The faults, in the format of `schedule.json`.
     pub faults: Vec<Value>,
-    /// Changes of settings: time in ms, name, value.
+    /// The setting changes to make, as (time in ms, name, value).
     pub configured: Vec<(u64, String, Value)>,
     pub for_ms: u64,
 }
@@ -39,7 +39,7 @@ impl Play {
         }
     }
 
-    /// Runs it and returns the history.
+    /// Runs the simulation and returns its history.
     pub fn run(&self) -> Vec<Event> {
         simulate::<SensorBarrier>(&self.settings(), self, RecordingOptions::default()).events
     }

@@ -1,4 +1,4 @@
-//! Planted bugs, each with a minimal test that finds it and names a round and a sensor.
+//! Minimal reproductions of planted bugs. Each finding must identify a round and a sensor.
 
 use ordalia_checker::Judgement;
 use ordalia_node::Value;

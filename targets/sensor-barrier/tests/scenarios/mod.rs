@@ -1,14 +1,14 @@
 //! Golden scenarios, one per file.
 //!
-//! Lines that begin with `>` are commands. The events follow after all commands, with the time in ms since the load
-//! began. `UPDATE_GOLDEN=1` rewrites the files. Every message takes half a millisecond.
+//! Lines that begin with `>` are commands. The expected events follow the last command, timestamped in ms since the
+//! load began. Every message takes half a millisecond. Set `UPDATE_GOLDEN=1` to regenerate the files.
 //!
-//! | command | does |
+//! | command | effect |
 //! |---|---|
-//! | `> sensors 3 option=value bug=NAME` | three members of the ensemble, n1 to n3, and three sensors from n4 on |
+//! | `> sensors 3 option=value` | starts an ensemble on n1 to n3, and three sensors numbered from n4 |
 //! | `> at 500 for 3000 kill n4` | kills (or pauses) this node and restarts (or resumes) it 3000 ms later |
 //! | `> at 500 configure api_url VALUE` | a client changes a setting |
-//! | `> play 2000`, `> show 1000 2000` | the length of the run, and the part that is shown |
+//! | `> play 2000`, `> show 1000 2000` | sets the run's duration, and the time range to print |
 
 use std::fmt::Write as _;
 
@@ -19,7 +19,7 @@ use serde_json::json;
 
 use crate::play::Play;
 
-/// Runs a script, with these planted bugs.
+/// Runs a script with the given planted bugs, and returns its transcript.
 fn play(script: &str, bugs: &[&str]) -> String {
     let mut play = Play::new(6);
     play.bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
@@ -59,7 +59,7 @@ fn play(script: &str, bugs: &[&str]) -> String {
     transcript
 }
 
-/// An event as text; `None` if another event shows the same.
+/// Formats an event for the transcript. Returns `None` for events that would be redundant.
 fn describe(event: &Event) -> Option<String> {
     let value = &event.value;
     let node = event.node.as_ref().map_or("unknown", |node| node.as_str());
@@ -128,7 +128,7 @@ ordalia_sim::golden_scenarios! { "tests/scenarios", |script| play(script, &[]);
     sensor_pauses
 }
 
-/// Asserts that a transcript contains a text only with a planted bug, or only without it.
+/// Asserts that `text` appears in the transcript only with the bug (if `is_with_bug`), or only without it.
 fn assert_changes(name: &str, bug: &str, text: &str, is_with_bug: bool) {
     let script = golden::script("tests/scenarios", name);
     let without = play(&script, &[]);
