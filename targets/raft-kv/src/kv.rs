@@ -80,7 +80,7 @@ impl Response {
     /// # Errors
     /// Fails with `TxnConflict`, `KeyDoesNotExist` or `PreconditionFailed` if the command had no effect.
     /// These errors are definite.
-    pub fn into_answer(self) -> Result<RaftKvResponse, ErrorReply> {
+    pub fn into_reply(self) -> Result<RaftKvResponse, ErrorReply> {
         match self {
             Response::Value(value) => Ok(RaftKvResponse::Kv(KvResponse::ReadOk { value })),
             Response::Rows(rows) => Ok(RaftKvResponse::Scan(ScanOk { rows })),

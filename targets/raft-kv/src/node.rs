@@ -104,8 +104,8 @@ impl Node for RaftKv {
             // This node makes no HTTP calls.
             Input::HttpReply { .. } => return,
             Input::Request { handle, request: Request::Leader(LeaderRequest::ClusterLeader) } => {
-                let answer = LeaderResponse::new(self.raft.leader(), self.raft.term());
-                return out.reply(handle, answer.map(RaftKvResponse::Leader));
+                let response = LeaderResponse::new(self.raft.leader(), self.raft.term());
+                return out.reply(handle, response.map(RaftKvResponse::Leader));
             }
             Input::Request { handle, request: Request::Scan(request) } => {
                 let query = RangeQuery::new(request, &self.raft.machine().values, self.scan_bugs);
@@ -116,27 +116,27 @@ impl Node for RaftKv {
                     return out
                         .reply(handle, Err(ErrorReply::new(ErrorCode::MalformedRequest, EXPECTED_RANGE)));
                 }
-                let begun = self.proposer.begin(request.txn, &self.raft.machine().values);
-                match begun.map(|proposal| bounded(Command::Txn(Box::new(proposal)))) {
+                let outcome = self.proposer.begin(request.txn, &self.raft.machine().values);
+                match outcome.map(|proposal| command_op(Command::Txn(Box::new(proposal)))) {
                     Ok(Ok(op)) => Event::Request(handle, op),
-                    Ok(Err(refusal)) => return out.reply(handle, Err(refusal)),
-                    Err(response) => return out.reply(handle, response.into_answer()),
+                    Ok(Err(error)) => return out.reply(handle, Err(error)),
+                    Err(response) => return out.reply(handle, response.into_reply()),
                 }
             }
             Input::Request { handle, request: Request::Reconfigure(request) } => {
                 Event::Request(handle, Op::Reconfigure(request))
             }
-            Input::Request { handle, request: Request::Kv(request) } => match op(request) {
+            Input::Request { handle, request: Request::Kv(request) } => match to_op(request) {
                 Ok(op) => Event::Request(handle, op),
-                Err(refusal) => return out.reply(handle, Err(refusal)),
+                Err(error) => return out.reply(handle, Err(error)),
             },
         };
         self.raft.step(event, &mut Cx::new(env, &mut self.effects));
         out.embed(&mut self.effects, identity, identity, identity, reply);
     }
 
-    fn fault_model(given: &BTreeMap<String, String>) -> FaultModel {
-        ordalia_raft::fault_model(given, options::INFO)
+    fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
+        ordalia_raft::fault_model(options, options::INFO)
     }
 
     fn purpose(message: &Self::Message) -> MessagePurpose {
@@ -177,7 +177,7 @@ impl Node for RaftKv {
 }
 
 /// Converts a client request into a Raft operation.
-fn op(request: KvRequest) -> Result<Op<Kv>, ErrorReply> {
+fn to_op(request: KvRequest) -> Result<Op<Kv>, ErrorReply> {
     let command = match request {
         KvRequest::Read { key } => return Ok(Op::Query(Query::Read(key))),
         KvRequest::Transfer { to } => return Ok(Op::Transfer(to)),
@@ -187,10 +187,10 @@ fn op(request: KvRequest) -> Result<Op<Kv>, ErrorReply> {
         }
         KvRequest::Delete { key } => Command::Delete(key),
     };
-    bounded(command)
+    command_op(command)
 }
 
-fn bounded(command: Command) -> Result<Op<Kv>, ErrorReply> {
+fn command_op(command: Command) -> Result<Op<Kv>, ErrorReply> {
     let weight = Kv::weight(&command);
     if weight > MAX_COMMAND_BYTES {
         let text = format!("expected at most {MAX_COMMAND_BYTES} bytes, found about {weight}");
@@ -202,10 +202,10 @@ fn bounded(command: Command) -> Result<Op<Kv>, ErrorReply> {
 /// Converts the protocol's outcome into the store's response.
 fn reply(out: &mut Effects<RaftKv>, handle: RequestHandle, result: Result<Outcome<Response>, ErrorReply>) {
     let result = result.and_then(|outcome| match outcome {
-        Outcome::Response(response) => response.into_answer(),
+        Outcome::Response(response) => response.into_reply(),
         Outcome::Transferring => Ok(RaftKvResponse::Kv(KvResponse::TransferOk)),
         Outcome::Reconfigured => Ok(RaftKvResponse::Reconfigure(ReconfigureOk {})),
-        Outcome::Refused(refusal) => Err(refusal),
+        Outcome::Refused(error) => Err(error),
     });
     out.reply(handle, result);
 }

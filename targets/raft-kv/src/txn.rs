@@ -97,7 +97,7 @@ impl Proposer {
 
     /// Returns either a proposal for the log or an immediate response.
     pub fn begin(&mut self, steps: Vec<MicroOp>, state: &Values) -> Result<Proposal, Response> {
-        let mut snapshot = current(&steps, state);
+        let mut snapshot = copy_accessed(&steps, state);
         if steps.iter().any(MicroOp::writes) {
             if let Some(dirty) = &mut self.dirty {
                 *dirty = steps.iter().filter(|step| step.writes()).cloned().collect();
@@ -115,16 +115,16 @@ impl Proposer {
 }
 
 /// Copies the keys that `steps` read or write out of `state`.
-fn current(steps: &[MicroOp], state: &Values) -> Values {
-    let mut part = Values::new();
+fn copy_accessed(steps: &[MicroOp], state: &Values) -> Values {
+    let mut subset = Values::new();
     for step in steps {
         if let Some(range) = step.range() {
-            part.extend(range.rows(state));
+            subset.extend(range.rows(state));
         } else if let Some((key, value)) = state.get_key_value(&step.key()) {
-            part.insert(key.clone(), value.clone());
+            subset.insert(key.clone(), value.clone());
         }
     }
-    part
+    subset
 }
 
 impl Proposal {
@@ -144,26 +144,26 @@ impl Proposal {
             return self.apply_in_place(state);
         }
         let is_stale = matches!(self.validation, Validation::OfWrites | Validation::None);
-        let mut seen = if is_stale { self.snapshot.clone() } else { current(&self.steps, state) };
+        let mut view = if is_stale { self.snapshot.clone() } else { copy_accessed(&self.steps, state) };
         if self.validation == Validation::OfRows {
             let is_named = |key: &Key| self.steps.iter().any(|step| step.key() == *key);
-            seen.retain(|key, _| self.snapshot.contains_key(key) || is_named(key));
+            view.retain(|key, _| self.snapshot.contains_key(key) || is_named(key));
         }
         let mut steps = self.steps.clone();
         for mut write in self.dirty.iter().cloned() {
-            let value = seen.entry(write.key()).or_default();
+            let value = view.entry(write.key()).or_default();
             if value.as_array().is_none_or(|list| !list.contains(&write.2)) {
                 write.apply(value);
             }
         }
         for step in &mut steps {
             if let Some(range) = step.range() {
-                step.2 = listed(range.rows(&seen));
+                step.2 = listed(range.rows(&view));
                 continue;
             }
             let key = step.key();
             let is_lost = self.validation == Validation::HalfCommit && written.first() != Some(&step.key());
-            let value = seen.entry(key.clone()).or_default();
+            let value = view.entry(key.clone()).or_default();
             // Appends are blind writes, so they extend the current list even without validation.
             if step.0 == MicroOpType::Append && !is_lost {
                 *value = state.get(&key).cloned().unwrap_or_default();

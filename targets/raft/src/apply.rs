@@ -20,18 +20,18 @@ impl<S: StateMachine> Raft<S> {
     /// A node also responds to its own clients when it applies their commands; whichever response comes first
     /// wins.
     pub(crate) fn apply_committed(&mut self, cx: &mut Cx<'_, S>) {
-        let mut answers = BTreeMap::new();
+        let mut responses = BTreeMap::new();
         while self.applied_index < self.commit_index {
             let index = self.applied_index + 1;
             let Some(entry) = self.log.get(index).map(Arc::clone) else { break };
             self.applied_index = index;
             if let Some(response) = self.apply_entry(&entry, index) {
-                self.answer_entry(&entry, response, &mut answers, cx);
+                self.respond_to_entry(&entry, response, &mut responses, cx);
             }
         }
 
-        for ((node, incarnation), list) in answers {
-            cx.out.send(node, Message::Answers(ForwardResponses { incarnation, list }));
+        for ((node, incarnation), list) in responses {
+            cx.out.send(node, Message::Responses(ForwardResponses { incarnation, list }));
         }
 
         // Pending reads may have been waiting for these entries.
@@ -55,11 +55,11 @@ impl<S: StateMachine> Raft<S> {
         self.sessions.apply(proposal, index, &mut self.machine)
     }
 
-    fn answer_entry(
+    fn respond_to_entry(
         &mut self,
         entry: &Entry<S::Command>,
         response: S::Response,
-        answers: &mut ResponsesByNode<S::Response>,
+        responses: &mut ResponsesByNode<S::Response>,
         cx: &mut Cx<'_, S>,
     ) {
         let Some(proposal) = &entry.proposal else { return };
@@ -68,7 +68,7 @@ impl<S: StateMachine> Raft<S> {
         } else if self.is_leader() {
             let number = proposal.session.node;
             if let Some(node) = self.peers.iter().find(|peer| peer.number() == number) {
-                let list: &mut Vec<_> = answers.entry((*node, proposal.session.incarnation)).or_default();
+                let list: &mut Vec<_> = responses.entry((*node, proposal.session.incarnation)).or_default();
                 list.push((proposal.seq, Outcome::Response(response)));
             }
         }

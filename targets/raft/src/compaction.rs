@@ -10,7 +10,7 @@ use std::sync::Arc;
 use ordalia_node::NodeId;
 
 use crate::bugs::Bug;
-use crate::incoming::Incoming;
+use crate::incoming::IncomingSnapshot;
 use crate::log::Log;
 use crate::message::{AppendResponse, AppendResult, InstallResponse, InstallSnapshot, Message, Outcome};
 use crate::progress::Mode;
@@ -62,7 +62,7 @@ impl<S: StateMachine> Raft<S> {
         // The snapshot replaces all earlier records, so the term, the vote and the remaining entries are written again.
         let mut records = vec![Record::Base { index: self.log.base_index(), term: self.log.base_term() }];
         if !self.settings.bugs.has(Bug::ForgetVote) {
-            records.push(Record::Hard { term: self.term, vote: self.voted_for });
+            records.push(Record::HardState { term: self.term, vote: self.voted_for });
         }
         let first = self.log.base_index() + 1;
         let entries: Vec<_> = self.log.after(first - 1).map(Arc::clone).collect();
@@ -138,7 +138,7 @@ impl<S: StateMachine> Raft<S> {
         if install.index > MAX_INDEX || install.index_term > install.term {
             return cx.reject(format!("install from {from}: index or term out of range"));
         }
-        if !self.hear_leader(from, install.term, cx) {
+        if !self.follow_leader(from, install.term, cx) {
             return;
         }
 
@@ -146,7 +146,7 @@ impl<S: StateMachine> Raft<S> {
         if install.index <= self.commit_index {
             cx.reachable("a snapshot arrived that was not needed any more");
             self.incoming = None;
-            return self.answer_complete(from, install.index, cx);
+            return self.acknowledge_snapshot(from, install.index, cx);
         }
 
         // Until the snapshot is complete, report how many bytes have arrived so that the leader resumes from there.
@@ -154,7 +154,7 @@ impl<S: StateMachine> Raft<S> {
         let index = install.index;
         let index_term = install.index_term;
         let done = install.done;
-        if !self.collect(from, install) || !done {
+        if !self.append_chunk(from, install) || !done {
             let offset = self.incoming.as_ref().map_or(0, |incoming| incoming.text.len());
             return cx.out.send(from, Message::InstallResponse(InstallResponse { term, index, offset }));
         }
@@ -164,33 +164,35 @@ impl<S: StateMachine> Raft<S> {
         match parse_state::<S>(&text) {
             Ok(state) if state.index == index && state.term == index_term => {
                 self.install(state, text, cx);
-                self.answer_complete(from, index, cx);
+                self.acknowledge_snapshot(from, index, cx);
             }
             Ok(_) => cx.reject(format!("install from {from}: index or term differs from the message")),
-            Err(what) => cx.reject(format!("install from {from}: {what}")),
+            Err(reason) => cx.reject(format!("install from {from}: {reason}")),
         }
     }
 
     /// Appends a chunk to the incoming snapshot. Returns false if it is not the next chunk, or if the snapshot would
     /// become too large.
-    fn collect(&mut self, from: NodeId, install: InstallSnapshot) -> bool {
+    fn append_chunk(&mut self, from: NodeId, install: InstallSnapshot) -> bool {
         let InstallSnapshot { term, index, offset, data, .. } = install;
         // Chunks from different snapshots must not be mixed, so start over if this chunk belongs to another one.
-        let is_same = |held: &Incoming| (held.from, held.term, held.index) == (from, term, index);
+        let is_same = |incoming: &IncomingSnapshot| {
+            (incoming.from, incoming.term, incoming.index) == (from, term, index)
+        };
         if !self.incoming.as_ref().is_some_and(is_same) {
-            self.incoming = Some(Incoming { from, term, index, text: String::new() });
+            self.incoming = Some(IncomingSnapshot { from, term, index, text: String::new() });
         }
 
         match &mut self.incoming {
-            Some(held) if held.text.len() == offset && offset + data.len() <= MAX_SNAPSHOT_BYTES => {
-                held.text.push_str(&data);
+            Some(incoming) if incoming.text.len() == offset && offset + data.len() <= MAX_SNAPSHOT_BYTES => {
+                incoming.text.push_str(&data);
                 true
             }
             _ => false,
         }
     }
 
-    fn answer_complete(&self, to: NodeId, index: u64, cx: &mut Cx<'_, S>) {
+    fn acknowledge_snapshot(&self, to: NodeId, index: u64, cx: &mut Cx<'_, S>) {
         cx.out.send(
             to,
             Message::AppendResponse(AppendResponse { term: self.term, result: AppendResult::Match(index) }),
@@ -204,12 +206,12 @@ impl<S: StateMachine> Raft<S> {
         let term = state.term;
         cx.out.trace("install-snapshot", format!("{index}"));
 
-        let fits = self.log.term(index) == Some(term);
+        let has_last_entry = self.log.term(index) == Some(term);
         cx.sometimes(
             "an installed snapshot left later entries in the log",
-            fits && self.log.last_index() > index,
+            has_last_entry && self.log.last_index() > index,
         );
-        if fits {
+        if has_last_entry {
             self.log.compact(index);
         } else {
             self.log = Log::new(index, term);

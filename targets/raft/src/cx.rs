@@ -41,15 +41,15 @@ impl<'a, S: StateMachine> Cx<'a, S> {
     }
 
     /// Reports a message that a correct node would never send. The simulator treats this as a violation.
-    pub(crate) fn reject(&mut self, what: String) {
-        self.env.unreachable("a message was rejected that no correct node sends", &what);
-        self.out.trace("reject-message", what);
+    pub(crate) fn reject(&mut self, detail: String) {
+        self.env.unreachable("a message was rejected that no correct node sends", &detail);
+        self.out.trace("reject-message", detail);
     }
 
     /// Reports that committed entries are being overwritten. The simulator treats this as a violation.
-    pub(crate) fn lose_committed(&mut self, what: String) {
-        self.env.unreachable("a committed entry was overwritten", &what);
-        self.out.trace("committed-entry-overwritten", what);
+    pub(crate) fn report_overwrite(&mut self, detail: String) {
+        self.env.unreachable("a committed entry was overwritten", &detail);
+        self.out.trace("committed-entry-overwritten", detail);
     }
 
     pub(crate) fn now(&self) -> Time {

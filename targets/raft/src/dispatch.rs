@@ -6,7 +6,7 @@ use crate::bugs::membership::Bug;
 use crate::event::Work;
 use crate::message::{Message, SessionId};
 use crate::pending::Gateway;
-use crate::record::{Record, Stored};
+use crate::record::{DurableState, Record};
 use crate::role::{ReadCounts, Role};
 use crate::rules::Monitor;
 use crate::settings::MAX_TERM_STEP;
@@ -24,13 +24,13 @@ impl<S: StateMachine> Raft<S> {
         disk: RecoveredState<Record<S::Command>>,
         cx: &mut Cx<'_, S>,
     ) -> Result<Self, StartError> {
-        let mut stored = Stored::<S>::recover(disk)?;
+        let mut stored = DurableState::<S>::recover(disk)?;
         if settings.membership_bugs.has(Bug::ForgetMembers) {
             stored.log.forget_configurations();
         }
         let now = cx.now();
         let session = SessionId { node: id.number(), incarnation: cx.sample_incarnation() };
-        let heard = peers.iter().map(|peer| (*peer, now)).collect();
+        let last_peer_contact = peers.iter().map(|peer| (*peer, now)).collect();
         let mut raft = Self {
             id,
             peers,
@@ -47,8 +47,8 @@ impl<S: StateMachine> Raft<S> {
             role: Role::Follower,
             leader: None,
             // Assume recent contact with a leader, because a lease granted before the restart may still be valid.
-            heard_leader: now,
-            heard,
+            last_leader_contact: now,
+            last_peer_contact,
             election_deadline: now,
             election_armed: false,
             gateway: Gateway::new(session),
@@ -57,8 +57,8 @@ impl<S: StateMachine> Raft<S> {
             appended: None,
             monitor: None,
         };
-        let is_behind = raft.snapshot.index > 0 && raft.log.last_index() > raft.snapshot.index;
-        cx.sometimes("a node restarted with a snapshot and entries after it", is_behind);
+        let has_log_suffix = raft.snapshot.index > 0 && raft.log.last_index() > raft.snapshot.index;
+        cx.sometimes("a node restarted with a snapshot and entries after it", has_log_suffix);
         raft.reset_election(cx);
         let is_monitored = raft.settings.checks_rules && cx.env.records_assertions();
         raft.monitor = is_monitored.then(|| Box::new(Monitor::new(&raft, now)));
@@ -100,10 +100,10 @@ impl<S: StateMachine> Raft<S> {
     }
 
     fn on_message(&mut self, from: NodeId, message: Message<S>, cx: &mut Cx<'_, S>) {
-        let Some(heard) = self.heard.get_mut(&from) else {
+        let Some(last_contact) = self.last_peer_contact.get_mut(&from) else {
             return cx.reject(format!("from {from}, which is not a peer"));
         };
-        *heard = cx.now();
+        *last_contact = cx.now();
         if message.term().is_some_and(|term| term.saturating_sub(self.term) > MAX_TERM_STEP) {
             cx.out.trace("reject-message", format!("from {from}: its term is too far ahead"));
             return;
@@ -119,7 +119,7 @@ impl<S: StateMachine> Raft<S> {
             Message::InstallResponse(response) => self.on_install_response(from, &response, cx),
             Message::TimeoutNow(now) => self.on_timeout_now(from, &now, cx),
             Message::Forward(forward) => self.on_forward(from, forward, cx),
-            Message::Answers(answers) => self.on_answers(answers, cx),
+            Message::Responses(responses) => self.on_forward_responses(responses, cx),
         }
     }
 }

@@ -28,7 +28,7 @@ impl<S: StateMachine> Raft<S> {
     /// Persists the current term and vote.
     pub(crate) fn save_hard_state(&self, cx: &mut Cx<'_, S>) {
         if !self.settings.bugs.has(Bug::ForgetVote) {
-            cx.out.persist(Record::Hard { term: self.term, vote: self.voted_for });
+            cx.out.persist(Record::HardState { term: self.term, vote: self.voted_for });
         }
     }
 
@@ -81,7 +81,7 @@ impl<S: StateMachine> Raft<S> {
             return self.become_candidate(false, cx);
         }
         let Some(term) = self.term.checked_add(1) else { return };
-        self.ask_for_votes(term, true, false, cx);
+        self.request_votes(term, true, false, cx);
     }
 
     /// Starts an election in the next term. `transfer` is true if the leader has asked this node to take over.
@@ -101,10 +101,10 @@ impl<S: StateMachine> Raft<S> {
         if self.has_won(cx) {
             return self.become_leader(cx);
         }
-        self.ask_for_votes(term, false, transfer, cx);
+        self.request_votes(term, false, transfer, cx);
     }
 
-    fn ask_for_votes(&self, term: u64, pre: bool, transfer: bool, cx: &mut Cx<'_, S>) {
+    fn request_votes(&self, term: u64, pre: bool, transfer: bool, cx: &mut Cx<'_, S>) {
         let last_index = self.log.last_index();
         let last_term = self.log.last_term();
         for peer in self.peers.iter().filter(|peer| self.is_voter(**peer)) {
@@ -118,18 +118,18 @@ impl<S: StateMachine> Raft<S> {
     pub(crate) fn on_request_vote(&mut self, from: NodeId, vote: &RequestVote, cx: &mut Cx<'_, S>) {
         // Reject candidates from earlier terms. While the current leader appears to be alive, also reject other
         // candidates without adopting their term, unless the leader requested the election.
-        let heard_lately = cx.now().since(self.heard_leader) < self.settings.election_timeout
+        let has_recent_leader = cx.now().since(self.last_leader_contact) < self.settings.election_timeout
             && !self.settings.bugs.has(Bug::ForgetVote);
-        let has_leader = !vote.transfer && (self.is_leader() || heard_lately);
+        let has_leader = !vote.transfer && (self.is_leader() || has_recent_leader);
         cx.sometimes("a voter ignored a candidate because it had a leader", has_leader);
         if vote.term < self.term || has_leader {
-            return self.answer_vote(from, vote.pre, false, cx);
+            return self.send_vote_response(from, vote.pre, false, cx);
         }
 
         // A pre-vote does not change the voter's state.
         let is_up_to_date = self.is_up_to_date(vote);
         if vote.pre {
-            return self.answer_pre_vote(from, vote, is_up_to_date, cx);
+            return self.respond_to_pre_vote(from, vote, is_up_to_date, cx);
         }
 
         // Entering a new term clears `voted_for`.
@@ -152,7 +152,7 @@ impl<S: StateMachine> Raft<S> {
             // Give the candidate time to win before this node starts an election of its own.
             self.reset_election(cx);
         }
-        self.answer_vote(from, false, granted, cx);
+        self.send_vote_response(from, false, granted, cx);
     }
 
     /// Returns whether the candidate's log is at least as up-to-date as this node's, comparing last terms first and
@@ -162,11 +162,11 @@ impl<S: StateMachine> Raft<S> {
         theirs >= (self.log.last_term(), self.log.last_index()) || self.settings.bugs.has(Bug::AnyVote)
     }
 
-    fn answer_vote(&self, to: NodeId, pre: bool, granted: bool, cx: &mut Cx<'_, S>) {
+    fn send_vote_response(&self, to: NodeId, pre: bool, granted: bool, cx: &mut Cx<'_, S>) {
         cx.out.send(to, Message::VoteResponse(VoteResponse { term: self.term, pre, granted }));
     }
 
-    fn answer_pre_vote(&self, to: NodeId, vote: &RequestVote, is_up_to_date: bool, cx: &mut Cx<'_, S>) {
+    fn respond_to_pre_vote(&self, to: NodeId, vote: &RequestVote, is_up_to_date: bool, cx: &mut Cx<'_, S>) {
         let granted = vote.term > self.term && is_up_to_date;
         // A granted pre-vote carries the proposed term, so that the candidate can match it to its request. A
         // rejection carries the voter's term, so that an outdated candidate can catch up.
@@ -209,7 +209,7 @@ impl<S: StateMachine> Raft<S> {
         cx.out.trace("become-leader", format!("term {} from index {next_index}", self.term));
         let leader = Leader::new(&self.peers, next_index, self.settings.max_in_flight, cx.now());
         self.role = Role::Leader(leader);
-        self.update_standings(cx.now());
+        self.update_peer_statuses(cx.now());
         self.leader = Some(self.id);
 
         cx.out.set_timer(Timer::Heartbeat, self.settings.heartbeat());
@@ -252,7 +252,7 @@ impl<S: StateMachine> Raft<S> {
 
     /// Makes this node a follower of `from`, which has sent a message as the leader of `term`. Returns false if the
     /// message must be rejected.
-    pub(crate) fn hear_leader(&mut self, from: NodeId, term: u64, cx: &mut Cx<'_, S>) -> bool {
+    pub(crate) fn follow_leader(&mut self, from: NodeId, term: u64, cx: &mut Cx<'_, S>) -> bool {
         if self.is_leader() && term == self.term {
             cx.reject(format!("{from} also claims to be the leader of term {term}"));
             return false;
@@ -262,7 +262,7 @@ impl<S: StateMachine> Raft<S> {
         // decrease.
         let accepted = term.max(self.term);
         self.become_follower(accepted, Some(from), cx);
-        self.heard_leader = cx.now();
+        self.last_leader_contact = cx.now();
         self.reset_election(cx);
         true
     }

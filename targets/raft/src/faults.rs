@@ -8,7 +8,7 @@ use ordalia_node::{FaultModel, FaultTrigger, OptionInfo, Status, SystemAssumptio
 /// The protocol steps at which a fault can be triggered.
 pub const TRIGGERS: &[FaultTrigger] = &[
     FaultTrigger::ELECTION,
-    FaultTrigger { name: "append", events: &["append"], in_status: Some(leads_with_uncommitted) },
+    FaultTrigger { name: "append", events: &["append"], in_status: Some(is_leader_with_uncommitted) },
     FaultTrigger {
         name: "snapshot",
         events: &["snapshot", "install-snapshot"],
@@ -17,14 +17,14 @@ pub const TRIGGERS: &[FaultTrigger] = &[
     },
 ];
 
-/// Returns the core's fault model for a target with these options. `known` lists all options that the target
+/// Returns the core's fault model for a target with these options. `declared` lists all options that the target
 /// declares.
 ///
 /// Raft is safe under all message and clock faults (§5.4), except for lease reads, which assume that clocks
 /// run at about the same rate (§6.4.1 of Ongaro's dissertation).
-pub fn fault_model(options: &BTreeMap<String, String>, known: &[OptionInfo]) -> FaultModel {
+pub fn fault_model(options: &BTreeMap<String, String>, declared: &[OptionInfo]) -> FaultModel {
     let value = |name: &str| {
-        let default = known.iter().find(|info| info.name == name).map(|info| info.default);
+        let default = declared.iter().find(|info| info.name == name).map(|info| info.default);
         options.get(name).map(String::as_str).or(default).unwrap_or_default()
     };
     let clocks = if value("reads") == "lease" { TimingModel::Bounded } else { TimingModel::Any };
@@ -37,7 +37,7 @@ pub fn fault_model(options: &BTreeMap<String, String>, known: &[OptionInfo]) -> 
     }
 }
 
-fn leads_with_uncommitted(status: &Status) -> bool {
+fn is_leader_with_uncommitted(status: &Status) -> bool {
     let index = |name: &str| status.fields.get(name).and_then(Value::as_u64);
     let uncommitted =
         index("last_index").zip(index("commit_index")).is_some_and(|(last, commit)| last > commit);
@@ -58,9 +58,9 @@ mod tests {
             fault_model(&options, INFO).assumes.allow(FailureMode::Clock)
         };
         assert!(allows("read-index") && !allows("lease"));
-        let usual = fault_model(&BTreeMap::new(), INFO);
-        assert_eq!(usual.assumes, SystemAssumptions::ASYNCHRONOUS);
-        assert_eq!(usual.election_timeout, Some(Duration::from_millis(300)));
+        let default = fault_model(&BTreeMap::new(), INFO);
+        assert_eq!(default.assumes, SystemAssumptions::ASYNCHRONOUS);
+        assert_eq!(default.election_timeout, Some(Duration::from_millis(300)));
     }
 
     #[test]
@@ -70,8 +70,8 @@ mod tests {
             let fields = fields.map(|(name, index)| (name.to_owned(), index.into())).into();
             Status { role: role.into(), fields, ..Status::default() }
         };
-        assert!(leads_with_uncommitted(&status("leader", 10, 9)));
-        assert!(!leads_with_uncommitted(&status("leader", 9, 9)));
-        assert!(!leads_with_uncommitted(&status("follower", 9, 7)));
+        assert!(is_leader_with_uncommitted(&status("leader", 10, 9)));
+        assert!(!is_leader_with_uncommitted(&status("leader", 9, 9)));
+        assert!(!is_leader_with_uncommitted(&status("follower", 9, 7)));
     }
 }

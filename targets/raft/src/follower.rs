@@ -19,12 +19,12 @@ impl<S: StateMachine> Raft<S> {
     ) {
         // Respond to a stale leader with the current term, so that it steps down.
         if append.term < self.term && !self.settings.bugs.has(Bug::IgnoreTerm) {
-            return self.answer_append(from, self.term, AppendResult::Stale, cx);
+            return self.send_append_response(from, self.term, AppendResult::Stale, cx);
         }
-        if let Err(what) = check(&append) {
-            return cx.reject(format!("append from {from}: {what}"));
+        if let Err(reason) = validate(&append) {
+            return cx.reject(format!("append from {from}: {reason}"));
         }
-        if !self.hear_leader(from, append.term, cx) {
+        if !self.follow_leader(from, append.term, cx) {
             return;
         }
 
@@ -43,18 +43,18 @@ impl<S: StateMachine> Raft<S> {
         // Otherwise, the leader must retry from an earlier index.
         if self.log.term(prev_index) != Some(prev_term) {
             cx.sometimes("a follower had another entry than the leader", prev_index <= self.log.last_index());
-            return self.answer_append(from, term, self.conflict(prev_index), cx);
+            return self.send_append_response(from, term, self.conflict(prev_index), cx);
         }
 
         self.merge(prev_index, entries, cx);
-        self.answer_append(from, term, AppendResult::Match(end), cx);
+        self.send_append_response(from, term, AppendResult::Match(end), cx);
 
         // Entries after `end` may be left over from another leader, so the leader's commit index does not apply to
         // them.
         self.learn_commit(commit.min(end), cx);
     }
 
-    fn answer_append(&self, to: NodeId, term: u64, result: AppendResult, cx: &mut Cx<'_, S>) {
+    fn send_append_response(&self, to: NodeId, term: u64, result: AppendResult, cx: &mut Cx<'_, S>) {
         cx.out.send(to, Message::AppendResponse(AppendResponse { term, result }));
     }
 
@@ -83,7 +83,7 @@ impl<S: StateMachine> Raft<S> {
         // follow it.
         let first = prev_index + known_count as u64 + 1;
         let must_truncate = !entries.is_empty() || self.settings.bugs.has(Bug::TruncateAlways);
-        if must_truncate && first <= self.log.last_index() && !self.drop_from(first, cx) {
+        if must_truncate && first <= self.log.last_index() && !self.truncate_from(first, cx) {
             return;
         }
 
@@ -101,14 +101,14 @@ impl<S: StateMachine> Raft<S> {
 
     /// Deletes the entries from `index` onwards. Returns false if the snapshot covers `index`, which can happen
     /// only after a planted bug has lost committed entries.
-    fn drop_from(&mut self, index: u64, cx: &mut Cx<'_, S>) -> bool {
+    fn truncate_from(&mut self, index: u64, cx: &mut Cx<'_, S>) -> bool {
         cx.out.trace("truncate", format!("{index} to {}", self.log.last_index()));
         cx.reachable("a follower truncated a conflict");
 
         // A correct leader never overwrites a committed entry. If a planted bug causes this, report it and rebuild
         // the state machine from the remaining entries.
         if index <= self.commit_index.max(self.applied_index) {
-            cx.lose_committed(format!("{index}, committed {}", self.commit_index));
+            cx.report_overwrite(format!("{index}, committed {}", self.commit_index));
             if index <= self.snapshot.index {
                 return false;
             }
@@ -121,16 +121,16 @@ impl<S: StateMachine> Raft<S> {
 
     pub(crate) fn on_heartbeat(&mut self, from: NodeId, heartbeat: &Heartbeat, cx: &mut Cx<'_, S>) {
         if heartbeat.term < self.term && !self.settings.bugs.has(Bug::IgnoreTerm) {
-            return self.answer_append(from, self.term, AppendResult::Stale, cx);
+            return self.send_append_response(from, self.term, AppendResult::Stale, cx);
         }
-        if !self.hear_leader(from, heartbeat.term, cx) {
+        if !self.follow_leader(from, heartbeat.term, cx) {
             return;
         }
         if self.settings.bugs.has(Bug::TruncateAlways)
             && self.log.base_index() <= heartbeat.match_index
             && heartbeat.match_index < self.log.last_index()
         {
-            self.drop_from(heartbeat.match_index + 1, cx);
+            self.truncate_from(heartbeat.match_index + 1, cx);
         }
 
         let term = heartbeat.term;
@@ -151,7 +151,7 @@ impl<S: StateMachine> Raft<S> {
 }
 
 /// Checks that an AppendEntries is well formed. Messages from a correct leader always are.
-fn check<C>(append: &AppendEntries<C>) -> Result<(), &'static str> {
+fn validate<C>(append: &AppendEntries<C>) -> Result<(), &'static str> {
     if append.prev_index.checked_add(append.entries.len() as u64 + 1).is_none() {
         return Err("an index out of range");
     }

@@ -11,7 +11,7 @@
 use ordalia_node::{ErrorCode, ErrorReply, NodeId, RequestHandle, Time};
 
 use crate::message::{Forward, ForwardResponses, Message, Op, Outcome, Proposal, SessionId};
-use crate::pending::{Gateway, Pending, Sent};
+use crate::pending::{Attempt, Gateway, PendingRequest};
 use crate::role::{Requester, Role};
 use crate::settings::{GATEWAY_TICK, NO_LEADER_TIMEOUT, REQUEST_TIMEOUT, RETRY_AFTER};
 use crate::{Cx, Raft, Reads, StateMachine, Timer};
@@ -29,7 +29,7 @@ impl<S: StateMachine> Gateway<S> {
 
     /// Fails the requests that have timed out.
     fn expire(&mut self, now: Time, cx: &mut Cx<'_, S>) {
-        let is_expired = |pending: &Pending<S>| match pending.sent {
+        let is_expired = |pending: &PendingRequest<S>| match pending.sent {
             None => now.since(pending.since) >= NO_LEADER_TIMEOUT,
             Some(_) => now.since(pending.since) >= REQUEST_TIMEOUT,
         };
@@ -37,11 +37,11 @@ impl<S: StateMachine> Gateway<S> {
             self.pending.iter().filter(|(_, pending)| is_expired(pending)).map(|(seq, _)| *seq).collect();
         for seq in expired {
             let Some(pending) = self.forget(seq) else { continue };
-            let refusal = match pending.sent {
+            let error = match pending.sent {
                 None => ErrorReply::new(ErrorCode::TemporarilyUnavailable, "no leader is known"),
                 Some(_) => ErrorReply::new(ErrorCode::Timeout, "the leader did not answer"),
             };
-            cx.out.reply(pending.handle, Err(refusal));
+            cx.out.reply(pending.handle, Err(error));
         }
     }
 }
@@ -54,8 +54,8 @@ impl<S: StateMachine> Raft<S> {
             return cx.out.reply(handle, Ok(Outcome::Response(self.machine.query(query))));
         }
         if self.gateway.pending.len() >= self.settings.max_requests {
-            let refusal = ErrorReply::new(ErrorCode::TemporarilyUnavailable, "too many requests are waiting");
-            return cx.out.reply(handle, Err(refusal));
+            let error = ErrorReply::new(ErrorCode::TemporarilyUnavailable, "too many requests are waiting");
+            return cx.out.reply(handle, Err(error));
         }
         let seq = self.gateway.add(handle, op, cx.now());
         if !self.gateway.is_timer_set {
@@ -85,23 +85,34 @@ impl<S: StateMachine> Raft<S> {
         let oldest = self.gateway.oldest();
         let Some(pending) = self.gateway.pending.get(&seq) else { return };
         let op = pending.op.clone();
-        let is_taken = if leader == self.id {
-            self.lead(Requester { node: self.id, session: self.gateway.session, seq }, oldest, op, cx)
+        let is_accepted = if leader == self.id {
+            self.execute_as_leader(
+                Requester { node: self.id, session: self.gateway.session, seq },
+                oldest,
+                op,
+                cx,
+            )
         } else {
             cx.out.send(leader, Message::Forward(Forward { incarnation, seq, oldest, op: Box::new(op) }));
             true
         };
         // Once sent, a request stays marked as sent, because the message may still arrive.
-        if is_taken && let Some(pending) = self.gateway.pending.get_mut(&seq) {
+        if is_accepted && let Some(pending) = self.gateway.pending.get_mut(&seq) {
             if pending.sent.is_some() {
                 cx.reachable("a request was sent to a leader again");
             }
-            pending.sent = Some(Sent { at: cx.now(), to: leader, term: self.term });
+            pending.sent = Some(Attempt { at: cx.now(), to: leader, term: self.term });
         }
     }
 
     /// Executes a request as the leader. Returns false if it cannot be accepted now and must be retried.
-    fn lead(&mut self, requester: Requester, oldest: u64, op: Op<S>, cx: &mut Cx<'_, S>) -> bool {
+    fn execute_as_leader(
+        &mut self,
+        requester: Requester,
+        oldest: u64,
+        op: Op<S>,
+        cx: &mut Cx<'_, S>,
+    ) -> bool {
         if !self.is_leader() {
             return false;
         }
@@ -115,11 +126,11 @@ impl<S: StateMachine> Raft<S> {
                 );
                 true
             }
-            Op::Query(query) => self.lead_read(requester, query, cx),
-            Op::Reconfigure(request) => self.lead_change(requester, request, cx),
+            Op::Query(query) => self.start_read(requester, query, cx),
+            Op::Reconfigure(request) => self.start_change(requester, request, cx),
             Op::Transfer(to) => {
-                let outcome = self.lead_transfer(to, cx);
-                self.answer(requester, outcome, cx);
+                let outcome = self.start_transfer(to, cx);
+                self.respond(requester, outcome, cx);
                 true
             }
         }
@@ -140,22 +151,26 @@ impl<S: StateMachine> Raft<S> {
         }
         let session = SessionId { node: from.number(), incarnation };
         // If this node cannot execute the request, the sender will retry it.
-        self.lead(Requester { node: from, session, seq }, oldest, op, cx);
+        self.execute_as_leader(Requester { node: from, session, seq }, oldest, op, cx);
     }
 
-    pub(crate) fn on_answers(&mut self, answers: ForwardResponses<S::Response>, cx: &mut Cx<'_, S>) {
-        if answers.incarnation != self.gateway.session.incarnation {
+    pub(crate) fn on_forward_responses(
+        &mut self,
+        responses: ForwardResponses<S::Response>,
+        cx: &mut Cx<'_, S>,
+    ) {
+        if responses.incarnation != self.gateway.session.incarnation {
             return;
         }
-        for (seq, outcome) in answers.list {
+        for (seq, outcome) in responses.list {
             self.gateway.complete(seq, outcome, cx);
         }
     }
 
     /// Resends all pending requests to a new leader.
     pub(crate) fn resend_all(&mut self, cx: &mut Cx<'_, S>) {
-        let unanswered: Vec<u64> = self.gateway.pending.keys().copied().collect();
-        for seq in unanswered {
+        let pending: Vec<u64> = self.gateway.pending.keys().copied().collect();
+        for seq in pending {
             self.submit(seq, cx);
         }
     }
@@ -167,7 +182,7 @@ impl<S: StateMachine> Raft<S> {
         let term = self.term;
         let own = self.id;
         // A leader does not retry the requests that it executes itself.
-        let is_due = |sent: Sent| {
+        let is_due = |sent: Attempt| {
             let is_executing = sent.to == own && leader == Some(own) && sent.term == term;
             now.since(sent.at) >= RETRY_AFTER && !is_executing
         };

@@ -4,7 +4,7 @@ use ordalia_node::NodeId;
 
 /// A partially received snapshot.
 #[derive(Debug)]
-pub(crate) struct Incoming {
+pub(crate) struct IncomingSnapshot {
     pub from: NodeId,
     pub term: u64,
     pub index: u64,

@@ -70,7 +70,7 @@ pub use configuration::Configuration;
 pub use cx::Cx;
 pub use event::{Event, Timer};
 pub use faults::fault_model;
-use incoming::Incoming;
+use incoming::IncomingSnapshot;
 pub use invariants::invariants;
 pub use log::Log;
 pub use machine::StateMachine;
@@ -99,13 +99,13 @@ pub struct Raft<S: StateMachine> {
     machine: S,
     sessions: Sessions<S::Response>,
     snapshot: Snapshot,
-    incoming: Option<Incoming>,
+    incoming: Option<IncomingSnapshot>,
     role: Role<S>,
     leader: Option<NodeId>,
     /// When this node last heard from a leader, for leader stickiness.
-    heard_leader: Time,
+    last_leader_contact: Time,
     /// When this node last heard from each peer. Only the `quorum-of-alive` bug reads the times.
-    heard: BTreeMap<NodeId, Time>,
+    last_peer_contact: BTreeMap<NodeId, Time>,
     election_deadline: Time,
     election_armed: bool,
     gateway: Gateway<S>,

@@ -132,8 +132,8 @@ impl<C> Log<C> {
     /// in the log.
     pub fn compact(&mut self, index: u64) {
         let Some(term) = self.term(index) else { return };
-        let gone = usize::try_from(index - self.base_index).unwrap_or(usize::MAX);
-        self.entries.drain(..gone.min(self.entries.len()));
+        let count = usize::try_from(index - self.base_index).unwrap_or(usize::MAX);
+        self.entries.drain(..count.min(self.entries.len()));
         self.base_index = index;
         self.base_term = term;
         self.restore_configuration(index, self.configuration_at(index).cloned());

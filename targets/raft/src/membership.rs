@@ -27,14 +27,14 @@ use crate::bugs::membership::Bug;
 use crate::configuration::{Configuration, names};
 use crate::event::Action;
 use crate::message::{Entry, Outcome};
-use crate::progress::{Progress, Standing};
+use crate::progress::{PeerStatus, Progress};
 use crate::role::{Change, Leader, Requester, Role};
 use crate::{Cx, Raft, StateMachine};
 
 impl<S: StateMachine> Raft<S> {
     /// Accepts a membership change request. Returns false if this node is not the leader or too many requests are
     /// pending.
-    pub(crate) fn lead_change(
+    pub(crate) fn start_change(
         &mut self,
         requester: Requester,
         request: ReconfigureRequest,
@@ -42,8 +42,8 @@ impl<S: StateMachine> Raft<S> {
     ) -> bool {
         let number = request.number;
         let members = BTreeSet::from_iter(request.members);
-        if let Err(refusal) = self.check_change(number, &members) {
-            self.answer(requester, Outcome::Refused(refusal), cx);
+        if let Err(error) = self.check_change(number, &members) {
+            self.respond(requester, Outcome::Refused(error), cx);
             return true;
         }
 
@@ -59,8 +59,8 @@ impl<S: StateMachine> Raft<S> {
 
         if let Some(superseded) = superseded {
             // Use an indeterminate error code, because the change may have been partially applied.
-            let refusal = ErrorReply::new(ErrorCode::Timeout, format!("change {number} has superseded it"));
-            self.answer_change(superseded, &Outcome::Refused(refusal), cx);
+            let error = ErrorReply::new(ErrorCode::Timeout, format!("change {number} has superseded it"));
+            self.respond_to_change(superseded, &Outcome::Refused(error), cx);
         }
         true
     }
@@ -83,8 +83,9 @@ impl<S: StateMachine> Raft<S> {
             _ => None,
         };
         let latest = current.map_or(self.configuration_number(), |change| change.number);
-        let is_other = current.is_some_and(|change| change.number == number && change.members != *members);
-        if number < latest || is_other {
+        let is_conflicting =
+            current.is_some_and(|change| change.number == number && change.members != *members);
+        if number < latest || is_conflicting {
             return Err(ErrorReply::new(ErrorCode::PreconditionFailed, format!("change {latest} has begun")));
         }
         Ok(())
@@ -105,11 +106,11 @@ impl<S: StateMachine> Raft<S> {
 
         let change = leader.change.as_ref()?;
         // Update peer statuses first, because the next configuration depends on which learners have caught up.
-        let has_outdated_standing = leader
+        let has_outdated_status = leader
             .peers
             .iter()
-            .any(|(peer, progress)| self.standing(leader, *peer, progress, now) != progress.standing);
-        if has_outdated_standing {
+            .any(|(peer, progress)| self.expected_status(leader, *peer, progress, now) != progress.status);
+        if has_outdated_status {
             return Some(Action::UpdateLearners);
         }
 
@@ -152,7 +153,7 @@ impl<S: StateMachine> Raft<S> {
 
         // Servers are added before any are removed. Only a learner that has caught up may become a voter.
         if !change.members.is_subset(&voters) {
-            let (learner, _) = leader.peers.iter().find(|(_, progress)| progress.has_ended_round())?;
+            let (learner, _) = leader.peers.iter().find(|(_, progress)| progress.has_finished_round())?;
             voters.insert(*learner);
             return Some(voters);
         }
@@ -169,33 +170,42 @@ impl<S: StateMachine> Raft<S> {
 
     /// Returns the status that a peer should have now. A learner whose catch-up round took an election timeout or
     /// longer must complete another round.
-    fn standing(&self, leader: &Leader<S>, peer: NodeId, progress: &Progress, now: Time) -> Standing {
-        let is_wanted = leader.change.as_ref().is_some_and(|change| change.members.contains(&peer));
+    fn expected_status(
+        &self,
+        leader: &Leader<S>,
+        peer: NodeId,
+        progress: &Progress,
+        now: Time,
+    ) -> PeerStatus {
+        let is_requested = leader.change.as_ref().is_some_and(|change| change.members.contains(&peer));
         let is_slow =
-            |since| progress.has_ended_round() && now.since(since) >= self.settings.election_timeout;
-        match progress.standing {
-            _ if self.is_voter(peer) => Standing::Voter,
-            _ if !is_wanted => Standing::Outside,
-            Standing::Learner { since, .. } if !is_slow(since) => progress.standing,
-            _ => Standing::Learner { goal: self.log.last_index(), since: now },
+            |since| progress.has_finished_round() && now.since(since) >= self.settings.election_timeout;
+        match progress.status {
+            _ if self.is_voter(peer) => PeerStatus::Voter,
+            _ if !is_requested => PeerStatus::NonMember,
+            PeerStatus::Learner { since, .. } if !is_slow(since) => progress.status,
+            _ => PeerStatus::Learner { goal: self.log.last_index(), since: now },
         }
     }
 
     /// Updates each peer's status from the latest configuration and the current change.
-    pub(crate) fn update_standings(&mut self, now: Time) {
+    pub(crate) fn update_peer_statuses(&mut self, now: Time) {
         let Role::Leader(leader) = &self.role else { return };
-        let standings: Vec<Standing> =
-            leader.peers.iter().map(|(peer, progress)| self.standing(leader, *peer, progress, now)).collect();
+        let statuses: Vec<PeerStatus> = leader
+            .peers
+            .iter()
+            .map(|(peer, progress)| self.expected_status(leader, *peer, progress, now))
+            .collect();
         let Role::Leader(leader) = &mut self.role else { return };
-        for (progress, standing) in leader.peers.values_mut().zip(standings) {
-            progress.standing = standing;
+        for (progress, status) in leader.peers.values_mut().zip(statuses) {
+            progress.status = status;
         }
     }
 
     pub(crate) fn act(&mut self, action: Action, cx: &mut Cx<'_, S>) {
         match action {
             Action::UpdateLearners => {
-                self.update_standings(cx.now());
+                self.update_peer_statuses(cx.now());
                 self.replicate_to_all(cx);
             }
             Action::Append(configuration) => self.append_configuration(configuration, cx),
@@ -221,16 +231,16 @@ impl<S: StateMachine> Raft<S> {
                 "reconfigured",
                 format!("change {}, members {}", change.number, names(&change.members)),
             );
-            self.answer_change(change, &Outcome::Reconfigured, cx);
+            self.respond_to_change(change, &Outcome::Reconfigured, cx);
         }
         if self.is_removed() {
             self.become_follower(self.term, None, cx);
         }
     }
 
-    fn answer_change(&mut self, change: Change, outcome: &Outcome<S::Response>, cx: &mut Cx<'_, S>) {
+    fn respond_to_change(&mut self, change: Change, outcome: &Outcome<S::Response>, cx: &mut Cx<'_, S>) {
         for requester in change.requesters.into_values() {
-            self.answer(requester, outcome.clone(), cx);
+            self.respond(requester, outcome.clone(), cx);
         }
     }
 }

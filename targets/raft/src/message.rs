@@ -105,7 +105,8 @@ pub enum Message<S: StateMachine> {
     /// A client's request, forwarded to the leader.
     Forward(Forward<S>),
     /// The leader's responses to forwarded requests.
-    Answers(ForwardResponses<S::Response>),
+    #[serde(rename = "answers")]
+    Responses(ForwardResponses<S::Response>),
 }
 
 impl<S: StateMachine> Message<S> {
@@ -133,7 +134,7 @@ impl<S: StateMachine> Message<S> {
             | Message::InstallSnapshot(InstallSnapshot { term, .. })
             | Message::InstallResponse(InstallResponse { term, .. })
             | Message::TimeoutNow(TimeoutNow { term }) => Some(*term),
-            Message::Forward(_) | Message::Answers(_) => None,
+            Message::Forward(_) | Message::Responses(_) => None,
         }
     }
 }

@@ -164,22 +164,21 @@ mod tests {
 
     #[test]
     fn all_drawn_values_are_accepted() {
-        let parsed = |name, value: &str| assert!(parse_with(&[(name, value)]).is_ok(), "{name} {value}");
-        for OptionInfo { name, distribution: draw, extremes, .. } in INFO {
+        let assert_accepted =
+            |name, value: &str| assert!(parse_with(&[(name, value)]).is_ok(), "{name} {value}");
+        for OptionInfo { name, distribution, extremes, .. } in INFO {
             for value in *extremes {
-                parsed(*name, value);
+                assert_accepted(*name, value);
             }
-            match draw {
+            match distribution {
                 Some(OptionDistribution::OneOf(values)) => {
                     for value in *values {
-                        parsed(*name, value);
+                        assert_accepted(*name, value);
                     }
                 }
-                Some(
-                    OptionDistribution::Uniform(least, most) | OptionDistribution::LogUniform(least, most),
-                ) => {
-                    for value in &[least, most] {
-                        parsed(*name, &value.to_string());
+                Some(OptionDistribution::Uniform(min, max) | OptionDistribution::LogUniform(min, max)) => {
+                    for value in &[min, max] {
+                        assert_accepted(*name, &value.to_string());
                     }
                 }
                 None => {}

@@ -12,7 +12,7 @@ use crate::message::{Op, SessionId};
 pub(crate) struct Gateway<S: StateMachine> {
     pub session: SessionId,
     pub last_seq: u64,
-    pub pending: BTreeMap<u64, Pending<S>>,
+    pub pending: BTreeMap<u64, PendingRequest<S>>,
     /// The sequence numbers of the pending commands.
     pub commands: BTreeSet<u64>,
     /// The last command acknowledged to a client, or 0 if there is none. Only the invariants use it.
@@ -21,16 +21,16 @@ pub(crate) struct Gateway<S: StateMachine> {
 }
 
 #[derive(Debug)]
-pub(crate) struct Pending<S: StateMachine> {
+pub(crate) struct PendingRequest<S: StateMachine> {
     pub handle: RequestHandle,
     pub op: Op<S>,
     pub since: Time,
-    pub sent: Option<Sent>,
+    pub sent: Option<Attempt>,
 }
 
 /// The most recent attempt to send a request to a leader.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Sent {
+pub(crate) struct Attempt {
     pub at: Time,
     pub to: NodeId,
     pub term: u64,
@@ -58,11 +58,11 @@ impl<S: StateMachine> Gateway<S> {
 
     /// Returns the pending requests for the rules monitor, each with its number and the term in which it was
     /// last sent to a leader.
-    pub fn unanswered(&self) -> impl DoubleEndedIterator<Item = (u64, &Op<S>, Option<u64>)> {
+    pub fn pending_requests(&self) -> impl DoubleEndedIterator<Item = (u64, &Op<S>, Option<u64>)> {
         self.pending.iter().map(|(seq, pending)| (*seq, &pending.op, pending.sent.map(|sent| sent.term)))
     }
 
-    pub fn forget(&mut self, seq: u64) -> Option<Pending<S>> {
+    pub fn forget(&mut self, seq: u64) -> Option<PendingRequest<S>> {
         self.commands.remove(&seq);
         self.pending.remove(&seq)
     }
@@ -72,7 +72,7 @@ impl<S: StateMachine> Gateway<S> {
         if matches!(op, Op::Command(_)) {
             self.commands.insert(self.last_seq);
         }
-        self.pending.insert(self.last_seq, Pending { handle, op, since: now, sent: None });
+        self.pending.insert(self.last_seq, PendingRequest { handle, op, since: now, sent: None });
         self.last_seq
     }
 

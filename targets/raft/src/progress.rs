@@ -23,14 +23,14 @@ pub(crate) enum Mode {
 
 /// A peer's membership status, as tracked by the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Standing {
+pub(crate) enum PeerStatus {
     /// A member of the latest configuration.
     Voter,
     /// A non-voting peer that receives the log. Its current catch-up round began at `since` and ends once it has
     /// the entry at index `goal` (thesis §4.2.1).
     Learner { goal: u64, since: Time },
     /// A peer that receives neither entries nor heartbeats.
-    Outside,
+    NonMember,
 }
 
 /// An unacknowledged AppendEntries or InstallSnapshot.
@@ -46,7 +46,7 @@ struct InFlight {
 /// A follower's replication progress.
 #[derive(Clone, Debug)]
 pub(crate) struct Progress {
-    pub standing: Standing,
+    pub status: PeerStatus,
     /// The highest index known to be durably replicated on the follower.
     pub match_index: u64,
     /// The index of the next entry to send.
@@ -64,7 +64,7 @@ pub(crate) struct Progress {
 impl Progress {
     pub fn new(next_index: u64, max_in_flight: usize, now: Time) -> Self {
         Self {
-            standing: Standing::Voter,
+            status: PeerStatus::Voter,
             match_index: 0,
             next_index,
             mode: Mode::Probe,
@@ -76,23 +76,23 @@ impl Progress {
     }
 
     pub fn is_voter(&self) -> bool {
-        self.standing == Standing::Voter
+        self.status == PeerStatus::Voter
     }
 
-    pub fn is_outside(&self) -> bool {
-        self.standing == Standing::Outside
+    pub fn is_non_member(&self) -> bool {
+        self.status == PeerStatus::NonMember
     }
 
     /// Returns whether the peer is a learner that has responded during its current catch-up round and reached the
     /// goal.
-    pub fn has_ended_round(&self) -> bool {
-        matches!(self.standing, Standing::Learner { goal, since } if self.match_index >= goal && self.last_contact >= since)
+    pub fn has_finished_round(&self) -> bool {
+        matches!(self.status, PeerStatus::Learner { goal, since } if self.match_index >= goal && self.last_contact >= since)
     }
 
     /// Returns whether another message may be sent before a response arrives.
     pub fn has_room(&self) -> bool {
         match self.mode {
-            _ if self.is_outside() => false,
+            _ if self.is_non_member() => false,
             Mode::Probe | Mode::Snapshot { .. } => self.in_flight.is_empty(),
             Mode::Replicate => self.in_flight.len() < self.max_in_flight,
         }
@@ -127,10 +127,10 @@ impl Progress {
         }
     }
 
-    /// Records that the follower has received `held` bytes of the snapshot.
-    pub fn received(&mut self, held: usize) {
+    /// Records that the follower has received `bytes` bytes of the snapshot.
+    pub fn received(&mut self, bytes: usize) {
         if let Mode::Snapshot { offset, .. } = &mut self.mode {
-            *offset = held;
+            *offset = bytes;
             self.in_flight.clear();
         }
     }
@@ -161,7 +161,7 @@ impl Progress {
 
     /// Records an acknowledged heartbeat round. Earlier messages that are still unacknowledged are considered
     /// lost and will be retransmitted.
-    pub fn answered_round(&mut self, round: u64) {
+    pub fn ack_round(&mut self, round: u64) {
         self.acked_round = self.acked_round.max(round);
         if self.in_flight.front().is_some_and(|sent| sent.round < round) {
             match self.mode {
@@ -197,9 +197,9 @@ mod tests {
         let mut progress = Progress::new(1, 2, Time::ZERO);
         progress.acked(4);
         progress.sent(6, 3);
-        progress.answered_round(3);
+        progress.ack_round(3);
         assert_eq!(progress.next_index, 7, "the heartbeat was sent before the entries");
-        progress.answered_round(4);
+        progress.ack_round(4);
         assert_eq!((progress.next_index, progress.has_room()), (5, true));
     }
 

@@ -28,7 +28,7 @@ impl<S: StateMachine> Raft<S> {
     pub(crate) fn quorum(&self, cx: &Cx<'_, S>) -> usize {
         if self.settings.bugs.has(Bug::QuorumOfAlive) {
             let window = self.settings.longest_timeout();
-            let alive = self.heard.values().filter(|heard| cx.now().since(**heard) < window).count();
+            let alive = self.last_peer_contact.values().filter(|at| cx.now().since(**at) < window).count();
             return alive.div_ceil(2) + 1;
         }
         self.voter_count() / 2 + 1

@@ -12,13 +12,13 @@
 use crate::bugs::Bug;
 use crate::message::{ForwardResponses, Message, Outcome};
 use crate::replication::{majority_of, sent_at};
-use crate::role::{Requester, Role, Waiting};
+use crate::role::{PendingRead, Requester, Role};
 use crate::{Cx, Raft, Reads, StateMachine};
 
 impl<S: StateMachine> Raft<S> {
     /// Queues a read on the leader. Returns false if this node is not the leader or the queue is full.
-    pub(crate) fn lead_read(&mut self, requester: Requester, query: S::Query, cx: &mut Cx<'_, S>) -> bool {
-        let at_once = self.may_read_at_once(cx);
+    pub(crate) fn start_read(&mut self, requester: Requester, query: S::Query, cx: &mut Cx<'_, S>) -> bool {
+        let has_lease = self.has_valid_lease(cx);
         let Role::Leader(leader) = &mut self.role else { return false };
         if leader.reads.len() >= self.settings.max_reads {
             return false;
@@ -26,25 +26,25 @@ impl<S: StateMachine> Raft<S> {
 
         // A round sent before the read arrived does not prove that this node is still the leader, so the read waits
         // for the next round. A lease read is assigned round 0, which is always considered confirmed.
-        let is_round_under_way = leader.reads.back().is_some_and(|read| read.round <= leader.round)
+        let is_round_in_flight = leader.reads.back().is_some_and(|read| read.round <= leader.round)
             || leader.reads.front().is_some_and(|read| read.round <= leader.round);
-        let round = if at_once { 0 } else { leader.round + 1 };
+        let round = if has_lease { 0 } else { leader.round + 1 };
         self.read_counts.arrived += 1;
-        leader.reads.push_back(Waiting { requester, query, round, number: self.read_counts.arrived });
+        leader.reads.push_back(PendingRead { requester, query, round, number: self.read_counts.arrived });
 
         // If a round is already in flight for earlier reads, `confirm_rounds` or the heartbeat timer sends the next
         // one.
-        if at_once {
+        if has_lease {
             cx.reachable("a read did not wait, thanks to a lease");
             self.serve_reads(cx);
-        } else if !is_round_under_way {
+        } else if !is_round_in_flight {
             self.send_round(cx);
         }
         true
     }
 
     /// Returns whether the leader holds a valid lease, which lets it serve reads without a heartbeat round.
-    fn may_read_at_once(&self, cx: &Cx<'_, S>) -> bool {
+    fn has_valid_lease(&self, cx: &Cx<'_, S>) -> bool {
         let bugs = self.settings.bugs;
         if bugs.has(Bug::StaleRead) {
             return true;
@@ -54,8 +54,8 @@ impl<S: StateMachine> Raft<S> {
         let Some((_, sent)) = leader.confirmed else { return false };
         let is_recent = cx.now().since(sent) < self.settings.lease() || bugs.has(Bug::LeaseForever);
         // A leadership transfer revokes the lease, because the resulting election bypasses leader stickiness.
-        let is_void = (leader.lease_void || leader.transfer.is_some()) && !bugs.has(Bug::LeaseKept);
-        self.settings.reads == Reads::Lease && is_recent && !is_void
+        let is_revoked = (leader.lease_revoked || leader.transfer.is_some()) && !bugs.has(Bug::LeaseKept);
+        self.settings.reads == Reads::Lease && is_recent && !is_revoked
     }
 
     /// Updates the last round acknowledged by a majority.
@@ -74,10 +74,10 @@ impl<S: StateMachine> Raft<S> {
 
         let Role::Leader(leader) = &self.role else { return };
         // Reads that arrived in the meantime share the next round.
-        let waits_for_next = leader.reads.back().is_some_and(|read| read.round > leader.round);
-        let is_round_under_way =
+        let needs_next_round = leader.reads.back().is_some_and(|read| read.round > leader.round);
+        let is_round_in_flight =
             leader.reads.iter().any(|read| read.round <= leader.round && read.round > round);
-        if waits_for_next && !is_round_under_way {
+        if needs_next_round && !is_round_in_flight {
             self.send_round(cx);
         }
     }
@@ -115,25 +115,30 @@ impl<S: StateMachine> Raft<S> {
         });
 
         // Serve them from the applied state.
-        for Waiting { requester, query, number, .. } in served {
+        for PendingRead { requester, query, number, .. } in served {
             self.read_counts.served = self.read_counts.served.max(number);
             let response = self.machine.query(&query);
             if S::REPORTS_READS {
                 self.served.push(query);
             }
-            self.answer(requester, Outcome::Response(response), cx);
+            self.respond(requester, Outcome::Response(response), cx);
         }
     }
 
     /// Responds to a request, directly or through the node that forwarded it.
-    pub(crate) fn answer(&mut self, requester: Requester, outcome: Outcome<S::Response>, cx: &mut Cx<'_, S>) {
+    pub(crate) fn respond(
+        &mut self,
+        requester: Requester,
+        outcome: Outcome<S::Response>,
+        cx: &mut Cx<'_, S>,
+    ) {
         if requester.node == self.id {
             return self.gateway.complete(requester.seq, outcome, cx);
         }
         let list = vec![(requester.seq, outcome)];
         cx.out.send(
             requester.node,
-            Message::Answers(ForwardResponses { incarnation: requester.session.incarnation, list }),
+            Message::Responses(ForwardResponses { incarnation: requester.session.incarnation, list }),
         );
     }
 }

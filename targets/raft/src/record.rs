@@ -15,7 +15,7 @@ use crate::{Configuration, StateMachine};
 pub enum Record<C> {
     /// The current term and vote (`currentTerm` and `votedFor` in Figure 2).
     #[serde(rename = "h")]
-    Hard {
+    HardState {
         /// The current term.
         #[serde(rename = "t")]
         term: u64,
@@ -76,7 +76,7 @@ pub(crate) struct Snapshot {
 }
 
 /// The state recovered from storage.
-pub(crate) struct Stored<S: StateMachine> {
+pub(crate) struct DurableState<S: StateMachine> {
     pub term: u64,
     pub voted_for: Option<NodeId>,
     pub log: Log<S::Command>,
@@ -90,7 +90,7 @@ pub(crate) fn parse_state<S: StateMachine>(text: &str) -> Result<RestoredState<S
     serde_json::from_str(text).map_err(|error| format!("snapshot: {error}"))
 }
 
-impl<S: StateMachine> Stored<S> {
+impl<S: StateMachine> DurableState<S> {
     /// Recovers the state from storage.
     ///
     /// # Errors
@@ -99,12 +99,12 @@ impl<S: StateMachine> Stored<S> {
         let mut stored = Self::from_snapshot(disk.snapshot)?;
         let configuration = stored.log.configuration().cloned();
         for (position, record) in disk.records.into_iter().enumerate() {
-            let done = match record {
-                Record::Hard { term, vote } => stored.hard(term, vote),
-                Record::Base { index, term } => stored.base(index, term),
-                Record::Entries { first, entries } => stored.entries(first, entries),
+            let result = match record {
+                Record::HardState { term, vote } => stored.replay_hard_state(term, vote),
+                Record::Base { index, term } => stored.replay_base(index, term),
+                Record::Entries { first, entries } => stored.replay_entries(first, entries),
             };
-            done.map_err(|what| StartError::Corrupt(format!("record {}: {what}", position + 1)))?;
+            result.map_err(|reason| StartError::Corrupt(format!("record {}: {reason}", position + 1)))?;
         }
         if stored.log.last_index() < stored.snapshot.index {
             stored.log = Log::new(stored.snapshot.index, stored.snapshot.term);
@@ -138,7 +138,7 @@ impl<S: StateMachine> Stored<S> {
         Ok(stored)
     }
 
-    fn hard(&mut self, term: u64, vote: Option<NodeId>) -> Result<(), String> {
+    fn replay_hard_state(&mut self, term: u64, vote: Option<NodeId>) -> Result<(), String> {
         if term < self.term {
             return Err(format!("expected a term of at least {}, found {term}", self.term));
         }
@@ -152,7 +152,7 @@ impl<S: StateMachine> Stored<S> {
         Ok(())
     }
 
-    fn base(&mut self, index: u64, term: u64) -> Result<(), String> {
+    fn replay_base(&mut self, index: u64, term: u64) -> Result<(), String> {
         let covered = self.snapshot.index;
         if index > covered {
             return Err(format!("the log starts after {index}, but the snapshot ends at {covered}"));
@@ -161,7 +161,7 @@ impl<S: StateMachine> Stored<S> {
         Ok(())
     }
 
-    fn entries(&mut self, first: u64, entries: Vec<Arc<Entry<S::Command>>>) -> Result<(), String> {
+    fn replay_entries(&mut self, first: u64, entries: Vec<Arc<Entry<S::Command>>>) -> Result<(), String> {
         let base = self.log.base_index();
         let last = self.log.last_index();
         if first <= base || first > last + 1 {
@@ -195,16 +195,16 @@ mod tests {
         Record::Entries { first, entries }
     }
 
-    fn recover(snapshot: Option<&str>, records: Vec<R>) -> Result<Stored<Register>, String> {
+    fn recover(snapshot: Option<&str>, records: Vec<R>) -> Result<DurableState<Register>, String> {
         let disk = RecoveredState { snapshot: snapshot.map(|text| text.as_bytes().to_vec()), records };
-        Stored::recover(disk).map_err(|error| error.to_string())
+        DurableState::recover(disk).map_err(|error| error.to_string())
     }
 
     const SNAPSHOT: &str = r#"{"index":5,"term":2,"machine":1,"sessions":[]}"#;
 
     #[test]
     fn later_entries_replace_earlier_ones() {
-        let hard = Record::Hard { term: 3, vote: Some(NodeId::new(2)) };
+        let hard = Record::HardState { term: 3, vote: Some(NodeId::new(2)) };
         let stored = recover(None, vec![entries(1, &[1, 1, 1]), hard, entries(2, &[3])]).unwrap();
         assert_eq!((stored.log.last_index(), stored.log.last_term()), (2, 3));
         assert_eq!((stored.term, stored.voted_for), (3, Some(NodeId::new(2))));
@@ -233,7 +233,7 @@ mod tests {
 
     #[test]
     fn invalid_storage_is_reported_as_corrupt() {
-        let hard = |term, node| Record::Hard { term, vote: Some(NodeId::new(node)) };
+        let hard = |term, node| Record::HardState { term, vote: Some(NodeId::new(node)) };
         for (snapshot, records, expected) in [
             (None, vec![entries(2, &[1])], "record 1: expected entries from 1 to 1, found 2"),
             (None, vec![entries(1, &[2, 1])], "entry 2: expected a term of at least 2, found 1"),

@@ -46,7 +46,7 @@ impl<S: StateMachine> Raft<S> {
 
         // A configuration takes effect as soon as it is in the log, before it is committed (thesis §4.1).
         if entry.configuration.is_some() {
-            self.update_standings(cx.now());
+            self.update_peer_statuses(cx.now());
         }
 
         // Send the entry before persisting it, so that the leader and followers write in parallel.
@@ -74,12 +74,12 @@ impl<S: StateMachine> Raft<S> {
         let term = self.term;
         let commit = self.commit_index;
         let round = leader.round;
-        let head = Head { term, commit, round, settings: &self.settings };
+        let params = AppendParams { term, commit, round, settings: &self.settings };
 
         // Snapshots are sent in a second loop, because `send_snapshot` borrows the whole node.
         let mut need_snapshot = Vec::new();
         for (peer, progress) in &mut leader.peers {
-            if !send_entries(*peer, progress, &self.log, &head, cx) {
+            if !send_entries(*peer, progress, &self.log, &params, cx) {
                 need_snapshot.push(*peer);
             }
         }
@@ -94,9 +94,9 @@ impl<S: StateMachine> Raft<S> {
         let term = self.term;
         let commit = self.commit_index;
         let round = leader.round;
-        let head = Head { term, commit, round, settings: &self.settings };
+        let params = AppendParams { term, commit, round, settings: &self.settings };
         let Some(progress) = leader.peers.get_mut(&peer) else { return };
-        if !send_entries(peer, progress, &self.log, &head, cx) {
+        if !send_entries(peer, progress, &self.log, &params, cx) {
             self.send_snapshot(peer, cx);
         }
     }
@@ -134,7 +134,7 @@ impl<S: StateMachine> Raft<S> {
         // transfer has caught up.
         self.advance_commit(cx);
         self.replicate_to(from, cx);
-        self.proceed_transfer(cx);
+        self.advance_transfer(cx);
     }
 
     /// Commits the entries stored on a majority, provided that the last one is from the current term (§5.4.2).
@@ -145,27 +145,27 @@ impl<S: StateMachine> Raft<S> {
 
         // Find the highest index stored on a majority of voters. The leader counts itself only if it is a voter.
         let own_index = self.is_voter(self.id).then_some(last);
-        let mut held = majority_of(leader, own_index, quorum, |progress| progress.match_index);
+        let mut quorum_index = majority_of(leader, own_index, quorum, |progress| progress.match_index);
         let bugs = self.settings.bugs;
         if bugs.has(Bug::AckBeforeCommit) {
-            held = last;
+            quorum_index = last;
         }
 
         // An entry from an earlier term can be overwritten even if it is stored on a majority (Figure 8). It
         // becomes safe only once a majority stores a later entry from the current term.
-        let is_own_term = self.log.term(held) == Some(self.term) || bugs.has(Bug::CommitOldTerm);
-        if held <= self.commit_index || !is_own_term {
+        let is_own_term = self.log.term(quorum_index) == Some(self.term) || bugs.has(Bug::CommitOldTerm);
+        if quorum_index <= self.commit_index || !is_own_term {
             return;
         }
 
         // Report the first commit of this term.
-        if self.commit_index < leader.noop_index && held >= leader.noop_index {
-            cx.out.trace("commit", format!("index {held}, first entry of term {}", self.term));
-            let are_older = self.commit_index + 1 < leader.noop_index;
-            cx.sometimes("entries of older terms were committed by a new leader", are_older);
+        if self.commit_index < leader.noop_index && quorum_index >= leader.noop_index {
+            cx.out.trace("commit", format!("index {quorum_index}, first entry of term {}", self.term));
+            let has_older_entries = self.commit_index + 1 < leader.noop_index;
+            cx.sometimes("entries of older terms were committed by a new leader", has_older_entries);
         }
 
-        self.commit_index = held;
+        self.commit_index = quorum_index;
         self.apply_committed(cx);
     }
 
@@ -196,7 +196,7 @@ impl<S: StateMachine> Raft<S> {
         let term = self.term;
         let commit = self.commit_index;
         let round = leader.round;
-        for (peer, progress) in leader.peers.iter().filter(|(_, progress)| !progress.is_outside()) {
+        for (peer, progress) in leader.peers.iter().filter(|(_, progress)| !progress.is_non_member()) {
             let match_index = progress.match_index;
             cx.out.send(*peer, Message::Heartbeat(Heartbeat { term, round, match_index, commit }));
         }
@@ -225,14 +225,14 @@ impl<S: StateMachine> Raft<S> {
         // The response may confirm a round that reads are waiting for. It may also reveal that earlier messages
         // were lost, in which case their entries are retransmitted.
         progress.last_contact = now;
-        progress.answered_round(response.round);
+        progress.ack_round(response.round);
         self.confirm_rounds(cx);
         self.replicate_to(from, cx);
     }
 }
 
 /// The leader state needed to build an AppendEntries.
-struct Head<'a> {
+struct AppendParams<'a> {
     term: u64,
     commit: u64,
     round: u64,
@@ -244,7 +244,7 @@ fn send_entries<S: StateMachine>(
     to: NodeId,
     progress: &mut Progress,
     log: &Log<S::Command>,
-    head: &Head<'_>,
+    params: &AppendParams<'_>,
     cx: &mut Cx<'_, S>,
 ) -> bool {
     while progress.has_room() {
@@ -266,12 +266,16 @@ fn send_entries<S: StateMachine>(
         // needs a snapshot.
         let prev_index = progress.next_index - 1;
         let Some(prev_term) = log.term(prev_index) else { return false };
-        let entries =
-            log.slice(progress.next_index, head.settings.max_entries, head.settings.max_bytes, weight::<S>);
-        progress.sent(prev_index + entries.len() as u64, head.round);
+        let entries = log.slice(
+            progress.next_index,
+            params.settings.max_entries,
+            params.settings.max_bytes,
+            weight::<S>,
+        );
+        progress.sent(prev_index + entries.len() as u64, params.round);
 
-        let term = head.term;
-        let commit = head.commit;
+        let term = params.term;
+        let commit = params.commit;
         cx.out
             .send(to, Message::AppendEntries(AppendEntries { term, prev_index, prev_term, commit, entries }));
     }

@@ -48,13 +48,13 @@ pub(crate) struct Leader<S: StateMachine> {
     /// The last round that a majority acknowledged, and when it was sent.
     pub confirmed: Option<(u64, Time)>,
     /// Reads waiting for a heartbeat round to be confirmed.
-    pub reads: VecDeque<Waiting<S::Query>>,
+    pub reads: VecDeque<PendingRead<S::Query>>,
     /// Forwarded commands that have been appended but not yet applied, identified by session and sequence number.
     pub forwarded: BTreeSet<(SessionId, u64)>,
     pub transfer: Option<Transfer>,
     /// Set for the rest of the term once TimeoutNow has been sent, because that message may arrive at any time and
     /// starts an election that bypasses leader stickiness.
-    pub lease_void: bool,
+    pub lease_revoked: bool,
     pub change: Option<Change>,
 }
 
@@ -70,7 +70,7 @@ impl<S: StateMachine> Leader<S> {
             reads: VecDeque::new(),
             forwarded: BTreeSet::new(),
             transfer: None,
-            lease_void: false,
+            lease_revoked: false,
             change: None,
         }
     }
@@ -86,7 +86,7 @@ pub(crate) struct Requester {
 
 /// A read queued on the leader.
 #[derive(Clone, Debug)]
-pub(crate) struct Waiting<Q> {
+pub(crate) struct PendingRead<Q> {
     pub requester: Requester,
     pub query: Q,
     /// The round that must be confirmed first: the next one sent after the read arrived, or 0 for a lease read.

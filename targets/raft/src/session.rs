@@ -74,7 +74,7 @@ impl<R: Clone> Sessions<R> {
 
     /// Returns whether a command is protected from being applied again, either because its response is cached or
     /// because the client is no longer waiting for it.
-    pub(crate) fn knows(&self, id: SessionId, seq: u64) -> bool {
+    pub(crate) fn has_applied(&self, id: SessionId, seq: u64) -> bool {
         self.sessions.get(&id).is_some_and(|session| {
             seq < session.oldest || session.responses.binary_search_by_key(&seq, |(seq, _)| *seq).is_ok()
         })
@@ -144,8 +144,8 @@ mod tests {
         let mut register = Register::default();
         sessions.apply(&swap(7, 1, 1, 0), 1, &mut register);
         let text = serde_json::to_string(&sessions).unwrap();
-        let mut again: Sessions<Response> = serde_json::from_str(&text).unwrap();
-        assert_eq!(again.apply(&swap(7, 1, 1, 0), 2, &mut register), Some(Response::Swapped));
+        let mut restored: Sessions<Response> = serde_json::from_str(&text).unwrap();
+        assert_eq!(restored.apply(&swap(7, 1, 1, 0), 2, &mut register), Some(Response::Swapped));
         assert_eq!(register.0, 1);
     }
 }

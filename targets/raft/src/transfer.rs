@@ -19,7 +19,7 @@ impl<S: StateMachine> Raft<S> {
     }
 
     /// Starts transferring leadership to `to`, or to the most up-to-date follower if `to` is `None`.
-    pub(crate) fn lead_transfer(&mut self, to: Option<NodeId>, cx: &mut Cx<'_, S>) -> Outcome<S::Response> {
+    pub(crate) fn start_transfer(&mut self, to: Option<NodeId>, cx: &mut Cx<'_, S>) -> Outcome<S::Response> {
         if to == Some(self.id) {
             return Outcome::Transferring;
         }
@@ -46,10 +46,10 @@ impl<S: StateMachine> Raft<S> {
         match &leader.transfer {
             Some(transfer) if transfer.to == to => return Outcome::Transferring,
             Some(transfer) => {
-                let whom = transfer.to;
+                let target = transfer.to;
                 return refused(
                     ErrorCode::TemporarilyUnavailable,
-                    &format!("a transfer to {whom} is in progress"),
+                    &format!("a transfer to {target} is in progress"),
                 );
             }
             None => {}
@@ -58,12 +58,12 @@ impl<S: StateMachine> Raft<S> {
         cx.out.trace("transfer", format!("to {to}, term {}", self.term));
         leader.transfer = Some(Transfer { to, deadline: cx.now() + longest, is_sent: false });
         self.replicate_to(to, cx);
-        self.proceed_transfer(cx);
+        self.advance_transfer(cx);
         Outcome::Transferring
     }
 
     /// Sends TimeoutNow once the target has caught up.
-    pub(crate) fn proceed_transfer(&mut self, cx: &mut Cx<'_, S>) {
+    pub(crate) fn advance_transfer(&mut self, cx: &mut Cx<'_, S>) {
         let Role::Leader(leader) = &mut self.role else { return };
         let Some(transfer) = &mut leader.transfer else { return };
         let is_complete = leader
@@ -72,7 +72,7 @@ impl<S: StateMachine> Raft<S> {
             .is_some_and(|progress| progress.match_index == self.log.last_index());
         if is_complete && !transfer.is_sent {
             transfer.is_sent = true;
-            leader.lease_void = true;
+            leader.lease_revoked = true;
             cx.reachable("a leader asked another node to take over");
             cx.out.send(transfer.to, Message::TimeoutNow(TimeoutNow { term: self.term }));
         }

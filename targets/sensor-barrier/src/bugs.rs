@@ -1,6 +1,6 @@
 //! The bugs that can be planted: sensor bugs, plus the coordination service bugs that affect the sensors.
 
-use ordalia_coordination::bugs::Bug as Service;
+use ordalia_coordination::bugs::Bug as ServiceBug;
 use ordalia_node::BugInfo;
 
 ordalia_node::bugs! {
@@ -42,7 +42,7 @@ ordalia_node::bugs! {
 
 /// The coordination service bugs that affect the sensors.
 pub const SERVICE: &[BugInfo] = &[
-    Service::LostWatch.info(),
-    BugInfo { with: &[("session-timeout-ms", "700")], ..Service::EphemeralLeak.info() },
-    Service::VersionIgnored.info(),
+    ServiceBug::LostWatch.info(),
+    BugInfo { with: &[("session-timeout-ms", "700")], ..ServiceBug::EphemeralLeak.info() },
+    ServiceBug::VersionIgnored.info(),
 ];

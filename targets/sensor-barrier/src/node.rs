@@ -16,11 +16,11 @@ use crate::sink::Sink;
 /// A node in the `sensor-barrier` target: either an ensemble member or a sensor.
 #[derive(Debug)]
 pub struct SensorBarrier {
-    part: Part,
+    role: Role,
 }
 
 #[derive(Debug)]
-enum Part {
+enum Role {
     Member(Box<Ensemble>),
     Sensor(Box<Sensor>),
 }
@@ -36,24 +36,24 @@ pub enum Timer {
 
 impl SensorBarrier {
     fn member(&self) -> Option<&Ensemble> {
-        match &self.part {
-            Part::Member(member) => Some(member),
-            Part::Sensor(_) => None,
+        match &self.role {
+            Role::Member(member) => Some(member),
+            Role::Sensor(_) => None,
         }
     }
 
     /// Returns the number of the last watch event that `session` received, if the session belongs to this node.
     fn received(&self, session: u64) -> Option<u64> {
-        match &self.part {
-            Part::Member(_) => None,
-            Part::Sensor(sensor) => sensor.received(session),
+        match &self.role {
+            Role::Member(_) => None,
+            Role::Sensor(sensor) => sensor.received(session),
         }
     }
 }
 
 /// Merges a sensor's effects, which include no records or replies, into its node's effects.
-fn embed_sensor(part: &mut sensor::Out, out: &mut Effects<SensorBarrier>) {
-    out.embed(part, identity, |record| match record {}, Timer::Sensor, |_, _, _| {});
+fn embed_sensor(effects: &mut sensor::Out, out: &mut Effects<SensorBarrier>) {
+    out.embed(effects, identity, |record| match record {}, Timer::Sensor, |_, _, _| {});
 }
 
 impl Node for SensorBarrier {
@@ -88,66 +88,68 @@ impl Node for SensorBarrier {
         Self::INFO.check(config)?;
         let members = embed::members(config)?;
         if !members.contains(&config.id) {
-            let mut part = Effects::new();
-            let sensor = Sensor::start(config.id, members, options::sensor(config)?, env, &mut part);
-            embed_sensor(&mut part, out);
-            return Ok(Self { part: Part::Sensor(Box::new(sensor)) });
+            let mut effects = Effects::new();
+            let sensor = Sensor::start(config.id, members, options::sensor(config)?, env, &mut effects);
+            embed_sensor(&mut effects, out);
+            return Ok(Self { role: Role::Sensor(Box::new(sensor)) });
         }
         let settings = ordalia_coordination::options::parse(config)?;
         let others = members.into_iter().filter(|node| *node != config.id).collect();
-        let mut part = Effects::new();
-        let member = Ensemble::start(config.id, others, &settings, disk, env, &mut part)?;
-        out.embed(&mut part, identity, identity, Timer::Member, Effects::reply);
-        Ok(Self { part: Part::Member(Box::new(member)) })
+        let mut effects = Effects::new();
+        let member = Ensemble::start(config.id, others, &settings, disk, env, &mut effects)?;
+        out.embed(&mut effects, identity, identity, Timer::Member, Effects::reply);
+        Ok(Self { role: Role::Member(Box::new(member)) })
     }
 
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>) {
-        match &mut self.part {
-            Part::Member(member) => {
-                let mut part = Effects::new();
+        match &mut self.role {
+            Role::Member(member) => {
+                let mut effects = Effects::new();
                 match input {
-                    Input::Message { from, message } => member.on_message(from, message, env, &mut part),
-                    Input::Request { handle, request } => member.on_request(handle, request, env, &mut part),
-                    Input::Timer(Timer::Member(timer)) => member.on_timer(timer, env, &mut part),
+                    Input::Message { from, message } => member.on_message(from, message, env, &mut effects),
+                    Input::Request { handle, request } => {
+                        member.on_request(handle, request, env, &mut effects)
+                    }
+                    Input::Timer(Timer::Member(timer)) => member.on_timer(timer, env, &mut effects),
                     // Ensemble members neither make HTTP calls nor set sensor timers.
                     Input::Timer(Timer::Sensor(_)) | Input::HttpReply { .. } => {}
                 }
-                out.embed(&mut part, identity, identity, Timer::Member, Effects::reply);
+                out.embed(&mut effects, identity, identity, Timer::Member, Effects::reply);
             }
-            Part::Sensor(sensor) => {
-                let mut part = Effects::new();
+            Role::Sensor(sensor) => {
+                let mut effects = Effects::new();
                 match input {
-                    Input::Message { from, message } => sensor.on_message(from, message, env, &mut part),
+                    Input::Message { from, message } => sensor.on_message(from, message, env, &mut effects),
                     Input::Request { handle, .. } => {
                         let text = "sensors do not accept clients; connect to a member of the ensemble";
                         out.reply(handle, Err(ErrorReply::new(ErrorCode::NotSupported, text)));
                     }
-                    Input::Timer(Timer::Sensor(timer)) => sensor.on_timer(timer, env, &mut part),
+                    Input::Timer(Timer::Sensor(timer)) => sensor.on_timer(timer, env, &mut effects),
                     Input::Timer(Timer::Member(_)) => {}
                     Input::HttpReply { call, outcome } => {
-                        sensor.on_http_reply(call, &outcome, env, &mut part)
+                        sensor.on_http_reply(call, &outcome, env, &mut effects)
                     }
                 }
-                embed_sensor(&mut part, out);
+                embed_sensor(&mut effects, out);
             }
         }
     }
 
-    fn fault_model(given: &BTreeMap<String, String>) -> FaultModel {
-        ordalia_raft::fault_model(given, options::INFO)
+    fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
+        ordalia_raft::fault_model(options, options::INFO)
     }
 
     fn status(&self) -> Status {
-        match &self.part {
-            Part::Member(member) => member.status(),
-            Part::Sensor(sensor) => sensor.status(),
+        match &self.role {
+            Role::Member(member) => member.status(),
+            Role::Sensor(sensor) => sensor.status(),
         }
     }
 
     fn brief_status(&self) -> Status {
-        match &self.part {
-            Part::Member(member) => member.brief_status(),
-            Part::Sensor(sensor) => sensor.status(),
+        match &self.role {
+            Role::Member(member) => member.brief_status(),
+            Role::Sensor(sensor) => sensor.status(),
         }
     }
 

@@ -25,11 +25,11 @@ pub fn round(number: u64) -> String {
 
 /// Returns the path of a sensor's measurement in a round.
 pub fn measurement(number: u64, sensor: &str) -> String {
-    format!("{ROUNDS}/{number}/{MEASURED}{sensor}")
+    format!("{ROUNDS}/{number}/{MEASUREMENT_PREFIX}{sensor}")
 }
 
 /// The name prefix for measurement znodes.
-pub const MEASURED: &str = "m-";
+pub const MEASUREMENT_PREFIX: &str = "m-";
 
 /// Returns the path of the marker znode that shows that a sensor's pass has been counted.
 pub fn pass(number: u64, sensor: &str) -> String {

@@ -141,8 +141,8 @@ impl Victim {
         }
     }
 
-    fn handle(&mut self, from: u16, what: &Value) {
-        match what.as_str() {
+    fn handle(&mut self, from: u16, event: &Value) {
+        match event.as_str() {
             Some("election") => self.step(Input::Timer(Timer::Election)),
             Some("heartbeat") => self.step(Input::Timer(Timer::Heartbeat)),
             Some("gateway") => self.step(Input::Timer(Timer::Gateway)),
@@ -154,7 +154,7 @@ impl Victim {
                     request: Request::Kv(request),
                 });
             }
-            None => self.message(from, what),
+            None => self.message(from, event),
         }
     }
 }
@@ -165,8 +165,8 @@ proptest! {
     #[test]
     fn invalid_messages_never_cause_a_panic(events in proptest::collection::vec(event(), 1..40)) {
         let mut victim = Victim::new();
-        for (from, what) in &events {
-            victim.handle(*from, what);
+        for (from, event) in &events {
+            victim.handle(*from, event);
             let raft = victim.node.raft();
             prop_assert!(raft.applied_index() <= raft.commit_index());
             prop_assert!(raft.commit_index() <= raft.log().last_index());

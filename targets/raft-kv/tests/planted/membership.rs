@@ -13,15 +13,15 @@ use ordalia_tiers::second_tier;
 
 /// Which checks run in addition to the history checker.
 #[derive(Clone, Copy, PartialEq)]
-enum Checked {
+enum CheckLevel {
     Rules,
     Invariants,
     HistoryOnly,
 }
 
-fn run(seed: u64, faults: &str, bugs: &[&str], checked: Checked) -> (SimRun, TestVerdict) {
+fn run(seed: u64, faults: &str, bugs: &[&str], level: CheckLevel) -> (SimRun, TestVerdict) {
     let selection = FaultSelection { interval_ms: 500, ..FaultSelection::parse(faults).unwrap() };
-    let rules = if checked == Checked::Rules { "on" } else { "off" };
+    let rules = if level == CheckLevel::Rules { "on" } else { "off" };
     let reads = if seed.is_multiple_of(2) { "read-index" } else { "lease" };
     let options =
         [("election-timeout-ms", "100"), ("snapshot-every", "40"), ("reads", reads), ("rules", rules)];
@@ -33,15 +33,15 @@ fn run(seed: u64, faults: &str, bugs: &[&str], checked: Checked) -> (SimRun, Tes
         ..ClusterUnderTest::new(5)
     };
     let schedule = generate_for(seed, &cluster, 3_000, &selection);
-    let invariants = checked != Checked::HistoryOnly;
+    let invariants = level != CheckLevel::HistoryOnly;
     let mut settings = SimSettings { seed, ..SimSettings::under(schedule) };
     settings.plan.no_invariants = !invariants;
     settings.plan.options = options;
     settings.plan.bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
-    judged(&settings)
+    simulate_and_judge(&settings)
 }
 
-fn judged(settings: &SimSettings) -> (SimRun, TestVerdict) {
+fn simulate_and_judge(settings: &SimSettings) -> (SimRun, TestVerdict) {
     let workload = (ordalia_workloads::find("register").unwrap().make)(&settings.workload());
     let run = simulate::<RaftKv>(settings, workload.as_ref(), RecordingOptions::default());
     let verdict = run.clone().judge(settings, workload.as_ref(), &Budget::default()).unwrap();
@@ -56,17 +56,17 @@ fn nodes(numbers: &[u16]) -> Targets {
 fn remove_n3_during(other: Option<Fault>) -> (SimRun, TestVerdict) {
     let removal = TimedFault::new(600, 2_000, Membership { targets: nodes(&[3]), replaces: false });
     let faults = other.map(|other| TimedFault::new(500, 2_200, other)).into_iter().chain([removal]);
-    judged(&SimSettings::under(Schedule::new(3, None, faults.collect())))
+    simulate_and_judge(&SimSettings::under(Schedule::new(3, None, faults.collect())))
 }
 
 /// Simulates the first 40 seeds with `bug` enabled, using the faults that the target recommends for it.
-fn runs_with(bug: &str, checked: Checked) -> impl Iterator<Item = (SimRun, TestVerdict)> {
+fn runs_with(bug: &str, level: CheckLevel) -> impl Iterator<Item = (SimRun, TestVerdict)> {
     let (_, faults) = RaftKv::SHOWN_UNDER.iter().find(|(name, _)| *name == bug).unwrap();
-    (0..40).map(move |seed| run(seed, faults, &[bug], checked))
+    (0..40).map(move |seed| run(seed, faults, &[bug], level))
 }
 
-fn first_violated(bug: &str, checked: Checked) -> String {
-    let first = runs_with(bug, checked).find_map(|(run, _)| run.info.findings.into_iter().next());
+fn first_violated(bug: &str, level: CheckLevel) -> String {
+    let first = runs_with(bug, level).find_map(|(run, _)| run.info.findings.into_iter().next());
     first.map_or("nothing".to_owned(), |finding| finding.property)
 }
 
@@ -76,7 +76,7 @@ fn nodes_without_a_bug_are_valid_while_the_members_change() {
     for faults in ["membership,kill,partition,loss,duplicate,reorder,triggers", "split-change"] {
         let mut removals = 0;
         for seed in 0..8 {
-            let (run, verdict) = run(seed, faults, &[], Checked::Rules);
+            let (run, verdict) = run(seed, faults, &[], CheckLevel::Rules);
             assert_eq!(verdict.valid, Verdict::Valid, "seed {seed}, {faults}: {verdict:#?}");
             let records = run.faults.iter().filter(|record| record.kind == FaultKind::Membership.name());
             removals += records.filter(|record| record.effective == Some(true)).count();
@@ -103,7 +103,7 @@ fn a_run_is_unknown_if_a_damaged_node_cannot_join_again() {
 #[test]
 fn a_leader_reports_the_rule_that_it_breaks() {
     for bug in ["change-before-commit", "overlapping-changes"] {
-        assert_eq!(first_violated(bug, Checked::Rules), "change-rule", "{bug}");
+        assert_eq!(first_violated(bug, CheckLevel::Rules), "change-rule", "{bug}");
     }
 }
 
@@ -114,15 +114,15 @@ fn each_bug_violates_an_invariant() {
         ("overlapping-changes", "one-change-at-a-time"),
         ("forget-members", "latest-configuration"),
     ] {
-        assert_eq!(first_violated(bug, Checked::Invariants), invariant, "{bug}");
+        assert_eq!(first_violated(bug, CheckLevel::Invariants), invariant, "{bug}");
     }
 }
 
 #[test]
 fn clients_see_each_bug() {
     for bug in ordalia_raft::bugs::membership::INFO {
-        let is_seen =
+        let is_detected =
             |(_, verdict): (_, TestVerdict)| verdict.checkers["linearizable"].valid == Verdict::Invalid;
-        assert!(runs_with(bug.name, Checked::HistoryOnly).any(is_seen), "{}", bug.name);
+        assert!(runs_with(bug.name, CheckLevel::HistoryOnly).any(is_detected), "{}", bug.name);
     }
 }

@@ -26,9 +26,9 @@ fn leaders_and_events(nodes: u16, rotate_leaders: bool) -> (usize, usize) {
     let history = ordalia_checker::History::new(run.events.clone()).unwrap();
     let verdict = run.judge_history(&history, &settings, workload.as_ref(), &Budget::default());
     assert_eq!(verdict.valid, Verdict::Valid, "{verdict:?}");
-    let asked =
+    let contacted =
         BTreeSet::from_iter(run.events.iter().rev().take(24).filter_map(|event| event.node.as_deref()));
-    assert_eq!(asked.len() == 1, rotate_leaders, "a round asks only its leader: {asked:?}");
+    assert_eq!(contacted.len() == 1, rotate_leaders, "a round asks only its leader: {contacted:?}");
     (BTreeSet::from_iter(leaders.map(|sample| sample.node)).len(), run.events.len())
 }
 

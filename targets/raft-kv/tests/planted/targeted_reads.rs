@@ -7,12 +7,12 @@ use ordalia_sim::{RecordingOptions, SimSettings, simulate};
 use ordalia_store::plan::{Concurrency, Rate};
 
 /// Runs ten seeds that partition the leader, and returns how many produce an invalid history.
-fn invalid(bugs: &[&str], targeted_reads: bool) -> usize {
+fn count_invalid(bugs: &[&str], targeted_reads: bool) -> usize {
     let selection =
         FaultSelection { interval_ms: 3_000, ..FaultSelection::parse("partition:leader").unwrap() };
     let is_invalid = |seed: &u64| {
-        let usual = SimSettings::under(generate_for(*seed, &ClusterUnderTest::new(3), 10_000, &selection));
-        let mut settings = SimSettings { seed: *seed, ..usual };
+        let base = SimSettings::under(generate_for(*seed, &ClusterUnderTest::new(3), 10_000, &selection));
+        let mut settings = SimSettings { seed: *seed, ..base };
         settings.plan.targeted_reads = targeted_reads;
         settings.plan.concurrency = Some(Concurrency::Total(9));
         settings.plan.rate = Some(Rate(Some(10.0)));
@@ -29,8 +29,8 @@ fn invalid(bugs: &[&str], targeted_reads: bool) -> usize {
 
 #[test]
 fn a_deposed_leader_is_asked_for_what_its_successor_has_written() {
-    let without = invalid(&["stale-read"], false);
-    let with = invalid(&["stale-read"], true);
+    let without = count_invalid(&["stale-read"], false);
+    let with = count_invalid(&["stale-read"], true);
     assert!(without <= 2 && with >= 7, "{without} and {with}");
-    assert_eq!(invalid(&[], true), 0);
+    assert_eq!(count_invalid(&[], true), 0);
 }

@@ -91,21 +91,21 @@ pub fn message(message: &Message<Kv>) -> String {
             Op::Reconfigure(change) => format!("forward #{} {}", forward.seq, members(&change.members)),
             Op::Transfer(to) => format!("forward #{} transfer to {to:?}", forward.seq),
         },
-        Message::Answers(answers) => {
+        Message::Responses(responses) => {
             let one = |(seq, outcome): &(u64, Outcome<_>)| format!("#{seq} {outcome:?}");
-            format!("answers {}", answers.list.iter().map(one).collect::<Vec<_>>().join(", "))
+            format!("answers {}", responses.list.iter().map(one).collect::<Vec<_>>().join(", "))
         }
     }
 }
 
 pub fn result(result: &Result<RaftKvResponse, ErrorReply>) -> String {
     match result {
-        Ok(RaftKvResponse::Kv(answer)) => format!("{answer:?}"),
-        Ok(RaftKvResponse::Leader(answer)) => format!("{answer:?}"),
-        Ok(RaftKvResponse::Scan(answer)) => format!("{answer:?}"),
-        Ok(RaftKvResponse::Txn(answer)) => format!("{answer:?}"),
-        Ok(RaftKvResponse::Reconfigure(answer)) => format!("{answer:?}"),
-        Err(refusal) => refusal.to_string(),
+        Ok(RaftKvResponse::Kv(response)) => format!("{response:?}"),
+        Ok(RaftKvResponse::Leader(response)) => format!("{response:?}"),
+        Ok(RaftKvResponse::Scan(response)) => format!("{response:?}"),
+        Ok(RaftKvResponse::Txn(response)) => format!("{response:?}"),
+        Ok(RaftKvResponse::Reconfigure(response)) => format!("{response:?}"),
+        Err(error) => error.to_string(),
     }
 }
 

@@ -16,7 +16,7 @@ const INFO: InvariantInfo = InvariantInfo {
 
 /// A member that has made progress in this many checks is considered slow rather than stuck. With small batches on
 /// slow links, catching up can take minutes.
-const ADVANCES: u32 = 50;
+const MIN_ADVANCES: u32 = 50;
 
 pub(super) fn invariant<N: 'static, S: StateMachine>(
     raft: impl Fn(&N) -> Option<&Raft<S>> + 'static,
@@ -40,9 +40,10 @@ pub(super) fn invariant<N: 'static, S: StateMachine>(
             *furthest = now.max(*furthest);
         }
         // A slow member may be holding up commits. In that case, the others need only have stored the entries.
-        let is_slow = |member: &Raft<S>| progress[&member.id].1 >= ADVANCES;
-        let waits = members().any(|member| is_slow(member) && member.log.last_index() < goal.1);
-        let reached = |member: &Raft<S>| if waits { member.log.last_index() } else { member.applied_index };
+        let is_slow = |member: &Raft<S>| progress[&member.id].1 >= MIN_ADVANCES;
+        let has_slow_member = members().any(|member| is_slow(member) && member.log.last_index() < goal.1);
+        let reached =
+            |member: &Raft<S>| if has_slow_member { member.log.last_index() } else { member.applied_index };
         members().find(|member| reached(member) < goal.1 && !is_slow(member)).map_or(Ok(()), |behind| {
             let node = behind.id;
             let applied = behind.applied_index;

@@ -3,8 +3,8 @@
 
 use ordalia_node::{InvariantInfo, InvariantViolation, NodeId};
 
-use super::committed::Committed;
-use super::log_matching::{Entries, Identity};
+use super::committed::CommittedEntries;
+use super::log_matching::{CommandId, Entries};
 use super::step::Step;
 use crate::StateMachine;
 use crate::message::SessionId;
@@ -26,7 +26,7 @@ pub(super) const ACKNOWLEDGED: InvariantInfo = InvariantInfo {
 /// Checks this node's commit index if it is the highest so far, and the last command that the node acknowledged.
 pub(super) fn check<S: StateMachine>(
     step: &Step<'_, S>,
-    committed: &Committed,
+    committed: &CommittedEntries,
     entries: &Entries,
 ) -> Result<(), InvariantViolation> {
     let node = step.id;
@@ -49,7 +49,7 @@ pub(super) fn check<S: StateMachine>(
     }
     let session = SessionId { node: node.number(), incarnation: now.incarnation };
     let seq = now.acknowledged;
-    if is_safe(step, committed, entries, Identity(Some((session, seq)))) {
+    if is_durable(step, committed, entries, CommandId(Some((session, seq)))) {
         return Ok(());
     }
     ACKNOWLEDGED
@@ -57,14 +57,14 @@ pub(super) fn check<S: StateMachine>(
 }
 
 /// Returns whether a command is durable on a majority. Retries can put the same command in the log more than once.
-fn is_safe<S: StateMachine>(
+fn is_durable<S: StateMachine>(
     step: &Step<'_, S>,
-    committed: &Committed,
+    committed: &CommittedEntries,
     entries: &Entries,
-    command: Identity,
+    command: CommandId,
 ) -> bool {
     // The command may be in an unobserved entry, while the observed copies come from a deposed leader.
-    if committed.has_unseen {
+    if committed.has_unobserved {
         return true;
     }
     // Commands are acknowledged soon after they commit, so this search is short.

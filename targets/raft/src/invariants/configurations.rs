@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 
 use ordalia_node::{InvariantInfo, InvariantViolation};
 
-use super::committed::Committed;
-use super::step::{Seen, Step};
+use super::committed::CommittedEntries;
+use super::step::{NodeSummary, Step};
 use crate::configuration::{Configuration, names};
 use crate::{Raft, StateMachine};
 
@@ -33,7 +33,7 @@ pub(super) struct Configurations(BTreeMap<(u64, u64), Configuration>);
 impl Configurations {
     /// Records the configurations among a node's new entries. They are read directly from the log, regardless
     /// of how the node interpreted them.
-    pub fn add_new<S: StateMachine>(&mut self, raft: &Raft<S>, before: &Seen, now: &Seen) {
+    pub fn add_new<S: StateMachine>(&mut self, raft: &Raft<S>, before: &NodeSummary, now: &NodeSummary) {
         let known = now.unchanged_since(before, &raft.log);
         for (entry, index) in raft.log.after(known).zip(known + 1..) {
             if let Some(configuration) = &entry.configuration {
@@ -44,7 +44,7 @@ impl Configurations {
 
     /// Returns the configurations under which a leader may currently commit: the last committed one and any
     /// that may follow it. `None` represents the initial configuration, in which all nodes are members.
-    pub fn current(&self, committed: &Committed) -> impl Iterator<Item = Option<&Configuration>> {
+    pub fn current(&self, committed: &CommittedEntries) -> impl Iterator<Item = Option<&Configuration>> {
         let last = self.0.keys().rfind(|(index, term)| committed.term(*index) == Some(*term));
         let later = self.0.range(last.copied().unwrap_or_default()..);
         let possible =
@@ -54,10 +54,10 @@ impl Configurations {
 
     /// Returns the configurations in this node's log, including compacted ones, newest first. Each is paired with
     /// its entry's term.
-    fn held<'a, S: StateMachine>(
+    fn in_log<'a, S: StateMachine>(
         &'a self,
         step: &'a Step<'_, S>,
-        committed: &'a Committed,
+        committed: &'a CommittedEntries,
     ) -> impl Iterator<Item = (u64, &'a Configuration)> {
         let term_at =
             |index| if index < step.now.base { committed.term(index) } else { step.raft.log.term(index) };
@@ -70,15 +70,15 @@ impl Configurations {
 
 pub(super) fn check<S: StateMachine>(
     step: &Step<'_, S>,
-    committed: &Committed,
+    committed: &CommittedEntries,
 ) -> Result<(), InvariantViolation> {
     if !step.log_changed() {
         return Ok(());
     }
-    let mut held = step.configurations.held(step, committed);
-    let latest = held.next();
+    let mut in_log = step.configurations.in_log(step, committed);
+    let latest = in_log.next();
     check_latest(step, latest.map(|(_, configuration)| configuration))?;
-    match (latest, held.next()) {
+    match (latest, in_log.next()) {
         (Some((term, latest)), Some((earlier_term, earlier)))
             if step.now.is_leader && term == step.now.term =>
         {
@@ -114,10 +114,10 @@ fn check_latest<S: StateMachine>(
 ) -> Result<(), InvariantViolation> {
     let used = step.raft.log.configuration();
     // A node may append, commit and compact an entry before any check observes it as committed.
-    let is_unseen = |used: &Configuration| {
+    let is_unobserved = |used: &Configuration| {
         used.index <= step.now.base && latest.is_none_or(|latest| latest.index < used.index)
     };
-    if used == latest || used.is_some_and(is_unseen) {
+    if used == latest || used.is_some_and(is_unobserved) {
         return Ok(());
     }
     let describe = |configuration: Option<&Configuration>| match configuration {

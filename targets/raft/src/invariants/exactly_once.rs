@@ -15,16 +15,16 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
 
 /// The number of recently applied entries to check. It is small because a later command can discard an earlier
 /// one's response.
-const RECENT: u64 = 3;
+const RECENT_ENTRIES: u64 = 3;
 
 /// Checks the commands that the node applied most recently.
 pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), InvariantViolation> {
     if step.now.applied == step.before.applied {
         return Ok(());
     }
-    for index in step.now.applied.saturating_sub(RECENT) + 1..=step.now.applied {
+    for index in step.now.applied.saturating_sub(RECENT_ENTRIES) + 1..=step.now.applied {
         if let Some(proposal) = step.raft.log.get(index).and_then(|entry| entry.proposal.as_ref())
-            && !step.raft.sessions.knows(proposal.session, proposal.seq)
+            && !step.raft.sessions.has_applied(proposal.session, proposal.seq)
         {
             let node = step.id;
             let seq = proposal.seq;

@@ -2,7 +2,7 @@
 
 use ordalia_node::{InvariantInfo, InvariantViolation};
 
-use super::committed::Committed;
+use super::committed::CommittedEntries;
 use super::step::Step;
 use crate::StateMachine;
 
@@ -24,7 +24,7 @@ pub(super) const COMMITTED: InvariantInfo = InvariantInfo {
 /// covers all earlier entries.
 pub(super) fn check<S: StateMachine>(
     step: &Step<'_, S>,
-    committed: &Committed,
+    committed: &CommittedEntries,
 ) -> Result<(), InvariantViolation> {
     if !step.log_changed() {
         return Ok(());
@@ -44,8 +44,8 @@ pub(super) fn check<S: StateMachine>(
             "{node} has {has} at index {kept}, where it had committed an entry from term {term}"
         ));
     }
-    let led = before.is_leader && now.is_leader && before.term == now.term && !step.restarted();
-    if led && before.last > now.base && log.term(before.last) != Some(before.last_term) {
+    let was_leader = before.is_leader && now.is_leader && before.term == now.term && !step.restarted();
+    if was_leader && before.last > now.base && log.term(before.last) != Some(before.last_term) {
         let index = before.last;
         let term = before.last_term;
         let has = found(before.last);

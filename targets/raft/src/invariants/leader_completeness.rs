@@ -3,7 +3,7 @@
 
 use ordalia_node::{InvariantInfo, InvariantViolation, NodeId};
 
-use super::committed::Committed;
+use super::committed::CommittedEntries;
 use super::election_safety::Leaders;
 use super::step::Step;
 use crate::{Raft, StateMachine};
@@ -15,13 +15,13 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
     otherwise: "acknowledged commands are lost",
 };
 
-/// Checks a new leader's log, or a new commit against the latest leader's log. `see` returns a node if its state is
+/// Checks a new leader's log, or a new commit against the latest leader's log. `lookup` returns a node if its state is
 /// currently observable.
 pub(super) fn check<'a, S: StateMachine>(
     step: &Step<'_, S>,
-    committed: &Committed,
+    committed: &CommittedEntries,
     leaders: &Leaders,
-    see: &dyn Fn(NodeId) -> Option<&'a Raft<S>>,
+    lookup: &dyn Fn(NodeId) -> Option<&'a Raft<S>>,
 ) -> Result<(), InvariantViolation> {
     if step.is_elected() {
         // State Machine Safety already covers the entries up to the node's own commit index.
@@ -31,7 +31,7 @@ pub(super) fn check<'a, S: StateMachine>(
     }
     // A deposed leader may commit entries after its successor has been elected.
     let latest = leaders.last_key_value().filter(|(term, _)| **term > step.now.term);
-    match latest.and_then(|(_, leader)| Some((*leader, see(*leader)?))) {
+    match latest.and_then(|(_, leader)| Some((*leader, lookup(*leader)?))) {
         Some((leader, raft)) if step.now.commit > step.before.commit && raft.is_leader() => {
             compare(leader, raft, step.now.commit, committed)
         }
@@ -43,16 +43,18 @@ fn compare<S: StateMachine>(
     leader: NodeId,
     raft: &Raft<S>,
     index: u64,
-    committed: &Committed,
+    committed: &CommittedEntries,
 ) -> Result<(), InvariantViolation> {
-    let Some((term, shown)) = committed.term(index).zip(committed.shown(index)) else { return Ok(()) };
+    let Some((term, observation)) = committed.term(index).zip(committed.observation(index)) else {
+        return Ok(());
+    };
     let found = raft.log.term(index);
-    if index < raft.log.base_index() || shown.in_term >= raft.term || found == Some(term) {
+    if index < raft.log.base_index() || observation.in_term >= raft.term || found == Some(term) {
         return Ok(());
     }
     let has = found.map_or("nothing".to_owned(), |found| format!("an entry from term {found}"));
     let own_term = raft.term;
-    let by = shown.by;
+    let by = observation.by;
     INFO.violated(format!(
         "{leader}, the leader of term {own_term}, has {has} at index {index}, where {by} committed an \
          entry from term {term}"

@@ -19,15 +19,15 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
 
 /// Identifies an entry's command by session and sequence number. `None` for a no-op or a configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Identity(pub Option<(SessionId, u64)>);
+pub(super) struct CommandId(pub Option<(SessionId, u64)>);
 
-impl Identity {
+impl CommandId {
     fn new<C>(entry: &Entry<C>) -> Self {
         Self(entry.proposal.as_ref().map(|proposal| (proposal.session, proposal.seq)))
     }
 }
 
-impl fmt::Display for Identity {
+impl fmt::Display for CommandId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0 {
             Some((session, seq)) => write!(f, "command {seq} from n{}", session.node),
@@ -38,10 +38,10 @@ impl fmt::Display for Identity {
 
 /// An entry and its predecessor's term. By induction, two logs match if these agree at every index.
 #[derive(Clone, Copy, Debug)]
-struct Known {
+struct ObservedEntry {
     term: u64,
-    after_term: u64,
-    command: Identity,
+    prev_term: u64,
+    command: CommandId,
     node: NodeId,
 }
 
@@ -49,9 +49,9 @@ struct Known {
 #[derive(Debug, Default)]
 pub(super) struct Entries {
     /// The first entry observed at each index, starting at 1. Most indices never have another.
-    first: Vec<Option<Known>>,
+    first: Vec<Option<ObservedEntry>>,
     /// Entries with a different term from the first one observed at their index, keyed by index and term.
-    others: BTreeMap<(u64, u64), Known>,
+    others: BTreeMap<(u64, u64), ObservedEntry>,
 }
 
 impl Entries {
@@ -61,15 +61,15 @@ impl Entries {
     }
 
     /// Returns the terms of the entries that contain this command at `index`.
-    pub fn terms_of(&self, index: u64, command: Identity) -> impl Iterator<Item = u64> {
+    pub fn terms_of(&self, index: u64, command: CommandId) -> impl Iterator<Item = u64> {
         let position = usize::try_from(index).ok().and_then(|index| index.checked_sub(1));
         let first = position.and_then(|position| self.first.get(position)).and_then(Option::as_ref);
-        let others = self.others.range((index, 0)..=(index, u64::MAX)).map(|(_, known)| known);
-        first.into_iter().chain(others).filter(move |known| known.command == command).map(|known| known.term)
+        let others = self.others.range((index, 0)..=(index, u64::MAX)).map(|(_, entry)| entry);
+        first.into_iter().chain(others).filter(move |entry| entry.command == command).map(|entry| entry.term)
     }
 
     /// Returns the entry recorded for this index and term, inserting `new` if there is none.
-    fn known(&mut self, index: u64, new: Known) -> Known {
+    fn get_or_insert(&mut self, index: u64, new: ObservedEntry) -> ObservedEntry {
         let position = index as usize - 1;
         if position >= self.first.len() {
             self.first.resize(position + 1, None);
@@ -89,30 +89,31 @@ pub(super) fn check<S: StateMachine>(
     }
     let log = &step.raft.log;
     let start = step.now.unchanged_since(&step.before, log);
-    let mut after_term = log.term(start).unwrap_or_default();
+    let mut prev_term = log.term(start).unwrap_or_default();
     for (entry, index) in log.after(start).zip(start + 1..) {
-        let new = Known { term: entry.term, after_term, command: Identity::new(entry), node: step.id };
-        compare(index, &new, &entries.known(index, new))?;
-        after_term = entry.term;
+        let new =
+            ObservedEntry { term: entry.term, prev_term, command: CommandId::new(entry), node: step.id };
+        compare(index, &new, &entries.get_or_insert(index, new))?;
+        prev_term = entry.term;
     }
     Ok(())
 }
 
-fn compare(index: u64, new: &Known, first: &Known) -> Result<(), InvariantViolation> {
-    let Known { term, after_term, command, node } = new;
+fn compare(index: u64, new: &ObservedEntry, first: &ObservedEntry) -> Result<(), InvariantViolation> {
+    let ObservedEntry { term, prev_term, command, node } = new;
     if *command != first.command {
         let other = first.node;
         let found = first.command;
         let facts = format!("at index {index} of term {term}, {node} has {command}, but {other} had {found}");
         return INFO.violated(facts);
     }
-    if *after_term != first.after_term {
+    if *prev_term != first.prev_term {
         let other = first.node;
-        let found = first.after_term;
+        let found = first.prev_term;
         let same = if other == *node { "it had before".to_owned() } else { other.to_string() };
         return INFO.violated(format!(
             "at index {index} of term {term}, {node} has the same entry as {same}, but the preceding \
-             entry is from term {after_term} instead of term {found}"
+             entry is from term {prev_term} instead of term {found}"
         ));
     }
     Ok(())

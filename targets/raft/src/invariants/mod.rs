@@ -2,7 +2,7 @@
 //! corollaries, and the assumptions that leaders and clients rely on.
 //!
 //! The simulator checks them after every node step. Most steps change nothing relevant, which is detected by
-//! comparing a few numbers ([`Seen`]). Otherwise, each check compares only what has changed with everything
+//! comparing a few numbers ([`NodeSummary`]). Otherwise, each check compares only what has changed with everything
 //! observed on all nodes so far. Only durable state is considered, because an entry that a crashed leader had
 //! not persisted was never acknowledged.
 
@@ -22,14 +22,14 @@ mod replica_consistency;
 mod state_machine_safety;
 mod step;
 
-use committed::Committed;
+use committed::CommittedEntries;
 use configurations::Configurations;
 use election_safety::Leaders;
 use log_matching::Entries;
 use ordalia_node::{GlobalClusterState, Invariant, InvariantInfo, InvariantViolation, NodeId};
-use read_index::Reads;
+use read_index::ReadTracker;
 use replica_consistency::Replicas;
-use step::{Seen, Step};
+use step::{NodeSummary, Step};
 
 use crate::{Raft, StateMachine};
 
@@ -61,8 +61,8 @@ pub fn invariants<N: 'static, S: StateMachine>(
 ) -> Vec<Invariant<N>> {
     let mut history = History::default();
     let check = move |cluster: &dyn GlobalClusterState<N>, changed: NodeId| {
-        let see = move |id| cluster.node(id).and_then(raft);
-        see(changed).map_or(Ok(()), |node| history.check(changed, node, &see))
+        let lookup = move |id| cluster.node(id).and_then(raft);
+        lookup(changed).map_or(Ok(()), |node| history.check(changed, node, &lookup))
     };
     vec![
         Invariant::together(INFOS, check),
@@ -74,31 +74,31 @@ pub fn invariants<N: 'static, S: StateMachine>(
 /// Everything observed on the nodes so far.
 #[derive(Debug, Default)]
 struct History {
-    nodes: Vec<Seen>,
-    reads: Vec<Reads>,
+    nodes: Vec<NodeSummary>,
+    reads: Vec<ReadTracker>,
     members: usize,
     leaders: Leaders,
     entries: Entries,
-    committed: Committed,
+    committed: CommittedEntries,
     replicas: Replicas,
     configurations: Configurations,
 }
 
 impl History {
-    /// Checks a node after it has taken a step. `see` returns a node if its state is currently observable.
+    /// Checks a node after it has taken a step. `lookup` returns a node if its state is currently observable.
     fn check<'a, S: StateMachine>(
         &mut self,
         id: NodeId,
         raft: &Raft<S>,
-        see: &dyn Fn(NodeId) -> Option<&'a Raft<S>>,
+        lookup: &dyn Fn(NodeId) -> Option<&'a Raft<S>>,
     ) -> Result<(), InvariantViolation> {
         let position = id.index();
         if position >= self.nodes.len() {
-            self.nodes.resize(position + 1, Seen::default());
-            self.reads.resize(position + 1, Reads::default());
+            self.nodes.resize(position + 1, NodeSummary::default());
+            self.reads.resize(position + 1, ReadTracker::default());
         }
-        let committed_before = self.reads[position].note_committed(self.committed.last());
-        let now = Seen::new(raft);
+        let committed_before = self.reads[position].update_committed(self.committed.last());
+        let now = NodeSummary::new(raft);
         let before = std::mem::replace(&mut self.nodes[position], now);
         if now == before {
             return Ok(());
@@ -116,9 +116,9 @@ impl History {
         committed_on_quorum::check(&step, &self.committed, &self.entries)?;
         state_machine_safety::check(&step, &mut self.committed)?;
         configurations::check(&step, &self.committed)?;
-        leader_completeness::check(&step, &self.committed, &self.leaders, see)?;
+        leader_completeness::check(&step, &self.committed, &self.leaders, lookup)?;
         read_index::check(&step, &mut self.reads[position], committed_before)?;
         exactly_once::check(&step)?;
-        replica_consistency::check(&step, &mut self.replicas, see)
+        replica_consistency::check(&step, &mut self.replicas, lookup)
     }
 }

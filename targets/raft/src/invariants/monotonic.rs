@@ -3,7 +3,7 @@
 
 use ordalia_node::{InvariantInfo, InvariantViolation};
 
-use super::step::{Seen, Step};
+use super::step::{NodeSummary, Step};
 use crate::StateMachine;
 
 pub(super) const TERM: InvariantInfo = InvariantInfo {
@@ -67,7 +67,7 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Invariant
             now.applied
         ));
     }
-    let Seen { base, snapshot, applied, commit, last, .. } = *now;
+    let NodeSummary { base, snapshot, applied, commit, last, .. } = *now;
     let order = [base, snapshot, applied, commit, last];
     if order.is_sorted() {
         return Ok(());

@@ -15,16 +15,16 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
 
 /// Tracks one node's reads, sampling one at a time.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Reads {
+pub(super) struct ReadTracker {
     /// The cluster-wide commit index when this node was last checked.
     committed: u64,
     /// The sampled read's number, and the cluster-wide commit index before it arrived.
-    followed: Option<(u64, u64)>,
+    sampled: Option<(u64, u64)>,
 }
 
-impl Reads {
+impl ReadTracker {
     /// Records the current commit index and returns its value at this node's previous check.
-    pub fn note_committed(&mut self, committed: u64) -> u64 {
+    pub fn update_committed(&mut self, committed: u64) -> u64 {
         std::mem::replace(&mut self.committed, committed)
     }
 }
@@ -33,22 +33,22 @@ impl Reads {
 /// previous check, which preceded any reads that arrived in this step.
 pub(super) fn check<S: StateMachine>(
     step: &Step<'_, S>,
-    reads: &mut Reads,
+    reads: &mut ReadTracker,
     committed: u64,
 ) -> Result<(), InvariantViolation> {
     let now = &step.now;
     let before = &step.before;
     let arrived_before = if step.restarted() { 0 } else { before.reads_arrived };
     if step.restarted() {
-        reads.followed = None;
+        reads.sampled = None;
     }
-    if reads.followed.is_none() && now.reads_arrived > arrived_before {
-        reads.followed = Some((now.reads_arrived, committed));
+    if reads.sampled.is_none() && now.reads_arrived > arrived_before {
+        reads.sampled = Some((now.reads_arrived, committed));
     }
-    let Some((_, floor)) = reads.followed.filter(|(number, _)| now.read_served >= *number) else {
+    let Some((_, floor)) = reads.sampled.filter(|(number, _)| now.read_served >= *number) else {
         return Ok(());
     };
-    reads.followed = None;
+    reads.sampled = None;
     if now.applied >= floor {
         return Ok(());
     }

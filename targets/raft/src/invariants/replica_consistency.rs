@@ -15,7 +15,7 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
 };
 
 /// The applied index of the first periodic full comparison. The index doubles for each subsequent one.
-const FIRST: u64 = 256;
+const FIRST_FULL_COMPARISON: u64 = 256;
 
 /// The state used to compare replicas.
 #[derive(Debug)]
@@ -29,15 +29,15 @@ pub(super) struct Replicas {
 
 impl Default for Replicas {
     fn default() -> Self {
-        Self { fingerprints: Vec::new(), restored: Vec::new(), next: FIRST }
+        Self { fingerprints: Vec::new(), restored: Vec::new(), next: FIRST_FULL_COMPARISON }
     }
 }
 
-/// Compares this node's state with other replicas. `see` returns a node if its state is currently observable.
+/// Compares this node's state with other replicas. `lookup` returns a node if its state is currently observable.
 pub(super) fn check<'a, S: StateMachine>(
     step: &Step<'_, S>,
     replicas: &mut Replicas,
-    see: &dyn Fn(NodeId) -> Option<&'a Raft<S>>,
+    lookup: &dyn Fn(NodeId) -> Option<&'a Raft<S>>,
 ) -> Result<(), InvariantViolation> {
     let position = step.id.index();
     let applied = step.now.applied;
@@ -54,10 +54,10 @@ pub(super) fn check<'a, S: StateMachine>(
     if !replicas.restored[position] && applied < replicas.next {
         return Ok(());
     }
-    let mut equal = (1..).zip(step.nodes).filter(|(_, seen)| seen.applied == applied);
+    let mut equal = (1..).zip(step.nodes).filter(|(_, summary)| summary.applied == applied);
     let other = equal.find_map(|(number, _)| {
         let other = NodeId::new(number);
-        Some((other, see(other).filter(|raft| other != step.id && raft.applied_index == applied)?))
+        Some((other, lookup(other).filter(|raft| other != step.id && raft.applied_index == applied)?))
     });
     let Some((other, raft)) = other else { return Ok(()) };
     replicas.restored[position] = false;

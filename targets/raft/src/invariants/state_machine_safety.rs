@@ -4,7 +4,7 @@
 
 use ordalia_node::{InvariantInfo, InvariantViolation};
 
-use super::committed::Committed;
+use super::committed::CommittedEntries;
 use super::step::Step;
 use crate::StateMachine;
 
@@ -18,9 +18,9 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
 /// Checks and records the entries that this node has committed since its last check.
 pub(super) fn check<S: StateMachine>(
     step: &Step<'_, S>,
-    committed: &mut Committed,
+    committed: &mut CommittedEntries,
 ) -> Result<(), InvariantViolation> {
-    committed.has_unseen |= step.now.is_leader && step.now.base > step.before.last.max(committed.last());
+    committed.has_unobserved |= step.now.is_leader && step.now.base > step.before.last.max(committed.last());
     let known = if step.restarted() { 0 } else { step.before.commit };
     // Include the last compacted entry, because the log retains its term.
     let from = known.max(step.now.base.saturating_sub(1));
@@ -30,10 +30,12 @@ pub(super) fn check<S: StateMachine>(
             committed.add(index, term, step.id, step.now.term);
             continue;
         }
-        let Some((found, shown)) = committed.term(index).zip(committed.shown(index)) else { continue };
+        let Some((found, observation)) = committed.term(index).zip(committed.observation(index)) else {
+            continue;
+        };
         if found != term {
             let node = step.id;
-            let by = shown.by;
+            let by = observation.by;
             return INFO.violated(format!(
                 "{node} applied an entry from term {term} at index {index}, but {by} applied one from \
                  term {found}"

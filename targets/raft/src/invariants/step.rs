@@ -2,7 +2,7 @@
 
 use ordalia_node::NodeId;
 
-use super::committed::Committed;
+use super::committed::CommittedEntries;
 use super::configurations::Configurations;
 use crate::role::Role;
 use crate::{Configuration, Log, Raft, StateMachine};
@@ -10,7 +10,7 @@ use crate::{Configuration, Log, Raft, StateMachine};
 /// A summary of a node's state. It contains only scalars, so irrelevant steps can be skipped with a cheap
 /// comparison. Only durable state is checked, so the summary is also a lower bound on what is on disk.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Seen {
+pub(super) struct NodeSummary {
     /// Changes each time the node starts.
     pub incarnation: u64,
     pub term: u64,
@@ -32,7 +32,7 @@ pub(super) struct Seen {
     pub read_served: u64,
 }
 
-impl Seen {
+impl NodeSummary {
     pub fn new<S: StateMachine>(raft: &Raft<S>) -> Self {
         let matched = match &raft.role {
             Role::Leader(leader) => leader.peers.values().map(|peer| peer.match_index).sum::<u64>(),
@@ -78,10 +78,10 @@ impl Seen {
 pub(super) struct Step<'a, S: StateMachine> {
     pub id: NodeId,
     pub raft: &'a Raft<S>,
-    pub before: Seen,
-    pub now: Seen,
+    pub before: NodeSummary,
+    pub now: NodeSummary,
     /// The latest summary of every node.
-    pub nodes: &'a [Seen],
+    pub nodes: &'a [NodeSummary],
     /// The actual cluster size, regardless of what any node believes.
     pub members: usize,
     pub configurations: &'a Configurations,
@@ -96,8 +96,8 @@ impl<S: StateMachine> Step<'_, S> {
 
     /// Returns whether the node became leader in this step.
     pub fn is_elected(&self) -> bool {
-        let led = self.before.is_leader && self.before.term == self.now.term && !self.restarted();
-        self.now.is_leader && !led
+        let was_leader = self.before.is_leader && self.before.term == self.now.term && !self.restarted();
+        self.now.is_leader && !was_leader
     }
 
     /// Returns whether the step changed the node's log.
@@ -120,7 +120,7 @@ impl<S: StateMachine> Step<'_, S> {
     /// Returns whether an entry not yet known to be committed is durable on a majority of a current
     /// configuration. This node may have learned of the commit second-hand and be several configurations
     /// behind.
-    pub fn is_on_quorum(&self, index: u64, term: u64, committed: &Committed) -> bool {
+    pub fn is_on_quorum(&self, index: u64, term: u64, committed: &CommittedEntries) -> bool {
         // Between two checks, a leader may append a configuration, commit under it, and then compact or lose that
         // entry.
         let later = self.raft.appended.as_ref().filter(|configuration| configuration.index > index);

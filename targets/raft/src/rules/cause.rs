@@ -17,10 +17,10 @@ pub(super) enum Cause {
     RequestVote(RequestVote),
     VoteResponse(VoteResponse),
     Append(Append),
-    /// `is_awaited` is true if the response reports a conflict that is still relevant, rather than a late one.
+    /// `is_current` is true if the response reports a conflict that is still relevant, rather than a late one.
     AppendResponse {
         response: AppendResponse,
-        is_awaited: bool,
+        is_current: bool,
     },
     Heartbeat(Heartbeat),
     HeartbeatResponse(HeartbeatResponse),
@@ -50,7 +50,7 @@ pub(super) struct Append {
     pub end: (u64, u64),
     pub commit: u64,
     /// Whether the log passed the consistency check at `prev_index`.
-    pub fits: bool,
+    pub matches_log: bool,
     /// Whether an existing entry conflicted with a new one (same index, different term).
     pub conflicts: bool,
 }
@@ -64,7 +64,7 @@ pub(super) struct Chunk {
     pub bytes: usize,
     pub done: bool,
     /// Whether the log contained the snapshot's last included entry.
-    pub fits: bool,
+    pub matches_log: bool,
 }
 
 impl Cause {
@@ -95,9 +95,10 @@ impl Cause {
             Message::RequestVote(request) => Self::RequestVote(request.clone()),
             Message::VoteResponse(response) => Self::VoteResponse(response.clone()),
             Message::AppendEntries(append) => Self::Append(Append::new(append, log)),
-            Message::AppendResponse(response) => {
-                Self::AppendResponse { response: response.clone(), is_awaited: awaits(role, from, response) }
-            }
+            Message::AppendResponse(response) => Self::AppendResponse {
+                response: response.clone(),
+                is_current: is_current_conflict(role, from, response),
+            },
             Message::Heartbeat(heartbeat) => Self::Heartbeat(heartbeat.clone()),
             Message::HeartbeatResponse(response) => Self::HeartbeatResponse(response.clone()),
             &Message::InstallSnapshot(InstallSnapshot {
@@ -108,8 +109,8 @@ impl Cause {
                 ref data,
                 done,
             }) => {
-                let fits = log.term(index) == Some(index_term);
-                Self::Chunk(Chunk { term, index, offset, bytes: data.len(), done, fits })
+                let matches_log = log.term(index) == Some(index_term);
+                Self::Chunk(Chunk { term, index, offset, bytes: data.len(), done, matches_log })
             }
             Message::InstallResponse(response) => Self::InstallResponse(response.clone()),
             Message::TimeoutNow(now) => Self::TimeoutNow { term: now.term },
@@ -119,7 +120,7 @@ impl Cause {
                 Op::Reconfigure(_) => Self::ForwardedChange,
                 Op::Command(_) => Self::ForwardedCommand { seq: forward.seq },
             },
-            Message::Answers(_) => Self::Client,
+            Message::Responses(_) => Self::Client,
         }
     }
 
@@ -172,19 +173,19 @@ impl Append {
     fn new<C>(append: &AppendEntries<C>, log: &Log<C>) -> Self {
         let AppendEntries { term, prev_index, prev_term, commit, ref entries } = *append;
         let end_term = entries.last().map_or(prev_term, |entry| entry.term);
-        let mut held = entries.iter().zip(prev_index.saturating_add(1)..=log.last_index());
+        let mut overlap = entries.iter().zip(prev_index.saturating_add(1)..=log.last_index());
         Self {
             term,
             prev_index,
             end: (prev_index.saturating_add(entries.len() as u64), end_term),
             commit,
-            fits: prev_index < log.base_index() || log.term(prev_index) == Some(prev_term),
-            conflicts: held.any(|(entry, index)| log.term(index).is_some_and(|term| term != entry.term)),
+            matches_log: prev_index < log.base_index() || log.term(prev_index) == Some(prev_term),
+            conflicts: overlap.any(|(entry, index)| log.term(index).is_some_and(|term| term != entry.term)),
         }
     }
 }
 
-fn awaits<S: StateMachine>(role: &Role<S>, from: NodeId, response: &AppendResponse) -> bool {
+fn is_current_conflict<S: StateMachine>(role: &Role<S>, from: NodeId, response: &AppendResponse) -> bool {
     let (Role::Leader(leader), AppendResult::Conflict { prev_index, .. }) = (role, response.result) else {
         return false;
     };

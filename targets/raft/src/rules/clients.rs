@@ -28,7 +28,7 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Invariant
         if after.leader.is_some() && after.leader != before.leader {
             ensure!(
                 INFO,
-                forwarded >= raft.gateway.unanswered().count(),
+                forwarded >= raft.gateway.pending_requests().count(),
                 "did not forward all waiting requests"
             );
         } else {
@@ -36,11 +36,11 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Invariant
         }
     }
     if after.commit > before.commit
-        && let Some((seq, Op::Command(_), _)) = raft.gateway.unanswered().next()
+        && let Some((seq, Op::Command(_), _)) = raft.gateway.pending_requests().next()
     {
         ensure!(
             INFO,
-            !raft.sessions.knows(raft.gateway.session(), seq),
+            !raft.sessions.has_applied(raft.gateway.session(), seq),
             "did not respond to its applied command {seq}"
         );
     }
@@ -60,7 +60,8 @@ fn check_leader<S: StateMachine>(step: &Step<'_, S>) -> Result<(), InvariantViol
         ensure!(INFO, is_retry, "did not append it");
     }
     if (before.role != RoleKind::Leader || before.is_transferring) && !after.is_transferring {
-        let mut commands = step.raft.gateway.unanswered().filter(|(_, op, _)| matches!(op, Op::Command(_)));
+        let mut commands =
+            step.raft.gateway.pending_requests().filter(|(_, op, _)| matches!(op, Op::Command(_)));
         ensure!(
             INFO,
             commands.all(|(.., term)| term == Some(after.term)),

@@ -51,7 +51,7 @@ impl Disk {
 
     fn store<C>(&mut self, record: &Record<C>) {
         match record {
-            Record::Hard { term, vote } => self.hard = (*term, *vote),
+            Record::HardState { term, vote } => self.hard = (*term, *vote),
             Record::Base { index, term } => self.end = (*index, *term),
             Record::Entries { first, entries } => {
                 let ends = (*first..).zip(entries).map(|(index, entry)| (index, entry.term));

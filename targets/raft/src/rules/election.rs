@@ -45,18 +45,18 @@ pub(super) const TIMEOUT: InvariantInfo = InvariantInfo {
 #[derive(Debug)]
 pub(super) struct Election {
     /// When the node last received a request from a leader, or when it started.
-    heard_leader: Time,
+    last_leader_contact: Time,
     /// The peers that have granted a vote or pre-vote in the current election.
     voters: BTreeSet<NodeId>,
     is_timer_set: bool,
 }
 
 /// A node's role, term and known leader.
-type Standing = (RoleKind, u64, Option<NodeId>);
+type RoleState = (RoleKind, u64, Option<NodeId>);
 
 impl Election {
     pub fn new(now: Time) -> Self {
-        Self { heard_leader: now, voters: BTreeSet::new(), is_timer_set: true }
+        Self { last_leader_contact: now, voters: BTreeSet::new(), is_timer_set: true }
     }
 
     pub fn check<S: StateMachine>(
@@ -70,16 +70,16 @@ impl Election {
             _ => false,
         };
         let transition = self.transition(step, leadership);
-        check_standing(step, transition)?;
+        check_role(step, transition)?;
         if step.is_from_leader() {
-            self.heard_leader = step.now;
+            self.last_leader_contact = step.now;
         }
         self.check_timeout(step, has_voted || transition.is_some())
     }
 
     /// Returns whether leader stickiness requires the node to ignore this candidate.
     fn has_leader<S: StateMachine>(&self, step: &Step<'_, S>, request: &RequestVote) -> bool {
-        let is_recent = step.now.since(self.heard_leader) < step.raft.settings.election_timeout;
+        let is_recent = step.now.since(self.last_leader_contact) < step.raft.settings.election_timeout;
         !request.transfer && (step.before.role == Leader || is_recent)
     }
 
@@ -90,11 +90,11 @@ impl Election {
         request: &RequestVote,
     ) -> Result<bool, InvariantViolation> {
         let before = &step.before;
-        let is_free = !request.pre && before.vote.is_none_or(|vote| vote == step.from);
+        let can_vote = !request.pre && before.vote.is_none_or(|vote| vote == step.from);
         let objections = [
             (self.has_leader(step, request), "it has a leader"),
             (request.term < before.term, "that term is over"),
-            (request.term == before.term && !is_free, "it cannot vote again in that term"),
+            (request.term == before.term && !can_vote, "it cannot vote again in that term"),
             (
                 (request.last_term, request.last_index) < (before.last_term, before.last),
                 "its own log is newer",
@@ -110,8 +110,13 @@ impl Election {
             None if !response.granted => VOTES.violated("denied it for no reason"),
             _ => {
                 let term = if response.granted { request.term } else { step.after.term };
-                let is_right = (response.term, response.pre) == (term, request.pre);
-                ensure!(VOTES, is_right, "responded for a different election, in term {}", response.term);
+                let is_same_election = (response.term, response.pre) == (term, request.pre);
+                ensure!(
+                    VOTES,
+                    is_same_election,
+                    "responded for a different election, in term {}",
+                    response.term
+                );
                 Ok(response.granted)
             }
         }
@@ -123,7 +128,7 @@ impl Election {
         &mut self,
         step: &Step<'_, S>,
         leadership: Option<&Leadership>,
-    ) -> Option<Standing> {
+    ) -> Option<RoleState> {
         let before = &step.before;
         let if_higher = |term: u64| (term > before.term).then_some((Follower, term, None));
         match &step.cause {
@@ -131,7 +136,7 @@ impl Election {
             cause if step.is_from_leader() => Some((Follower, cause.leader_term()?, Some(step.from))),
             Cause::RequestVote(request) if request.pre || self.has_leader(step, request) => None,
             Cause::RequestVote(request) => if_higher(request.term),
-            Cause::VoteResponse(response) if response.granted => self.count(step, response),
+            Cause::VoteResponse(response) if response.granted => self.count_vote(step, response),
             Cause::VoteResponse(response) => if_higher(response.term),
             Cause::TimeoutNow { term } => {
                 let is_valid =
@@ -152,7 +157,7 @@ impl Election {
         }
     }
 
-    fn campaign<S: StateMachine>(&mut self, step: &Step<'_, S>, role: RoleKind) -> Standing {
+    fn campaign<S: StateMachine>(&mut self, step: &Step<'_, S>, role: RoleKind) -> RoleState {
         self.voters.clear();
         let next = step.before.term.saturating_add(1);
         match role {
@@ -163,10 +168,10 @@ impl Election {
     }
 
     /// Counts a vote, if it belongs to the current election.
-    fn count<S: StateMachine>(&mut self, step: &Step<'_, S>, vote: &VoteResponse) -> Option<Standing> {
-        let asked_as =
+    fn count_vote<S: StateMachine>(&mut self, step: &Step<'_, S>, vote: &VoteResponse) -> Option<RoleState> {
+        let election =
             if vote.pre { (PreCandidate, vote.term.checked_sub(1)?) } else { (Candidate, vote.term) };
-        if (step.before.role, step.before.term) != asked_as {
+        if (step.before.role, step.before.term) != election {
             return None;
         }
         self.voters.insert(step.from);
@@ -182,7 +187,7 @@ impl Election {
         restarts: bool,
     ) -> Result<(), InvariantViolation> {
         if matches!(step.cause, Cause::Timer(Timer::Election)) || !self.is_timer_set {
-            self.is_timer_set = step.sets(Timer::Election);
+            self.is_timer_set = step.sets_timer(Timer::Election);
         }
         if step.after.role == Leader {
             return Ok(());
@@ -215,15 +220,15 @@ fn check_stale<S: StateMachine>(step: &Step<'_, S>) -> Result<(), InvariantViola
     Ok(())
 }
 
-fn check_standing<S: StateMachine>(
+fn check_role<S: StateMachine>(
     step: &Step<'_, S>,
-    transition: Option<Standing>,
+    transition: Option<RoleState>,
 ) -> Result<(), InvariantViolation> {
     let before = &step.before;
     let after = &step.after;
     let expected = transition.unwrap_or((before.role, before.term, before.leader));
     let found = (after.role, after.term, after.leader);
-    let text = |(role, term, leader): Standing| format!("{role} in term {term} (leader: {})", name(leader));
+    let text = |(role, term, leader): RoleState| format!("{role} in term {term} (leader: {})", name(leader));
     ensure!(ROLES, found == expected, "is now {}, not {}", text(found), text(expected));
     if after.term > before.term && after.role == Follower && !matches!(step.cause, Cause::RequestVote(_)) {
         ensure!(VOTES, after.vote.is_none(), "kept its vote from the old term");
@@ -236,12 +241,12 @@ fn check_standing<S: StateMachine>(
         last_index: after.last,
         last_term: after.last_term,
     };
-    let asked =
+    let requests =
         step.sent().filter(|(_, sent)| matches!(sent, Message::RequestVote(sent) if *sent == request));
     let voters = step.raft.peers.iter().copied().filter(|peer| step.raft.is_voter(*peer));
     ensure!(
         ROLES,
-        asked.map(|(to, _)| to).eq(voters),
+        requests.map(|(to, _)| to).eq(voters),
         "did not request votes from exactly the other members in term {}, with last index {} and last \
          term {}",
         request.term,

@@ -17,7 +17,7 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
 
 pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), InvariantViolation> {
     match &step.cause {
-        Cause::Append(append) if step.is_from_leader() && append.fits => check_accepted(step, append),
+        Cause::Append(append) if step.is_from_leader() && append.matches_log => check_accepted(step, append),
         Cause::Append(append) if step.is_from_leader() => check_conflict(step, append.prev_index),
         Cause::Heartbeat(heartbeat) if step.is_from_leader() => check_heartbeat(step, heartbeat),
         _ => Ok(()),

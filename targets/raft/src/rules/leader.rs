@@ -70,17 +70,18 @@ impl Leadership {
         if step.cause.follower_term() == Some(step.after.term)
             && let Some(peer) = self.peers.iter_mut().find(|peer| peer.id == step.from)
         {
-            peer.hear(step);
+            peer.record_response(step);
         }
         self.members.check(step, leader, &self.peers, self.first)?;
         self.check_commit(step)?;
         replication::check(step, leader, &mut self.peers)?;
         let before = self.rounds;
         self.check_heartbeats(step, leader)?;
-        let knows_commits = step.after.commit >= self.first;
-        let has_handed_over = self.transfer.has_handed_over();
-        let basis = reads::Basis { before, after: self.rounds, knows_commits, has_handed_over };
-        self.reads.check(step, leader, &basis)?;
+        let has_committed_in_term = step.after.commit >= self.first;
+        let has_sent_timeout_now = self.transfer.has_sent_timeout_now();
+        let context =
+            reads::ReadContext { before, after: self.rounds, has_committed_in_term, has_sent_timeout_now };
+        self.reads.check(step, leader, &context)?;
         self.transfer.check(step, leader, &self.peers)
     }
 
@@ -106,18 +107,18 @@ impl Leadership {
         let round = leader.round;
         let is_due = matches!(step.cause, Cause::Timer(Timer::Heartbeat));
         if is_due || step.before.role != RoleKind::Leader {
-            ensure!(HEARTBEATS, step.sets(Timer::Heartbeat), "did not set its heartbeat timer");
+            ensure!(HEARTBEATS, step.sets_timer(Timer::Heartbeat), "did not set its heartbeat timer");
         }
         ensure!(HEARTBEATS, !is_due || round > self.rounds.sent, "did not send a new round of heartbeats");
         while self.rounds.sent < round {
             self.rounds.sent += 1;
             self.unconfirmed.push_back(step.now);
-            let is_of_round =
+            let is_in_round =
                 |sent: &Message<S>| matches!(sent, Message::Heartbeat(it) if it.round == self.rounds.sent);
-            let sent = step.sent().filter(|(_, sent)| is_of_round(sent)).count();
+            let sent = step.sent().filter(|(_, sent)| is_in_round(sent)).count();
             ensure!(
                 HEARTBEATS,
-                sent == leader.peers.values().filter(|peer| !peer.is_outside()).count(),
+                sent == leader.peers.values().filter(|peer| !peer.is_non_member()).count(),
                 "sent a round of heartbeats to {sent} of its peers"
             );
         }

@@ -10,7 +10,7 @@ use super::step::Step;
 use crate::StateMachine;
 use crate::configuration::{Configuration, names};
 use crate::message::{Message, Outcome};
-use crate::progress::Standing;
+use crate::progress::PeerStatus;
 use crate::role::Leader;
 
 pub(super) const CHANGE: InvariantInfo = InvariantInfo {
@@ -62,7 +62,7 @@ impl Members {
             self.number = configuration.number;
         }
         if is_new || matches!(step.cause, Cause::Change) || step.before.role != step.after.role {
-            self.check_standings(step, leader)?;
+            self.check_peer_statuses(step, leader)?;
         }
         Ok(())
     }
@@ -102,19 +102,19 @@ impl Members {
         Ok(())
     }
 
-    fn check_standings<S: StateMachine>(
+    fn check_peer_statuses<S: StateMachine>(
         &mut self,
         step: &Step<'_, S>,
         leader: &Leader<S>,
     ) -> Result<(), InvariantViolation> {
         for (peer, progress) in &leader.peers {
-            let is_counted = progress.standing == Standing::Voter;
+            let is_counted = progress.status == PeerStatus::Voter;
             ensure!(
                 LEARNERS,
                 is_counted == self.voters.contains(peer),
                 "has an incorrect voter status for {peer}"
             );
-            if matches!(progress.standing, Standing::Learner { .. }) {
+            if matches!(progress.status, PeerStatus::Learner { .. }) {
                 self.learners.entry(*peer).or_insert(step.after.last);
             } else {
                 self.learners.remove(peer);
@@ -126,19 +126,19 @@ impl Members {
 
 /// A change is acknowledged only once its final configuration is committed, even by a leader that is stepping
 /// down.
-pub(super) fn check_answers<S: StateMachine>(step: &Step<'_, S>) -> Result<(), InvariantViolation> {
+pub(super) fn check_responses<S: StateMachine>(step: &Step<'_, S>) -> Result<(), InvariantViolation> {
     if !matches!(step.cause, Cause::Change) {
         return Ok(());
     }
-    let is_answered = step.effects.iter().any(|effect| match effect {
+    let has_responded = step.effects.iter().any(|effect| match effect {
         Effect::Reply { result, .. } => matches!(result, Ok(Outcome::Reconfigured)),
-        Effect::Send { message: Message::Answers(answers), .. } => {
-            answers.list.iter().any(|(_, outcome)| matches!(outcome, Outcome::Reconfigured))
+        Effect::Send { message: Message::Responses(responses), .. } => {
+            responses.list.iter().any(|(_, outcome)| matches!(outcome, Outcome::Reconfigured))
         }
         _ => false,
     });
     let is_committed = step.after.commit >= step.after.configuration;
-    ensure!(CHANGE, !is_answered || is_committed, "responded before the configuration was committed");
+    ensure!(CHANGE, !has_responded || is_committed, "responded before the configuration was committed");
     Ok(())
 }
 
@@ -156,13 +156,13 @@ mod tests {
     use crate::{Cx, Event, Raft, Settings, Timer};
 
     /// Node n1, the leader of a three-node cluster. The test chooses its actions, so they can be illegal.
-    struct Tested {
+    struct TestLeader {
         raft: Raft<Register>,
         monitor: Monitor,
         env: Env,
     }
 
-    impl Tested {
+    impl TestLeader {
         fn elected() -> Self {
             let mut env = Env::new(1);
             let mut out = Effects::new();
@@ -173,21 +173,21 @@ mod tests {
                 Raft::start(nodes[0], nodes[1..].to_vec(), Settings::default(), disk, &mut cx).unwrap();
             let monitor = Monitor::new(&raft, env.now());
             env.set_now(env.now() + Duration::from_secs(1));
-            let mut tested = Self { raft, monitor, env };
-            tested.step(Work::Event(Event::Timer(Timer::Election))).unwrap();
+            let mut node = Self { raft, monitor, env };
+            node.step(Work::Event(Event::Timer(Timer::Election))).unwrap();
             for pre in [true, false] {
-                tested.receive(2, Message::VoteResponse(VoteResponse { term: 1, pre, granted: true }));
+                node.receive(2, Message::VoteResponse(VoteResponse { term: 1, pre, granted: true }));
             }
-            tested
+            node
         }
 
         /// Returns a leader that has committed its no-op and then removed n3 in change 5.
         fn without_n3() -> Self {
-            let mut tested = Self::elected();
-            tested.acknowledge(2);
-            tested.append(5, &[1, 2]).unwrap();
-            tested.acknowledge(2);
-            tested
+            let mut node = Self::elected();
+            node.acknowledge(2);
+            node.append(5, &[1, 2]).unwrap();
+            node.acknowledge(2);
+            node
         }
 
         fn step(&mut self, work: Work<Register>) -> Result<(), InvariantViolation> {
@@ -217,61 +217,65 @@ mod tests {
     }
 
     #[track_caller]
-    fn assert_breaks(result: Result<(), InvariantViolation>, rule: InvariantInfo, ending: &str) {
+    fn assert_violates(result: Result<(), InvariantViolation>, rule: InvariantInfo, ending: &str) {
         let InvariantViolation { invariant, facts } = result.unwrap_err();
         assert!(invariant.name == rule.name && facts.ends_with(ending), "{}: {facts}", invariant.name);
     }
 
     #[test]
     fn a_change_waits_for_an_entry_of_the_term() {
-        assert_breaks(Tested::elected().append(1, &[1, 2]), CHANGE, "an entry from its own term");
+        assert_violates(TestLeader::elected().append(1, &[1, 2]), CHANGE, "an entry from its own term");
     }
 
     #[test]
     fn a_change_waits_for_the_one_before() {
-        let mut tested = Tested::without_n3();
-        tested.append(6, &[1, 2]).unwrap();
-        assert_breaks(tested.append(7, &[1]), CHANGE, "the previous configuration was committed");
+        let mut node = TestLeader::without_n3();
+        node.append(6, &[1, 2]).unwrap();
+        assert_violates(node.append(7, &[1]), CHANGE, "the previous configuration was committed");
     }
 
     #[test]
     fn a_change_concerns_one_server() {
-        assert_breaks(Tested::without_n3().append(6, &[1, 3]), CHANGE, "more than one server at once");
+        assert_violates(TestLeader::without_n3().append(6, &[1, 3]), CHANGE, "more than one server at once");
     }
 
     #[test]
     fn an_older_change_does_not_follow_a_newer_one() {
-        assert_breaks(Tested::without_n3().append(4, &[1]), CHANGE, "a superseded change");
+        assert_violates(TestLeader::without_n3().append(4, &[1]), CHANGE, "a superseded change");
     }
 
     #[test]
     fn a_change_is_answered_after_its_commit() {
-        let mut tested = Tested::without_n3();
-        tested.request(6, &[1, 2]);
-        tested.append(6, &[1, 2]).unwrap();
-        assert_breaks(tested.step(Work::Action(Action::Conclude)), CHANGE, "the configuration was committed");
+        let mut node = TestLeader::without_n3();
+        node.request(6, &[1, 2]);
+        node.append(6, &[1, 2]).unwrap();
+        assert_violates(node.step(Work::Action(Action::Conclude)), CHANGE, "the configuration was committed");
     }
 
     #[test]
     fn a_learner_catches_up_before_it_votes() {
         let [mut behind, mut complete] = [(); 2].map(|()| {
-            let mut tested = Tested::without_n3();
-            tested.request(6, &[1, 2, 3]);
-            tested.step(Work::Action(Action::UpdateLearners)).unwrap();
-            tested
+            let mut node = TestLeader::without_n3();
+            node.request(6, &[1, 2, 3]);
+            node.step(Work::Action(Action::UpdateLearners)).unwrap();
+            node
         });
-        assert_breaks(behind.append(6, &[1, 2, 3]), LEARNERS, "added n3 before it had caught up");
+        assert_violates(behind.append(6, &[1, 2, 3]), LEARNERS, "added n3 before it had caught up");
         complete.acknowledge(3);
         complete.append(6, &[1, 2, 3]).unwrap();
     }
 
     #[test]
     fn a_leader_steps_down_when_its_removal_is_committed() {
-        let mut tested = Tested::without_n3();
-        tested.append(6, &[2]).unwrap();
-        assert!(tested.raft.next_action(tested.env.now()).is_none());
-        tested.acknowledge(2);
-        let continues = tested.step(Work::Action(Action::UpdateLearners));
-        assert_breaks(continues, super::super::election::ROLES, "not a follower in term 1 (leader: nobody)");
+        let mut node = TestLeader::without_n3();
+        node.append(6, &[2]).unwrap();
+        assert!(node.raft.next_action(node.env.now()).is_none());
+        node.acknowledge(2);
+        let continues = node.step(Work::Action(Action::UpdateLearners));
+        assert_violates(
+            continues,
+            super::super::election::ROLES,
+            "not a follower in term 1 (leader: nobody)",
+        );
     }
 }

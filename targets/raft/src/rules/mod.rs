@@ -64,7 +64,7 @@ pub(crate) struct Monitor {
     state: State,
     election: election::Election,
     disk: durability::Disk,
-    incoming: snapshots::Incoming,
+    incoming: snapshots::IncomingSnapshot,
     leadership: Option<leader::Leadership>,
 }
 
@@ -74,7 +74,7 @@ impl Monitor {
         let state = State::new(raft);
         let election = election::Election::new(now);
         let disk = durability::Disk::new(&state);
-        Self { state, election, disk, incoming: snapshots::Incoming::default(), leadership: None }
+        Self { state, election, disk, incoming: snapshots::IncomingSnapshot::default(), leadership: None }
     }
 
     fn check<S: StateMachine>(&mut self, step: &Step<'_, S>) -> Result<(), InvariantViolation> {
@@ -83,7 +83,7 @@ impl Monitor {
             follower::check(step)?;
             snapshots::check(step, &mut self.incoming)?;
             self.disk.check(step)?;
-            membership::check_answers(step)?;
+            membership::check_responses(step)?;
         }
         clients::check(step)?;
         let Role::Leader(leader) = &step.raft.role else {

@@ -23,7 +23,7 @@ impl Peer {
         step.now.since(self.contact) < 2 * step.raft.settings.election_timeout
     }
 
-    pub fn hear<S: StateMachine>(&mut self, step: &Step<'_, S>) {
+    pub fn record_response<S: StateMachine>(&mut self, step: &Step<'_, S>) {
         self.contact = step.now;
         match &step.cause {
             Cause::AppendResponse {

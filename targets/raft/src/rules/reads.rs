@@ -28,23 +28,23 @@ pub(super) struct Rounds {
 }
 
 /// The leader state that determines whether reads may be served in a step.
-pub(super) struct Basis {
+pub(super) struct ReadContext {
     pub before: Rounds,
     pub after: Rounds,
     /// Whether an entry from this term is committed.
-    pub knows_commits: bool,
+    pub has_committed_in_term: bool,
     /// Whether a TimeoutNow was sent in this term.
-    pub has_handed_over: bool,
+    pub has_sent_timeout_now: bool,
 }
 
-impl Basis {
+impl ReadContext {
     fn has_lease<S: StateMachine>(&self, step: &Step<'_, S>) -> bool {
         let settings = &step.raft.settings;
         // Voters withhold their votes for only one election timeout, however long the leader thinks its lease
         // lasts.
         let is_recent = |sent| step.now.since(sent) < settings.lease().min(settings.election_timeout);
         settings.reads == crate::Reads::Lease
-            && !self.has_handed_over
+            && !self.has_sent_timeout_now
             && self.before.confirmed_sent_at.is_some_and(is_recent)
     }
 }
@@ -58,17 +58,17 @@ impl Reads {
         &mut self,
         step: &Step<'_, S>,
         leader: &Leader<S>,
-        basis: &Basis,
+        context: &ReadContext,
     ) -> Result<(), InvariantViolation> {
         if matches!(step.cause, Cause::ForwardedRead) {
-            self.check_arrival(step, leader, basis)?;
+            self.check_arrival(step, leader, context)?;
         }
         for number in step.before.reads + 1..=step.after.reads {
-            let is_sure = basis.has_lease(step) || step.is_majority_with([]);
-            self.0.push_back((number, if is_sure { 0 } else { basis.before.sent + 1 }));
+            let needs_no_round = context.has_lease(step) || step.is_majority_with([]);
+            self.0.push_back((number, if needs_no_round { 0 } else { context.before.sent + 1 }));
         }
         if self.0.len() != leader.reads.len() {
-            self.check_answered(leader, basis)?;
+            self.check_served(leader, context)?;
             let last = step.raft.read_counts.served;
             ensure!(
                 INFO,
@@ -76,12 +76,12 @@ impl Reads {
                 "served a read that is still queued"
             );
         }
-        check_sharing(step, leader, basis)?;
+        check_batching(step, leader, context)?;
         let Some(oldest) = leader.reads.front() else { return Ok(()) };
-        let is_ready = basis.knows_commits && oldest.round <= basis.after.confirmed;
+        let is_ready = context.has_committed_in_term && oldest.round <= context.after.confirmed;
         ensure!(INFO, !is_ready, "did not serve a confirmed read");
-        if basis.after.confirmed > basis.before.confirmed {
-            ensure!(INFO, oldest.round <= basis.after.sent, "sent no heartbeats for the queued reads");
+        if context.after.confirmed > context.before.confirmed {
+            ensure!(INFO, oldest.round <= context.after.sent, "sent no heartbeats for the queued reads");
         }
         Ok(())
     }
@@ -90,29 +90,33 @@ impl Reads {
         &self,
         step: &Step<'_, S>,
         leader: &Leader<S>,
-        basis: &Basis,
+        context: &ReadContext,
     ) -> Result<(), InvariantViolation> {
         let waiting = self.0.len();
-        let is_taken = step.after.reads > step.before.reads;
+        let is_accepted = step.after.reads > step.before.reads;
         let has_room = waiting < step.raft.settings.max_reads;
         ensure!(
             INFO,
-            is_taken == has_room,
+            is_accepted == has_room,
             "{} it with {waiting} waiting",
-            if is_taken { "accepted" } else { "dropped" }
+            if is_accepted { "accepted" } else { "dropped" }
         );
-        if is_taken && basis.has_lease(step) && leader.transfer.is_none() {
-            ensure!(INFO, !basis.knows_commits || leader.reads.len() <= waiting, "did not use its lease");
+        if is_accepted && context.has_lease(step) && leader.transfer.is_none() {
+            ensure!(
+                INFO,
+                !context.has_committed_in_term || leader.reads.len() <= waiting,
+                "did not use its lease"
+            );
         } else if waiting == 0 && !leader.reads.is_empty() {
-            ensure!(INFO, basis.after.sent > basis.before.sent, "sent no heartbeats for it");
+            ensure!(INFO, context.after.sent > context.before.sent, "sent no heartbeats for it");
         }
         Ok(())
     }
 
-    fn check_answered<S: StateMachine>(
+    fn check_served<S: StateMachine>(
         &mut self,
         leader: &Leader<S>,
-        basis: &Basis,
+        context: &ReadContext,
     ) -> Result<(), InvariantViolation> {
         let mut waiting = leader.reads.iter().map(|read| read.number).peekable();
         let mut needed = 0;
@@ -121,22 +125,30 @@ impl Reads {
             needed = if waits { needed } else { needed.max(*round) };
             waits
         });
-        ensure!(INFO, needed <= basis.after.confirmed, "served a read without confirmation from a majority");
-        ensure!(INFO, basis.knows_commits, "served a read before committing an entry from its own term");
+        ensure!(
+            INFO,
+            needed <= context.after.confirmed,
+            "served a read without confirmation from a majority"
+        );
+        ensure!(
+            INFO,
+            context.has_committed_in_term,
+            "served a read before committing an entry from its own term"
+        );
         Ok(())
     }
 }
 
 /// Checks that reads are batched: a leader must not start a round for new reads while one is in flight for earlier
 /// reads.
-fn check_sharing<S: StateMachine>(
+fn check_batching<S: StateMachine>(
     step: &Step<'_, S>,
     leader: &Leader<S>,
-    basis: &Basis,
+    context: &ReadContext,
 ) -> Result<(), InvariantViolation> {
     let is_for_reads = matches!(step.cause, Cause::ForwardedRead | Cause::HeartbeatResponse(_));
-    if is_for_reads && basis.after.sent > basis.before.sent {
-        let running = basis.after.confirmed + 1..=basis.before.sent;
+    if is_for_reads && context.after.sent > context.before.sent {
+        let running = context.after.confirmed + 1..=context.before.sent;
         let is_early = leader.reads.iter().any(|read| running.contains(&read.round));
         ensure!(INFO, !is_early, "sent more heartbeats for reads while the previous round was unconfirmed");
     }

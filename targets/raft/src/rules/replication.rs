@@ -24,13 +24,13 @@ pub(super) fn check<S: StateMachine>(
     leader: &Leader<S>,
     peers: &mut [Peer],
 ) -> Result<(), InvariantViolation> {
-    let concerns_all = step.before.last != step.after.last
+    let affects_all_peers = step.before.last != step.after.last
         || step.before.role != step.after.role
         || matches!(step.cause, Cause::Change);
     for (peer, progress) in peers.iter_mut().zip(leader.peers.values()) {
         if peer.id == step.from {
-            check_reaction(step, peer, progress)?;
-        } else if !concerns_all {
+            check_response(step, peer, progress)?;
+        } else if !affects_all_peers {
             continue;
         }
         check_progress(step, peer, progress)?;
@@ -70,22 +70,22 @@ fn check_progress<S: StateMachine>(
 }
 
 /// Checks that the leader resumes from the position that the follower's response indicates.
-fn check_reaction<S: StateMachine>(
+fn check_response<S: StateMachine>(
     step: &Step<'_, S>,
     peer: &Peer,
     progress: &Progress,
 ) -> Result<(), InvariantViolation> {
-    if step.cause.follower_term() != Some(step.after.term) || progress.is_outside() {
+    if step.cause.follower_term() != Some(step.after.term) || progress.is_non_member() {
         return Ok(());
     }
     match (&step.cause, &progress.mode) {
-        (Cause::AppendResponse { response, is_awaited }, _) => {
+        (Cause::AppendResponse { response, is_current }, _) => {
             let AppendResult::Conflict { prev_index, conflict_term, conflict_index } = response.result else {
                 return Ok(());
             };
             ensure!(
                 INFO,
-                *is_awaited || step.responses().next().is_none(),
+                *is_current || step.responses().next().is_none(),
                 "reacted to an outdated conflict"
             );
 
@@ -98,23 +98,23 @@ fn check_reaction<S: StateMachine>(
             let found = progress.next_index;
             ensure!(
                 INFO,
-                !is_awaited || found == next,
+                !is_current || found == next,
                 "resumed at {found} instead of {next} after the conflict"
             );
         }
         (Cause::InstallResponse(response), Mode::Snapshot { .. }) => {
             // The leader must send a chunk if and only if the response reports a new offset for the current
             // snapshot.
-            let is_news =
+            let is_new_offset =
                 peer.chunk.is_some_and(|(index, at)| index == response.index && at != response.offset);
             let sent = step.responses().find_map(|message| match message {
                 Message::InstallSnapshot(chunk) => Some(chunk.offset),
                 _ => None,
             });
-            ensure!(INFO, is_news || sent.is_none(), "reacted to an outdated response");
+            ensure!(INFO, is_new_offset || sent.is_none(), "reacted to an outdated response");
             ensure!(
                 INFO,
-                !is_news || sent == Some(response.offset),
+                !is_new_offset || sent == Some(response.offset),
                 "did not resume at byte {}",
                 response.offset
             );

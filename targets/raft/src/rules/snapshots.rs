@@ -24,7 +24,7 @@ pub(super) const COMPACTION: InvariantInfo = InvariantInfo {
 
 /// The monitor's view of a partially received snapshot.
 #[derive(Debug, Default)]
-pub(super) struct Incoming {
+pub(super) struct IncomingSnapshot {
     /// The sender's term and the snapshot's last included index.
     id: (u64, u64),
     bytes: usize,
@@ -32,7 +32,7 @@ pub(super) struct Incoming {
 
 pub(super) fn check<S: StateMachine>(
     step: &Step<'_, S>,
-    incoming: &mut Incoming,
+    incoming: &mut IncomingSnapshot,
 ) -> Result<(), InvariantViolation> {
     match &step.cause {
         Cause::Chunk(chunk) if step.is_from_leader() => check_chunk(step, chunk, incoming),
@@ -44,28 +44,33 @@ pub(super) fn check<S: StateMachine>(
 fn check_chunk<S: StateMachine>(
     step: &Step<'_, S>,
     chunk: &Chunk,
-    incoming: &mut Incoming,
+    incoming: &mut IncomingSnapshot,
 ) -> Result<(), InvariantViolation> {
     let before = &step.before;
     let after = &step.after;
     let index = chunk.index;
     let is_new = index > before.commit;
     if incoming.id != (chunk.term, index) {
-        *incoming = Incoming { id: (chunk.term, index), bytes: 0 };
+        *incoming = IncomingSnapshot { id: (chunk.term, index), bytes: 0 };
     }
     let is_next = chunk.offset == incoming.bytes;
     incoming.bytes += if is_next { chunk.bytes } else { 0 };
     let is_complete = is_next && chunk.done;
     if is_new && !is_complete {
-        let asks =
+        let requests_next_chunk =
             |sent: &Message<S>| matches!(sent, Message::InstallResponse(it) if it.offset == incoming.bytes);
-        ensure!(INSTALL, step.responses().any(asks), "did not request byte {}", incoming.bytes);
+        ensure!(
+            INSTALL,
+            step.responses().any(requests_next_chunk),
+            "did not request byte {}",
+            incoming.bytes
+        );
     } else {
         let is_acknowledged = step.append_result() == Some(AppendResult::Match(index));
         ensure!(INSTALL, is_acknowledged, "did not acknowledge exactly the snapshot, up to {index}");
     }
     let expected = match is_new && is_complete {
-        true => [index, index, index, if chunk.fits { before.last } else { index }],
+        true => [index, index, index, if chunk.matches_log { before.last } else { index }],
         false => [before.base, before.snapshot, before.commit, before.last],
     };
     let found = [after.base, after.snapshot, after.commit, after.last];

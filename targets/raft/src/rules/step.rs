@@ -97,8 +97,8 @@ impl<S: StateMachine> Step<'_, S> {
     /// Returns whether the step handled a client request or a current-term response without changing the
     /// state. Such steps are common, and most rules can skip them.
     pub fn is_routine(&self) -> bool {
-        let is_of_client = matches!(self.cause, Cause::Client | Cause::Timer(Timer::Gateway));
-        (is_of_client || self.cause.follower_term() == Some(self.before.term)) && self.before == self.after
+        let is_from_client = matches!(self.cause, Cause::Client | Cause::Timer(Timer::Gateway));
+        (is_from_client || self.cause.follower_term() == Some(self.before.term)) && self.before == self.after
     }
 
     /// Returns whether the cause is a request from a leader that the node does not know to be deposed.
@@ -127,7 +127,7 @@ impl<S: StateMachine> Step<'_, S> {
         })
     }
 
-    pub fn sets(&self, name: Timer) -> bool {
+    pub fn sets_timer(&self, name: Timer) -> bool {
         self.effects.iter().any(|effect| matches!(effect, Effect::SetTimer { timer, .. } if *timer == name))
     }
 }

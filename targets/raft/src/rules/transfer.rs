@@ -20,12 +20,12 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
 /// The monitor's view of the leadership transfers in one term.
 #[derive(Debug, Default)]
 pub(super) struct Transfer {
-    current: Option<Current>,
-    has_handed_over: bool,
+    current: Option<ActiveTransfer>,
+    has_sent_timeout_now: bool,
 }
 
 #[derive(Debug)]
-struct Current {
+struct ActiveTransfer {
     to: NodeId,
     since: Time,
     is_sent: bool,
@@ -33,8 +33,8 @@ struct Current {
 
 impl Transfer {
     /// Returns whether a TimeoutNow was sent.
-    pub fn has_handed_over(&self) -> bool {
-        self.has_handed_over
+    pub fn has_sent_timeout_now(&self) -> bool {
+        self.has_sent_timeout_now
     }
 
     pub fn check<S: StateMachine>(
@@ -44,18 +44,18 @@ impl Transfer {
         peers: &[Peer],
     ) -> Result<(), InvariantViolation> {
         let target = leader.transfer.as_ref().map(|transfer| transfer.to);
-        if let Cause::ForwardedTransfer(wanted) = step.cause {
-            self.check_request(step, wanted, target, peers)?;
+        if let Cause::ForwardedTransfer(requested) = step.cause {
+            self.check_request(step, requested, target, peers)?;
         }
         self.check_end(step, target)?;
         let Some(to) = target else { return Ok(()) };
-        let current = self.current.get_or_insert(Current { to, since: step.now, is_sent: false });
+        let current = self.current.get_or_insert(ActiveTransfer { to, since: step.now, is_sent: false });
         let has_log = peers.iter().any(|peer| peer.id == to && peer.matched == step.after.last);
         let is_sent = step.sent().any(|(peer, sent)| peer == to && matches!(sent, Message::TimeoutNow(_)));
         ensure!(INFO, !is_sent || has_log, "sent TimeoutNow to {to}, which is missing entries");
         ensure!(INFO, !is_sent || !current.is_sent, "sent TimeoutNow to {to} again");
         current.is_sent |= is_sent;
-        self.has_handed_over |= is_sent;
+        self.has_sent_timeout_now |= is_sent;
         ensure!(INFO, current.is_sent || !has_log, "did not send TimeoutNow to {to}, which has caught up");
         Ok(())
     }
@@ -65,14 +65,14 @@ impl Transfer {
     fn check_request<S: StateMachine>(
         &self,
         step: &Step<'_, S>,
-        wanted: Option<NodeId>,
+        requested: Option<NodeId>,
         target: Option<NodeId>,
         peers: &[Peer],
     ) -> Result<(), InvariantViolation> {
         let voters = || peers.iter().filter(|peer| step.raft.is_voter(peer.id));
         let reachable = voters().filter(|peer| peer.is_reachable(step));
-        let wanted = wanted.or(reachable.max_by_key(|peer| peer.matched).map(|peer| peer.id));
-        let possible = wanted.filter(|wanted| voters().any(|peer| peer.id == *wanted));
+        let requested = requested.or(reachable.max_by_key(|peer| peer.matched).map(|peer| peer.id));
+        let possible = requested.filter(|requested| voters().any(|peer| peer.id == *requested));
         let expected = self.current.as_ref().map(|current| current.to).or(possible);
         ensure!(
             INFO,
@@ -81,8 +81,8 @@ impl Transfer {
             name(target),
             name(expected)
         );
-        let is_fulfilled = wanted == Some(step.raft.id) || wanted.is_some() && wanted == target;
-        let accepts = |sent: &Message<S>| matches!(sent, Message::Answers(it) if matches!(it.list[..], [(_, Outcome::Transferring)]));
+        let is_fulfilled = requested == Some(step.raft.id) || requested.is_some() && requested == target;
+        let accepts = |sent: &Message<S>| matches!(sent, Message::Responses(it) if matches!(it.list[..], [(_, Outcome::Transferring)]));
         ensure!(INFO, step.responses().any(accepts) == is_fulfilled, "sent an incorrect response");
         Ok(())
     }
@@ -92,7 +92,7 @@ impl Transfer {
         step: &Step<'_, S>,
         target: Option<NodeId>,
     ) -> Result<(), InvariantViolation> {
-        let Some(Current { to, since, .. }) = self.current else { return Ok(()) };
+        let Some(ActiveTransfer { to, since, .. }) = self.current else { return Ok(()) };
         let is_late = step.now.since(since) >= 2 * step.raft.settings.election_timeout;
         if is_late && matches!(step.cause, Cause::Timer(Timer::Heartbeat)) {
             self.current = None;

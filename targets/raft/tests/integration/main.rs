@@ -20,7 +20,7 @@ fn a_leaders_own_commands_are_applied_once_on_all_nodes_without_a_reply() {
     trio.heartbeat(0);
     assert_eq!(trio.counts("own"), [2, 2, 2]);
     assert_eq!(trio.counts("x"), [1, 1, 1]);
-    assert_eq!(trio.answers, [json!(1)], "only the client's");
+    assert_eq!(trio.responses, [json!(1)], "only the client's");
 }
 
 #[test]
@@ -68,15 +68,15 @@ fn a_query_that_needs_the_leader_is_not_served_locally() {
     trio.isolate(2);
     trio.count(0, "x");
     trio.count(0, "leader");
-    trio.answers.clear();
+    trio.responses.clear();
     trio.read(2, "x");
-    assert_eq!(trio.answers, [json!(0)], "answered from the node's applied state");
+    assert_eq!(trio.responses, [json!(0)], "answered from the node's applied state");
     trio.read(2, "leader");
-    assert_eq!(trio.answers.len(), 1, "waits for the leader");
+    assert_eq!(trio.responses.len(), 1, "waits for the leader");
     trio.heal();
     trio.wait(300);
     trio.fire(2, Timer::Raft(ordalia_raft::Timer::Gateway));
-    assert_eq!(trio.answers, [json!(0), json!(1)]);
+    assert_eq!(trio.responses, [json!(0), json!(1)]);
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn a_partitioned_leader_does_not_answer_a_query_that_needs_the_leader() {
     let mut trio = Trio::new("local");
     trio.isolate(0);
     trio.read(0, "leader");
-    assert_eq!(trio.answers, Vec::<Value>::new());
+    assert_eq!(trio.responses, Vec::<Value>::new());
 }
 
 #[test]
@@ -106,10 +106,10 @@ fn a_read_under_a_lease_is_reported_and_a_local_one_is_not() {
     lease.heartbeat(0);
     lease.isolate(0);
     lease.read(0, "x");
-    assert_eq!((lease.answers.len(), lease.node(0).served.len()), (1, 1));
+    assert_eq!((lease.responses.len(), lease.node(0).served.len()), (1, 1));
     let mut local = Trio::new("local");
     local.read(0, "x");
-    assert_eq!((local.answers.len(), local.node(0).served.len()), (1, 0));
+    assert_eq!((local.responses.len(), local.node(0).served.len()), (1, 0));
 }
 
 #[test]

@@ -73,14 +73,14 @@ pub enum Greeting {
 }
 
 #[derive(Debug)]
-pub struct Wrapping {
+pub struct WrapperNode {
     pub raft: Raft<Counts>,
     /// The reads reported as served.
     pub served: Vec<Key>,
     pub greetings: BTreeSet<String>,
 }
 
-impl Wrapping {
+impl WrapperNode {
     fn feed(&mut self, event: Event<Counts>, env: &mut Env, out: &mut Effects<Self>) {
         let mut core = Effects::new();
         self.raft.step(event, &mut Cx::new(env, &mut core));
@@ -89,7 +89,7 @@ impl Wrapping {
     }
 }
 
-impl Node for Wrapping {
+impl Node for WrapperNode {
     type Message = Message;
     type Record = Record<Key>;
     type Timer = Timer;
@@ -147,12 +147,12 @@ impl Node for Wrapping {
     }
 }
 
-fn reply(out: &mut Effects<Wrapping>, handle: RequestHandle, result: Result<Outcome<u64>, ErrorReply>) {
+fn reply(out: &mut Effects<WrapperNode>, handle: RequestHandle, result: Result<Outcome<u64>, ErrorReply>) {
     let result = result.and_then(|outcome| match outcome {
         Outcome::Response(count) => Ok(KvResponse::ReadOk { value: count.into() }),
         Outcome::Reconfigured => unreachable!("this node requests no membership change"),
         Outcome::Transferring => Ok(KvResponse::TransferOk),
-        Outcome::Refused(refusal) => Err(refusal),
+        Outcome::Refused(error) => Err(error),
     });
     out.reply(handle, result);
 }

@@ -6,25 +6,25 @@ use ordalia_node::{Key, NodeId, RequestHandle, Value};
 use ordalia_sim::testing::{ObservedEvent, TestCluster};
 use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 
-use crate::node::{Timer, Wrapping};
+use crate::node::{Timer, WrapperNode};
 
 pub struct Trio {
-    cluster: TestCluster<Wrapping>,
+    cluster: TestCluster<WrapperNode>,
     handles: u64,
     /// The values returned to clients, in order.
-    pub answers: Vec<Value>,
+    pub responses: Vec<Value>,
 }
 
 impl Trio {
     /// Creates a cluster with the given `--reads` mode, and elects the first node.
     pub fn new(reads: &str) -> Self {
         let cluster = TestCluster::new(3, &[("reads", reads)]);
-        let mut trio = Self { cluster, handles: 0, answers: Vec::new() };
+        let mut trio = Self { cluster, handles: 0, responses: Vec::new() };
         trio.campaign(0);
         trio
     }
 
-    pub fn node(&self, node: usize) -> &Wrapping {
+    pub fn node(&self, node: usize) -> &WrapperNode {
         self.cluster.node(id(node)).unwrap()
     }
 
@@ -86,7 +86,7 @@ impl Trio {
         self.cluster.deliver_all();
         for (_, observed) in self.cluster.take_observed() {
             if let ObservedEvent::Reply { result: Ok(KvResponse::ReadOk { value }), .. } = observed {
-                self.answers.push(value);
+                self.responses.push(value);
             }
         }
     }

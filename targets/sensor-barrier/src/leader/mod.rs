@@ -16,10 +16,10 @@ use ordalia_coordination::client::{CallId, SessionEvent};
 use ordalia_coordination::recipes::Members;
 use ordalia_node::{ErrorCode, ErrorReply, HttpCallError, NodeEventKind, Value};
 use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode, WriteOp};
-use posting::{Posted, Posting};
+use posting::{FinishedPost, Poster};
 use round::Round;
 use serde_json::json;
-use sweep::Sweep;
+use sweep::Cleanup;
 
 use crate::bugs::Bug;
 use crate::paths;
@@ -49,7 +49,7 @@ enum Step {
     /// Storing the mean in the round's `mean` znode.
     StoringMean(CallId, Mean),
     /// Posting the mean to the API.
-    Posting(Posting),
+    Posting(Poster),
     /// Releasing the round and opening the next round, which expects these sensors.
     Releasing(CallId, Mean, Vec<String>),
     /// No longer the leader.
@@ -69,7 +69,7 @@ pub(crate) struct Leader {
     /// The sensors that this leader has seen leave. Only the `ignore-rejoined` bug populates it.
     departed: BTreeSet<String>,
     round: Round,
-    sweep: Sweep,
+    cleanup: Cleanup,
     step: Step,
 }
 
@@ -101,7 +101,7 @@ impl Leader {
             members: Members::new(paths::SENSORS, cx.session),
             departed: BTreeSet::new(),
             round: Round::default(),
-            sweep: Sweep::default(),
+            cleanup: Cleanup::default(),
             step: Step::Preparing(calls),
         }
     }
@@ -119,7 +119,7 @@ impl Leader {
     /// Implements a planted bug that keeps the leader running in a new session.
     pub fn continue_in_new_session(&mut self, cx: &mut Cx<'_>) {
         self.members = Members::new(paths::SENSORS, cx.session);
-        self.sweep = Sweep::default();
+        self.cleanup = Cleanup::default();
         self.step = match self.is_registered {
             true => read_current(cx),
             false => Step::Deposed,
@@ -127,14 +127,14 @@ impl Leader {
     }
 
     /// Steps down as leader.
-    pub fn end(&mut self, why: &str, cx: &mut Cx<'_>) {
+    pub fn end(&mut self, reason: &str, cx: &mut Cx<'_>) {
         // A pending post or release may still take effect, so the history records it as indeterminate.
         let step = std::mem::replace(&mut self.step, Step::Deposed);
         match step {
-            Step::Posting(posting) => posting.abandon(cx),
+            Step::Posting(poster) => poster.abandon(cx),
             Step::Releasing(_, mean, _) => {
                 let value = self.release_value(&mean, &mean.expected, cx);
-                cx.record_error(LEADER, NodeEventKind::Info, "release", value, "timeout", why);
+                cx.record_error(LEADER, NodeEventKind::Info, "release", value, "timeout", reason);
             }
             _ => {}
         }
@@ -152,8 +152,8 @@ impl Leader {
         posts: &mut u64,
         cx: &mut Cx<'_>,
     ) {
-        let Step::Posting(posting) = &mut self.step else { return };
-        if let Some(Posted { mean }) = posting.on_http_reply(call, outcome, posts, cx) {
+        let Step::Posting(poster) = &mut self.step else { return };
+        if let Some(FinishedPost { mean }) = poster.on_http_reply(call, outcome, posts, cx) {
             self.release(mean, cx);
         }
     }
@@ -162,7 +162,7 @@ impl Leader {
     pub fn on(&mut self, event: &SessionEvent, posts: &mut u64, cx: &mut Cx<'_>) {
         // The member list, the cleanup and the round receive every event, regardless of the current step.
         let has_members = matches!(self.members.on(event, cx.session), Some(Ok(_)));
-        self.sweep.on(event, cx);
+        self.cleanup.on(event, cx);
         let has_values = self.round.on(event, cx.session);
 
         match &mut self.step {
@@ -174,13 +174,13 @@ impl Leader {
             }
             Step::AwaitingMembers => self.open_first(cx),
             // Send the post if it was deferred while the session was suspended.
-            Step::Posting(posting) => posting.send(posts, cx),
-            _ => self.on_answer(event, posts, cx),
+            Step::Posting(poster) => poster.send(posts, cx),
+            _ => self.on_response(event, posts, cx),
         }
     }
 
     /// Advances to the next step if the event is the response that the current step is waiting for.
-    fn on_answer(&mut self, event: &SessionEvent, posts: &mut u64, cx: &mut Cx<'_>) {
+    fn on_response(&mut self, event: &SessionEvent, posts: &mut u64, cx: &mut Cx<'_>) {
         let result = |call: &CallId| event.answer_to(Some(*call)).cloned();
         match &mut self.step {
             // A new leader first creates the shared znodes and registers in `/leader`.
@@ -212,7 +212,7 @@ impl Leader {
                 let expected = std::mem::take(expected);
                 match result(call) {
                     Some(Ok(_)) => self.begin_round(1, expected, cx),
-                    Some(Err(refusal)) => self.on_refusal(&refusal, cx),
+                    Some(Err(error)) => self.on_error(&error, cx),
                     None => self.step = Step::OpeningFirst(*call, expected),
                 }
             }
@@ -288,7 +288,7 @@ impl Leader {
                 self.step = read_current(cx);
             }
             // `/leader` has changed since it was read, so read it again.
-            Err(refusal) if refusal.code == ErrorCode::PreconditionFailed => self.read_leader(cx),
+            Err(error) if error.code == ErrorCode::PreconditionFailed => self.read_leader(cx),
             Err(_) => self.step = Step::Deposed,
         }
     }
@@ -299,17 +299,17 @@ impl Leader {
                 Some(number) => self.step = Step::ReadingRound(number, get(paths::round(number), cx)),
                 None => self.step = Step::Deposed,
             },
-            Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => {
+            Err(error) if error.code == ErrorCode::KeyDoesNotExist => {
                 self.step = Step::AwaitingMembers;
                 self.open_first(cx);
             }
-            Err(refusal) => self.on_refusal(refusal, cx),
+            Err(error) => self.on_error(error, cx),
             Ok(_) => self.step = Step::Deposed,
         }
     }
 
     /// Returns the live sensors, or `None` if they are not known yet or there are none.
-    fn present(&self) -> Option<Vec<String>> {
+    fn live_sensors(&self) -> Option<Vec<String>> {
         let names = self.members.names()?;
         let sensors: Vec<String> = names.iter().filter(|name| paths::is_sensor(name)).cloned().collect();
         if sensors.is_empty() { None } else { Some(sensors) }
@@ -317,7 +317,7 @@ impl Leader {
 
     /// Opens the first round, once the live sensors are known.
     fn open_first(&mut self, cx: &mut Cx<'_>) {
-        let Some(expected) = self.present() else { return };
+        let Some(expected) = self.live_sensors() else { return };
         let mut ops = self.fence(cx);
         ops.extend([open(1, &expected), create(paths::CURRENT.to_owned(), Value::from(1))]);
         let call = cx.session.ask(CoordinationRequest::Multi { ops, session: None, seq: None });
@@ -351,7 +351,7 @@ impl Leader {
                 }
             }
             Ok(CoordinationResponse::Got { .. }) => self.begin_gathering(cx),
-            Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => self.begin_gathering(cx),
+            Err(error) if error.code == ErrorCode::KeyDoesNotExist => self.begin_gathering(cx),
             _ => self.on_unexpected(result, cx),
         }
     }
@@ -368,13 +368,13 @@ impl Leader {
 
     /// Stores the mean once every expected live sensor has written its measurement.
     fn gather(&mut self, cx: &mut Cx<'_>) {
-        let Some(present) = self.members.names() else { return };
+        let Some(live_sensors) = self.members.names() else { return };
         if cx.has(Bug::IgnoreRejoined) {
-            self.departed.extend(self.round.absent(present));
+            self.departed.extend(self.round.absent(live_sensors));
         }
-        let present: Vec<String> =
-            present.iter().filter(|name| !self.departed.contains(*name)).cloned().collect();
-        let Some(mean) = self.round.complete(&present, &cx.settings.bugs) else { return };
+        let live_sensors: Vec<String> =
+            live_sensors.iter().filter(|name| !self.departed.contains(*name)).cloned().collect();
+        let Some(mean) = self.round.complete(&live_sensors, &cx.settings.bugs) else { return };
         if mean.values.is_empty() {
             // All of the round's sensors have left, so there is no mean to post.
             return self.release(mean, cx);
@@ -397,25 +397,25 @@ impl Leader {
         match result {
             Ok(_) => self.post(mean, posts, cx),
             // A mean is already stored for this round. It takes precedence, so read it.
-            Err(refusal) if refusal.code == ErrorCode::KeyAlreadyExists => {
+            Err(error) if error.code == ErrorCode::KeyAlreadyExists => {
                 if cx.has(Bug::MeanAnew) {
                     return self.post(mean, posts, cx);
                 }
                 self.step = Step::ReadingMean(mean.round, get(paths::mean(mean.round), cx));
             }
-            Err(refusal) => self.on_refusal(refusal, cx),
+            Err(error) => self.on_error(error, cx),
         }
     }
 
     fn post(&mut self, mean: Mean, posts: &mut u64, cx: &mut Cx<'_>) {
-        self.step = Step::Posting(Posting::begin(mean, self.epoch, posts, cx));
+        self.step = Step::Posting(Poster::begin(mean, self.epoch, posts, cx));
     }
 
     /// Releases the round and opens the next one.
     fn release(&mut self, mean: Mean, cx: &mut Cx<'_>) {
         let next = mean.round.saturating_add(1);
         // The live sensors are known, because the round is complete.
-        let expected = self.present().unwrap_or_default();
+        let expected = self.live_sensors().unwrap_or_default();
         let value = self.release_value(&mean, &mean.expected, cx);
         cx.record(LEADER, NodeEventKind::Invoke, "release", value);
 
@@ -449,21 +449,21 @@ impl Leader {
         match result {
             Ok(_) => {
                 cx.record(LEADER, NodeEventKind::Ok, "release", value);
-                self.sweep.begin(mean.round, self.fence(cx), cx);
+                self.cleanup.begin(mean.round, self.fence(cx), cx);
                 self.begin_round(mean.round.saturating_add(1), expected, cx);
             }
-            Err(refusal) => {
-                let kind = if refusal.code.is_definite() { NodeEventKind::Fail } else { NodeEventKind::Info };
-                cx.record_error(LEADER, kind, "release", value, refusal.code.name(), &refusal.text);
-                self.on_refusal(refusal, cx);
+            Err(error) => {
+                let kind = if error.code.is_definite() { NodeEventKind::Fail } else { NodeEventKind::Info };
+                cx.record_error(LEADER, kind, "release", value, error.code.name(), &error.text);
+                self.on_error(error, cx);
             }
         }
     }
 
     /// Handles a failed request. If a znode unexpectedly exists or is missing, the leader rereads the current
     /// round. Any other error makes it step down.
-    fn on_refusal(&mut self, refusal: &ErrorReply, cx: &mut Cx<'_>) {
-        self.step = match refusal.code {
+    fn on_error(&mut self, error: &ErrorReply, cx: &mut Cx<'_>) {
+        self.step = match error.code {
             ErrorCode::KeyAlreadyExists | ErrorCode::KeyDoesNotExist => read_current(cx),
             // Planted bug: wait for a new session and carry on as leader.
             ErrorCode::Timeout | ErrorCode::SessionExpired if cx.has(Bug::TwoLeaders) => Step::Gathering,
@@ -474,7 +474,7 @@ impl Leader {
     /// Handles an unexpected read response, which can occur if there is a new leader.
     fn on_unexpected(&mut self, result: &Result<CoordinationResponse, ErrorReply>, cx: &mut Cx<'_>) {
         match result {
-            Err(refusal) => self.on_refusal(refusal, cx),
+            Err(error) => self.on_error(error, cx),
             Ok(_) => self.step = Step::Deposed,
         }
     }

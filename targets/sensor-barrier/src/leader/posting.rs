@@ -15,11 +15,11 @@ use crate::sensor::{Cx, LEADER};
 /// The timeout for a post.
 const TIMEOUT: Duration = Duration::from_millis(500);
 /// The maximum number of attempts to post one mean.
-const ATTEMPTS: u32 = 2;
+const MAX_ATTEMPTS: u32 = 2;
 
 /// Posts one mean, and tracks the attempts.
 #[derive(Debug)]
-pub(super) struct Posting {
+pub(super) struct Poster {
     mean: Mean,
     epoch: u64,
     attempt: u32,
@@ -29,16 +29,16 @@ pub(super) struct Posting {
 
 /// Signals that the API accepted the mean or that every attempt failed.
 #[derive(Debug)]
-pub(super) struct Posted {
+pub(super) struct FinishedPost {
     pub mean: Mean,
 }
 
-impl Posting {
+impl Poster {
     /// Starts posting the mean. The first attempt is sent as soon as the session is live.
     pub fn begin(mean: Mean, epoch: u64, posts: &mut u64, cx: &mut Cx<'_>) -> Self {
-        let mut posting = Self { mean, epoch, attempt: 1, call: None };
-        posting.send(posts, cx);
-        posting
+        let mut poster = Self { mean, epoch, attempt: 1, call: None };
+        poster.send(posts, cx);
+        poster
     }
 
     /// Sends the current attempt, unless it is already in flight or the session is not live.
@@ -80,7 +80,7 @@ impl Posting {
         outcome: &Result<u16, HttpCallError>,
         posts: &mut u64,
         cx: &mut Cx<'_>,
-    ) -> Option<Posted> {
+    ) -> Option<FinishedPost> {
         // Ignore the response to any post other than the current attempt.
         if self.call != Some(call) {
             return None;
@@ -107,13 +107,13 @@ impl Posting {
 
         // Retrying is safe even if the first post was recorded, because both use the same ID. After the last
         // attempt, the leader moves on regardless of the outcome.
-        if !is_accepted && self.attempt < ATTEMPTS {
+        if !is_accepted && self.attempt < MAX_ATTEMPTS {
             self.attempt += 1;
             self.call = None;
             self.send(posts, cx);
             return None;
         }
-        Some(Posted { mean: self.mean.clone() })
+        Some(FinishedPost { mean: self.mean.clone() })
     }
 
     /// Records an in-flight post as indeterminate when the leader steps down.

@@ -18,8 +18,8 @@ pub(super) struct Round {
     expected: Vec<String>,
     values: BTreeMap<String, i64>,
     /// A watch on the round's children, which include the measurement znodes.
-    names_node: Option<WatchedNode>,
-    reading: BTreeMap<CallId, String>,
+    children: Option<WatchedNode>,
+    pending_reads: BTreeMap<CallId, String>,
     /// Measurements from earlier rounds. Only the `mean-of-all` bug uses them.
     leftovers: BTreeMap<String, i64>,
 }
@@ -32,8 +32,8 @@ impl Round {
         leftovers: BTreeMap<String, i64>,
         session: &mut Session,
     ) -> Self {
-        let names_node = WatchedNode::new(paths::round(number), View::Children, WatchMode::Once, session);
-        Self { number, expected, names_node: Some(names_node), leftovers, ..Self::default() }
+        let children = WatchedNode::new(paths::round(number), View::Children, WatchMode::Once, session);
+        Self { number, expected, children: Some(children), leftovers, ..Self::default() }
     }
 
     /// Takes all measurements, so that the planted bug can carry them into the next round.
@@ -47,31 +47,32 @@ impl Round {
     pub fn on(&mut self, event: &SessionEvent, session: &mut Session) -> bool {
         // `getChildren` returns only names, so each new measurement needs a separate read.
         if let Some(Ok(CoordinationResponse::Listing { names, .. })) =
-            self.names_node.as_mut().and_then(|names_node| names_node.on(event, session))
+            self.children.as_mut().and_then(|children| children.on(event, session))
         {
             self.read_new(&names, session);
         }
 
         let SessionEvent::Answered { call, result } = event else { return false };
-        let Some(name) = self.reading.remove(call) else { return false };
-        self.take(name, result)
+        let Some(name) = self.pending_reads.remove(call) else { return false };
+        self.store(name, result)
     }
 
     /// Starts a read for each listed measurement that has not been read or requested yet.
     fn read_new(&mut self, names: &[String], session: &mut Session) {
-        for name in names.iter().filter_map(|name| name.strip_prefix(paths::MEASURED)) {
-            let is_known = self.values.contains_key(name) || self.reading.values().any(|other| other == name);
+        for name in names.iter().filter_map(|name| name.strip_prefix(paths::MEASUREMENT_PREFIX)) {
+            let is_known =
+                self.values.contains_key(name) || self.pending_reads.values().any(|other| other == name);
             if !is_known {
                 let path = paths::measurement(self.number, name);
                 let call = session.ask(CoordinationRequest::Get { path, watch: None, session: None });
-                self.reading.insert(call, name.to_owned());
+                self.pending_reads.insert(call, name.to_owned());
             }
         }
     }
 
     /// Stores a measurement and returns whether it is new. A znode that was deleted in the meantime is ignored; if
     /// it is recreated, the watch fires again.
-    fn take(&mut self, name: String, result: &Result<CoordinationResponse, ErrorReply>) -> bool {
+    fn store(&mut self, name: String, result: &Result<CoordinationResponse, ErrorReply>) -> bool {
         match result {
             Ok(CoordinationResponse::Got { value, .. }) => match tenths(value) {
                 Some(value) => self.values.insert(name, value).is_none(),
@@ -82,14 +83,14 @@ impl Round {
     }
 
     /// Returns the expected sensors that have left.
-    pub fn absent(&self, present: &[String]) -> impl Iterator<Item = String> {
-        self.expected.iter().filter(|name| !present.contains(name)).cloned()
+    pub fn absent(&self, live_sensors: &[String]) -> impl Iterator<Item = String> {
+        self.expected.iter().filter(|name| !live_sensors.contains(name)).cloned()
     }
 
     /// Returns the round's result once every expected sensor that is still alive has written its measurement.
-    pub fn complete(&self, present: &[String], bugs: &Bugs) -> Option<Mean> {
+    pub fn complete(&self, live_sensors: &[String], bugs: &Bugs) -> Option<Mean> {
         // Do not wait for sensors that have left, and exclude their measurements.
-        let expected = self.expected.iter().filter(|name| present.contains(name));
+        let expected = self.expected.iter().filter(|name| live_sensors.contains(name));
         let expected: Vec<String> = expected.cloned().collect();
         let written = expected.iter().filter_map(|name| Some((name.clone(), *self.values.get(name)?)));
         let mut values: BTreeMap<String, i64> = written.collect();

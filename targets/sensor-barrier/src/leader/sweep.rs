@@ -12,50 +12,50 @@ use crate::sensor::Cx;
 
 /// The number of released rounds to retain. A sensor's pass goes uncounted if it is disconnected for longer than
 /// this.
-const KEPT: u64 = 64;
+const RETAINED_ROUNDS: u64 = 64;
 /// The maximum number of children to delete in one `multi`.
-const MAX_AT_ONCE: usize = 500;
+const MAX_DELETES_PER_MULTI: usize = 500;
 
 /// Deletes old rounds in the background after each release.
 #[derive(Debug, Default)]
-pub(super) struct Sweep {
+pub(super) struct Cleanup {
     limit: u64,
     fence: Vec<WriteOp>,
     /// The rounds to delete, with the oldest last.
     due: Vec<u64>,
-    listing: Option<CallId>,
+    listing_rounds: Option<CallId>,
     /// The round whose children are being listed.
-    looking: Option<(CallId, u64)>,
+    listing_children: Option<(CallId, u64)>,
     /// The round being deleted, and whether it has more children than fit in this `multi`.
     removing: Option<(CallId, u64, bool)>,
 }
 
-impl Sweep {
+impl Cleanup {
     /// Starts deleting old rounds, unless a previous cleanup is still running.
     pub fn begin(&mut self, released: u64, fence: Vec<WriteOp>, cx: &mut Cx<'_>) {
-        if self.listing.is_some() || self.looking.is_some() || self.removing.is_some() {
+        if self.listing_rounds.is_some() || self.listing_children.is_some() || self.removing.is_some() {
             return;
         }
-        self.limit = released.saturating_sub(KEPT);
+        self.limit = released.saturating_sub(RETAINED_ROUNDS);
         self.fence = fence;
-        self.listing = Some(children(paths::ROUNDS.to_owned(), cx));
+        self.listing_rounds = Some(children(paths::ROUNDS.to_owned(), cx));
     }
 
     /// Processes a session event.
     pub fn on(&mut self, event: &SessionEvent, cx: &mut Cx<'_>) {
-        if let Some(result) = event.answer_to(self.listing) {
+        if let Some(result) = event.answer_to(self.listing_rounds) {
             // Got the list of rounds. Queue the ones that are old enough.
-            self.listing = None;
+            self.listing_rounds = None;
             let Ok(CoordinationResponse::Listing { names, .. }) = result else { return };
             let numbers = names.iter().filter_map(|name| name.parse::<u64>().ok());
             self.due = numbers.filter(|number| *number <= self.limit).collect();
             self.due.sort_unstable_by(|a, b| b.cmp(a));
             self.next(cx);
-        } else if let Some((call, round)) = self.looking
+        } else if let Some((call, round)) = self.listing_children
             && let Some(result) = event.answer_to(Some(call))
         {
             // Got the round's children, so delete them.
-            self.looking = None;
+            self.listing_children = None;
             match result {
                 Ok(CoordinationResponse::Listing { names, .. }) => self.remove(round, names, cx),
                 _ => self.next(cx),
@@ -74,7 +74,7 @@ impl Sweep {
 
     fn next(&mut self, cx: &mut Cx<'_>) {
         if let Some(round) = self.due.pop() {
-            self.looking = Some((children(paths::round(round), cx), round));
+            self.listing_children = Some((children(paths::round(round), cx), round));
         }
     }
 
@@ -82,8 +82,10 @@ impl Sweep {
         let directory = paths::round(round);
         let remove = |path| WriteOp::Remove { path, version: None };
         let mut ops = self.fence.clone();
-        ops.extend(names.iter().take(MAX_AT_ONCE).map(|name| remove(format!("{directory}/{name}"))));
-        let has_more_children = names.len() > MAX_AT_ONCE;
+        ops.extend(
+            names.iter().take(MAX_DELETES_PER_MULTI).map(|name| remove(format!("{directory}/{name}"))),
+        );
+        let has_more_children = names.len() > MAX_DELETES_PER_MULTI;
         if !has_more_children {
             ops.push(remove(directory));
         }

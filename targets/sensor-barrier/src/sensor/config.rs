@@ -16,7 +16,7 @@ pub(crate) const PERIOD: &str = "sampling_period_ms";
 /// The setting that holds the URL to which means are posted.
 pub(crate) const API_URL: &str = "api_url";
 /// The maximum URL length, in bytes.
-const MAX_URL: usize = 2000;
+const MAX_URL_BYTES: usize = 2000;
 
 /// The current settings, kept up to date by watches.
 #[derive(Debug)]
@@ -29,8 +29,8 @@ pub(crate) struct Config {
 
 impl Config {
     pub fn new(settings: &Settings, session: &mut Session) -> Self {
-        let is_lax = settings.bugs.has(Bug::AnyConfig);
-        let period = if is_lax { any_period } else { period };
+        let accepts_any = settings.bugs.has(Bug::AnyConfig);
+        let period = if accepts_any { any_period } else { period };
         Self {
             period: Configuration::new(paths::config(PERIOD), period, session),
             api: Configuration::new(paths::config(API_URL), url, session),
@@ -107,7 +107,8 @@ fn any_period(value: &Value) -> Result<u64, BoxError> {
 }
 
 fn url(value: &Value) -> Result<String, BoxError> {
-    let url = value.as_str().filter(|url| url.len() <= MAX_URL && url.bytes().all(|b| b.is_ascii_graphic()));
+    let url =
+        value.as_str().filter(|url| url.len() <= MAX_URL_BYTES && url.bytes().all(|b| b.is_ascii_graphic()));
     match url {
         Some(url) if has_http_host(url) => Ok(url.to_owned()),
         _ => Err(format!("expected an address such as http://host:8080/means, found {value}").into()),
@@ -132,21 +133,22 @@ mod tests {
     fn periods_are_whole_numbers_within_bounds() {
         assert_eq!(period(&json!(10)).unwrap(), 10);
         assert_eq!(period(&json!(60_000)).unwrap(), 60_000);
-        for wrong in [json!(9), json!(60_001), json!(-10), json!(10.5), json!("500"), Value::Null, json!([])]
+        for invalid in
+            [json!(9), json!(60_001), json!(-10), json!(10.5), json!("500"), Value::Null, json!([])]
         {
-            assert!(period(&wrong).is_err(), "{wrong}");
+            assert!(period(&invalid).is_err(), "{invalid}");
         }
     }
 
     #[test]
     fn addresses_are_http() {
-        for right in ["http://api", "http://api/means", "http://10.0.0.1:8080/means?x=1", "http://h"] {
-            assert_eq!(url(&json!(right)).unwrap(), right);
+        for valid in ["http://api", "http://api/means", "http://10.0.0.1:8080/means?x=1", "http://h"] {
+            assert_eq!(url(&json!(valid)).unwrap(), valid);
         }
-        for wrong in
+        for invalid in
             ["", "http://", "http:///means", "ftp://h", "http://h:0/", "http://h:x", "http://a b", "h"]
         {
-            assert!(url(&json!(wrong)).is_err(), "{wrong}");
+            assert!(url(&json!(invalid)).is_err(), "{invalid}");
         }
         assert!(url(&json!(8080)).is_err());
         assert!(url(&json!(format!("http://{}", "x".repeat(3000)))).is_err());

@@ -12,27 +12,27 @@ use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse
 use rand::RngExt;
 use serde_json::json;
 
-use super::participant::kind;
+use super::participant::failure_kind;
 use super::{Cx, ROUND, Timer};
 use crate::bugs::Bug;
 use crate::paths;
 
 /// The maximum backoff before the first retry, in ms. It doubles with each retry.
-const FIRST_PAUSE_MS: u64 = 4;
+const INITIAL_BACKOFF_MS: u64 = 4;
 /// The cap on the backoff, in ms.
-const MAX_PAUSE_MS: u64 = 500;
+const MAX_BACKOFF_MS: u64 = 500;
 
 #[derive(Debug)]
 enum Step {
     Reading(CallId),
     Writing(CallId, u64),
     /// Backing off before the next attempt.
-    Pausing,
+    Backoff,
 }
 
 /// An in-progress increment for one round.
 #[derive(Debug)]
-pub(super) struct Counting {
+pub(super) struct Increment {
     round: u64,
     attempts: u32,
     step: Step,
@@ -40,14 +40,14 @@ pub(super) struct Counting {
 
 /// The outcome of counting a pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Counted {
+pub(super) enum IncrementOutcome {
     /// The pass has been counted, or can no longer be counted.
     Settled,
     /// The pass may not have been counted, so the increment must be retried.
     Unknown,
 }
 
-impl Counting {
+impl Increment {
     /// Starts counting the pass for a round.
     pub fn begin(round: u64, cx: &mut Cx<'_>) -> Self {
         cx.record(ROUND, NodeEventKind::Invoke, "increment", json!({"sensor": cx.name, "round": round}));
@@ -60,42 +60,44 @@ impl Counting {
 
     /// Retries after the backoff delay.
     pub fn retry(&mut self, cx: &mut Cx<'_>) {
-        if matches!(self.step, Step::Pausing) {
+        if matches!(self.step, Step::Backoff) {
             self.step = read(cx);
         }
     }
 
     /// Processes a session event.
-    pub fn on(&mut self, event: &SessionEvent, cx: &mut Cx<'_>) -> Option<Counted> {
+    pub fn on(&mut self, event: &SessionEvent, cx: &mut Cx<'_>) -> Option<IncrementOutcome> {
         match self.step {
-            Step::Pausing => None,
+            Step::Backoff => None,
             Step::Reading(call) => match event.answer_to(Some(call))? {
                 Ok(CoordinationResponse::Got { value, stat }) => self.add(value, stat.version, cx),
-                Ok(_) => self.end(NodeEventKind::Fail, "crash", "unexpected answer", Counted::Settled, cx),
+                Ok(_) => {
+                    self.end(NodeEventKind::Fail, "crash", "unexpected answer", IncrementOutcome::Settled, cx)
+                }
                 // This attempt wrote nothing. If the session has ended, the next session will retry.
-                Err(refusal) => {
-                    let counted = match refusal.code {
-                        ErrorCode::KeyDoesNotExist => Counted::Settled,
-                        _ => Counted::Unknown,
+                Err(error) => {
+                    let outcome = match error.code {
+                        ErrorCode::KeyDoesNotExist => IncrementOutcome::Settled,
+                        _ => IncrementOutcome::Unknown,
                     };
-                    self.end(NodeEventKind::Fail, refusal.code.name(), &refusal.text, counted, cx)
+                    self.end(NodeEventKind::Fail, error.code.name(), &error.text, outcome, cx)
                 }
             },
             Step::Writing(call, total) => match event.answer_to(Some(call))? {
                 Ok(_) => {
                     let value = json!({"sensor": cx.name, "round": self.round, "total": total});
                     cx.record(ROUND, NodeEventKind::Ok, "increment", value);
-                    Some(Counted::Settled)
+                    Some(IncrementOutcome::Settled)
                 }
-                Err(refusal) => self.on_refusal(refusal, cx),
+                Err(error) => self.on_error(error, cx),
             },
         }
     }
 
-    fn add(&mut self, value: &Value, version: u64, cx: &mut Cx<'_>) -> Option<Counted> {
+    fn add(&mut self, value: &Value, version: u64, cx: &mut Cx<'_>) -> Option<IncrementOutcome> {
         let Some(total) = value.as_u64().and_then(|value| value.checked_add(1)) else {
             let text = format!("the counter is not an integer that can be incremented: {value}");
-            return self.end(NodeEventKind::Fail, "malformed", &text, Counted::Settled, cx);
+            return self.end(NodeEventKind::Fail, "malformed", &text, IncrementOutcome::Settled, cx);
         };
         let path = paths::COUNTER.to_owned();
         let value = json!(total);
@@ -104,36 +106,36 @@ impl Counting {
         } else {
             // Creating the marker fails if this pass was already counted, and setting the counter fails if another
             // sensor has changed it since the read. Either way, the `multi` has no effect.
-            let mark = WriteOp::Create {
+            let marker = WriteOp::Create {
                 path: paths::pass(self.round, cx.name),
                 value: json!(total),
                 mode: CreateMode::Persistent,
             };
             let set = WriteOp::Set { path, value, version: Some(version) };
-            CoordinationRequest::Multi { ops: vec![mark, set], session: None, seq: None }
+            CoordinationRequest::Multi { ops: vec![marker, set], session: None, seq: None }
         };
         self.step = Step::Writing(cx.session.ask(request), total);
         None
     }
 
-    fn on_refusal(&mut self, refusal: &ErrorReply, cx: &mut Cx<'_>) -> Option<Counted> {
-        let code = refusal.code.name();
-        let text = refusal.text.as_str();
-        match refusal.code {
+    fn on_error(&mut self, error: &ErrorReply, cx: &mut Cx<'_>) -> Option<IncrementOutcome> {
+        let code = error.code.name();
+        let text = error.text.as_str();
+        match error.code {
             // Another sensor updated the counter first.
             ErrorCode::PreconditionFailed => {
-                let bound = FIRST_PAUSE_MS.saturating_mul(1 << self.attempts.min(10)).min(MAX_PAUSE_MS);
+                let bound = INITIAL_BACKOFF_MS.saturating_mul(1 << self.attempts.min(10)).min(MAX_BACKOFF_MS);
                 self.attempts = self.attempts.saturating_add(1);
-                let pause = Duration::from_micros(cx.env.rng().random_range(0..=bound * 1000));
-                cx.set_timer(Timer::Count, pause);
-                self.step = Step::Pausing;
+                let backoff = Duration::from_micros(cx.env.rng().random_range(0..=bound * 1000));
+                cx.set_timer(Timer::Count, backoff);
+                self.step = Step::Backoff;
                 None
             }
             // Either an earlier session counted this pass, or the round has been deleted along with its markers.
             ErrorCode::KeyAlreadyExists | ErrorCode::KeyDoesNotExist => {
-                self.end(NodeEventKind::Fail, code, text, Counted::Settled, cx)
+                self.end(NodeEventKind::Fail, code, text, IncrementOutcome::Settled, cx)
             }
-            _ => self.end(kind(refusal), code, text, Counted::Unknown, cx),
+            _ => self.end(failure_kind(error), code, text, IncrementOutcome::Unknown, cx),
         }
     }
 
@@ -142,9 +144,9 @@ impl Counting {
         kind: NodeEventKind,
         code: &str,
         text: &str,
-        counted: Counted,
+        outcome: IncrementOutcome,
         cx: &mut Cx<'_>,
-    ) -> Option<Counted> {
+    ) -> Option<IncrementOutcome> {
         cx.record_error(
             ROUND,
             kind,
@@ -153,14 +155,14 @@ impl Counting {
             code,
             text,
         );
-        Some(counted)
+        Some(outcome)
     }
 
     /// Abandons the increment because the session ended during a backoff.
     pub fn abandon(&self, cx: &mut Cx<'_>) {
         let code = "session-expired";
         let text = "the session ended between two attempts";
-        self.end(NodeEventKind::Fail, code, text, Counted::Unknown, cx);
+        self.end(NodeEventKind::Fail, code, text, IncrementOutcome::Unknown, cx);
     }
 }
 

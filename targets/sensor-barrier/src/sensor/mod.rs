@@ -274,10 +274,10 @@ impl Sensor {
         }
     }
 
-    fn end_leadership(&mut self, why: &str, env: &mut Env, out: &mut Out) {
+    fn end_leadership(&mut self, reason: &str, env: &mut Env, out: &mut Out) {
         if let Some(mut leader) = self.leader.take() {
             let (_, mut cx) = self.split(env, out);
-            leader.end(why, &mut cx);
+            leader.end(reason, &mut cx);
         }
     }
 

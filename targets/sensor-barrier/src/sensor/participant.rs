@@ -9,7 +9,7 @@ use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse
 use rand::RngExt;
 use serde_json::json;
 
-use super::counting::{Counted, Counting};
+use super::counting::{Increment, IncrementOutcome};
 use super::{Cx, ROUND, Timer};
 use crate::bugs::Bug;
 use crate::paths;
@@ -35,7 +35,7 @@ enum Step {
         barrier: Barrier,
         since: Time,
     },
-    Counting(Counting),
+    Counting(Increment),
 }
 
 /// The state machine that takes a sensor through the rounds.
@@ -81,7 +81,7 @@ impl Participant {
             Step::Measuring { round, .. } | Step::Writing { round, .. } | Step::Waiting { round, .. } => {
                 Some(*round)
             }
-            Step::Counting(counting) => Some(counting.round()),
+            Step::Counting(increment) => Some(increment.round()),
             Step::Idle | Step::Reading(..) => self.round,
         }
     }
@@ -133,13 +133,13 @@ impl Participant {
                 match outcome {
                     Some(BarrierOutcome::Open(_)) => self.pass(cx),
                     _ if is_over => self.pass(cx),
-                    Some(BarrierOutcome::Failed(refusal)) => self.on_wait_failed(&refusal, cx),
+                    Some(BarrierOutcome::Failed(error)) => self.on_wait_failed(&error, cx),
                     None => {}
                 }
             }
-            Step::Counting(counting) => {
-                let counted = counting.on(event, cx);
-                self.on_counted(counted);
+            Step::Counting(increment) => {
+                let outcome = increment.on(event, cx);
+                self.on_increment(outcome);
             }
         }
 
@@ -156,7 +156,7 @@ impl Participant {
 
         // Finish counting the previous pass before checking whether a new round expects this sensor.
         if let Some(round) = self.uncounted {
-            self.step = Step::Counting(Counting::begin(round, cx));
+            self.step = Step::Counting(Increment::begin(round, cx));
         } else if let Some(round) = self.assumed.take() {
             self.measure(round, cx);
         } else if let Some(round) = self.round
@@ -177,7 +177,7 @@ impl Participant {
             }
             // The sensor joined too late for this round, or the round has been deleted.
             Ok(_) => self.missed = Some(round),
-            Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => self.missed = Some(round),
+            Err(error) if error.code == ErrorCode::KeyDoesNotExist => self.missed = Some(round),
             Err(_) => {}
         }
     }
@@ -222,9 +222,9 @@ impl Participant {
                 cx.record(ROUND, NodeEventKind::Ok, "measure", value);
                 self.wait(round, cx);
             }
-            Err(refusal) => {
-                cx.record_error(ROUND, kind(refusal), "measure", value, refusal.code.name(), &refusal.text);
-                if refusal.code == ErrorCode::KeyDoesNotExist {
+            Err(error) => {
+                cx.record_error(ROUND, failure_kind(error), "measure", value, error.code.name(), &error.text);
+                if error.code == ErrorCode::KeyDoesNotExist {
                     self.missed = Some(round);
                 }
             }
@@ -256,12 +256,12 @@ impl Participant {
         }
         self.passed = Some(round);
         self.uncounted = Some(round);
-        self.step = Step::Counting(Counting::begin(round, cx));
+        self.step = Step::Counting(Increment::begin(round, cx));
     }
 
-    fn on_wait_failed(&mut self, refusal: &ErrorReply, cx: &mut Cx<'_>) {
+    fn on_wait_failed(&mut self, error: &ErrorReply, cx: &mut Cx<'_>) {
         let Step::Waiting { round, .. } = self.step else { return };
-        match refusal.code {
+        match error.code {
             ErrorCode::SessionExpired => self.interrupt(cx),
             // No other error is expected here, so wait at the barrier again.
             _ => {
@@ -273,19 +273,19 @@ impl Participant {
 
     /// Tries to increment the counter again.
     pub fn on_count(&mut self, cx: &mut Cx<'_>) {
-        if let Step::Counting(counting) = &mut self.step {
-            counting.retry(cx);
+        if let Step::Counting(increment) = &mut self.step {
+            increment.retry(cx);
         }
     }
 
-    fn on_counted(&mut self, counted: Option<Counted>) {
-        match counted {
+    fn on_increment(&mut self, outcome: Option<IncrementOutcome>) {
+        match outcome {
             None => {}
-            Some(Counted::Settled) => {
+            Some(IncrementOutcome::Settled) => {
                 self.uncounted = None;
                 self.step = Step::Idle;
             }
-            Some(Counted::Unknown) => self.step = Step::Idle,
+            Some(IncrementOutcome::Unknown) => self.step = Step::Idle,
         }
     }
 
@@ -307,7 +307,7 @@ impl Participant {
                     self.assumed = Some(round + 1);
                 }
             }
-            Step::Counting(counting) => counting.abandon(cx),
+            Step::Counting(increment) => increment.abandon(cx),
         }
     }
 
@@ -335,6 +335,6 @@ fn is_expected(round: &Value, name: &str) -> bool {
 }
 
 /// Classifies a failed operation as `Fail` if the error is definite, or `Info` if it is indeterminate.
-pub(crate) fn kind(refusal: &ErrorReply) -> NodeEventKind {
-    if refusal.code.is_definite() { NodeEventKind::Fail } else { NodeEventKind::Info }
+pub(crate) fn failure_kind(error: &ErrorReply) -> NodeEventKind {
+    if error.code.is_definite() { NodeEventKind::Fail } else { NodeEventKind::Info }
 }

@@ -10,7 +10,7 @@ use ordalia_node::{ExternalService, ExternalServiceReply, NodeEvent, NodeEventKi
 use serde_json::json;
 
 /// The maximum length of a post's ID, in bytes.
-const MAX_ID: usize = 64;
+const MAX_ID_BYTES: usize = 64;
 
 /// The API's failure mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -122,7 +122,7 @@ fn is_means(path: &str) -> bool {
 
 /// Parses a post's body into its ID and the record to store. Returns `None` if the body is malformed.
 fn record(body: &Value) -> Option<(String, Value)> {
-    let id = body.get("id")?.as_str().filter(|id| !id.is_empty() && id.len() <= MAX_ID)?;
+    let id = body.get("id")?.as_str().filter(|id| !id.is_empty() && id.len() <= MAX_ID_BYTES)?;
     let round = body.get("round")?.as_u64()?;
     let epoch = body.get("epoch")?.as_u64()?;
     let mean = body.get("mean")?.as_f64().filter(|mean| mean.is_finite())?;

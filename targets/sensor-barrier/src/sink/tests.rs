@@ -27,7 +27,7 @@ fn repeated_ids_are_accepted_but_recorded_once() {
 #[test]
 fn malformed_posts_are_refused() {
     let mut sink = Sink::new("ok");
-    for (member, value) in [
+    for (field, value) in [
         ("round", json!(-1)),
         ("mean", json!("20")),
         ("mean", Value::Null),
@@ -37,9 +37,9 @@ fn malformed_posts_are_refused() {
         ("id", json!("x".repeat(65))),
     ] {
         let mut body = body();
-        body[member] = value;
+        body[field] = value;
         let reply = post(&mut sink, "/means", &body, 0);
-        assert_eq!((reply.status, reply.events.len()), (Some(400), 0), "{member}");
+        assert_eq!((reply.status, reply.events.len()), (Some(400), 0), "{field}");
     }
     assert_eq!(post(&mut sink, "/means", &json!([1]), 0).status, Some(400));
     assert_eq!(post(&mut sink, "/meaning", &body(), 0).status, Some(404));

@@ -6,22 +6,22 @@ use ordalia_checker::{Budget, Checker, History, Verdict};
 use ordalia_history::EventType;
 use ordalia_workloads::sensors::checkers;
 
-use crate::play::Play;
+use crate::play::Simulation;
 
-/// Runs without faults for `for_ms`. Asserts that there are no violations, and that every sensor passes in at least
-/// `least` rounds.
-fn rounds_of(sensors: u16, for_ms: u64, period_ms: u64, least: usize) {
+/// Runs without faults for `duration_ms`. Asserts that there are no violations, and that every sensor passes in at least
+/// `min_rounds` rounds.
+fn assert_full_rounds(sensors: u16, duration_ms: u64, period_ms: u64, min_rounds: usize) {
     let options = BTreeMap::from([("sampling-period-ms".to_owned(), period_ms.to_string())]);
-    let events = Play { options, for_ms, ..Play::new(3 + sensors) }.run();
+    let events = Simulation { options, duration_ms, ..Simulation::new(3 + sensors) }.run();
     let mut passes: BTreeMap<u64, BTreeSet<String>> = BTreeMap::new();
     for event in events.iter().filter(|event| event.f == "wait" && event.kind == EventType::Ok) {
         let round = event.value["round"].as_u64();
         let sensor = event.value["sensor"].as_str();
         passes.entry(round.unwrap()).or_default().insert(sensor.unwrap().to_owned());
     }
-    let sizes: Vec<(u64, usize)> = passes.iter().map(|(round, of)| (*round, of.len())).collect();
+    let sizes: Vec<(u64, usize)> = passes.iter().map(|(round, passed)| (*round, passed.len())).collect();
     let full = sizes.iter().filter(|(_, size)| *size == usize::from(sensors)).count();
-    assert!(full >= least, "{full} rounds with all sensors; passes by round: {sizes:?}");
+    assert!(full >= min_rounds, "{full} rounds with all sensors; passes by round: {sizes:?}");
     let history = History::new(events).unwrap();
     for property in
         [&checkers::BarrierSafety as &dyn Checker, &checkers::SingleLeaderChecker, &checkers::MeansChecker]
@@ -33,12 +33,12 @@ fn rounds_of(sensors: u16, for_ms: u64, period_ms: u64, least: usize) {
 
 #[test]
 fn thirty_sensors_stay_synchronised() {
-    rounds_of(30, 2_500, 100, 3);
+    assert_full_rounds(30, 2_500, 100, 3);
 }
 
 /// Run with `cargo test --release -p ordalia-sensor-barrier -- --ignored two_hundred`.
 #[test]
 #[ignore = "takes long in a debug build"]
 fn two_hundred_sensors_stay_synchronised() {
-    rounds_of(200, 20_000, 500, 5);
+    assert_full_rounds(200, 20_000, 500, 5);
 }

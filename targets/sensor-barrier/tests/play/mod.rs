@@ -16,26 +16,26 @@ use serde_json::json;
 
 /// The parameters of one simulation.
 #[derive(Clone, Debug)]
-pub struct Play {
+pub struct Simulation {
     pub nodes: u16,
     pub options: BTreeMap<String, String>,
     pub bugs: Vec<String>,
     /// The faults, in the format of `schedule.json`.
     pub faults: Vec<Value>,
     /// The setting changes to make, as (time in ms, name, value).
-    pub configured: Vec<(u64, String, Value)>,
-    pub for_ms: u64,
+    pub setting_changes: Vec<(u64, String, Value)>,
+    pub duration_ms: u64,
 }
 
-impl Play {
+impl Simulation {
     pub fn new(nodes: u16) -> Self {
         Self {
             nodes,
             options: BTreeMap::new(),
             bugs: Vec::new(),
             faults: Vec::new(),
-            configured: Vec::new(),
-            for_ms: 1000,
+            setting_changes: Vec::new(),
+            duration_ms: 1000,
         }
     }
 
@@ -63,23 +63,23 @@ impl Play {
         settings.plan.options = self.options.clone();
         settings.plan.bugs = self.bugs.clone();
         settings.plan.concurrency = Some(Concurrency::Total(1));
-        settings.plan.time_limit = Some(Duration::from_millis(self.for_ms));
+        settings.plan.time_limit = Some(Duration::from_millis(self.duration_ms));
         settings.plan.client_timeout = Some(Duration::from_secs(1));
         settings
     }
 }
 
-impl Workload for Play {
+impl Workload for Simulation {
     fn load(&self) -> Box<dyn Generator> {
         let mut parts: Vec<Box<dyn Generator>> = Vec::new();
         let mut now = 0;
-        for (at, name, value) in &self.configured {
+        for (at, name, value) in &self.setting_changes {
             parts.push(Box::new(generators::sleep((at - now) * 1_000_000)));
             let op = Op { f: "configure", key: Some(json!(name)), value: value.clone() };
             parts.push(Box::new(generators::once(op)));
             now = *at;
         }
-        parts.push(Box::new(generators::sleep((self.for_ms - now) * 1_000_000)));
+        parts.push(Box::new(generators::sleep((self.duration_ms - now) * 1_000_000)));
         Box::new(generators::phases(parts))
     }
 

@@ -17,12 +17,12 @@ use ordalia_node::Value;
 use ordalia_sim::testing::golden;
 use serde_json::json;
 
-use crate::play::Play;
+use crate::play::Simulation;
 
 /// Runs a script with the given planted bugs, and returns its transcript.
 fn play(script: &str, bugs: &[&str]) -> String {
-    let mut play = Play::new(6);
-    play.bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
+    let mut simulation = Simulation::new(6);
+    simulation.bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
     let mut from = 0;
     let mut until = u64::MAX;
     let mut transcript = String::new();
@@ -33,25 +33,25 @@ fn play(script: &str, bugs: &[&str]) -> String {
         match words[..] {
             _ if !line.starts_with('>') => {}
             ["sensors", count, ref settings @ ..] => {
-                play.nodes = 3 + count.parse::<u16>().unwrap();
+                simulation.nodes = 3 + count.parse::<u16>().unwrap();
                 let pairs = settings.iter().map(|word| word.split_once('=').unwrap());
-                play.options = pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+                simulation.options = pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
             }
-            ["at", at, "for", span, kind, node] => play.faults.push(json!({
-                "id": play.faults.len(), "at_ms": number(at), "for_ms": number(span), "kind": kind,
+            ["at", at, "for", span, kind, node] => simulation.faults.push(json!({
+                "id": simulation.faults.len(), "at_ms": number(at), "for_ms": number(span), "kind": kind,
                 "targets": {"nodes": [node]},
             })),
             ["at", at, "configure", name, ref value @ ..] => {
                 let value = serde_json::from_str(&value.join(" ")).unwrap();
-                play.configured.push((number(at), name.to_owned(), value));
+                simulation.setting_changes.push((number(at), name.to_owned(), value));
             }
-            ["play", span] => play.for_ms = number(span),
+            ["play", span] => simulation.duration_ms = number(span),
             ["show", first, last] => (from, until) = (number(first), number(last)),
             _ => panic!("unknown command {line:?}"),
         }
     }
-    let shown = (from * 1_000_000)..=(until.min(play.for_ms) * 1_000_000);
-    for event in play.run().iter().filter(|event| shown.contains(&event.time)) {
+    let shown = (from * 1_000_000)..=(until.min(simulation.duration_ms) * 1_000_000);
+    for event in simulation.run().iter().filter(|event| shown.contains(&event.time)) {
         if let Some(text) = describe(event) {
             writeln!(transcript, "{:5} {text}", event.time / 1_000_000).unwrap();
         }
