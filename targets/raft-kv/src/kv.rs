@@ -222,12 +222,12 @@ mod tests {
     }
 
     #[test]
-    fn the_query_of_a_key_is_that_key_on_the_wire() {
+    fn read_query_serializes_as_bare_key() {
         assert_eq!(json!(Query::Read(x())), json!("x"));
     }
 
     #[test]
-    fn a_scan_survives_the_wire_and_reads_its_range() {
+    fn deserialized_scan_reads_its_range() {
         let mut kv = Kv::default();
         for key in ["w", "x", "y"] {
             kv.apply(&Command::Write(Key::new(key), json!(1)));
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_restores_the_state() {
+    fn snapshot_round_trips() {
         let mut kv = Kv::default();
         kv.apply(&Command::Write(x(), json!({"a": [1, "two"]})));
         assert_eq!(Kv::restore(kv.snapshot().into_owned()), kv);

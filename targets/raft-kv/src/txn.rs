@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn only_full_validation_shows_a_key_that_is_new_since_the_snapshot() {
+    fn only_full_validation_sees_concurrent_inserts() {
         assert_eq!(rows(Validation::Full), json!([["a", 1], ["b", 2], ["c", 3]]));
         for validation in [Validation::OfRows, Validation::OfWrites] {
             assert_eq!(rows(validation), json!([["a", 1], ["b", 2]]));

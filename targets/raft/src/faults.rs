@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_with_uncommitted_entries_is_appending() {
+    fn append_trigger_matches_leader_with_uncommitted_entries() {
         let status = |role: &str, last: u64, committed: u64| {
             let fields = [("last_index", last), ("commit_index", committed)];
             let fields = fields.map(|(name, index)| (name.to_owned(), index.into())).into();

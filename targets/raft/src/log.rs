@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn truncation_and_compaction_keep_the_rest() {
+    fn truncate_and_compact_keep_other_entries() {
         let mut log = log(0, 0, &[1, 1, 2, 3]);
         log.truncate(4);
         assert_eq!((log.last_index(), log.last_term()), (3, 2));
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn the_configuration_falls_back_at_a_truncation_and_outlives_a_compaction() {
+    fn configuration_reverts_on_truncation_and_survives_compaction() {
         let mut log = log(0, 0, &[1]);
         for index in 2..=4 {
             let configuration =

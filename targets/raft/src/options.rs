@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn defaults_are_the_declared_ones() {
+    fn declared_defaults_match_default_settings() {
         assert_eq!(parse_with(&[]).unwrap(), Settings::default());
     }
 
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn all_drawn_values_are_accepted() {
+    fn all_sampled_values_are_accepted() {
         let assert_accepted =
             |name, value: &str| assert!(parse_with(&[(name, value)]).is_ok(), "{name} {value}");
         for OptionInfo { name, distribution, extremes, .. } in INFO {

@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_list_has_every_point_of_the_code() {
+    fn list_matches_points_in_source() {
         assert_eq!(ordalia_sim::testing::points_in("src"), POINTS);
     }
 }

@@ -177,7 +177,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn probing_waits_for_a_response_and_replication_does_not() {
+    fn probe_mode_waits_and_replicate_mode_pipelines() {
         let mut progress = Progress::new(5, 2, Time::ZERO);
         progress.sent(6, 0);
         assert!(!progress.has_room());
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_are_sent_again_when_a_later_heartbeat_is_answered_first() {
+    fn later_heartbeat_ack_triggers_retransmission() {
         let mut progress = Progress::new(1, 2, Time::ZERO);
         progress.acked(4);
         progress.sent(6, 3);

@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn the_log_may_begin_before_the_end_of_the_snapshot() {
+    fn log_may_overlap_snapshot() {
         let records = vec![Record::Base { index: 3, term: 1 }, entries(4, &[2, 2, 2])];
         let stored = recover(Some(SNAPSHOT), records).unwrap();
         assert_eq!((stored.log.base_index(), stored.log.last_index(), stored.snapshot.index), (3, 6, 5));
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn the_configuration_of_the_snapshot_holds_unless_the_log_has_a_later_one() {
+    fn log_configuration_overrides_snapshot_configuration() {
         let snapshot = SNAPSHOT.replace('}', r#","configuration":{"index":2,"number":1,"voters":["n1"]}}"#);
         let index = |records| recover(Some(&snapshot), records).unwrap().log.configuration_index();
         let base = Record::Base { index: 4, term: 2 };

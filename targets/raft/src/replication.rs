@@ -332,7 +332,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_conflict_skips_a_whole_term() {
+    fn conflict_skips_whole_term() {
         let mut log = Log::<()>::new(0, 0);
         for term in [1, 1, 4, 4, 5, 5, 6] {
             log.push(Arc::new(Entry::noop(term)));

@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn a_repeated_command_gets_the_stored_response() {
+    fn retried_command_gets_cached_response() {
         let mut sessions = Sessions::default();
         let mut register = Register::default();
         assert_eq!(sessions.apply(&swap(7, 1, 1, 0), 1, &mut register), Some(Response::Swapped));
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn the_least_recently_used_session_is_evicted() {
+    fn least_recently_used_session_is_evicted() {
         let mut sessions = Sessions::default();
         let mut register = Register::default();
         for incarnation in 0..MAX_SESSIONS as u64 {

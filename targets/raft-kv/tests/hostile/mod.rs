@@ -176,7 +176,7 @@ proptest! {
 }
 
 #[test]
-fn no_message_with_the_highest_term_ends_elections() {
+fn maximum_term_does_not_block_elections() {
     let last = u64::MAX;
     for body in [
         json!({"type": "request_vote", "term": last, "pre": false, "transfer": true, "last_index": last, "last_term": last}),
@@ -198,7 +198,7 @@ fn no_message_with_the_highest_term_ends_elections() {
 }
 
 #[test]
-fn a_node_that_missed_many_elections_catches_up() {
+fn node_catches_up_after_missing_many_elections() {
     let mut victim = Victim::new();
     let term = 1_000_000_000;
     victim.message(2, &json!({"type": "heartbeat", "term": term, "round": 1, "match_index": 0, "commit": 0}));
@@ -206,7 +206,7 @@ fn a_node_that_missed_many_elections_catches_up() {
 }
 
 #[test]
-fn the_victim_is_elected() {
+fn elect_makes_the_node_leader() {
     let mut victim = Victim::new();
     victim.elect();
     assert!(victim.node.raft().is_leader());

@@ -72,7 +72,7 @@ fn first_violated(bug: &str, level: CheckLevel) -> String {
 
 #[second_tier]
 #[test]
-fn nodes_without_a_bug_are_valid_while_the_members_change() {
+fn correct_nodes_pass_under_membership_changes() {
     for faults in ["membership,kill,partition,loss,duplicate,reorder,triggers", "split-change"] {
         let mut removals = 0;
         for seed in 0..8 {
@@ -86,14 +86,14 @@ fn nodes_without_a_bug_are_valid_while_the_members_change() {
 }
 
 #[test]
-fn a_removal_is_effective_only_if_the_cluster_confirms_it() {
+fn unconfirmed_removal_does_not_count_as_coverage() {
     assert_eq!(remove_n3_during(None).1.valid, Verdict::Valid);
     let (_, verdict) = remove_n3_during(Some(Pause::new(nodes(&[1, 2])).into()));
     assert_eq!(verdict.checkers["coverage"].valid, Verdict::Unknown, "{verdict:#?}");
 }
 
 #[test]
-fn a_run_is_unknown_if_a_damaged_node_cannot_join_again() {
+fn verdict_is_unknown_if_damaged_node_cannot_rejoin() {
     let (run, verdict) = remove_n3_during(Some(Disk { targets: nodes(&[3]), fault: DiskFault::Flip }.into()));
     let expected = "the cluster did not confirm that all nodes had rejoined (membership change 2)";
     assert!(run.info.ended_early.unwrap().starts_with(expected));
@@ -101,7 +101,7 @@ fn a_run_is_unknown_if_a_damaged_node_cannot_join_again() {
 }
 
 #[test]
-fn a_leader_reports_the_rule_that_it_breaks() {
+fn premature_changes_violate_change_rule() {
     for bug in ["change-before-commit", "overlapping-changes"] {
         assert_eq!(first_violated(bug, CheckLevel::Rules), "change-rule", "{bug}");
     }
@@ -119,7 +119,7 @@ fn each_bug_violates_an_invariant() {
 }
 
 #[test]
-fn clients_see_each_bug() {
+fn each_bug_is_visible_to_clients() {
     for bug in ordalia_raft::bugs::membership::INFO {
         let is_detected =
             |(_, verdict): (_, TestVerdict)| verdict.checkers["linearizable"].valid == Verdict::Invalid;

@@ -61,7 +61,7 @@ fn assert_violates(bug: &str, invariants: &[&str]) {
 }
 
 #[test]
-fn a_node_reports_the_rule_that_it_breaks() {
+fn bugs_violate_the_expected_rules() {
     for (bug, rule) in [
         ("ack-before-commit", "commit-rule"),
         ("commit-old-term", "commit-rule"),
@@ -81,7 +81,7 @@ fn a_node_reports_the_rule_that_it_breaks() {
 
 #[nightly]
 #[test]
-fn nodes_without_a_bug_violate_no_invariant() {
+fn correct_nodes_violate_no_invariants() {
     for reads in ["read-index", "lease"] {
         assert_eq!((0..30).find_map(|seed| violated(seed, &[], [reads, "on"])), None, "{reads}");
     }
@@ -89,7 +89,7 @@ fn nodes_without_a_bug_violate_no_invariant() {
 
 #[second_tier]
 #[test]
-fn reads_are_linearizable_while_the_leadership_is_transferred() {
+fn reads_are_linearizable_during_leadership_transfer() {
     for (seed, reads) in (0..20).zip(["read-index", "lease"].into_iter().cycle()) {
         let (run, settings, workload) = run(seed, "transfer", [reads, "on"], &[]);
         let verdict = run.judge(&settings, workload.as_ref(), &Budget::default()).unwrap();
@@ -98,18 +98,18 @@ fn reads_are_linearizable_while_the_leadership_is_transferred() {
 }
 
 #[test]
-fn forgotten_votes_elect_two_leaders() {
+fn forget_vote_violates_term_or_election_safety() {
     assert_violates("forget-vote", &["monotonic-term", "election-safety"]);
 }
 
 #[test]
-fn a_majority_of_the_active_nodes_is_no_quorum() {
+fn quorum_of_alive_violates_safety() {
     let invariants = ["committed-on-quorum", "election-safety", "leader-completeness"];
     assert_violates("quorum-of-alive", &invariants);
 }
 
 #[test]
-fn a_leader_that_answers_at_once_has_no_quorum() {
+fn ack_before_commit_commits_without_quorum() {
     assert_violates("ack-before-commit", &["committed-on-quorum"]);
 }
 
@@ -123,38 +123,38 @@ const COMMITTED: [&str; 5] = [
 ];
 
 #[test]
-fn a_vote_for_a_shorter_log_loses_committed_entries() {
+fn any_vote_loses_committed_entries() {
     assert_violates("any-vote", &COMMITTED);
 }
 
 #[test]
-fn a_log_that_is_not_durable_loses_committed_entries() {
+fn forget_log_loses_committed_entries() {
     assert_violates("forget-log", &[&COMMITTED[..], &["log-matching", "match-index"]].concat());
 }
 
 #[test]
-fn a_log_that_is_truncated_without_a_conflict_loses_what_the_leader_counts() {
+fn truncate_always_loses_acknowledged_entries() {
     assert_violates("truncate-always", &[&COMMITTED[..], &["match-index"]].concat());
 }
 
 #[test]
-fn an_ignored_term_makes_logs_differ() {
+fn ignore_term_makes_logs_diverge() {
     assert_violates("ignore-term", &[&COMMITTED[..], &["log-matching", "match-index"]].concat());
 }
 
 #[test]
-fn commands_are_applied_twice_without_their_responses() {
+fn session_bugs_violate_exactly_once() {
     assert_violates("apply-twice", &["exactly-once"]);
     assert_violates("lost-session", &["exactly-once", "replica-consistency"]);
 }
 
 #[test]
-fn a_snapshot_that_claims_too_much_is_ahead_of_the_commit_index() {
+fn snapshot_off_by_one_violates_state_ordering() {
     assert_violates("snapshot-off-by-one", &["state-ordering"]);
 }
 
 #[test]
-fn reads_that_are_not_confirmed_lack_committed_entries() {
+fn unconfirmed_reads_miss_committed_entries() {
     for bug in ["stale-read", "lease-forever", "no-noop-read"] {
         assert_violates(bug, &["read-index"]);
     }

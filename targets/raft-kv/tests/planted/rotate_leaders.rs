@@ -33,7 +33,7 @@ fn leaders_and_events(nodes: u16, rotate_leaders: bool) -> (usize, usize) {
 }
 
 #[test]
-fn each_node_leads_and_the_final_reads_are_repeated() {
+fn final_reads_are_repeated_with_each_node_as_leader() {
     for nodes in [3, 4, 5] {
         let (one, few) = leaders_and_events(nodes, false);
         let (all, many) = leaders_and_events(nodes, true);
@@ -44,7 +44,7 @@ fn each_node_leads_and_the_final_reads_are_repeated() {
 }
 
 #[test]
-fn three_of_four_nodes_are_not_asked_to_replace_their_leader() {
+fn rotation_does_not_abort_run_with_one_damaged_node() {
     let damage = Disk { targets: Targets::Nodes(vec![NodeId::new(2)]), fault: DiskFault::Flip };
     let schedule = Schedule::new(4, None, vec![TimedFault::new(500, 100, damage)]);
     let mut settings = SimSettings::under(schedule);

@@ -28,7 +28,7 @@ fn count_invalid(bugs: &[&str], targeted_reads: bool) -> usize {
 }
 
 #[test]
-fn a_deposed_leader_is_asked_for_what_its_successor_has_written() {
+fn targeted_reads_catch_stale_reads_from_deposed_leader() {
     let without = count_invalid(&["stale-read"], false);
     let with = count_invalid(&["stale-read"], true);
     assert!(without <= 2 && with >= 7, "{without} and {with}");

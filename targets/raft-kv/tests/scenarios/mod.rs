@@ -116,7 +116,7 @@ ordalia_sim::golden_scenarios! { "tests/scenarios", play::<Kv>;
 }
 
 #[test]
-fn a_lease_that_is_kept_during_a_transfer_serves_reads() {
+fn lease_kept_bug_serves_reads_during_transfer() {
     let script = golden::script("tests/scenarios", "lease");
     let served = "> read n1 x\nn1 replies to request 7: ReadOk";
     assert!(!play::<Kv>(&script).contains(served));

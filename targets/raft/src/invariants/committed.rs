@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn entries_that_were_never_seen_are_unknown() {
+    fn unobserved_entries_have_no_term() {
         let n1 = NodeId::new(1);
         let n2 = NodeId::new(2);
         let mut committed = CommittedEntries::default();

@@ -223,29 +223,29 @@ mod tests {
     }
 
     #[test]
-    fn a_change_waits_for_an_entry_of_the_term() {
+    fn change_requires_commit_in_current_term() {
         assert_violates(TestLeader::elected().append(1, &[1, 2]), CHANGE, "an entry from its own term");
     }
 
     #[test]
-    fn a_change_waits_for_the_one_before() {
+    fn change_requires_previous_configuration_committed() {
         let mut node = TestLeader::without_n3();
         node.append(6, &[1, 2]).unwrap();
         assert_violates(node.append(7, &[1]), CHANGE, "the previous configuration was committed");
     }
 
     #[test]
-    fn a_change_concerns_one_server() {
+    fn change_is_limited_to_one_server() {
         assert_violates(TestLeader::without_n3().append(6, &[1, 3]), CHANGE, "more than one server at once");
     }
 
     #[test]
-    fn an_older_change_does_not_follow_a_newer_one() {
+    fn superseded_change_must_not_be_appended() {
         assert_violates(TestLeader::without_n3().append(4, &[1]), CHANGE, "a superseded change");
     }
 
     #[test]
-    fn a_change_is_answered_after_its_commit() {
+    fn change_must_commit_before_response() {
         let mut node = TestLeader::without_n3();
         node.request(6, &[1, 2]);
         node.append(6, &[1, 2]).unwrap();
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn a_learner_catches_up_before_it_votes() {
+    fn learner_must_catch_up_before_promotion() {
         let [mut behind, mut complete] = [(); 2].map(|()| {
             let mut node = TestLeader::without_n3();
             node.request(6, &[1, 2, 3]);
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_steps_down_when_its_removal_is_committed() {
+    fn leader_must_step_down_once_its_removal_commits() {
         let mut node = TestLeader::without_n3();
         node.append(6, &[2]).unwrap();
         assert!(node.raft.next_action(node.env.now()).is_none());

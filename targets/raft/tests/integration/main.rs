@@ -12,7 +12,7 @@ use serde_json::json;
 use trio::Trio;
 
 #[test]
-fn a_leaders_own_commands_are_applied_once_on_all_nodes_without_a_reply() {
+fn own_commands_are_replicated_without_a_reply() {
     let mut trio = Trio::new("read-index");
     trio.fire(0, Timer::Own);
     trio.count(0, "x");
@@ -24,7 +24,7 @@ fn a_leaders_own_commands_are_applied_once_on_all_nodes_without_a_reply() {
 }
 
 #[test]
-fn a_followers_own_command_is_dropped() {
+fn follower_drops_own_commands() {
     let mut trio = Trio::new("read-index");
     trio.fire(1, Timer::Own);
     assert_eq!(trio.node(1).raft.log().last_index(), 1, "only the no-op");
@@ -49,7 +49,7 @@ fn own_commands_are_dropped_during_a_leadership_transfer() {
 }
 
 #[test]
-fn a_deposed_leaders_own_command_is_not_retried() {
+fn deposed_leader_does_not_retry_own_commands() {
     let mut trio = Trio::new("read-index");
     trio.isolate(0);
     trio.fire(0, Timer::Own);
@@ -63,7 +63,7 @@ fn a_deposed_leaders_own_command_is_not_retried() {
 }
 
 #[test]
-fn a_query_that_needs_the_leader_is_not_served_locally() {
+fn leader_only_query_is_not_served_locally() {
     let mut trio = Trio::new("local");
     trio.isolate(2);
     trio.count(0, "x");
@@ -80,7 +80,7 @@ fn a_query_that_needs_the_leader_is_not_served_locally() {
 }
 
 #[test]
-fn a_partitioned_leader_does_not_answer_a_query_that_needs_the_leader() {
+fn partitioned_leader_does_not_serve_leader_only_query() {
     let mut trio = Trio::new("local");
     trio.isolate(0);
     trio.read(0, "leader");
@@ -88,7 +88,7 @@ fn a_partitioned_leader_does_not_answer_a_query_that_needs_the_leader() {
 }
 
 #[test]
-fn a_confirmed_leader_reports_the_reads_that_it_served() {
+fn leader_reports_only_confirmed_reads() {
     for reads in ["read-index", "local"] {
         let mut trio = Trio::new(reads);
         trio.read(1, "leader");
@@ -101,7 +101,7 @@ fn a_confirmed_leader_reports_the_reads_that_it_served() {
 }
 
 #[test]
-fn a_read_under_a_lease_is_reported_and_a_local_one_is_not() {
+fn lease_reads_are_reported_but_local_reads_are_not() {
     let mut lease = Trio::new("lease");
     lease.heartbeat(0);
     lease.isolate(0);
@@ -113,7 +113,7 @@ fn a_read_under_a_lease_is_reported_and_a_local_one_is_not() {
 }
 
 #[test]
-fn the_status_includes_the_state_of_the_core() {
+fn status_includes_raft_state() {
     use ordalia_node::Node;
     let mut trio = Trio::new("lease");
     trio.count(0, "x");
@@ -127,7 +127,7 @@ fn the_status_includes_the_state_of_the_core() {
 }
 
 #[test]
-fn own_messages_and_the_cores_are_distinguished_by_type() {
+fn custom_and_raft_messages_are_distinguished_by_type() {
     let text = r#"{"type":"hello","name":"n2"}"#;
     let message: Message = serde_json::from_str(text).unwrap();
     assert!(matches!(&message, Message::Own(Greeting::Hello { name }) if name == "n2"));

@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stored_mean_is_parsed_unchanged() {
+    fn stored_mean_round_trips() {
         let values = BTreeMap::from([("n4".to_owned(), 201), ("n5".to_owned(), -7)]);
         let mean = Mean { round: 3, expected: vec!["n4".into(), "n5".into()], values };
         assert_eq!(mean.mean(), Some(9.7));
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn no_measurements_have_no_mean() {
+    fn empty_round_has_no_mean() {
         assert_eq!(Mean { round: 1, expected: Vec::new(), values: BTreeMap::new() }.mean(), None);
     }
 }

@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses_are_http() {
+    fn only_valid_http_urls_are_accepted() {
         for valid in ["http://api", "http://api/means", "http://10.0.0.1:8080/means?x=1", "http://h"] {
             assert_eq!(url(&json!(valid)).unwrap(), valid);
         }

@@ -25,7 +25,7 @@ fn repeated_ids_are_accepted_but_recorded_once() {
 }
 
 #[test]
-fn malformed_posts_are_refused() {
+fn malformed_posts_are_rejected() {
     let mut sink = Sink::new("ok");
     for (field, value) in [
         ("round", json!(-1)),
@@ -47,7 +47,7 @@ fn malformed_posts_are_refused() {
 }
 
 #[test]
-fn each_mode_has_its_own_failures() {
+fn each_mode_produces_expected_failures() {
     let statuses = |mode: &str| {
         let mut sink = Sink::new(mode);
         let mut seen = BTreeSet::new();
