@@ -10,7 +10,7 @@ use std::sync::Arc;
 use ordalia_node::NodeId;
 
 use crate::bugs::Bug;
-use crate::incoming::IncomingSnapshot;
+use crate::incoming_snapshot::IncomingSnapshot;
 use crate::log::Log;
 use crate::message::{AppendResponse, AppendResult, InstallResponse, InstallSnapshot, Message, Outcome};
 use crate::progress::Mode;

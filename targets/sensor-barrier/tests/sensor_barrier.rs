@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test may fail by panicking")]
 
-mod many;
-mod play;
 mod regressions;
+mod scale;
 mod scenarios;
+mod simulation;

@@ -4,22 +4,22 @@
 //! Every write is fenced by a check on `/leader`'s version. If the check fails, another leader has taken over, and
 //! this one stops. A new leader resumes the current round, reusing the stored mean if there is one.
 
+mod cleanup;
 mod mean;
-mod posting;
+mod poster;
 mod round;
-mod sweep;
 
 use std::collections::BTreeSet;
 
+use cleanup::Cleanup;
 use mean::Mean;
 use ordalia_coordination::client::{CallId, SessionEvent};
 use ordalia_coordination::recipes::Members;
 use ordalia_node::{ErrorCode, ErrorReply, HttpCallError, NodeEventKind, Value};
 use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode, WriteOp};
-use posting::{FinishedPost, Poster};
+use poster::{FinishedPost, Poster};
 use round::Round;
 use serde_json::json;
-use sweep::Cleanup;
 
 use crate::bugs::Bug;
 use crate::paths;

@@ -5,9 +5,9 @@
 //! current settings and any uncounted pass.
 
 pub(crate) mod config;
-mod counting;
 mod cx;
 mod effects;
+mod increment;
 mod participant;
 
 use std::collections::BTreeMap;

@@ -9,7 +9,7 @@ use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse
 use rand::RngExt;
 use serde_json::json;
 
-use super::counting::{Increment, IncrementOutcome};
+use super::increment::{Increment, IncrementOutcome};
 use super::{Cx, ROUND, Timer};
 use crate::bugs::Bug;
 use crate::paths;

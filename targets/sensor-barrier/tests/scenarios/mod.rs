@@ -17,7 +17,7 @@ use ordalia_node::Value;
 use ordalia_sim::testing::golden;
 use serde_json::json;
 
-use crate::play::Simulation;
+use crate::simulation::Simulation;
 
 /// Runs a script with the given planted bugs, and returns its transcript.
 fn play(script: &str, bugs: &[&str]) -> String {

@@ -6,7 +6,7 @@ use ordalia_checker::{Budget, Checker, History, Verdict};
 use ordalia_history::EventType;
 use ordalia_workloads::sensors::checkers;
 
-use crate::play::Simulation;
+use crate::simulation::Simulation;
 
 /// Runs without faults for `duration_ms`. Asserts that there are no violations, and that every sensor passes in at least
 /// `min_rounds` rounds.
