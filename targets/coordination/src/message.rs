@@ -21,7 +21,8 @@ pub enum Message {
         request: CoordinationRequest,
     },
     /// A member's response to [`Ask`](Self::Ask).
-    Answer {
+    #[serde(rename = "answer")]
+    Response {
         /// The request's number.
         id: u64,
         /// The response or error.

@@ -156,7 +156,7 @@ impl Node for Coordination {
         match message {
             Message::Raft(message) => message.purpose(),
             Message::Ask { request: CoordinationRequest::Heartbeat { .. }, .. }
-            | Message::Answer { result: Ok(CoordinationResponse::Alive { .. }), .. } => {
+            | Message::Response { result: Ok(CoordinationResponse::Alive { .. }), .. } => {
                 MessagePurpose::Maintenance
             }
             _ => MessagePurpose::Operation,

@@ -72,7 +72,7 @@ impl DataNode {
         out.set_timer(Timer::Retry(attempt), RETRY);
     }
 
-    pub fn on_answer(&mut self, message: Message, env: &mut Env, out: &mut Out) {
+    pub fn on_response(&mut self, message: Message, env: &mut Env, out: &mut Out) {
         match message {
             Message::Located(attempt, None, _) => {
                 self.finish(attempt, Err(ErrorReply::new(ErrorCode::KeyDoesNotExist, "no such file")), out)

@@ -81,7 +81,7 @@ impl DataNode {
             Message::Delete(blocks) => {
                 self.deleted.extend(blocks.into_iter().filter(|block| self.blocks.remove(block).is_some()))
             }
-            answer => self.on_answer(answer, env, out),
+            response => self.on_response(response, env, out),
         }
     }
 

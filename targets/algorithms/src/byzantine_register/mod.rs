@@ -107,7 +107,7 @@ struct Operation {
     key: Key,
     /// The argument of a write.
     value: Option<Value>,
-    answers: BTreeMap<NodeId, TimestampedValue>,
+    responses: BTreeMap<NodeId, TimestampedValue>,
     /// The second phase: what is stored, and where it is.
     storing: Option<(TimestampedValue, BTreeSet<NodeId>)>,
     attempts: u32,
@@ -296,7 +296,7 @@ impl ByzantineRegister {
         let number = env.rng().random();
         self.operations.insert(
             number,
-            Operation { handle, key, value, answers: BTreeMap::new(), storing: None, attempts: 1 },
+            Operation { handle, key, value, responses: BTreeMap::new(), storing: None, attempts: 1 },
         );
         self.ask(number, self.nodes.len(), env, out);
     }
@@ -314,10 +314,10 @@ impl ByzantineRegister {
 
     /// Asks all clients to resend their writes if a quorum has responded to a read without deciding it.
     fn request_resends(&mut self, number: u64, env: &mut Env, out: &mut Out) {
-        let Some(Operation { key, answers, storing: None, .. }) = self.operations.get(&number) else {
+        let Some(Operation { key, responses, storing: None, .. }) = self.operations.get(&number) else {
             return;
         };
-        if answers.len() >= self.quorum() {
+        if responses.len() >= self.quorum() {
             self.broadcast(&Message::Resend(key.clone()), env, out);
         }
     }
@@ -412,7 +412,7 @@ impl ByzantineRegister {
         out: &mut Out,
     ) {
         let Some(mut operation) = self.operations.remove(&number) else { return };
-        operation.answers.insert(from, stamped);
+        operation.responses.insert(from, stamped);
         let decided = if operation.storing.is_none() { self.decide(number, &operation) } else { None };
         let operation = self.operations.entry(number).or_insert(operation);
         let Some(stamped) = decided else { return };
@@ -431,18 +431,18 @@ impl ByzantineRegister {
 
     /// Returns the value to write or return, once there are enough responses.
     fn decide(&self, number: u64, operation: &Operation) -> Option<TimestampedValue> {
-        let mut answers: Vec<&TimestampedValue> = operation.answers.values().collect();
-        answers.sort_by_key(|stamped| std::cmp::Reverse(stamped.0));
+        let mut responses: Vec<&TimestampedValue> = operation.responses.values().collect();
+        responses.sort_by_key(|stamped| std::cmp::Reverse(stamped.0));
         // A correct server has at least this stamp.
-        let credible = answers.get(self.f)?.0;
+        let credible = responses.get(self.f)?.0;
         match &operation.value {
-            None if self.bugs.has(Bug::AnyValue) => Some(answers[0].clone()),
-            _ if answers.len() < self.quorum() => None,
+            None if self.bugs.has(Bug::AnyValue) => Some(responses[0].clone()),
+            _ if responses.len() < self.quorum() => None,
             Some(value) => Some(TimestampedValue((credible.0.saturating_add(1), number), value.clone())),
             None => {
-                let vouched = answers
+                let vouched = responses
                     .iter()
-                    .find(|answer| answers.iter().filter(|other| other == answer).count() > self.f)?;
+                    .find(|response| responses.iter().filter(|other| other == response).count() > self.f)?;
                 (self.method == ConsistencyGuarantee::Authentic || vouched.0 >= credible)
                     .then(|| (*vouched).clone())
             }
@@ -456,9 +456,9 @@ impl ByzantineRegister {
             return;
         };
         out.cancel_timer(number);
-        let answer =
+        let response =
             if value.is_some() { KvResponse::WriteOk } else { KvResponse::ReadOk { value: stamped.1 } };
-        out.reply(handle, Ok(answer.with(self.promise)));
+        out.reply(handle, Ok(response.with(self.promise)));
     }
 
     fn broadcast(&mut self, message: &Message, env: &mut Env, out: &mut Out) {

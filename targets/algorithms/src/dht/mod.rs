@@ -152,7 +152,7 @@ impl Node for Dht {
             Input::Message { from, message } => match message {
                 Message::Notify(predecessors) => self.on_notify(from, predecessors, env.now(), out),
                 Message::Neighbours(predecessor, successors) => {
-                    self.neighbours.on_answer(from, predecessor, successors, env.now())
+                    self.neighbours.on_response(from, predecessor, successors, env.now())
                 }
                 Message::Routing(message) => self.on_routing(message, out),
                 Message::Replication(message) => self.on_replication(from, message, out),

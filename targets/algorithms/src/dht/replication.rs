@@ -56,7 +56,7 @@ impl Dht {
         message: ReplicationMessage,
         out: &mut Effects<Self>,
     ) {
-        let answer = match message {
+        let response = match message {
             ReplicationMessage::Compare(after, checksum) if checksum == self.checksum(after, from) => return,
             ReplicationMessage::Compare(after, _) => ReplicationMessage::Differs(
                 after,
@@ -83,7 +83,7 @@ impl Dht {
                 return;
             }
         };
-        out.send(from, Message::Replication(answer));
+        out.send(from, Message::Replication(response));
     }
 
     fn take_from_successor(&mut self, items: Items) {

@@ -72,7 +72,7 @@ impl Neighbours {
         }
     }
 
-    pub fn on_answer(&mut self, from: NodeId, predecessor: NodeId, theirs: Vec<NodeId>, now: Time) {
+    pub fn on_response(&mut self, from: NodeId, predecessor: NodeId, theirs: Vec<NodeId>, now: Time) {
         if from == self.successor() {
             let nearer = Some(predecessor).filter(|node| is_between(position(*node), self.id, from));
             self.successors = self.list(nearer.into_iter().chain([from]).chain(theirs).collect());

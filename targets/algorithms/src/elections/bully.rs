@@ -71,7 +71,7 @@ use serde::{Deserialize, Serialize};
 /// The maximum delay of a message, the paper's T.
 pub const DELAY: Duration = Duration::from_millis(100);
 /// The time after which an unresponsive node is considered crashed: one round trip.
-const ANSWER: Duration = DELAY.saturating_mul(2);
+const RESPONSE_TIMEOUT: Duration = DELAY.saturating_mul(2);
 /// The interval at which the coordinator checks the lower nodes.
 const CHECK: Duration = Duration::from_millis(25);
 /// The time after which a waiting node starts an election itself. It is longer than a check and its message take.
@@ -273,7 +273,7 @@ impl Bully {
             return self.halt_below(self.id, out);
         }
         out.send_all(&higher, &Message::AreYouThere);
-        self.enter(State::Asking, ANSWER, out);
+        self.enter(State::Asking, RESPONSE_TIMEOUT, out);
     }
 
     /// Halts the next lower node. If there is none, the election is won.
@@ -285,7 +285,7 @@ impl Bully {
         let next = self.nodes.iter().copied().rfind(|lower| *lower < node);
         let Some(next) = next else { return self.lead(out) };
         out.send(next, Message::Halt);
-        self.enter(State::Halting(next), ANSWER, out);
+        self.enter(State::Halting(next), RESPONSE_TIMEOUT, out);
     }
 
     fn lead(&mut self, out: &mut Effects<Self>) {
@@ -426,7 +426,7 @@ fn election_starts() -> Invariant<Bully> {
         let highest = highest.filter(|id| cluster.node(*id).is_some_and(waits));
         waiting = waiting.filter(|(id, _)| Some(*id) == highest).or(highest.map(|id| (id, cluster.now())));
         match waiting.map(|(id, since)| (id, cluster.now() - since)) {
-            Some((id, time)) if time > ELECTION_TIMEOUT + ANSWER => Err(format!(
+            Some((id, time)) if time > ELECTION_TIMEOUT + RESPONSE_TIMEOUT => Err(format!(
                 "{id} has waited for {} ms, although all higher nodes are down",
                 time.as_millis()
             )),

@@ -79,7 +79,7 @@ pub(crate) struct Swim {
     /// The targets that are left in this turn.
     targets: Vec<NodeId>,
     period: u64,
-    unanswered: Option<Probe>,
+    pending_probe: Option<Probe>,
     bugs: Bugs,
 }
 
@@ -100,7 +100,7 @@ impl Swim {
             recent: BTreeMap::new(),
             targets: Vec::new(),
             period: 0,
-            unanswered: None,
+            pending_probe: None,
             bugs: Bugs::among(&config.bugs),
         }
     }
@@ -115,7 +115,7 @@ impl Swim {
     }
 
     pub fn next_period(&mut self, now: Duration, env: &mut Env, out: &mut Out) {
-        let silent = self.unanswered.take().map(|probe| (probe.target, Health::Suspect));
+        let silent = self.pending_probe.take().map(|probe| (probe.target, Health::Suspect));
         let expired =
             self.deadlines.iter().filter(|(_, end)| **end <= now).map(|(node, _)| (*node, Health::Dead));
         for (node, health) in expired.chain(silent).collect::<Vec<_>>() {
@@ -127,12 +127,12 @@ impl Swim {
         }
         let Some(target) = self.targets.pop() else { return };
         self.period += 1;
-        let probe = *self.unanswered.insert(Probe { origin: self.id, target, period: self.period });
+        let probe = *self.pending_probe.insert(Probe { origin: self.id, target, period: self.period });
         self.send(target, Kind::Ping, probe, out);
     }
 
     pub fn probe_indirectly(&mut self, env: &mut Env, out: &mut Out) {
-        let Some(probe) = self.unanswered.filter(|probe| self.trusts(probe.target)) else { return };
+        let Some(probe) = self.pending_probe.filter(|probe| self.trusts(probe.target)) else { return };
         let others = self
             .members
             .keys()
@@ -157,7 +157,7 @@ impl Swim {
             Kind::Ping => self.send(from, Kind::Ack, probe, out),
             Kind::PingReq => self.send(probe.target, Kind::Ping, probe, out),
             Kind::Ack if probe.origin != self.id => self.send(probe.origin, Kind::Ack, probe, out),
-            Kind::Ack => drop(self.unanswered.take_if(|own| *own == probe)),
+            Kind::Ack => drop(self.pending_probe.take_if(|own| *own == probe)),
         }
     }
 

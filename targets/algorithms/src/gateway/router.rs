@@ -52,7 +52,7 @@ impl Router {
                 self.route(command, env, out);
             }
             Input::Message { from, message: Message::Response(id, outcome, position) } => {
-                self.answer(from, (id, outcome), position, out)
+                self.respond(from, (id, outcome), position, out)
             }
             Input::Message { from, message: Message::LeaderInfo(term, leader, position) } => {
                 self.heard.insert(from, env.now());
@@ -95,15 +95,15 @@ impl Router {
         }
     }
 
-    fn answer(&mut self, from: NodeId, (id, outcome): (CommandId, Outcome), position: u64, out: &mut Out) {
+    fn respond(&mut self, from: NodeId, (id, outcome): (CommandId, Outcome), position: u64, out: &mut Out) {
         let Some(handle) = self.clients.close(id) else { return };
         self.position = self.position.max(Some(position));
         let served_by = self.balancer.disconnect(id).then_some(from);
         out.reply(
             handle,
-            outcome.map(|answer| ResponseWithGuarantee {
+            outcome.map(|response| ResponseWithGuarantee {
                 served_by,
-                ..answer.with(ConsistencyGuarantee::Monotonic)
+                ..response.with(ConsistencyGuarantee::Monotonic)
             }),
         );
     }

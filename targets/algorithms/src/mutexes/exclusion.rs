@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ordalia_node::{GlobalClusterState, Invariant, InvariantInfo, Key};
 
 /// The locks that the clients of a node hold, each with its fencing token.
-pub(crate) type Held<N> = fn(&N) -> Vec<(&Key, u64)>;
+pub(crate) type HeldLocksFn<N> = fn(&N) -> Vec<(&Key, u64)>;
 
 pub(crate) const MUTUAL_EXCLUSION: InvariantInfo = InvariantInfo {
     name: "mutual-exclusion",
@@ -14,7 +14,7 @@ pub(crate) const MUTUAL_EXCLUSION: InvariantInfo = InvariantInfo {
     otherwise: "two clients are in the critical section",
 };
 
-pub(crate) fn mutual_exclusion<N: 'static>(held: Held<N>) -> Invariant<N> {
+pub(crate) fn mutual_exclusion<N: 'static>(held: HeldLocksFn<N>) -> Invariant<N> {
     Invariant::new(MUTUAL_EXCLUSION, move |cluster: &dyn GlobalClusterState<N>, changed| {
         for (key, token) in cluster.node(changed).map(held).unwrap_or_default() {
             let mut holds =
@@ -35,7 +35,7 @@ pub(crate) const TOKENS_RISE: InvariantInfo = InvariantInfo {
     otherwise: "a resource cannot reject a former holder",
 };
 
-pub(crate) fn tokens_rise<N: 'static>(held: Held<N>) -> Invariant<N> {
+pub(crate) fn tokens_rise<N: 'static>(held: HeldLocksFn<N>) -> Invariant<N> {
     let mut last = BTreeMap::new();
     Invariant::new(TOKENS_RISE, move |cluster: &dyn GlobalClusterState<N>, changed| {
         for (key, token) in cluster.node(changed).map(held).unwrap_or_default() {

@@ -31,9 +31,9 @@ pub(crate) const ONE_VALUE: InvariantInfo = InvariantInfo {
 
 /// The number of votes of each node that an invariant has seen.
 #[derive(Default)]
-struct Seen(BTreeMap<NodeId, usize>);
+struct VoteCursors(BTreeMap<NodeId, usize>);
 
-impl Seen {
+impl VoteCursors {
     fn new_votes<'a>(
         &mut self,
         node: &'a Paxos,
@@ -45,7 +45,7 @@ impl Seen {
 
 pub(crate) fn promises() -> Invariant<Paxos> {
     let mut promised = BTreeMap::new();
-    let mut seen = Seen::default();
+    let mut seen = VoteCursors::default();
     Invariant::together(&[PROMISE_KEPT, PREPARED], move |cluster: &dyn GlobalClusterState<Paxos>, changed| {
         let Some(node) = cluster.node(changed) else { return Ok(()) };
         let now = node.acceptor.promised;
@@ -91,7 +91,7 @@ impl std::fmt::Display for Tally {
 
 pub(crate) fn values() -> Invariant<Paxos> {
     let mut slots = BTreeMap::<Slot, Vec<Tally>>::new();
-    let mut seen = Seen::default();
+    let mut seen = VoteCursors::default();
     Invariant::new(ONE_VALUE, move |cluster: &dyn GlobalClusterState<Paxos>, changed| {
         let Some(node) = cluster.node(changed) else { return Ok(()) };
         for (slot, ballot, value) in seen.new_votes(node) {

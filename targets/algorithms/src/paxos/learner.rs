@@ -46,7 +46,7 @@ impl Paxos {
 
     pub(crate) fn execute(&mut self, value: Value, out: &mut Out) {
         match self.machine.apply(value.as_ref()) {
-            Some((id, outcome)) if id.0 == self.id => self.answer(id, outcome, out),
+            Some((id, outcome)) if id.0 == self.id => self.respond(id, outcome, out),
             Some((id, outcome)) if self.proposer.is_some() => out.send(id.0, Message::Result(id, outcome)),
             _ => {}
         }
@@ -56,7 +56,7 @@ impl Paxos {
         }
     }
 
-    pub(crate) fn answer(&mut self, id: CommandId, outcome: Outcome, out: &mut Out) {
+    pub(crate) fn respond(&mut self, id: CommandId, outcome: Outcome, out: &mut Out) {
         if let Some(handle) = self.clients.close(id) {
             out.reply(handle, outcome);
         }

@@ -301,7 +301,7 @@ impl Paxos {
             Message::Chosen(after, values) => self.on_chosen(after, values, out),
             Message::Snapshot(state) => self.install(state, env, out),
             Message::Forward(command) => self.on_command(command),
-            Message::Result(id, outcome) => self.answer(id, outcome, out),
+            Message::Result(id, outcome) => self.respond(id, outcome, out),
         }
     }
 

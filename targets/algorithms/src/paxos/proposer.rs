@@ -20,13 +20,13 @@ pub(crate) struct Proposer {
     reported: BTreeMap<Slot, (Ballot, Value)>,
     /// The next free slot, when phase 1 is over.
     pub next: Option<Slot>,
-    open: BTreeMap<Slot, Open>,
+    open: BTreeMap<Slot, PendingProposal>,
     waiting: VecDeque<Command>,
     has_proposed: bool,
 }
 
 #[derive(Debug)]
-struct Open {
+struct PendingProposal {
     value: Value,
     votes: BTreeSet<NodeId>,
     sent: Time,
@@ -125,7 +125,7 @@ impl Paxos {
 
     fn propose(&mut self, value: Value, env: &mut Env, out: &mut Out) {
         let Some(Proposer { next: Some(next), open, .. }) = &mut self.proposer else { return };
-        open.insert(*next, Open { value: value.clone(), votes: BTreeSet::new(), sent: env.now() });
+        open.insert(*next, PendingProposal { value: value.clone(), votes: BTreeSet::new(), sent: env.now() });
         let accept = Message::Accept(Proposal(*next, self.highest, value), self.machine.applied);
         *next += 1;
         out.send_all(&self.peers, &accept);

@@ -31,7 +31,7 @@ impl Replica {
             self.replicate(out);
             self.release(out);
         } else if let Some(result) = result {
-            self.answer(result, false, out);
+            self.respond(result, false, out);
         }
     }
 
@@ -80,7 +80,7 @@ impl Replica {
         let released: Vec<_> =
             held.drain(..held.partition_point(|(position, _)| *position <= stored)).collect();
         for (_, result) in released {
-            self.answer(result, true, out);
+            self.respond(result, true, out);
         }
     }
 }

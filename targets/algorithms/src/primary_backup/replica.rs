@@ -137,7 +137,7 @@ impl Replica {
                 self.on_stored(from, applied, out)
             }
             Message::Forward(command) if self.primary.is_some() => self.on_command(command, out),
-            Message::Result(id, outcome, is_synchronous) => self.answer((id, outcome), is_synchronous, out),
+            Message::Result(id, outcome, is_synchronous) => self.respond((id, outcome), is_synchronous, out),
             // From an older view, or after a gap.
             _ => {}
         }
@@ -191,13 +191,13 @@ impl Replica {
         out.snapshot(self.machine.to_bytes(), records);
     }
 
-    pub fn answer(&mut self, (id, outcome): (CommandId, Outcome), is_synchronous: bool, out: &mut Out) {
+    pub fn respond(&mut self, (id, outcome): (CommandId, Outcome), is_synchronous: bool, out: &mut Out) {
         if id.0 != self.id {
             out.send(id.0, Message::Result(id, outcome, is_synchronous));
         } else if let Some(handle) = self.clients.close(id) {
             let guarantee =
                 if is_synchronous { ConsistencyGuarantee::Atomic } else { ConsistencyGuarantee::Authentic };
-            out.reply(handle, outcome.map(|answer| answer.with(guarantee)));
+            out.reply(handle, outcome.map(|response| response.with(guarantee)));
         }
     }
 }

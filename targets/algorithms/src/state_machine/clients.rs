@@ -16,7 +16,7 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 const NUMBERS: u64 = 1_000_000_000_000;
 
 #[derive(Debug)]
-struct Open {
+struct PendingCommand {
     handle: RequestHandle,
     command: Command,
     since: Time,
@@ -27,7 +27,7 @@ struct Open {
 #[derive(Debug)]
 pub struct Clients {
     last: CommandId,
-    open: BTreeMap<CommandId, Open>,
+    open: BTreeMap<CommandId, PendingCommand>,
 }
 
 impl Clients {
@@ -47,7 +47,8 @@ impl Clients {
         self.last.1 += 1;
         let oldest = self.open.keys().next().unwrap_or(&self.last).1;
         let command = Command { id: self.last, oldest, request };
-        self.open.insert(self.last, Open { handle, command: command.clone(), since: now, sent: now });
+        self.open
+            .insert(self.last, PendingCommand { handle, command: command.clone(), since: now, sent: now });
         command
     }
 
@@ -68,7 +69,7 @@ impl Clients {
         {
             out.refuse(oldest.remove().handle, ErrorCode::Timeout, "the replicas did not answer");
         }
-        let again = |open: &mut Open| {
+        let again = |open: &mut PendingCommand| {
             open.sent = now;
             open.command.clone()
         };

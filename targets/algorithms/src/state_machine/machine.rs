@@ -105,7 +105,7 @@ impl Machine {
     }
 
     fn execute(&mut self, request: &KvRequest) -> Outcome {
-        let (key, value, answer) = match request {
+        let (key, value, response) = match request {
             KvRequest::Read { key } => return self.read(key),
             KvRequest::Write { key, value } => (key, value, KvResponse::WriteOk),
             KvRequest::Cas { key, from, to, create_if_not_exists } => match self.values.get(key) {
@@ -126,7 +126,7 @@ impl Machine {
             }
         };
         self.values.insert(key.clone(), value.clone());
-        Ok(answer)
+        Ok(response)
     }
 
     /// Serializes the state for a snapshot. Equal states produce identical bytes.

@@ -59,7 +59,7 @@ pub enum Timer {
 
 /// A relayed client request that is awaiting a response.
 #[derive(Debug)]
-struct Pending {
+struct RelayedRequest {
     handle: RequestHandle,
     request: Request,
     since: Time,
@@ -81,7 +81,7 @@ pub struct Agent {
     preferred: usize,
     /// The incarnation of that member, if it has told it.
     incarnation: Option<u64>,
-    pending: BTreeMap<u64, Pending>,
+    pending: BTreeMap<u64, RelayedRequest>,
     last_id: u64,
     is_tick_set: bool,
     owners: Owners,
@@ -123,8 +123,8 @@ impl Agent {
                 }
             }
             Message::Incarnation { id, incarnation } => self.on_incarnation(from, id, incarnation, out),
-            Message::Answer { id, result } => {
-                self.owners.on_answer(from, id, result, env.now(), out);
+            Message::Response { id, result } => {
+                self.owners.on_response(from, id, result, env.now(), out);
                 self.wake_for_owners(out);
             }
             Message::Events { session, events } => {
@@ -185,7 +185,7 @@ impl Agent {
         let now = env.now();
         let to = self.preferred;
         let incarnation = if request.is_read_only() { None } else { self.incarnation };
-        let pending = Pending { handle, request, since: now, sent: now, to, incarnation };
+        let pending = RelayedRequest { handle, request, since: now, sent: now, to, incarnation };
         self.send(id, &pending, out);
         self.pending.insert(id, pending);
         self.set_tick(out);
@@ -271,7 +271,7 @@ impl Agent {
         Status { role: "agent".to_owned(), term: None, leader: None, fields }
     }
 
-    fn send(&self, id: u64, pending: &Pending, out: &mut Effects<Coordination>) {
+    fn send(&self, id: u64, pending: &RelayedRequest, out: &mut Effects<Coordination>) {
         if let Some(member) = self.members.get(pending.to) {
             let request = pending.request.clone();
             let incarnation = pending.incarnation;

@@ -7,7 +7,7 @@ use ordalia_node::{ErrorCode, ErrorReply, Key, RequestHandle, Time};
 use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, SessionNumber, WatchMode};
 use ordalia_vocabulary::recipes::{RecipeRequest, RecipeResponse};
 
-use super::reading::{self, Reading};
+use super::reading::{self, PendingRead};
 use super::resource::{Kind, Outcome, Resource};
 use crate::client::{CallId, Session, SessionEvent};
 use crate::recipes::{Counter, CounterOutcome, Dequeue, DequeueOutcome, Enqueue, EnqueueOutcome};
@@ -30,7 +30,7 @@ enum Task {
     Add(Key, i64),
     Enqueue(Enqueue),
     Dequeue(Dequeue),
-    Read(Reading),
+    Read(PendingRead),
     /// Set a watch on this key.
     Watch(Key),
 }
@@ -151,10 +151,10 @@ impl Owner {
             RecipeRequest::Resign { key, .. } => return self.resign(key, handle, now, replies),
             RecipeRequest::Leave { key, .. } => return self.leave(key, handle, now, replies),
             RecipeRequest::WatchLog { key, .. } => return self.watch(key, handle, now, replies),
-            RecipeRequest::Leader { key } => Task::Read(Reading::leader(&key, session)),
-            RecipeRequest::Holders { key } => Task::Read(Reading::names(Kind::Hold, &key, session)),
-            RecipeRequest::Members { key } => Task::Read(Reading::names(Kind::Member, &key, session)),
-            RecipeRequest::Total { key } => Task::Read(Reading::total(&key, session)),
+            RecipeRequest::Leader { key } => Task::Read(PendingRead::leader(&key, session)),
+            RecipeRequest::Holders { key } => Task::Read(PendingRead::names(Kind::Hold, &key, session)),
+            RecipeRequest::Members { key } => Task::Read(PendingRead::names(Kind::Member, &key, session)),
+            RecipeRequest::Total { key } => Task::Read(PendingRead::total(&key, session)),
             RecipeRequest::Add { key, delta } => {
                 self.wait(handle, Task::Add(key.clone(), delta), now);
                 return self.add(&key);
@@ -331,9 +331,9 @@ impl Owner {
                 log.versions.extend(event.version);
             }
         }
-        let answer =
-            |(key, log): (&Key, &VersionLog)| Some((key.clone(), event.answer_to(log.call)?.clone()));
-        let Some((key, result)) = self.logs.iter().find_map(answer) else { return };
+        let response_for =
+            |(key, log): (&Key, &VersionLog)| Some((key.clone(), event.response_to(log.call)?.clone()));
+        let Some((key, result)) = self.logs.iter().find_map(response_for) else { return };
         match &result {
             Ok(CoordinationResponse::Existence { .. }) => {
                 if let Some(log) = self.logs.get_mut(&key) {

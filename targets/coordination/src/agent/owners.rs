@@ -122,7 +122,7 @@ impl Owners {
         Owner::new(name, slot, session, self.clock.now())
     }
 
-    pub fn on_answer(
+    pub fn on_response(
         &mut self,
         from: NodeId,
         id: u64,
@@ -133,7 +133,7 @@ impl Owners {
         self.clock.update(now);
         let mut owners = self.owners.values_mut().chain(&mut self.closing);
         if let Some(owner) = owners.find(|owner| owner.session.has_asked(id)) {
-            owner.session.on_answer(from, id, result, now);
+            owner.session.on_response(from, id, result, now);
         }
         self.settle(now, out);
     }

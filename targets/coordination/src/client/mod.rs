@@ -4,7 +4,7 @@
 //! watch events and the current time; its outputs are messages to send and [`SessionEvent`]s to process:
 //!
 //! ```text
-//! session.on_answer(from, id, result, now);       // or on_events, or on_tick
+//! session.on_response(from, id, result, now);     // or on_events, or on_tick
 //! while let Some(event) = session.next_event() {
 //!     let outcome = recipe.on(&event, &mut session);
 //! }
@@ -64,7 +64,7 @@ pub enum SessionEvent {
     },
     /// A call completed. If it failed, the error code indicates whether the failure is definite. Every call
     /// completes exactly once, before the session's final event.
-    Answered {
+    Completed {
         /// The call that completed.
         call: CallId,
         /// The response or error.
@@ -90,9 +90,9 @@ impl SessionEvent {
     }
 
     /// Returns the result if this event completes the given call.
-    pub fn answer_to(&self, asked: Option<CallId>) -> Option<&Result<CoordinationResponse, ErrorReply>> {
+    pub fn response_to(&self, asked: Option<CallId>) -> Option<&Result<CoordinationResponse, ErrorReply>> {
         match self {
-            Self::Answered { call, result } if Some(*call) == asked => Some(result),
+            Self::Completed { call, result } if Some(*call) == asked => Some(result),
             _ => None,
         }
     }

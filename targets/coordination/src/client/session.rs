@@ -128,9 +128,9 @@ impl Session {
         let call = CallId(self.last_call);
         if !request::is_allowed(&request) {
             let text = "this request is not allowed in a session";
-            self.answered(call, Err(ErrorReply::new(ErrorCode::MalformedRequest, text)));
+            self.complete(call, Err(ErrorReply::new(ErrorCode::MalformedRequest, text)));
         } else if matches!(self.state, State::Closing(_) | State::Ended) {
-            self.answered(call, Err(never_sent()));
+            self.complete(call, Err(never_sent()));
         } else {
             self.unsent.push_back((call, request));
             self.send_unsent();
@@ -161,7 +161,7 @@ impl Session {
     }
 
     /// Handles a member's response. Returns true if it belongs to this session.
-    pub fn on_answer(
+    pub fn on_response(
         &mut self,
         from: NodeId,
         id: u64,
@@ -174,11 +174,11 @@ impl Session {
             return false;
         }
         if let Some(sent) = self.open_requests.get(&id).copied() {
-            self.on_open_answer(from, sent, result);
+            self.on_open_response(from, sent, result);
         } else if let Some(sent) = self.heartbeats.get(&id).copied() {
-            self.on_heartbeat_answer(from, id, sent, result);
+            self.on_heartbeat_response(from, id, sent, result);
         } else if self.pending_requests.contains_key(&id) {
-            self.on_request_answer(from, id, result);
+            self.on_request_response(from, id, result);
         } else {
             return false;
         }
@@ -269,7 +269,12 @@ impl Session {
         }
     }
 
-    fn on_open_answer(&mut self, from: NodeId, sent: Time, result: Result<CoordinationResponse, ErrorReply>) {
+    fn on_open_response(
+        &mut self,
+        from: NodeId,
+        sent: Time,
+        result: Result<CoordinationResponse, ErrorReply>,
+    ) {
         match (result, self.state) {
             (Ok(CoordinationResponse::SessionOpened { session }), State::Opening) => {
                 self.state = State::Open(session);
@@ -303,7 +308,7 @@ impl Session {
         }
     }
 
-    fn on_heartbeat_answer(
+    fn on_heartbeat_response(
         &mut self,
         from: NodeId,
         id: u64,
@@ -347,8 +352,8 @@ impl Session {
 
     /// When the next heartbeat or open request is due.
     fn next_heartbeat(&self) -> Time {
-        let is_unanswered = self.state == State::Opening || !self.heartbeats.is_empty();
-        self.last_heartbeat + self.timeout / if is_unanswered { 6 } else { 3 }
+        let is_awaiting_response = self.state == State::Opening || !self.heartbeats.is_empty();
+        self.last_heartbeat + self.timeout / if is_awaiting_response { 6 } else { 3 }
     }
 
     /// This member is unavailable: the next one is tried soon, but not at once.
@@ -359,7 +364,12 @@ impl Session {
         }
     }
 
-    fn on_request_answer(&mut self, from: NodeId, id: u64, result: Result<CoordinationResponse, ErrorReply>) {
+    fn on_request_response(
+        &mut self,
+        from: NodeId,
+        id: u64,
+        result: Result<CoordinationResponse, ErrorReply>,
+    ) {
         match &result {
             Err(refusal) if refusal.code == ErrorCode::SessionExpired => {
                 return self.end(SessionEvent::Expired);
@@ -369,7 +379,7 @@ impl Session {
         }
         let Some(pending) = self.pending_requests.remove(&id) else { return };
         match pending.call {
-            Some(call) => self.answered(call, result),
+            Some(call) => self.complete(call, result),
             None => return self.end(SessionEvent::Closed),
         }
         self.send_unsent();
@@ -448,13 +458,13 @@ impl Session {
         self.last_id
     }
 
-    fn answered(&mut self, call: CallId, result: Result<CoordinationResponse, ErrorReply>) {
-        self.events.push_back(SessionEvent::Answered { call, result });
+    fn complete(&mut self, call: CallId, result: Result<CoordinationResponse, ErrorReply>) {
+        self.events.push_back(SessionEvent::Completed { call, result });
     }
 
     fn refuse_unsent(&mut self) {
         for (call, _) in std::mem::take(&mut self.unsent) {
-            self.answered(call, Err(never_sent()));
+            self.complete(call, Err(never_sent()));
         }
     }
 
@@ -473,7 +483,7 @@ impl Session {
             let Some(call) = pending.call else { continue };
             let code = if pending.is_write { ErrorCode::Timeout } else { ErrorCode::SessionExpired };
             let text = "the session ended before there was an answer";
-            self.answered(call, Err(ErrorReply::new(code, text)));
+            self.complete(call, Err(ErrorReply::new(code, text)));
         }
         self.refuse_unsent();
         self.heartbeats.clear();

@@ -33,7 +33,12 @@ fn open() -> Session {
     let mut session = Session::new(NodeId::new(4), NodeId::all(3), &settings);
     session.on_tick(at(1000));
     let id = asked(&mut session)[0].0;
-    assert!(session.on_answer(MEMBER, id, Ok(CoordinationResponse::SessionOpened { session: 7 }), at(1000)));
+    assert!(session.on_response(
+        MEMBER,
+        id,
+        Ok(CoordinationResponse::SessionOpened { session: 7 }),
+        at(1000)
+    ));
     assert_eq!(take_events(&mut session), [SessionEvent::Opened { session: 7 }]);
     session
 }
@@ -46,7 +51,7 @@ fn remove(path: &str) -> Ask {
 fn a_second_session_of_a_repeated_open_request_is_closed() {
     let mut session = open();
     let opened = Ok(CoordinationResponse::SessionOpened { session: 8 });
-    assert!(session.on_answer(MEMBER, 101, opened, at(1100)));
+    assert!(session.on_response(MEMBER, 101, opened, at(1100)));
     assert_eq!(asked(&mut session)[0].1, Ask::CloseSession { session: 8 });
     assert_eq!((session.number(), take_events(&mut session)), (Some(7), vec![]));
 }
@@ -59,9 +64,9 @@ fn at_the_end_sent_writes_are_indefinite_and_unsent_ones_have_failed() {
     let requests = asked(&mut session);
     assert_eq!(requests.len(), 1, "one write at a time");
     let ended = Err(ErrorReply::new(ErrorCode::SessionExpired, ""));
-    session.on_answer(MEMBER, requests[0].0, ended, at(1100));
+    session.on_response(MEMBER, requests[0].0, ended, at(1100));
     let events = take_events(&mut session);
-    let code = |event: &SessionEvent, call| match event.answer_to(Some(call)) {
+    let code = |event: &SessionEvent, call| match event.response_to(Some(call)) {
         Some(Err(refusal)) => Some(refusal.code),
         _ => None,
     };
@@ -93,7 +98,7 @@ fn requests_that_a_session_makes_by_itself_are_refused() {
     ] {
         let call = session.ask(request);
         let events = take_events(&mut session);
-        let refused = events[0].answer_to(Some(call)).is_some_and(
+        let refused = events[0].response_to(Some(call)).is_some_and(
             |result| matches!(result, Err(refusal) if refusal.code == ErrorCode::MalformedRequest),
         );
         assert!(refused, "{events:?}");
@@ -109,6 +114,6 @@ fn a_closing_session_that_expires_counts_as_closed() {
     session.close();
     // The close request arrived before the heartbeat.
     let ended = Err(ErrorReply::new(ErrorCode::SessionExpired, ""));
-    assert!(session.on_answer(MEMBER, heartbeat, ended, at(1302)));
+    assert!(session.on_response(MEMBER, heartbeat, ended, at(1302)));
     assert_eq!(take_events(&mut session), [SessionEvent::Closed]);
 }

@@ -212,15 +212,15 @@ fn bounded(op: Op<Tree>) -> Result<Op<Tree>, ErrorReply> {
 }
 
 /// Translates the response into the request's vocabulary.
-pub(super) fn answer(form: Form, reply: Reply) -> Result<ServiceResponse, ErrorReply> {
-    let answer = reply?;
-    Ok(match (form, answer) {
+pub(super) fn convert(form: Form, reply: Reply) -> Result<ServiceResponse, ErrorReply> {
+    let response = reply?;
+    Ok(match (form, response) {
         (Form::Read, CoordinationResponse::Got { value, .. }) => {
             ServiceResponse::Kv(KvResponse::ReadOk { value })
         }
         (Form::Write, _) => ServiceResponse::Kv(KvResponse::WriteOk),
         (Form::Cas, _) => ServiceResponse::Kv(KvResponse::CasOk),
         (Form::Delete, _) => ServiceResponse::Kv(KvResponse::DeleteOk),
-        (_, answer) => ServiceResponse::Coordination(answer),
+        (_, response) => ServiceResponse::Coordination(response),
     })
 }

@@ -27,7 +27,7 @@ use ordalia_vocabulary::coordination::{
 use ordalia_vocabulary::kv::KvResponse;
 use ordalia_vocabulary::leader::LeaderResponse;
 use session_tracker::SessionTracker;
-use waiting::{Awaited, Done, Waiting};
+use waiting::{Completion, WaitCondition, WaitQueue};
 
 use crate::bugs::{Bug, Bugs};
 use crate::tree::command::{Action, Command, Query, Reply};
@@ -100,7 +100,7 @@ pub struct Ensemble {
     tracker: SessionTracker,
     push_targets: BTreeMap<SessionNumber, PushTarget>,
     duplicates: Duplicates,
-    waiting: Waiting,
+    waiting: WaitQueue,
     is_tick_set: bool,
     /// The last numbered write of each session at this member; only a planted defect uses it.
     remembered: BTreeMap<SessionNumber, (u64, Reply)>,
@@ -133,7 +133,7 @@ impl Ensemble {
             tracker,
             push_targets: BTreeMap::new(),
             duplicates: Duplicates::default(),
-            waiting: Waiting::default(),
+            waiting: WaitQueue::default(),
             is_tick_set: false,
             remembered: BTreeMap::new(),
         };
@@ -193,7 +193,7 @@ impl Ensemble {
                 env.reachable("a relayed write arrived twice");
             }
             Message::Relay { id, request, .. } => self.take(Requester::Relay(from, id), request, env, out),
-            Message::Answer { .. }
+            Message::Response { .. }
             | Message::Relayed { .. }
             | Message::Incarnation { .. }
             | Message::Events { .. } => {
@@ -226,19 +226,19 @@ impl Ensemble {
 
     fn take(&mut self, requester: Requester, request: Request, env: &mut Env, out: &mut Effects<Self>) {
         if let Some(reply) = self.short_cut(&request) {
-            return answer(requester, ask::answer(Form::Plain, reply), out);
+            return respond(requester, ask::convert(Form::Plain, reply), out);
         }
         let (op, form) = match ask::plan(request, self.bugs) {
             Ok(Plan::Ask(op, form)) => (op, form),
             Ok(Plan::AwaitChange(path, ms)) => {
                 let until = env.now() + Duration::from_millis(ms);
-                return self.defer(requester, Awaited::Change(path), until, out);
+                return self.defer(requester, WaitCondition::Change(path), until, out);
             }
             Ok(Plan::Leader) => {
                 let known = LeaderResponse::new(self.raft.leader(), self.raft.term());
-                return answer(requester, known.map(ServiceResponse::Leader), out);
+                return respond(requester, known.map(ServiceResponse::Leader), out);
             }
-            Err(refusal) => return answer(requester, Err(refusal), out),
+            Err(refusal) => return respond(requester, Err(refusal), out),
         };
         let (op, form) = self.number(op, form);
         self.last_handle += 1;
@@ -342,7 +342,7 @@ impl Ensemble {
         let reply = match result {
             Ok(Outcome::Response(reply)) => reply,
             Ok(Outcome::Transferring) => {
-                return answer(requester, Ok(ServiceResponse::Kv(KvResponse::TransferOk)), out);
+                return respond(requester, Ok(ServiceResponse::Kv(KvResponse::TransferOk)), out);
             }
             // The members of an ensemble are fixed, so it requests no change.
             Ok(Outcome::Reconfigured) => return,
@@ -351,13 +351,13 @@ impl Ensemble {
         match (form, &reply) {
             (Form::Sync, Ok(CoordinationResponse::Synced { zxid })) => {
                 env.sometimes("a sync waited until its member had caught up", self.tree().zxid() < *zxid);
-                return self.defer(requester, Awaited::Zxid(*zxid), now + SYNC_TIMEOUT, out);
+                return self.defer(requester, WaitCondition::Zxid(*zxid), now + SYNC_TIMEOUT, out);
             }
             (Form::Poll(session, after, wait_ms), Ok(CoordinationResponse::Alive { events }))
                 if events.is_empty() && wait_ms > 0 =>
             {
                 let until = now + Duration::from_millis(wait_ms);
-                return self.defer(requester, Awaited::Event(session, after), until, out);
+                return self.defer(requester, WaitCondition::Event(session, after), until, out);
             }
             // Events are pushed to a new session even before its first heartbeat.
             (Form::Plain, Ok(CoordinationResponse::SessionOpened { session })) => {
@@ -377,12 +377,19 @@ impl Ensemble {
             }
             _ => {}
         }
-        answer(requester, ask::answer(form, reply), out);
+        respond(requester, ask::convert(form, reply), out);
     }
 
-    fn defer(&mut self, requester: Requester, awaited: Awaited, until: Time, out: &mut Effects<Self>) {
-        if let Some((requester, result)) = self.waiting.add(requester, awaited, until, self.raft.machine()) {
-            answer(requester, result, out);
+    fn defer(
+        &mut self,
+        requester: Requester,
+        condition: WaitCondition,
+        until: Time,
+        out: &mut Effects<Self>,
+    ) {
+        if let Some((requester, result)) = self.waiting.add(requester, condition, until, self.raft.machine())
+        {
+            respond(requester, result, out);
         }
         self.set_tick(out);
     }
@@ -409,8 +416,8 @@ impl Ensemble {
         }
         self.push_events(&changes, out);
         if !self.waiting.is_empty() {
-            let done = self.waiting.wake(&changes, self.raft.machine());
-            answer_all(done, out);
+            let completions = self.waiting.wake(&changes, self.raft.machine());
+            respond_to_all(completions, out);
         }
     }
 
@@ -466,7 +473,7 @@ impl Ensemble {
         self.tracker.advance(now);
         let expired = self.waiting.expire(now);
         env.sometimes("a waiting request ran out of time", !expired.is_empty());
-        answer_all(expired, out);
+        respond_to_all(expired, out);
         // A session without recent heartbeats here uses another member, which pushes its events.
         let tree = self.raft.machine();
         self.push_targets.retain(|session, target| {
@@ -502,22 +509,22 @@ impl Ensemble {
     }
 }
 
-fn answer_all(done: Vec<Done>, out: &mut Effects<Ensemble>) {
-    for (requester, result) in done {
-        answer(requester, result, out);
+fn respond_to_all(completions: Vec<Completion>, out: &mut Effects<Ensemble>) {
+    for (requester, result) in completions {
+        respond(requester, result, out);
     }
 }
 
-fn answer(requester: Requester, result: Result<ServiceResponse, ErrorReply>, out: &mut Effects<Ensemble>) {
+fn respond(requester: Requester, result: Result<ServiceResponse, ErrorReply>, out: &mut Effects<Ensemble>) {
     match requester {
         Requester::Client(handle) => out.reply(handle, result),
         Requester::Relay(node, id) => out.send(node, Message::Relayed { id, result }),
         Requester::Node(node, id) => {
-            let result = result.and_then(|answer| match answer {
-                ServiceResponse::Coordination(answer) => Ok(answer),
+            let result = result.and_then(|response| match response {
+                ServiceResponse::Coordination(response) => Ok(response),
                 _ => Err(ErrorReply::new(ErrorCode::Crash, "unexpected type of answer")),
             });
-            out.send(node, Message::Answer { id, result });
+            out.send(node, Message::Response { id, result });
         }
     }
 }

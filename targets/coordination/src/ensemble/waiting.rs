@@ -14,7 +14,7 @@ const MAX_WAITING: usize = 4096;
 
 /// What a request waits for.
 #[derive(Clone, Debug)]
-pub(super) enum Awaited {
+pub(super) enum WaitCondition {
     /// The request waits until this node has applied this zxid.
     Zxid(Zxid),
     /// An event of a session after this number.
@@ -27,61 +27,70 @@ pub(super) enum Awaited {
 #[derive(Clone, Debug)]
 struct Waiter {
     requester: Requester,
-    awaited: Awaited,
+    condition: WaitCondition,
     until: Time,
 }
 
 /// All waiting requests, in order of arrival.
 #[derive(Debug, Default)]
-pub(super) struct Waiting {
+pub(super) struct WaitQueue {
     waiters: BTreeMap<u64, Waiter>,
     last: u64,
 }
 
 /// A completed request.
-pub(super) type Done = (Requester, Result<ServiceResponse, ErrorReply>);
+pub(super) type Completion = (Requester, Result<ServiceResponse, ErrorReply>);
 
-impl Waiting {
+impl WaitQueue {
     pub fn is_empty(&self) -> bool {
         self.waiters.is_empty()
     }
 
     /// Queues a request, unless it can be completed immediately.
-    pub fn add(&mut self, requester: Requester, awaited: Awaited, until: Time, tree: &Tree) -> Option<Done> {
-        if let Some(result) = ready_answer(&awaited, tree) {
+    pub fn add(
+        &mut self,
+        requester: Requester,
+        condition: WaitCondition,
+        until: Time,
+        tree: &Tree,
+    ) -> Option<Completion> {
+        if let Some(result) = ready_response(&condition, tree) {
             return Some((requester, result));
         }
         if self.waiters.len() >= MAX_WAITING {
-            return Some((requester, timeout_answer(&awaited)));
+            return Some((requester, timeout_response(&condition)));
         }
         self.last += 1;
-        self.waiters.insert(self.last, Waiter { requester, awaited, until });
+        self.waiters.insert(self.last, Waiter { requester, condition, until });
         None
     }
 
     /// Returns the requests that can be completed after these changes.
-    pub fn wake(&mut self, changes: &Changes, tree: &Tree) -> Vec<Done> {
-        self.take(|waiter| match &waiter.awaited {
-            Awaited::Change(path) => changed(path, changes, tree).map(Ok),
-            awaited => ready_answer(awaited, tree),
+    pub fn wake(&mut self, changes: &Changes, tree: &Tree) -> Vec<Completion> {
+        self.take(|waiter| match &waiter.condition {
+            WaitCondition::Change(path) => changed(path, changes, tree).map(Ok),
+            condition => ready_response(condition, tree),
         })
     }
 
     /// Returns the requests that have timed out.
-    pub fn expire(&mut self, now: Time) -> Vec<Done> {
-        self.take(|waiter| (waiter.until <= now).then(|| timeout_answer(&waiter.awaited)))
+    pub fn expire(&mut self, now: Time) -> Vec<Completion> {
+        self.take(|waiter| (waiter.until <= now).then(|| timeout_response(&waiter.condition)))
     }
 
-    fn take(&mut self, result: impl Fn(&Waiter) -> Option<Result<ServiceResponse, ErrorReply>>) -> Vec<Done> {
-        let mut done = Vec::new();
+    fn take(
+        &mut self,
+        result: impl Fn(&Waiter) -> Option<Result<ServiceResponse, ErrorReply>>,
+    ) -> Vec<Completion> {
+        let mut completions = Vec::new();
         self.waiters.retain(|_, waiter| match result(waiter) {
             Some(result) => {
-                done.push((waiter.requester, result));
+                completions.push((waiter.requester, result));
                 false
             }
             None => true,
         });
-        done
+        completions
     }
 }
 
@@ -90,28 +99,28 @@ fn alive(events: Vec<Event>) -> ServiceResponse {
 }
 
 /// Returns the response from the applied state, if it is already available.
-fn ready_answer(awaited: &Awaited, tree: &Tree) -> Option<Result<ServiceResponse, ErrorReply>> {
-    match awaited {
-        Awaited::Zxid(zxid) => {
+fn ready_response(condition: &WaitCondition, tree: &Tree) -> Option<Result<ServiceResponse, ErrorReply>> {
+    match condition {
+        WaitCondition::Zxid(zxid) => {
             let synced = CoordinationResponse::Synced { zxid: tree.zxid() };
             (tree.zxid() >= *zxid).then_some(Ok(ServiceResponse::Coordination(synced)))
         }
-        Awaited::Event(session, after) => match tree.events_after(*session, *after) {
+        WaitCondition::Event(session, after) => match tree.events_after(*session, *after) {
             Some(events) => (!events.is_empty()).then(|| Ok(alive(events))),
             // A session's number is the zxid of its opening, which this node may not have applied yet.
             None => (tree.zxid() >= *session).then(|| Err(expired(*session))),
         },
-        Awaited::Change(_) => None,
+        WaitCondition::Change(_) => None,
     }
 }
 
 /// Returns the response to send on timeout.
-fn timeout_answer(awaited: &Awaited) -> Result<ServiceResponse, ErrorReply> {
-    match awaited {
-        Awaited::Zxid(_) => {
+fn timeout_response(condition: &WaitCondition) -> Result<ServiceResponse, ErrorReply> {
+    match condition {
+        WaitCondition::Zxid(_) => {
             Err(ErrorReply::new(ErrorCode::TemporarilyUnavailable, "this node lags behind the leader"))
         }
-        Awaited::Event(..) | Awaited::Change(_) => Ok(alive(Vec::new())),
+        WaitCondition::Event(..) | WaitCondition::Change(_) => Ok(alive(Vec::new())),
     }
 }
 

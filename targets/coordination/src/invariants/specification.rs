@@ -10,7 +10,7 @@ use ordalia_node::ErrorCode::{
 use ordalia_node::Value;
 use ordalia_raft::StateMachine;
 use ordalia_vocabulary::coordination::{
-    CoordinationResponse as Answer, CreateMode, Event, SessionNumber, Stat, WatchEventType, WatchMode,
+    CoordinationResponse as Response, CreateMode, Event, SessionNumber, Stat, WatchEventType, WatchMode,
     WriteOp, Zxid,
 };
 use serde::Serialize;
@@ -20,7 +20,7 @@ use crate::tree::command::{Action, Query, Reply, View, Writer};
 use crate::tree::path;
 
 /// A reply without the text of a refusal.
-pub(crate) type Outcome = Result<Answer, ErrorCode>;
+pub(crate) type Outcome = Result<Response, ErrorCode>;
 
 /// Whether a reply of the service is the specified one.
 pub(crate) fn agrees(reply: &Reply, expected: &Outcome) -> bool {
@@ -85,17 +85,17 @@ impl Specification {
                 self.zxid += 1;
                 self.sessions.insert(self.zxid, Session { timeout_ms: *timeout_ms, ..Session::default() });
                 self.notices.opened.push(self.zxid);
-                Ok(Answer::SessionOpened { session: self.zxid })
+                Ok(Response::SessionOpened { session: self.zxid })
             }
             Action::Close(session) | Action::Expire { session, .. } => self.end(*session),
             Action::Acknowledge(session, number) => {
                 self.session(*session)?.unacknowledged.retain(|event| event.number > *number);
-                Ok(Answer::Alive { events: Vec::new() })
+                Ok(Response::Alive { events: Vec::new() })
             }
             Action::Write(op, writer) => self.once(*writer, |draft| draft.write(op, writer.session)),
             Action::Multi(ops, writer) => self.once(*writer, |draft| {
                 let results = ops.iter().map(|op| draft.write(op, writer.session));
-                Ok(Answer::MultiDone { results: results.collect::<Result<_, _>>()? })
+                Ok(Response::MultiDone { results: results.collect::<Result<_, _>>()? })
             }),
             Action::Put(path, value) => self.atomically(|draft| draft.put(path, value)),
             Action::Swap(path, from, to, create) => match self.nodes.get(path) {
@@ -114,7 +114,7 @@ impl Specification {
             }
             Action::Unwatch(session, path) => {
                 self.session(*session)?.watches.retain(|(watched, ..)| watched != path);
-                Ok(Answer::Unwatched)
+                Ok(Response::Unwatched)
             }
         }
     }
@@ -129,7 +129,7 @@ impl Specification {
         let zxid = self.zxid + 1;
         let outcome = self.atomically(|draft| {
             let mut owned = draft.before.iter().filter(|(_, node)| node.stat.owner == Some(session));
-            owned.try_for_each(|(path, _)| draft.remove(path, None)).map(|()| Answer::SessionClosed)
+            owned.try_for_each(|(path, _)| draft.remove(path, None)).map(|()| Response::SessionClosed)
         });
         self.zxid = zxid;
         outcome
@@ -154,7 +154,7 @@ impl Specification {
         let written = BTreeMap::new();
         let changes = Vec::new();
         let mut draft = Draft { before: &self.nodes, zxid, written, changes };
-        let answer = write(&mut draft)?;
+        let response = write(&mut draft)?;
         let Draft { written, changes, .. } = draft;
         for (path, node) in written {
             match node {
@@ -173,18 +173,18 @@ impl Specification {
                 .changed_paths
                 .extend((change.what != WatchEventType::Children).then_some(change.path));
         }
-        Ok(answer)
+        Ok(response)
     }
 
     fn read(&self, view: View, path: &str) -> Outcome {
         check_syntax(path)?;
         match (view, self.nodes.get(path)) {
-            (View::Existence, node) => Ok(Answer::Existence { stat: node.map(|node| node.stat) }),
+            (View::Existence, node) => Ok(Response::Existence { stat: node.map(|node| node.stat) }),
             (_, None) => Err(KeyDoesNotExist),
-            (View::Data, Some(node)) => Ok(Answer::Got { value: node.value.clone(), stat: node.stat }),
+            (View::Data, Some(node)) => Ok(Response::Got { value: node.value.clone(), stat: node.stat }),
             (View::Children, Some(node)) => {
                 let names = children(&self.nodes, path).map(|(_, name)| name.to_owned()).collect();
-                Ok(Answer::Listing { names, stat: node.stat })
+                Ok(Response::Listing { names, stat: node.stat })
             }
         }
     }
@@ -322,8 +322,8 @@ impl Draft<'_> {
         match op {
             WriteOp::Create { path, value, mode } => self.create(path, value, *mode, session),
             WriteOp::Set { path, value, version } => self.set(path, value, *version),
-            WriteOp::Remove { path, version } => self.remove(path, *version).map(|()| Answer::Removed),
-            WriteOp::Check { path, version } => self.expect(path, *version).map(|_| Answer::Checked),
+            WriteOp::Remove { path, version } => self.remove(path, *version).map(|()| Response::Removed),
+            WriteOp::Check { path, version } => self.expect(path, *version).map(|_| Response::Checked),
         }
     }
 
@@ -356,14 +356,14 @@ impl Draft<'_> {
         let stat = node.stat;
         self.change(&name, WatchEventType::Created, Some(node));
         self.change_children(above, parent);
-        Ok(Answer::Created { path: name, stat })
+        Ok(Response::Created { path: name, stat })
     }
 
     fn set(&mut self, path: &str, value: &Value, version: Option<u64>) -> Outcome {
         let node = self.expect(path, version)?;
         let stat = Stat { version: node.stat.version + 1, modified: self.zxid, ..node.stat };
         self.change(path, WatchEventType::Changed, Some(Node { value: value.clone(), stat, ..node }));
-        Ok(Answer::SetDone { stat })
+        Ok(Response::SetDone { stat })
     }
 
     fn remove(&mut self, path: &str, version: Option<u64>) -> Result<(), ErrorCode> {
@@ -388,6 +388,6 @@ impl Draft<'_> {
             self.put(above, &Value::Null)?;
         }
         self.create(path, value, CreateMode::Persistent, None)?;
-        Ok(Answer::SetDone { stat: self.expect(path, None)?.stat })
+        Ok(Response::SetDone { stat: self.expect(path, None)?.stat })
     }
 }

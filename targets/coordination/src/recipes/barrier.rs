@@ -54,7 +54,7 @@ impl Barrier {
                 BarrierOutcome::Open(Some(stat))
             }
             (Ok(CoordinationResponse::Existence { .. }), _) => return None,
-            (Ok(answer), _) => BarrierOutcome::Failed(unexpected(&answer)),
+            (Ok(response), _) => BarrierOutcome::Failed(unexpected(&response)),
             (Err(refusal), _) => BarrierOutcome::Failed(refusal),
         };
         self.node = None;

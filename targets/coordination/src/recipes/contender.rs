@@ -91,11 +91,11 @@ impl Contender {
                 self.on_created(result, session)
             }
             Step::Listing(call) => {
-                let result = event.answer_to(Some(*call))?;
+                let result = event.response_to(Some(*call))?;
                 self.on_list(result, session)
             }
             Step::Finding(call) => {
-                let result = event.answer_to(Some(*call))?;
+                let result = event.response_to(Some(*call))?;
                 self.on_found(result, session)
             }
             // Sequential names are never reused, so the removal is final, and the watch has fired.
@@ -107,7 +107,7 @@ impl Contender {
                 let result = predecessor.on(event, session)?;
                 self.on_predecessor(&result, session)
             }
-            Step::Leaving(call) => Some(match event.answer_to(Some(*call))? {
+            Step::Leaving(call) => Some(match event.response_to(Some(*call))? {
                 Err(refusal) if refusal.code != ErrorCode::KeyDoesNotExist => {
                     ContenderOutcome::Failed(refusal.clone())
                 }
@@ -157,7 +157,7 @@ impl Contender {
     ) -> Option<ContenderOutcome> {
         let names = match result {
             Ok(CoordinationResponse::Listing { names, .. }) => names,
-            Ok(answer) => return Some(ContenderOutcome::Failed(unexpected(answer))),
+            Ok(response) => return Some(ContenderOutcome::Failed(unexpected(response))),
             // A stale response from before the parent node was created.
             Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => &Vec::new(),
             Err(refusal) => return Some(ContenderOutcome::Failed(refusal.clone())),
@@ -199,7 +199,7 @@ impl Contender {
                 None
             }
             Ok(CoordinationResponse::Existence { stat: None }) => Some(ContenderOutcome::Lost),
-            Ok(answer) => Some(ContenderOutcome::Failed(unexpected(answer))),
+            Ok(response) => Some(ContenderOutcome::Failed(unexpected(response))),
             Err(refusal) => Some(ContenderOutcome::Failed(refusal.clone())),
         }
     }
@@ -222,7 +222,7 @@ impl Contender {
                 self.list(session);
                 None
             }
-            Ok(answer) => Some(ContenderOutcome::Failed(unexpected(answer))),
+            Ok(response) => Some(ContenderOutcome::Failed(unexpected(response))),
             Err(refusal) => Some(ContenderOutcome::Failed(refusal.clone())),
         }
     }

@@ -56,18 +56,18 @@ impl Counter {
     pub fn on(&mut self, event: &SessionEvent, session: &mut Session) -> Option<CounterOutcome> {
         let outcome = match &mut self.step {
             Step::Reading(call) => {
-                let result = event.answer_to(Some(*call))?;
+                let result = event.response_to(Some(*call))?;
                 self.on_read(result, session)
             }
             Step::Creating(creation) => match creation.on(event, session)? {
                 Ok((_, stat)) => Some(CounterOutcome::Added { value: self.delta, stat }),
                 Err(refusal) => self.on_refusal(&refusal, session),
             },
-            Step::Setting(call, value) => match event.answer_to(Some(*call))? {
+            Step::Setting(call, value) => match event.response_to(Some(*call))? {
                 Ok(CoordinationResponse::SetDone { stat }) => {
                     Some(CounterOutcome::Added { value: *value, stat: *stat })
                 }
-                Ok(answer) => Some(CounterOutcome::Failed(unexpected(answer))),
+                Ok(response) => Some(CounterOutcome::Failed(unexpected(response))),
                 Err(refusal) => self.on_refusal(refusal, session),
             },
             Step::Done => None,
@@ -83,7 +83,7 @@ impl Counter {
     ) -> Option<CounterOutcome> {
         match result {
             Ok(CoordinationResponse::Got { value, stat }) => self.set(value, stat.version, session),
-            Ok(answer) => Some(CounterOutcome::Failed(unexpected(answer))),
+            Ok(response) => Some(CounterOutcome::Failed(unexpected(response))),
             Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => {
                 let path = self.path.as_str();
                 let value = Value::from(self.delta);

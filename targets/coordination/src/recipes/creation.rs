@@ -37,7 +37,7 @@ impl CreateWithParents {
         event: &SessionEvent,
         session: &mut Session,
     ) -> Option<Result<(String, Stat), ErrorReply>> {
-        let result = event.answer_to(self.call)?;
+        let result = event.response_to(self.call)?;
         self.call = None;
         let is_parent = self.parents.pop_front().is_some();
         match result {
@@ -45,7 +45,7 @@ impl CreateWithParents {
                 return Some(Ok((path.clone(), *stat)));
             }
             Ok(CoordinationResponse::Created { .. }) => {}
-            Ok(answer) => return Some(Err(unexpected(answer))),
+            Ok(response) => return Some(Err(unexpected(response))),
             Err(refusal) if is_parent && refusal.code == ErrorCode::KeyAlreadyExists => {}
             // A parent may have been removed meanwhile; then all parents are created again.
             Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => self.parents = parents(&self.path),

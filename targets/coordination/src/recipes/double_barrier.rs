@@ -117,7 +117,7 @@ impl DoubleBarrier {
             Some(BarrierOutcome::Failed(refusal)) => return Some(DoubleBarrierOutcome::Failed(refusal)),
             None => {}
         }
-        if let Some(Err(refusal)) = event.answer_to(*call)
+        if let Some(Err(refusal)) = event.response_to(*call)
             && refusal.code != ErrorCode::KeyAlreadyExists
         {
             return Some(DoubleBarrierOutcome::Failed(refusal.clone()));
@@ -143,7 +143,7 @@ impl DoubleBarrier {
 
     fn on_leaving(&mut self, event: &SessionEvent, session: &mut Session) -> Option<DoubleBarrierOutcome> {
         let Step::Leaving { removal, others } = &mut self.step else { return None };
-        if let Some(result) = event.answer_to(*removal) {
+        if let Some(result) = event.response_to(*removal) {
             *removal = None;
             match result {
                 Err(refusal) if refusal.code != ErrorCode::KeyDoesNotExist => {
@@ -175,7 +175,7 @@ fn listed(
 ) -> Option<Result<Vec<String>, ErrorReply>> {
     Some(match node.as_mut()?.on(event, session)? {
         Ok(CoordinationResponse::Listing { names, .. }) => Ok(names),
-        Ok(answer) => Err(unexpected(&answer)),
+        Ok(response) => Err(unexpected(&response)),
         Err(refusal) => Err(refusal),
     })
 }

@@ -95,7 +95,7 @@ impl Membership {
                 let result = node.on(event, session)?;
                 self.on_owner(result, session)
             }
-            Step::Leaving(call) => Some(match event.answer_to(Some(*call))? {
+            Step::Leaving(call) => Some(match event.response_to(Some(*call))? {
                 Err(refusal) if refusal.code != ErrorCode::KeyDoesNotExist => {
                     MembershipOutcome::Failed(refusal.clone())
                 }
@@ -132,7 +132,7 @@ impl Membership {
                     Step::Creating(CreateWithParents::new(path, value, CreateMode::Ephemeral, session));
                 None
             }
-            Ok(answer) => Some(MembershipOutcome::Failed(unexpected(&answer))),
+            Ok(response) => Some(MembershipOutcome::Failed(unexpected(&response))),
             Err(refusal) => Some(MembershipOutcome::Failed(refusal)),
         }
     }
@@ -181,7 +181,7 @@ impl Members {
     ) -> Option<Result<Vec<String>, ErrorReply>> {
         let names = match self.node.on(event, session)? {
             Ok(CoordinationResponse::Listing { names, .. }) => names,
-            Ok(answer) => return Some(Err(unexpected(&answer))),
+            Ok(response) => return Some(Err(unexpected(&response))),
             Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => Vec::new(),
             Err(refusal) => return Some(Err(refusal)),
         };

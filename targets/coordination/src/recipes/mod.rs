@@ -51,6 +51,6 @@ pub use queue::{Dequeue, DequeueOutcome, Enqueue, EnqueueOutcome};
 pub use watched_node::{View, WatchedNode};
 
 /// Returns the error for a response of the wrong type. The request is indeterminate.
-fn unexpected(answer: &CoordinationResponse) -> ErrorReply {
-    ErrorReply::new(ErrorCode::Crash, format!("unexpected answer: {answer:?}"))
+fn unexpected(response: &CoordinationResponse) -> ErrorReply {
+    ErrorReply::new(ErrorCode::Crash, format!("unexpected answer: {response:?}"))
 }

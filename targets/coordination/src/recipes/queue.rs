@@ -93,18 +93,18 @@ impl Dequeue {
     pub fn on(&mut self, event: &SessionEvent, session: &mut Session) -> Option<DequeueOutcome> {
         let outcome = match &mut self.step {
             Step::Listing(call) => {
-                let result = event.answer_to(Some(*call))?;
+                let result = event.response_to(Some(*call))?;
                 self.on_list(result, session)
             }
-            Step::Reading(call) => match event.answer_to(Some(*call))? {
+            Step::Reading(call) => match event.response_to(Some(*call))? {
                 Ok(CoordinationResponse::Got { value, stat }) => {
                     self.remove(value, stat.version, session);
                     None
                 }
-                Ok(answer) => Some(DequeueOutcome::Failed(unexpected(answer))),
+                Ok(response) => Some(DequeueOutcome::Failed(unexpected(response))),
                 Err(refusal) => self.on_refusal(refusal, session),
             },
-            Step::Removing(call, value) => match event.answer_to(Some(*call))? {
+            Step::Removing(call, value) => match event.response_to(Some(*call))? {
                 Ok(_) => Some(DequeueOutcome::Taken(std::mem::take(value))),
                 Err(refusal) => self.on_refusal(refusal, session),
             },
@@ -121,7 +121,7 @@ impl Dequeue {
     ) -> Option<DequeueOutcome> {
         let names = match result {
             Ok(CoordinationResponse::Listing { names, .. }) => names,
-            Ok(answer) => return Some(DequeueOutcome::Failed(unexpected(answer))),
+            Ok(response) => return Some(DequeueOutcome::Failed(unexpected(response))),
             Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => return Some(DequeueOutcome::Empty),
             Err(refusal) => return Some(DequeueOutcome::Failed(refusal.clone())),
         };

@@ -65,7 +65,7 @@ impl WatchedNode {
             }
             _ => {}
         }
-        let result = event.answer_to(self.call)?.clone();
+        let result = event.response_to(self.call)?.clone();
         self.call = None;
         let was_waiting = std::mem::take(&mut self.is_waiting);
         let is_absent = matches!(&result, Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist);

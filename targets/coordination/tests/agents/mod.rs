@@ -150,9 +150,9 @@ impl Trial {
         assert!(at.since(since) < MAX_WAIT, "{request:?}");
         let outcomes = &mut self.outcomes;
         match result {
-            Ok(ServiceResponse::Recipe(answer)) => {
+            Ok(ServiceResponse::Recipe(response)) => {
                 *outcomes.oks.entry(Body::new(&request).kind().to_owned()).or_default() += 1;
-                match (answer, request) {
+                match (response, request) {
                     (RecipeResponse::Acquired { token }, _) => {
                         client.token = Some(token);
                         outcomes.tokens.push(token);
@@ -199,8 +199,8 @@ impl Trial {
                     && of == handle
                 {
                     self.clients[index].open = None;
-                    return result.map(|answer| match answer {
-                        ServiceResponse::Recipe(answer) => answer,
+                    return result.map(|response| match response {
+                        ServiceResponse::Recipe(response) => response,
                         other => panic!("{other:?}"),
                     });
                 }
@@ -422,27 +422,27 @@ fn writes_of_an_isolated_agent_have_an_unknown_outcome() {
             matches!(trial.call(1, &Ask::Dequeue { key: key() }), Ok(RecipeResponse::Dequeued { .. }))
         }),
         (Ask::Hold { key: other(), owner: owner() }, Ask::Hold { key: key(), owner: owner() }, |trial| {
-            let answer = trial.call(1, &Ask::Holders { key: key() });
-            matches!(answer, Ok(RecipeResponse::Holding { owners }) if !owners.is_empty())
+            let response = trial.call(1, &Ask::Holders { key: key() });
+            matches!(response, Ok(RecipeResponse::Holding { owners }) if !owners.is_empty())
         }),
         (Ask::Join { key: other(), owner: owner() }, Ask::Join { key: key(), owner: owner() }, |trial| {
-            let answer = trial.call(1, &Ask::Members { key: key() });
-            matches!(answer, Ok(RecipeResponse::MembersAre { owners }) if !owners.is_empty())
+            let response = trial.call(1, &Ask::Members { key: key() });
+            matches!(response, Ok(RecipeResponse::MembersAre { owners }) if !owners.is_empty())
         }),
     ];
     for (earlier, request, took_effect) in cases {
-        let mut unanswered = 0;
+        let mut lost_responses = 0;
         for ms in 1..60 {
             match isolated_after(ms, &earlier, &request, took_effect) {
                 (_, Ok(_)) => break,
                 (true, Err(refusal)) => {
-                    unanswered += 1;
+                    lost_responses += 1;
                     assert!(!refusal.code.is_definite(), "{request:?} after {ms} ms: {refusal:?}");
                 }
                 (false, Err(_)) => {}
             }
         }
-        assert!(unanswered > 0, "{request:?} was never executed without an answer");
+        assert!(lost_responses > 0, "{request:?} was never executed without an answer");
     }
 }
 

@@ -114,7 +114,7 @@ impl Actor for Follower {
     }
 
     fn on(&mut self, event: &SessionEvent, session: &mut Session, _: Time) {
-        if event.answer_to(self.write).is_some_and(|result| {
+        if event.response_to(self.write).is_some_and(|result| {
             result.is_ok() || result.as_ref().is_err_and(|refusal| refusal.code.number() == 21)
         }) {
             self.left.remove(0);

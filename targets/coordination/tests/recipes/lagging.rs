@@ -4,7 +4,7 @@ use ordalia_coordination::Message;
 use ordalia_coordination::client::{Session, SessionSettings};
 use ordalia_coordination::recipes::{Election, ElectionOutcome, Lock, LockOutcome};
 use ordalia_node::{NodeId, Value};
-use ordalia_vocabulary::coordination::{CoordinationRequest as Ask, CoordinationResponse as Answer, Stat};
+use ordalia_vocabulary::coordination::{CoordinationRequest as Ask, CoordinationResponse as Response, Stat};
 
 use super::world::{TIMEOUT, at};
 
@@ -25,7 +25,7 @@ impl FakeMember {
         let mut member = Self { session, requests: Vec::new() };
         member.session.on_tick(at(1000));
         member.collect_requests();
-        member.answer(Answer::SessionOpened { session: 7 });
+        member.respond(Response::SessionOpened { session: 7 });
         while member.session.next_event().is_some() {}
         member
     }
@@ -38,20 +38,20 @@ impl FakeMember {
         }
     }
 
-    /// Answers the oldest request.
-    fn answer(&mut self, answer: Answer) {
+    /// Responds to the oldest request.
+    fn respond(&mut self, response: Response) {
         let (id, _) = self.requests.remove(0);
-        assert!(self.session.on_answer(MEMBER, id, Ok(answer), at(1001)));
+        assert!(self.session.on_response(MEMBER, id, Ok(response), at(1001)));
     }
 
-    /// Answers the oldest request and lets the recipe process it. Returns the recipe's outcome and its next request.
-    fn answer_and_process<T>(
+    /// Responds to the oldest request and lets the recipe process it. Returns its outcome and next request.
+    fn respond_and_process<T>(
         &mut self,
-        answer: Answer,
+        response: Response,
         mut on: impl FnMut(&ordalia_coordination::client::SessionEvent, &mut Session) -> Option<T>,
     ) -> (Option<T>, Option<Ask>) {
         self.collect_requests();
-        self.answer(answer);
+        self.respond(response);
         let mut outcome = None;
         while let Some(event) = self.session.next_event() {
             outcome = on(&event, &mut self.session).or(outcome);
@@ -65,12 +65,12 @@ fn stat() -> Stat {
     Stat { version: 0, children_version: 0, created: 20, modified: 20, owner: Some(7) }
 }
 
-fn created() -> Answer {
-    Answer::Created { path: format!("/x/{OWN}"), stat: stat() }
+fn created() -> Response {
+    Response::Created { path: format!("/x/{OWN}"), stat: stat() }
 }
 
-fn listing(names: &[&str]) -> Answer {
-    Answer::Listing { names: names.iter().map(|name| (*name).to_owned()).collect(), stat: stat() }
+fn listing(names: &[&str]) -> Response {
+    Response::Listing { names: names.iter().map(|name| (*name).to_owned()).collect(), stat: stat() }
 }
 
 /// A stale list without the own node may lack the predecessors too, so the lock must not count as acquired.
@@ -80,13 +80,13 @@ fn a_stale_list_without_the_own_node_does_not_acquire_the_lock() {
         let mut member = FakeMember::open();
         let mut lock = Lock::acquire("/x", Value::Null, &mut member.session);
         let mut on = |event: &_, session: &mut _| lock.on(event, session);
-        assert!(matches!(member.answer_and_process(created(), &mut on), (None, Some(Ask::Children { .. }))));
-        let (outcome, next) = member.answer_and_process(listing(old), &mut on);
+        assert!(matches!(member.respond_and_process(created(), &mut on), (None, Some(Ask::Children { .. }))));
+        let (outcome, next) = member.respond_and_process(listing(old), &mut on);
         assert_eq!(outcome, None, "{old:?}");
         assert!(matches!(&next, Some(Ask::Exists { path, .. }) if path.ends_with(OWN)), "{old:?}: {next:?}");
-        let there = Answer::Existence { stat: Some(stat()) };
-        assert!(matches!(member.answer_and_process(there, &mut on), (None, Some(Ask::Children { .. }))));
-        let (outcome, _) = member.answer_and_process(listing(&[OWN]), &mut on);
+        let there = Response::Existence { stat: Some(stat()) };
+        assert!(matches!(member.respond_and_process(there, &mut on), (None, Some(Ask::Children { .. }))));
+        let (outcome, _) = member.respond_and_process(listing(&[OWN]), &mut on);
         assert_eq!(outcome, Some(LockOutcome::Acquired { token: 20 }));
     }
 }
@@ -96,8 +96,8 @@ fn a_candidate_whose_node_was_removed_has_lost() {
     let mut member = FakeMember::open();
     let mut election = Election::campaign("/x", Value::Null, &mut member.session);
     let mut on = |event: &_, session: &mut _| election.on(event, session);
-    member.answer_and_process(created(), &mut on);
-    assert_eq!(member.answer_and_process(listing(&["c-0000000001"]), &mut on).0, None);
-    let (outcome, _) = member.answer_and_process(Answer::Existence { stat: None }, &mut on);
+    member.respond_and_process(created(), &mut on);
+    assert_eq!(member.respond_and_process(listing(&["c-0000000001"]), &mut on).0, None);
+    let (outcome, _) = member.respond_and_process(Response::Existence { stat: None }, &mut on);
     assert_eq!(outcome, Some(ElectionOutcome::Lost));
 }

@@ -99,7 +99,7 @@ fn show(note: &Note) -> Option<String> {
         Note::Request(member, request) => format!(" -> {member} {}", show_request(request)?),
         Note::Event(SessionEvent::Watch(event)) => format!(" <- {}", show_event(event)),
         Note::Event(SessionEvent::Opened { session }) => format!(": session {session} opened"),
-        Note::Event(SessionEvent::Answered { .. }) => return None,
+        Note::Event(SessionEvent::Completed { .. }) => return None,
         Note::Event(event) => format!(": session {event:?}").to_lowercase(),
     })
 }

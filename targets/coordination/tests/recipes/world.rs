@@ -271,8 +271,8 @@ impl<A: Actor> World<A> {
         let client = &mut self.clients[index];
         let now = self.now + client.ahead;
         match message {
-            Message::Answer { id, result } => {
-                client.session.on_answer(member, id, result, now);
+            Message::Response { id, result } => {
+                client.session.on_response(member, id, result, now);
             }
             Message::Events { session, events } => {
                 client.session.on_events(member, session, events, now);
@@ -343,7 +343,7 @@ impl<A: Actor> World<A> {
         }
         if let (Message::Ask { id, .. }, true) = (message, is_faulty && self.chance(self.faults.refusal)) {
             let result = Err(ErrorReply::new(ErrorCode::TemporarilyUnavailable, "no leader is known"));
-            self.deliver_to_client(index, member, Message::Answer { id: *id, result });
+            self.deliver_to_client(index, member, Message::Response { id: *id, result });
             // The request itself may still arrive.
             if self.chance(500) {
                 return;

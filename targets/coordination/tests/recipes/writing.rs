@@ -16,7 +16,7 @@ struct Writer {
     name: String,
     session: u64,
     open: BTreeMap<CallId, String>,
-    answered: Vec<String>,
+    acknowledged: Vec<String>,
     maybe: Vec<String>,
     has_failed: bool,
     is_done: bool,
@@ -43,10 +43,10 @@ impl Actor for Writer {
     }
 
     fn on(&mut self, event: &SessionEvent, _: &mut Session, _: Time) {
-        let SessionEvent::Answered { call, result } = event else { return };
+        let SessionEvent::Completed { call, result } = event else { return };
         let value = self.open.remove(call).unwrap();
         match result {
-            Ok(_) => self.answered.push(value),
+            Ok(_) => self.acknowledged.push(value),
             Err(refusal) => {
                 self.has_failed = true;
                 self.maybe.extend((!refusal.code.is_definite()).then_some(value));
@@ -82,16 +82,16 @@ fn writes_are_executed_once_and_in_order() {
             let seed = world.seed;
             let all = written(world);
             for client in &world.clients {
-                let Writer { name, answered, maybe, .. } = &client.actor;
+                let Writer { name, acknowledged, maybe, .. } = &client.actor;
                 let own: Vec<&String> = all.iter().filter(|value| value.starts_with(name)).collect();
                 // In the order of sessions and numbers, without duplicates.
                 assert!(own.windows(2).all(|pair| pair[0] < pair[1]), "seed {seed}: {own:?}");
                 assert!(
-                    answered.iter().all(|value| own.contains(&value)),
-                    "seed {seed}: {own:?} {answered:?}"
+                    acknowledged.iter().all(|value| own.contains(&value)),
+                    "seed {seed}: {own:?} {acknowledged:?}"
                 );
-                let is_known = |value: &&String| answered.contains(value) || maybe.contains(value);
-                assert!(own.iter().all(is_known), "seed {seed}: {own:?} {answered:?} {maybe:?}");
+                let is_known = |value: &&String| acknowledged.contains(value) || maybe.contains(value);
+                assert!(own.iter().all(is_known), "seed {seed}: {own:?} {acknowledged:?} {maybe:?}");
             }
         },
     );

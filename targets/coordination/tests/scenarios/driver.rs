@@ -252,11 +252,11 @@ impl TestDriver {
         let time = self.network.now().since(self.started).as_millis();
         let client = format!("s{}", name.number() - CLIENTS);
         match message {
-            Message::Answer { id, result } => {
+            Message::Response { id, result } => {
                 let about = self.requests.remove(&id).unwrap_or_default();
                 self.take(name, &result);
                 let shown = show::result(&result.map(ServiceResponse::Coordination));
-                // Answers to heartbeats without events are not shown.
+                // Responses to heartbeats without events are not shown.
                 if !about.is_empty() {
                     self.print(&format!("{time} {from} answers {client} {about}: {shown}"));
                 } else if shown != "alive" {

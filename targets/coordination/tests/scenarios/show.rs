@@ -1,4 +1,4 @@
-//! Answers and events as text.
+//! Responses and events as text.
 
 use ordalia_coordination::ServiceResponse;
 use ordalia_node::ErrorReply;
@@ -19,9 +19,9 @@ pub fn events(events: &[Event]) -> String {
     events.iter().map(one).collect::<Vec<_>>().join(", ")
 }
 
-pub fn answer(answer: &CoordinationResponse) -> String {
+pub fn response(response: &CoordinationResponse) -> String {
     use CoordinationResponse as A;
-    match answer {
+    match response {
         A::SessionOpened { session } => format!("session {session}"),
         A::SessionClosed => "closed".into(),
         A::Alive { events } if events.is_empty() => "alive".into(),
@@ -34,7 +34,7 @@ pub fn answer(answer: &CoordinationResponse) -> String {
         A::Existence { stat: Some(stat) } => format!("exists (version {})", stat.version),
         A::Listing { names, .. } => format!("[{}]", names.join(", ")),
         A::MultiDone { results } => {
-            format!("all done: {}", results.iter().map(self::answer).collect::<Vec<_>>().join(", "))
+            format!("all done: {}", results.iter().map(self::response).collect::<Vec<_>>().join(", "))
         }
         A::Checked => "checked".into(),
         A::Synced { zxid } => format!("zxid {zxid}"),
@@ -44,7 +44,7 @@ pub fn answer(answer: &CoordinationResponse) -> String {
 
 pub fn result(result: &Result<ServiceResponse, ErrorReply>) -> String {
     match result {
-        Ok(ServiceResponse::Coordination(answer)) => self::answer(answer),
+        Ok(ServiceResponse::Coordination(response)) => self::response(response),
         Ok(other) => format!("{other:?}"),
         Err(refusal) => refusal.to_string(),
     }

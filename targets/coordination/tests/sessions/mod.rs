@@ -145,7 +145,7 @@ impl Trial {
     fn observe(&mut self, at: Time, observation: Observation) {
         match observation {
             Observation::Message { message, .. } => match message {
-                Message::Answer { id, result } => self.on_answer(id, result),
+                Message::Response { id, result } => self.on_response(id, result),
                 // Pushed events may be lost.
                 Message::Events { session, events } if self.rng.random_range(0..2) == 0 => {
                     self.accept_events(session, &events);
@@ -160,7 +160,7 @@ impl Trial {
         }
     }
 
-    fn on_answer(&mut self, id: u64, result: Result<CoordinationResponse, ErrorReply>) {
+    fn on_response(&mut self, id: u64, result: Result<CoordinationResponse, ErrorReply>) {
         let Some((sent, session)) = self.requests.remove(&id) else { return };
         let state = self.sessions.entry(session).or_default();
         match result {

@@ -43,7 +43,7 @@ impl Cleanup {
 
     /// Processes a session event.
     pub fn on(&mut self, event: &SessionEvent, cx: &mut Cx<'_>) {
-        if let Some(result) = event.answer_to(self.listing_rounds) {
+        if let Some(result) = event.response_to(self.listing_rounds) {
             // Got the list of rounds. Queue the ones that are old enough.
             self.listing_rounds = None;
             let Ok(CoordinationResponse::Listing { names, .. }) = result else { return };
@@ -52,7 +52,7 @@ impl Cleanup {
             self.due.sort_unstable_by(|a, b| b.cmp(a));
             self.next(cx);
         } else if let Some((call, round)) = self.listing_children
-            && let Some(result) = event.answer_to(Some(call))
+            && let Some(result) = event.response_to(Some(call))
         {
             // Got the round's children, so delete them.
             self.listing_children = None;
@@ -61,7 +61,7 @@ impl Cleanup {
                 _ => self.next(cx),
             }
         } else if let Some((call, round, has_more_children)) = self.removing
-            && let Some(result) = event.answer_to(Some(call))
+            && let Some(result) = event.response_to(Some(call))
         {
             // A deletion has finished. Requeue the round if it had too many children for one `multi`.
             self.removing = None;

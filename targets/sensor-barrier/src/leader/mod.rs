@@ -181,11 +181,11 @@ impl Leader {
 
     /// Advances to the next step if the event is the response that the current step is waiting for.
     fn on_response(&mut self, event: &SessionEvent, posts: &mut u64, cx: &mut Cx<'_>) {
-        let result = |call: &CallId| event.answer_to(Some(*call)).cloned();
+        let result = |call: &CallId| event.response_to(Some(*call)).cloned();
         match &mut self.step {
             // A new leader first creates the shared znodes and registers in `/leader`.
             Step::Preparing(calls) => {
-                calls.retain(|call| event.answer_to(Some(*call)).is_none());
+                calls.retain(|call| event.response_to(Some(*call)).is_none());
                 if calls.is_empty() {
                     self.read_leader(cx);
                 }

@@ -52,7 +52,7 @@ impl Round {
             self.read_new(&names, session);
         }
 
-        let SessionEvent::Answered { call, result } = event else { return false };
+        let SessionEvent::Completed { call, result } = event else { return false };
         let Some(name) = self.pending_reads.remove(call) else { return false };
         self.store(name, result)
     }

@@ -69,7 +69,7 @@ impl Increment {
     pub fn on(&mut self, event: &SessionEvent, cx: &mut Cx<'_>) -> Option<IncrementOutcome> {
         match self.step {
             Step::Backoff => None,
-            Step::Reading(call) => match event.answer_to(Some(call))? {
+            Step::Reading(call) => match event.response_to(Some(call))? {
                 Ok(CoordinationResponse::Got { value, stat }) => self.add(value, stat.version, cx),
                 Ok(_) => {
                     self.end(NodeEventKind::Fail, "crash", "unexpected answer", IncrementOutcome::Settled, cx)
@@ -83,7 +83,7 @@ impl Increment {
                     self.end(NodeEventKind::Fail, error.code.name(), &error.text, outcome, cx)
                 }
             },
-            Step::Writing(call, total) => match event.answer_to(Some(call))? {
+            Step::Writing(call, total) => match event.response_to(Some(call))? {
                 Ok(_) => {
                     let value = json!({"sensor": cx.name, "round": self.round, "total": total});
                     cx.record(ROUND, NodeEventKind::Ok, "increment", value);

@@ -90,7 +90,7 @@ impl Sensor {
         self.update_session(env);
         let now = env.now();
         let is_own = match message {
-            Message::Answer { id, result } => self.session.on_answer(from, id, result, now),
+            Message::Response { id, result } => self.session.on_response(from, id, result, now),
             Message::Events { session, events } => self.session.on_events(from, session, events, now),
             _ => false,
         };

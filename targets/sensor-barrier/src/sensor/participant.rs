@@ -115,13 +115,13 @@ impl Participant {
         match &mut self.step {
             Step::Idle | Step::Measuring { .. } => {}
             Step::Reading(round, call) => {
-                if let Some(result) = event.answer_to(Some(*call)) {
+                if let Some(result) = event.response_to(Some(*call)) {
                     let round = *round;
                     self.on_read(round, result, cx);
                 }
             }
             Step::Writing { call, .. } => {
-                if let Some(result) = event.answer_to(Some(*call)) {
+                if let Some(result) = event.response_to(Some(*call)) {
                     self.on_written(result, cx);
                 }
             }

@@ -8,8 +8,7 @@ use ordalia_workloads::sensors::checkers;
 
 use crate::simulation::Simulation;
 
-/// Runs without faults for `duration_ms`. Asserts that there are no violations, and that every sensor passes in at least
-/// `min_rounds` rounds.
+/// Runs without faults. Expects no violations, and at least `min_rounds` rounds that include every sensor.
 fn assert_full_rounds(sensors: u16, duration_ms: u64, period_ms: u64, min_rounds: usize) {
     let options = BTreeMap::from([("sampling-period-ms".to_owned(), period_ms.to_string())]);
     let events = Simulation { options, duration_ms, ..Simulation::new(3 + sensors) }.run();

@@ -78,7 +78,7 @@ impl Endpoint {
         let _ = stream.set_nodelay(true);
         let (reading, mut writing) = stream.into_split();
         let (lines, mut waiting) = mpsc::channel::<String>(WAITING);
-        let answering = async {
+        let responding = async {
             while let Some(mut line) = waiting.recv().await {
                 line.push('\n');
                 if writing.write_all(line.as_bytes()).await.is_err() {
@@ -100,7 +100,7 @@ impl Endpoint {
             }
         };
         tokio::select! {
-            () = answering => {}
+            () = responding => {}
             () = reading => {}
         }
     }
@@ -152,8 +152,8 @@ impl Endpoint {
 
     /// Sends the status of the server to a client.
     async fn send_status(&self, client: &ClientRoute) {
-        let answer = timeout(STATUS_TIMEOUT, report(self.server)).await;
-        let status = answer.unwrap_or_else(|_| Err(TargetError::Unavailable("no answer".to_owned())));
+        let response = timeout(STATUS_TIMEOUT, report(self.server)).await;
+        let status = response.unwrap_or_else(|_| Err(TargetError::Unavailable("no answer".to_owned())));
         match (status, self.listeners.process(self.server)) {
             (Ok(status), Some(pid)) => {
                 let body =

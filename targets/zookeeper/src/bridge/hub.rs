@@ -53,14 +53,14 @@ impl Hub {
         let requests = match request.body.session() {
             Some(number) => match self.lock().get(&number) {
                 Some(requests) => requests.clone(),
-                None => return request.requester.answer(Err(unknown(number))),
+                None => return request.requester.respond(Err(unknown(number))),
             },
             None => match self.shared.get(&request.requester.member) {
                 Some(requests) => requests.clone(),
                 None => {
                     return request
                         .requester
-                        .answer(refuse(ErrorCode::NodeNotFound, "there is no such member"));
+                        .respond(refuse(ErrorCode::NodeNotFound, "there is no such member"));
                 }
             },
         };
@@ -73,20 +73,20 @@ impl Hub {
                     (request, ErrorCode::SessionExpired, "the session has just ended")
                 }
             };
-            request.requester.answer(refuse(code, text));
+            request.requester.respond(refuse(code, text));
         }
     }
 
     fn open(self: &Arc<Self>, timeout_ms: u64, request: BridgeRequest) {
         if !TIMEOUTS_MS.contains(&timeout_ms) {
             let text = format!("timeout_ms: expected 200 to 600000, found {timeout_ms}");
-            return request.requester.answer(refuse(ErrorCode::MalformedRequest, text));
+            return request.requester.respond(refuse(ErrorCode::MalformedRequest, text));
         }
         let permit = Arc::clone(&self.opening).try_acquire_owned();
         let (true, Ok(permit)) = (self.lock().len() < MAX_SESSIONS, permit) else {
             return request
                 .requester
-                .answer(refuse(ErrorCode::TemporarilyUnavailable, "there are too many sessions"));
+                .respond(refuse(ErrorCode::TemporarilyUnavailable, "there are too many sessions"));
         };
         let hub = Arc::clone(self);
         tokio::spawn(async move {

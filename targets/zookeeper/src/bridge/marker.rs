@@ -63,7 +63,7 @@ impl Marker {
         zk: &mut ZkSession,
     ) -> Result<BridgeResult, ZkError> {
         match &self.last {
-            Some((last, answered)) if *last == seq => return Ok(answered.clone()),
+            Some((last, result)) if *last == seq => return Ok(result.clone()),
             Some((last, _)) if *last > seq => {
                 return Ok(refuse(
                     ErrorCode::MalformedRequest,
@@ -74,16 +74,16 @@ impl Marker {
         }
         for _ in 0..MAX_TRIES {
             let before = if self.is_uncertain { self.check_marker(seq, writing, zk).await? } else { None };
-            let answered = match before {
-                Some(answered) => answered,
+            let result = match before {
+                Some(result) => result,
                 None => match self.try_once(seq, writing, zk).await? {
-                    Attempt::Done(answered) => answered,
+                    Attempt::Done(result) => result,
                     Attempt::WrongVersion => continue,
                 },
             };
             self.is_uncertain = false;
-            self.last = Some((seq, answered.clone()));
-            return Ok(answered);
+            self.last = Some((seq, result.clone()));
+            return Ok(result);
         }
         Err(ZkError::Lost("the marker was changed by others".to_owned()))
     }
@@ -106,7 +106,7 @@ impl Marker {
             Outcome::Parts(parts) => {
                 self.version = self.version.saturating_add(1);
                 let own = parts.get(1..).unwrap_or_default();
-                Ok(Attempt::Done(writing.answer(writing.results(own, reply.zxid, zk.id()))))
+                Ok(Attempt::Done(writing.to_response(writing.results(own, reply.zxid, zk.id()))))
             }
             Outcome::RefusedAt(0, Code::BAD_VERSION) => Ok(Attempt::WrongVersion),
             // The marker is deleted only when the session ends.
@@ -160,7 +160,7 @@ impl Marker {
                 }
             }
         }
-        Ok(Some(writing.answer(results)))
+        Ok(Some(writing.to_response(results)))
     }
 }
 
@@ -238,7 +238,7 @@ pub(super) async fn write_unnumbered(
     Ok(match reply.outcome {
         Outcome::Parts(parts) => {
             let parts: &[Part] = &parts;
-            writing.answer(writing.results(parts, reply.zxid, zk.id()))
+            writing.to_response(writing.results(parts, reply.zxid, zk.id()))
         }
         Outcome::RefusedAt(index, code) => Err(writing.refused(index, code)),
         Outcome::Refused(code) => Err(writing.refused(0, code)),
@@ -253,7 +253,7 @@ mod tests {
     #[test]
     fn the_result_of_a_set_is_reconstructed_only_if_it_is_certain() {
         let now = |czxid, mzxid, version| NodeStat { czxid, mzxid, version, cversion: 0, owner: 0 };
-        let version = |answer: Option<CoordinationResponse>| match answer {
+        let version = |response: Option<CoordinationResponse>| match response {
             Some(CoordinationResponse::SetDone { stat }) => Some((stat.version, stat.modified)),
             _ => None,
         };

@@ -2,7 +2,7 @@
 //!
 //! The bridge runs in the controller process. Each server has an *endpoint* at the address where a member of
 //! the built-in ensemble would listen. The endpoint speaks Ordalia's protocol: it accepts `Ask` from sensors
-//! and requests from clients, and sends `Answer` and `Events`. Links between sensors and servers therefore go
+//! and requests from clients, and sends `Response` and `Events`. Links between sensors and servers therefore go
 //! through the proxies as usual, and kills and pauses affect the server rather than the bridge.
 //!
 //! ```text

@@ -97,7 +97,7 @@ impl Op {
     }
 
     /// Whether a reply with the number `found` belongs to this request, which was sent with the number `xid`.
-    fn is_answered_by(&self, found: i32, xid: i32) -> bool {
+    fn matches_reply(&self, found: i32, xid: i32) -> bool {
         found == if *self == Op::Ping { PING } else { xid }
     }
 
@@ -260,7 +260,7 @@ pub(super) fn reply(op: &Op, xid: i32, frame: &[u8]) -> Result<Reply, MalformedM
     let found = reader.int()?;
     let zxid = reader.long()?;
     let code = reader.int()?;
-    if !op.is_answered_by(found, xid) {
+    if !op.matches_reply(found, xid) {
         return Err(MalformedMessage);
     }
     let outcome = if code == 0 { op.outcome(reader)? } else { Outcome::Refused(Code(code)) };

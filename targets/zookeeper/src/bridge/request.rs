@@ -44,12 +44,12 @@ pub(super) struct BridgeRequest {
 
 impl Requester {
     /// Sends the reply. It is lost if the requester has disconnected or is too slow.
-    pub fn answer(&self, answered: BridgeResult) {
+    pub fn respond(&self, result: BridgeResult) {
         match &self.route {
-            Route::Peer(link, id) => link.send(&Message::Answer { id: *id, result: answered }),
+            Route::Peer(link, id) => link.send(&Message::Response { id: *id, result }),
             Route::Client(client) => {
-                let answered = answered.map(|answer| Body::new(&answer));
-                client.write(self.member, ReplyBody::new(client.msg_id, answered));
+                let result = result.map(|response| Body::new(&response));
+                client.write(self.member, ReplyBody::new(client.msg_id, result));
             }
         }
     }

@@ -48,8 +48,8 @@ pub(super) struct Session {
 }
 
 /// How handling a request ended.
-enum Ended {
-    Answered(BridgeResult),
+enum RequestOutcome {
+    Completed(BridgeResult),
     /// Meanwhile the client sent a request to another member.
     Moved(BridgeRequest),
 }
@@ -68,12 +68,12 @@ pub(super) async fn open(
             let (sender, requests) = mpsc::channel(WAITING);
             let number = session.number;
             hub.add(number, sender);
-            request.requester.answer(Ok(CoordinationResponse::SessionOpened { session: number }));
+            request.requester.respond(Ok(CoordinationResponse::SessionOpened { session: number }));
             Some((session, requests))
         }
         // If ZooKeeper has opened a session, it expires.
         Err(error) => {
-            request.requester.answer(refuse(ErrorCode::TemporarilyUnavailable, error.to_string()));
+            request.requester.respond(refuse(ErrorCode::TemporarilyUnavailable, error.to_string()));
             None
         }
     }
@@ -111,8 +111,8 @@ impl Session {
                 },
             };
             match self.carry_out(&request, &mut requests, &mut waiting).await {
-                Ended::Answered(answered) => request.requester.answer(answered),
-                Ended::Moved(next) => {
+                RequestOutcome::Completed(result) => request.requester.respond(result),
+                RequestOutcome::Moved(next) => {
                     self.zk.disconnect();
                     waiting
                         .retain(|request: &BridgeRequest| request.requester.member == next.requester.member);
@@ -128,7 +128,7 @@ impl Session {
             waiting.push_back(request);
         }
         for request in &waiting {
-            request.requester.answer(Err(unknown(self.number)));
+            request.requester.respond(Err(unknown(self.number)));
         }
     }
 
@@ -148,16 +148,16 @@ impl Session {
         request: &BridgeRequest,
         requests: &mut mpsc::Receiver<BridgeRequest>,
         waiting: &mut VecDeque<BridgeRequest>,
-    ) -> Ended {
+    ) -> RequestOutcome {
         let serving = self.serve(request);
         tokio::pin!(serving);
         loop {
             tokio::select! {
                 biased;
-                answered = &mut serving => return Ended::Answered(answered),
+                result = &mut serving => return RequestOutcome::Completed(result),
                 Some(next) = requests.recv() => {
                     if next.requester.member != request.requester.member {
-                        return Ended::Moved(next);
+                        return RequestOutcome::Moved(next);
                     }
                     if waiting.len() < WAITING {
                         waiting.push_back(next);
@@ -171,18 +171,18 @@ impl Session {
         let served = timeout(REQUEST_TIMEOUT, self.try_serve(request)).await;
         let late = || ZkError::Lost(format!("no answer within {REQUEST_TIMEOUT:?}"));
         match served.unwrap_or_else(|_| Err(late())) {
-            Ok(answered) => answered,
+            Ok(result) => result,
             Err(ZkError::Ended) => {
                 self.end();
                 Err(unknown(self.number))
             }
-            Err(error) => Err(terms::unanswered(&error)),
+            Err(error) => Err(terms::error_reply(&error)),
         }
     }
 
     async fn try_serve(&mut self, request: &BridgeRequest) -> Result<BridgeResult, ZkError> {
         use CoordinationRequest as Ask;
-        use CoordinationResponse as Answer;
+        use CoordinationResponse as Response;
         if let Some(read) = ReadRequest::new(&request.body) {
             return match read {
                 Ok(read) => self.read(&read, request.requester.member).await,
@@ -202,20 +202,20 @@ impl Session {
                 self.attach(request.requester.member).await?;
                 self.zk.call_one(Op::Ping).await?;
                 self.handle_watch_events();
-                Ok(Ok(Answer::Alive { events: self.outbox.unacknowledged() }))
+                Ok(Ok(Response::Alive { events: self.outbox.unacknowledged() }))
             }
             Ask::CloseSession { .. } => {
                 self.attach(request.requester.member).await?;
                 self.zk.call_one(Op::Close).await?;
                 self.is_over = true;
-                Ok(Ok(Answer::SessionClosed))
+                Ok(Ok(Response::SessionClosed))
             }
             Ask::Unwatch { path, .. } => {
                 self.watches.remove(path);
                 self.attach(request.requester.member).await?;
                 // It is not an error if there is no watch.
                 self.zk.call_one(Op::RemoveWatches { path: path.clone() }).await?;
-                Ok(Ok(Answer::Unwatched))
+                Ok(Ok(Response::Unwatched))
             }
             _ => Ok(refuse(ErrorCode::NotSupported, "the bridge to ZooKeeper does not support this request")),
         }
@@ -245,11 +245,11 @@ impl Session {
         // Events before the reply belong to earlier watches, or to this one if it was set first.
         self.handle_watch_events();
         let exists = !matches!(outcome, Outcome::Refused(_));
-        let answered = read.answer(outcome);
-        if let (Some(mode), Ok(_)) = (read.watch, &answered) {
+        let result = read.to_response(outcome);
+        if let (Some(mode), Ok(_)) = (read.watch, &result) {
             self.watches.set(&read.path, read.view, mode, exists);
         }
-        Ok(answered)
+        Ok(result)
     }
 
     /// Connects the session to the server of a member. On a new connection, sets its watches again.

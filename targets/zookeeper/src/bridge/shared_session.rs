@@ -38,8 +38,8 @@ impl SharedSession {
         loop {
             match timeout(PING_EVERY, requests.recv()).await {
                 Ok(Some(request)) => {
-                    let answered = self.serve(&request.body).await;
-                    request.requester.answer(answered);
+                    let result = self.serve(&request.body).await;
+                    request.requester.respond(result);
                 }
                 Ok(None) => return,
                 Err(_) => self.ping().await,
@@ -57,7 +57,7 @@ impl SharedSession {
     async fn serve(&mut self, request: &CoordinationRequest) -> BridgeResult {
         let served = timeout(REQUEST_TIMEOUT, self.try_serve(request)).await;
         let late = || ZkError::Lost(format!("no answer within {REQUEST_TIMEOUT:?}"));
-        served.unwrap_or_else(|_| Err(late())).unwrap_or_else(|error| Err(terms::unanswered(&error)))
+        served.unwrap_or_else(|_| Err(late())).unwrap_or_else(|error| Err(terms::error_reply(&error)))
     }
 
     async fn try_serve(&mut self, request: &CoordinationRequest) -> Result<BridgeResult, ZkError> {
@@ -71,7 +71,7 @@ impl SharedSession {
                     let mut ops: Vec<Op> = sync_reads.then_some(Op::Sync).into_iter().collect();
                     ops.push(read.op(false));
                     let replies = self.connected().await?.call(&ops).await?;
-                    Ok(read.answer(last(replies)?.outcome))
+                    Ok(read.to_response(last(replies)?.outcome))
                 }
                 Err(refusal) => Ok(Err(refusal)),
             };

@@ -62,7 +62,7 @@ pub(super) fn refusal(code: Code, path: &str) -> ErrorReply {
 }
 
 /// The refusal for a request without a reply from ZooKeeper. The client of a session then tries the next member.
-pub(super) fn unanswered(error: &ZkError) -> ErrorReply {
+pub(super) fn error_reply(error: &ZkError) -> ErrorReply {
     let code = match error {
         ZkError::Unreachable(_) => ErrorCode::TemporarilyUnavailable,
         ZkError::Lost(_) => ErrorCode::Timeout,
@@ -116,20 +116,20 @@ impl ReadRequest {
         }
     }
 
-    pub fn answer(&self, outcome: Outcome) -> BridgeResult {
-        use CoordinationResponse as Answer;
+    pub fn to_response(&self, outcome: Outcome) -> BridgeResult {
+        use CoordinationResponse as Response;
         match outcome {
             Outcome::Data(data, found) => {
-                Ok(Answer::Got { value: value(&self.path, &data)?, stat: stat(&found) })
+                Ok(Response::Got { value: value(&self.path, &data)?, stat: stat(&found) })
             }
-            Outcome::Stat(found) => Ok(Answer::Existence { stat: Some(stat(&found)) }),
+            Outcome::Stat(found) => Ok(Response::Existence { stat: Some(stat(&found)) }),
             Outcome::Children(mut names, found) => {
                 names.retain(|name| self.path != "/" || ![&HIDDEN[1..], &OWN[1..]].contains(&name.as_str()));
                 names.sort_unstable();
-                Ok(Answer::Listing { names, stat: stat(&found) })
+                Ok(Response::Listing { names, stat: stat(&found) })
             }
             Outcome::Refused(Code::NO_NODE) if self.view == View::Existence => {
-                Ok(Answer::Existence { stat: None })
+                Ok(Response::Existence { stat: None })
             }
             Outcome::Refused(code) | Outcome::RefusedAt(_, code) => Err(refusal(code, &self.path)),
             Outcome::Done | Outcome::Parts(_) => {
@@ -212,7 +212,7 @@ impl WriteRequest {
     }
 
     /// Builds the reply from the results of all writes.
-    pub fn answer(&self, mut results: Vec<CoordinationResponse>) -> BridgeResult {
+    pub fn to_response(&self, mut results: Vec<CoordinationResponse>) -> BridgeResult {
         match (self.is_multi, results.len()) {
             (true, _) => Ok(CoordinationResponse::MultiDone { results }),
             (false, 1) => Ok(results.remove(0)),

@@ -166,8 +166,8 @@ impl Node for CausalBroadcast {
     fn step(&mut self, input: Input<Self>, _: &mut Env, out: &mut Effects<Self>) {
         match input {
             Input::Request { handle, request } => {
-                let answer = self.on_request(request, out);
-                out.reply(handle, Ok(answer));
+                let response = self.on_request(request, out);
+                out.reply(handle, Ok(response));
             }
             Input::Message { message: Message::Cast(message), .. } => self.receive([message], out),
             Input::Message { message: Message::Again(messages), .. } => self.receive(messages, out),
@@ -224,7 +224,7 @@ impl Node for CausalBroadcast {
 
 impl CausalBroadcast {
     fn on_request(&mut self, request: ReplicaRequest, out: &mut Effects<Self>) -> ReplicaResponse {
-        let answer = match request {
+        let response = match request {
             ReplicaRequest::Topology { .. } => return ReplicaResponse::TopologyOk,
             ReplicaRequest::Read => return self.read(),
             ReplicaRequest::Broadcast { .. } => ReplicaResponse::BroadcastOk,
@@ -241,7 +241,7 @@ impl CausalBroadcast {
         };
         self.deliver(message.clone(), out);
         out.send_all(&self.peers, &Message::Cast(message));
-        answer
+        response
     }
 
     fn receive(&mut self, messages: impl IntoIterator<Item = TimestampedUpdate>, out: &mut Effects<Self>) {

@@ -167,8 +167,8 @@ impl Node for Gossip {
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>) {
         match input {
             Input::Request { handle, request } => {
-                let answer = self.on_request(request, env, out);
-                out.reply(handle, Ok(answer));
+                let response = self.on_request(request, env, out);
+                out.reply(handle, Ok(response));
             }
             Input::Message { from, message } => self.on_message(from, message, env, out),
             Input::Timer(Round) => self.round(env, out),
@@ -210,7 +210,7 @@ impl Node for Gossip {
 
 impl Gossip {
     fn on_request(&mut self, request: ReplicaRequest, env: &Env, out: &mut Effects<Self>) -> ReplicaResponse {
-        let (update, answer) = match request {
+        let (update, response) = match request {
             ReplicaRequest::Topology { .. } => return ReplicaResponse::TopologyOk,
             ReplicaRequest::Read => return self.replica.read(),
             ReplicaRequest::Broadcast { message } => {
@@ -228,7 +228,7 @@ impl Gossip {
         }
         let dot = (self.id, self.digest.get(&self.id).map_or(1, |count| count + 1));
         self.hear(dot, update, out);
-        answer
+        response
     }
 
     fn round(&mut self, env: &mut Env, out: &mut Effects<Self>) {

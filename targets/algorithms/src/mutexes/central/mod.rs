@@ -108,7 +108,7 @@ pub enum Timer {
 
 /// A request of a client that waits.
 #[derive(Debug)]
-struct Waiting {
+struct PendingRequest {
     key: Key,
     handle: RequestHandle,
     /// The epoch in which the request was made.
@@ -126,7 +126,7 @@ pub struct CentralMutex {
     /// The coordinator of that epoch. It is forgotten in a crash, like the numbers of the requests.
     joined: Option<NodeId>,
     requests: u64,
-    waiting: BTreeMap<u64, Waiting>,
+    waiting: BTreeMap<u64, PendingRequest>,
     held: BTreeMap<u64, (Key, u64)>,
     /// The state of this node as the coordinator; `None` while it is not the coordinator.
     coordinator: Option<Coordinator>,
@@ -232,13 +232,13 @@ fn embed(effects: &mut Effects<Bully>, out: &mut Effects<CentralMutex>) {
 impl CentralMutex {
     fn request(&mut self, handle: RequestHandle, key: Key, env: &mut Env, out: &mut Effects<Self>) {
         self.requests += 1;
-        self.waiting.insert(self.requests, Waiting { key: key.clone(), handle, epoch: self.epoch });
+        self.waiting.insert(self.requests, PendingRequest { key: key.clone(), handle, epoch: self.epoch });
         out.set_timer(Timer::Expire(self.requests), REQUEST_TIMEOUT);
         self.call(CoordinatorRequest::Request(self.requests, key), env, out);
     }
 
     fn on_grant(&mut self, number: u64, token: u64, out: &mut Effects<Self>) {
-        let Some(Waiting { key, handle, .. }) = self.waiting.remove(&number) else { return };
+        let Some(PendingRequest { key, handle, .. }) = self.waiting.remove(&number) else { return };
         self.held.insert(number, (key, token));
         out.set_timer(Timer::Expire(number), LEASE);
         out.reply(handle, Ok(LockResponse::Acquired { token }));
@@ -259,7 +259,7 @@ impl CentralMutex {
     /// The end of a lease needs no message.
     fn expire(&mut self, number: u64, env: &mut Env, out: &mut Effects<Self>) {
         self.held.remove(&number);
-        if let Some(Waiting { key, handle, .. }) = self.waiting.remove(&number) {
+        if let Some(PendingRequest { key, handle, .. }) = self.waiting.remove(&number) {
             out.refuse(handle, ErrorCode::Abort, "the request waited too long, and was withdrawn");
             self.call(CoordinatorRequest::Release(number, key), env, out);
         }

@@ -24,7 +24,7 @@ use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
 use serde::{Deserialize, Serialize};
 
-use super::{Message, Own, RequestTimestamp, RicartAgrawala, Timer};
+use super::{LocalRequest, Message, RequestTimestamp, RicartAgrawala, Timer};
 
 /// The interval at which a waiting request sends probes.
 pub(super) const PROBE_INTERVAL: Duration = Duration::from_millis(30);
@@ -91,12 +91,12 @@ impl RicartAgrawala {
     }
 
     /// The request for which a client waits.
-    fn awaited_by(&self, owner: &str) -> Option<(&RequestTimestamp, &Own)> {
+    fn awaited_by(&self, owner: &str) -> Option<(&RequestTimestamp, &LocalRequest)> {
         self.own.iter().find(|(_, own)| own.owner == owner && own.waiting.is_some())
     }
 
     /// The locks whose holders wait, each with the request for which they wait.
-    fn blocked(&self) -> impl Iterator<Item = (&Key, (&RequestTimestamp, &Own))> {
+    fn blocked(&self) -> impl Iterator<Item = (&Key, (&RequestTimestamp, &LocalRequest))> {
         let held = self.own.values().filter(|own| own.waiting.is_none());
         held.filter_map(|held| Some((&held.key, self.awaited_by(&held.owner)?)))
     }

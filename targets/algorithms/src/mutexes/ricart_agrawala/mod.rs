@@ -101,7 +101,7 @@ pub enum Timer {
 
 /// A request of a client of this node.
 #[derive(Debug)]
-struct Own {
+struct LocalRequest {
     key: Key,
     owner: String,
     /// The client that waits. `None` when it holds the lock.
@@ -118,7 +118,7 @@ pub struct RicartAgrawala {
     /// The highest clock of all requests that it has seen.
     clock: u64,
     /// The two parts of the queues: this node's requests, and other nodes' requests with their locks.
-    own: BTreeMap<RequestTimestamp, Own>,
+    own: BTreeMap<RequestTimestamp, LocalRequest>,
     deferred: BTreeMap<RequestTimestamp, Key>,
     /// The number of replies that each peer owes, also for withdrawn requests.
     owed: BTreeMap<NodeId, u64>,
@@ -246,7 +246,7 @@ impl RicartAgrawala {
         }
         self.own.insert(
             stamp,
-            Own { key, owner, waiting: Some(handle), missing: self.peers.iter().copied().collect() },
+            LocalRequest { key, owner, waiting: Some(handle), missing: self.peers.iter().copied().collect() },
         );
     }
 
@@ -272,7 +272,7 @@ impl RicartAgrawala {
         let first = self.own.iter().find(|(_, own)| own.key == *key);
         let defers = |other: RequestTimestamp| match first {
             None => false,
-            Some((_, Own { waiting: None, .. })) => !self.bugs.has(Bug::ReplyWhileInside),
+            Some((_, LocalRequest { waiting: None, .. })) => !self.bugs.has(Bug::ReplyWhileInside),
             Some((stamp, _)) if self.bugs.has(Bug::NoTieBreak) => stamp.0 < other.0,
             Some((stamp, _)) => *stamp < other,
         };
@@ -297,7 +297,7 @@ impl RicartAgrawala {
     }
 
     fn release(&mut self, handle: RequestHandle, hold: (&Key, &String, u64), out: &mut Effects<Self>) {
-        let is_held = |(stamp, own): &(&RequestTimestamp, &Own)| {
+        let is_held = |(stamp, own): &(&RequestTimestamp, &LocalRequest)| {
             own.waiting.is_none() && (&own.key, &own.owner, stamp.token()) == hold
         };
         let Some((&stamp, _)) = self.own.iter().find(is_held) else {
@@ -352,9 +352,9 @@ const ALL_REPLY: InvariantInfo = InvariantInfo {
 };
 
 fn all_reply(cluster: &dyn GlobalClusterState<RicartAgrawala>) -> Result<(), String> {
-    let unanswered = |(id, node): (NodeId, &RicartAgrawala)| {
+    let missing_reply = |(id, node): (NodeId, &RicartAgrawala)| {
         let (peer, owed) = node.owed.iter().find(|(_, owed)| **owed > 0)?;
         Some(format!("{id} never received {peer}'s reply to {owed} of its requests"))
     };
-    cluster.nodes().find_map(unanswered).map_or(Ok(()), Err)
+    cluster.nodes().find_map(missing_reply).map_or(Ok(()), Err)
 }

@@ -205,7 +205,7 @@ fn a_one_shot_watch_fires_once_and_a_persistent_one_each_time() {
 }
 
 #[test]
-fn a_repeated_write_gets_the_stored_answer() {
+fn a_repeated_write_gets_the_stored_response() {
     let mut tree = Tree::default();
     let session = open(&mut tree);
     let writer = |seq| Writer { session: Some(session), seq: Some(seq) };

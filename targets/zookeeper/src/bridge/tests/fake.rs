@@ -17,9 +17,9 @@ pub(in crate::bridge) enum Delivery {
     /// The request is not carried out, and the connection breaks.
     Lost,
     /// The request is carried out, and the connection breaks.
-    Unanswered,
+    ResponseLost,
     /// The request is carried out and answered.
-    Answered,
+    Responded,
 }
 
 #[derive(Debug, Default)]
@@ -69,7 +69,7 @@ impl Fake {
         };
         loop {
             let request = frame(&mut stream).await?;
-            let Some(replies) = self.lock().answer(session, &request) else { return Ok(()) };
+            let Some(replies) = self.lock().respond(session, &request) else { return Ok(()) };
             stream.write_all(&replies).await?;
         }
     }
@@ -124,7 +124,7 @@ impl State {
     }
 
     /// The reply; `None` if the connection breaks.
-    fn answer(&mut self, session: i64, request: &[u8]) -> Option<Vec<u8>> {
+    fn respond(&mut self, session: i64, request: &[u8]) -> Option<Vec<u8>> {
         let mut reader = Reader(request);
         let xid = reader.int().unwrap();
         let op = reader.int().unwrap();
@@ -181,7 +181,7 @@ impl State {
     }
 
     fn transaction(&mut self, session: i64, xid: i32, mut reader: Reader<'_>) -> Option<Vec<u8>> {
-        let delivery = self.deliveries.pop_front().unwrap_or(Delivery::Answered);
+        let delivery = self.deliveries.pop_front().unwrap_or(Delivery::Responded);
         if delivery == Delivery::Lost {
             return None;
         }
@@ -213,7 +213,7 @@ impl State {
             writer.append(&parts);
         }
         writer.int(-1).flag(true).int(-1);
-        (delivery == Delivery::Answered).then(|| writer.frame())
+        (delivery == Delivery::Responded).then(|| writer.frame())
     }
 
     fn write(

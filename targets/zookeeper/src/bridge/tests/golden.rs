@@ -124,9 +124,9 @@ fn watch_events_are_distinguished_from_replies() {
     assert_eq!(Message::read(&hex(event)), Ok(Message::Watch(expected)));
     let state = "ffffffff ffffffffffffffff 00000000 ffffffff 00000003 00000000";
     assert_eq!(Message::read(&hex(state)), Ok(Message::Other));
-    let answer = "00000007 0000000000000020 00000000";
-    assert_eq!(Message::read(&hex(answer)), Ok(Message::Reply { xid: 7 }));
+    let frame = "00000007 0000000000000020 00000000";
+    assert_eq!(Message::read(&hex(frame)), Ok(Message::Reply { xid: 7 }));
     assert_eq!(Message::read(&[0, 0]), Err(MalformedMessage));
     // The reply to another request.
-    assert_eq!(reply(&Op::Sync, 8, &hex(answer)), Err(MalformedMessage));
+    assert_eq!(reply(&Op::Sync, 8, &hex(frame)), Err(MalformedMessage));
 }

@@ -52,8 +52,8 @@ fn create(path: &str, mode: CreateMode) -> WriteOp {
     WriteOp::Create { path: path.to_owned(), value: Value::Null, mode }
 }
 
-fn results(answered: Result<BridgeResult, ZkError>) -> Vec<CoordinationResponse> {
-    match answered {
+fn results(result: Result<BridgeResult, ZkError>) -> Vec<CoordinationResponse> {
+    match result {
         Ok(Ok(CoordinationResponse::MultiDone { results })) => results,
         other => panic!("{other:?}"),
     }
@@ -66,23 +66,23 @@ async fn a_repeated_write_is_carried_out_once_and_has_the_same_result() {
         create("/c-", CreateMode::EphemeralSequential),
         create("/d", CreateMode::Persistent),
     ];
-    let mut answers = Vec::new();
+    let mut responses = Vec::new();
     for deliveries in [
-        &[Delivery::Answered][..],
+        &[Delivery::Responded][..],
         &[Delivery::Lost],
-        &[Delivery::Unanswered],
-        &[Delivery::Lost, Delivery::Unanswered],
+        &[Delivery::ResponseLost],
+        &[Delivery::Lost, Delivery::ResponseLost],
     ] {
         let mut client = Client::new().await;
         client.fake.lock().put("/counter", "0");
         client.deliveries(deliveries);
-        answers.push(results(client.write(1, &ops).await));
+        responses.push(results(client.write(1, &ops).await));
         let state = client.fake.lock();
         assert_eq!(state.nodes["/counter"].1.version, 1, "{deliveries:?}");
         assert_eq!(state.nodes.keys().filter(|path| path.starts_with("/c-")).count(), 1, "{deliveries:?}");
     }
-    assert!(answers.windows(2).all(|two| two[0] == two[1]), "{answers:?}");
-    let CoordinationResponse::Created { path, stat } = &answers[0][1] else { panic!("{answers:?}") };
+    assert!(responses.windows(2).all(|two| two[0] == two[1]), "{responses:?}");
+    let CoordinationResponse::Created { path, stat } = &responses[0][1] else { panic!("{responses:?}") };
     assert_eq!((path.as_str(), stat.owner.is_some()), ("/c-0000000000", true));
 }
 
@@ -111,7 +111,7 @@ async fn if_the_result_of_a_write_is_unknown_the_session_ends() {
     client.fake.lock().put("/a", "0");
     let request = CoordinationRequest::Multi { ops: vec![set("/a", None)], session: Some(1), seq: Some(1) };
     let writing = WriteRequest::new(&request).unwrap().unwrap();
-    client.deliveries(&[Delivery::Unanswered]);
+    client.deliveries(&[Delivery::ResponseLost]);
     client.marker.write(1, &writing, &mut client.zk).await.unwrap_err();
     // Another client sets the node before the write is repeated.
     client.fake.lock().put("/a", "9");
@@ -124,7 +124,7 @@ async fn if_the_result_of_a_write_is_unknown_the_session_ends() {
 async fn an_expired_session_is_not_reported_as_a_refusal() {
     let mut client = Client::new().await;
     client.fake.lock().put("/a", "0");
-    client.deliveries(&[Delivery::Unanswered]);
+    client.deliveries(&[Delivery::ResponseLost]);
     let id = client.zk.id();
     let request = CoordinationRequest::Multi { ops: vec![set("/a", None)], session: Some(1), seq: Some(1) };
     let writing = WriteRequest::new(&request).unwrap().unwrap();

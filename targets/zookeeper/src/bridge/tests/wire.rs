@@ -142,8 +142,8 @@ async fn the_client_gets_an_event_when_its_session_expires() {
     ask(TOKEN, 8, json!({"type": "heartbeat", "session": session, "seen": 0})).await;
     let event = received.recv().await.unwrap();
     assert_eq!(event["body"]["of"]["events"][0]["what"], "expired");
-    let answer = received.recv().await.unwrap();
-    assert_eq!(answer["body"]["of"]["result"]["Err"]["code"], 1001);
+    let response = received.recv().await.unwrap();
+    assert_eq!(response["body"]["of"]["result"]["Err"]["code"], 1001);
 }
 
 #[tokio::test]
