@@ -1,5 +1,5 @@
-//! End-to-end tests with real processes: node events and HTTP calls, a panic at the start, and nodes that answer no
-//! client. This program is the test, and also the node if it is called with `node`.
+//! End-to-end tests with real processes, covering node events, HTTP calls, a panic during startup, and unresponsive
+//! nodes. This binary also acts as the node when invoked with the `node` argument.
 
 #![allow(clippy::unwrap_used)]
 
@@ -112,7 +112,7 @@ impl Node for Sensor {
     }
 }
 
-/// Closes the connection of every eighth call without a reply.
+/// An external service that closes every eighth connection without responding.
 #[derive(Debug)]
 struct Sink(u64);
 
@@ -125,7 +125,7 @@ impl ExternalService for Sink {
     }
 }
 
-/// A workload of writes, with this number of writes in the final phase.
+/// A write-only workload that issues `last` writes in the final phase.
 struct Writes {
     last: u64,
 }
@@ -180,7 +180,7 @@ fn main() -> ExitCode {
     ])
 }
 
-/// What `ordalia node` does with these arguments.
+/// Runs a node with these arguments, as `ordalia node` does.
 fn be_node<N: Node + 'static>(arguments: &[String]) -> ExitCode {
     let all = |name: &str| {
         let pairs = arguments.windows(2).filter(|pair| pair[0] == format!("--{name}"));
@@ -238,7 +238,7 @@ fn settings(results: &Path) -> TestSettings {
     }
 }
 
-/// A target that runs this program as its nodes.
+/// Returns a target that runs this binary as its nodes.
 fn sensors() -> BuiltInTarget {
     BuiltInTarget {
         own_transport: None,
@@ -273,7 +273,6 @@ fn a_panic_at_the_start_is_reported_and_the_run_is_kept() {
     assert_eq!(info.ended_early, Some(error.to_string()));
 }
 
-/// Runs a test.
 /// A workload of writes that calls a function when its tenth write completes.
 struct Sabotage(fn());
 

@@ -1,6 +1,7 @@
-//! Faults on the clients' own sockets, injected by a proxy in front of each node.
+//! Injects faults into client connections, using a proxy in front of each node.
 //!
-//! Only a test with such faults or with the `capture` setting has these proxies. Probes and the preload always connect directly.
+//! The proxies exist only if the test has client faults or enables `capture`. Probes and the preload always connect
+//! directly.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -17,13 +18,13 @@ use crate::lock;
 use crate::network::TrafficCapture;
 use crate::network::proxy::{LinkCounters, Proxies, ProxyError, Rule};
 
-/// The sender on each link, which stands for all clients.
+/// A placeholder node ID that represents all clients.
 const CLIENTS: NodeId = NodeId::new(u16::MAX);
 
-/// The time between two resets, in which the clients reconnect and retry.
+/// The interval between resets, which gives clients time to reconnect and retry.
 const RESET_PERIOD: Duration = Duration::from_millis(150);
 
-/// How long responses are held back before a reset. It is well below any client timeout.
+/// How long responses are held before a reset. This is well below any client timeout.
 const HOLD_TIME: Duration = Duration::from_millis(50);
 
 /// The proxies between the clients and the nodes.
@@ -31,15 +32,15 @@ const HOLD_TIME: Duration = Duration::from_millis(50);
 pub(crate) struct ClientProxies {
     links: Arc<Links>,
     active: Mutex<BTreeMap<u64, ActiveFault>>,
-    /// The bytes that clients had sent to each node when its last fault ended.
+    /// Total bytes that clients had sent to each node when its previous fault ended.
     sent_before: Mutex<BTreeMap<NodeId, u64>>,
 }
 
 #[derive(Debug)]
 struct ActiveFault {
-    /// The counters of each node's link at the start of the fault.
+    /// Each link's counters when the fault started.
     before: BTreeMap<NodeId, LinkCounters>,
-    /// The task that resets connections until it is dropped. `None` for a cut.
+    /// The task that resets connections, which is aborted on drop. `None` for a cut.
     resetter: Option<JoinSet<Result<(), ProxyError>>>,
 }
 
@@ -69,22 +70,22 @@ impl ClientProxies {
         Ok(Self { links, active: Mutex::default(), sent_before: Mutex::default() })
     }
 
-    /// Adds all further traffic of the clients to a capture.
+    /// Starts capturing client traffic.
     pub(crate) fn capture(&self, capture: &TrafficCapture) {
         self.links.proxies.capture(capture, |end| (end != CLIENTS).then_some(end));
     }
 
-    /// The address at which clients reach a node.
+    /// Returns the proxy address that clients use to reach a node.
     pub(crate) fn address(&self, node: NodeId) -> SocketAddr {
         self.links.proxies.address(CLIENTS, node).expect("every node has a client proxy")
     }
 
-    /// Makes a node's proxy accept or refuse connections, as the node itself now does.
+    /// Updates a node's proxy to accept or refuse connections, matching the node's own port.
     pub(crate) fn refresh_port(&self, node: NodeId) {
         self.links.proxies.refresh_upstream(node);
     }
 
-    /// Cuts the clients off from some nodes, or starts to reset their connections.
+    /// Cuts clients off from `nodes`, or, if `resets` is set, starts resetting their connections periodically.
     pub(crate) fn begin(&self, fault: u64, nodes: &[NodeId], resets: Option<ConnectionResets>) -> Outcome {
         let before = nodes.iter().map(|&node| (node, self.links.counters(node))).collect();
         let resetter = resets.map(|resets| {
@@ -120,7 +121,7 @@ impl ClientProxies {
             return Outcome::failed(&why);
         }
 
-        // A library that discovers the real addresses of the nodes stops using the proxies.
+        // A client library that discovers the nodes' real addresses bypasses the proxies, so require traffic.
         let effective = (sent_bytes > 0 && (is_cut || resets > 0)).then_some(true);
         Outcome { effective, evidence: json!({"sent_bytes": sent_bytes, "resets": resets}), error: None }
     }
@@ -131,7 +132,7 @@ impl Links {
         self.proxies.counters(CLIENTS, node).expect("every node has a client proxy")
     }
 
-    /// Sets what a fault blocks on the links to some nodes. Each link gets the strictest block of all its faults.
+    /// Sets what a fault blocks on the links to `nodes`. If faults overlap, the strictest block applies.
     fn set_block(&self, fault: u64, nodes: &[NodeId], block: Option<Block>) -> Result<(), ProxyError> {
         let mut blocks = lock(&self.blocks);
         for &node in nodes {
@@ -150,7 +151,7 @@ impl Links {
         Ok(())
     }
 
-    /// Resets the connections to some nodes periodically. Returns only if a proxy fails.
+    /// Periodically resets the connections to `nodes`. Returns only if a proxy fails.
     async fn reset_repeatedly(
         self: Arc<Self>,
         fault: u64,
@@ -182,7 +183,7 @@ mod tests {
 
     const NODE: NodeId = NodeId::new(1);
 
-    /// The proxies of one node, and the two ends of a connection through them.
+    /// Returns a proxy for a single node, and the client and server ends of a connection through it.
     async fn connected() -> (ClientProxies, TcpStream, TcpStream) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let proxies = ClientProxies::open(&[(NODE, listener.local_addr().unwrap())].into(), 1).unwrap();
@@ -201,7 +202,7 @@ mod tests {
         let (proxies, mut client, mut server) = connected().await;
         send(&mut client, &mut server).await;
         proxies.begin(1, &[NODE], Some(ConnectionResets::BeforeResponse));
-        // The resetter's first step holds the responses back.
+        // Let the reset task run, so that it starts holding responses.
         tokio::task::yield_now().await;
         server.write_u8(2).await.unwrap();
 

@@ -1,7 +1,7 @@
-//! The network of the deterministic engine, in which this process is the first guest.
+//! The network used under the deterministic engine, where this process runs as the first guest.
 //!
-//! It replaces either the network namespaces, with the same addresses and packet faults, or the proxies, with one [`Relay`] for
-//! each of them. So a test means the same with and without the engine.
+//! It emulates either the network namespaces (with the same addresses and packet faults) or the proxies (with one
+//! [`Relay`] per proxy), so a test behaves the same with or without the engine.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -19,17 +19,17 @@ use super::packets::{PacketFaults, PacketRules, outcome, passed_packets, path, p
 use crate::lock;
 use crate::target::{BoxedFuture, Transport};
 
-/// The [`Network`] of nodes that are hosts of the deterministic engine. The clients are on its first host.
+/// A [`Network`] in which each node is a virtual host in the deterministic engine. Clients run on [`Host::FIRST`].
 #[derive(Debug)]
 pub(crate) struct EmulatedNetwork {
     control: Mutex<Control>,
     links: Vec<Link>,
-    /// All transports but [`Transport::Packets`] have relays.
+    /// Every transport except [`Transport::Packets`] uses relays.
     transport: Transport,
     faults: PacketFaults,
-    /// The links of each current cut.
+    /// The links affected by each active cut.
     cuts: Mutex<BTreeMap<u64, Vec<Link>>>,
-    /// The links whose faults the last heal could not remove.
+    /// The links that the last heal failed to restore.
     unhealed: Mutex<Vec<Link>>,
 }
 
@@ -78,9 +78,9 @@ impl EmulatedNetwork {
         }
     }
 
-    /// Takes a step of a power loss for each of these nodes.
+    /// Applies one step of a power loss to each node.
     fn lose_power(&self, nodes: &[NodeId], step: fn(&mut Control, Host) -> io::Result<()>) -> io::Result<()> {
-        // The connections of this transport belong to the harness and not to the system.
+        // With this transport, connections belong to the harness rather than the system under test.
         if self.transport == Transport::Lines {
             return Ok(());
         }
@@ -156,7 +156,7 @@ impl Network for EmulatedNetwork {
     fn end(&self, fault: u64) -> BoxedFuture<'_, Outcome> {
         outcome(async move {
             let mut ended = self.faults.end(self, fault).await?;
-            // As with a proxy, the cut of a relay that the nodes use counts even if it was idle.
+            // As with a proxy, a cut is effective even on an idle link, provided that the nodes have connected over it.
             for link in lock(&self.cuts).remove(&fault).unwrap_or_default() {
                 if self.count(path(&link))?.connections > 0 {
                     ended.effective.get_or_insert(true);
@@ -200,7 +200,7 @@ impl Network for EmulatedNetwork {
         Box::pin(async {})
     }
 
-    /// An emulated link has no state but its faults, so it works if the engine has removed them.
+    /// Faults are an emulated link's only state, so the link works as soon as the engine has cleared them.
     fn broken_links(&self) -> BoxedFuture<'_, Vec<Link>> {
         Box::pin(std::future::ready(lock(&self.unhealed).clone()))
     }

@@ -8,8 +8,8 @@
 //! A `Network` modifies links, heals faults and returns evidence. Only `world/cluster_network.rs` chooses between proxies,
 //! namespaces and the placement's own network. A test without link faults uses an empty proxy network.
 //!
-//! Faults on client connections use `ClientProxies`. A router cuts clients off by itself, which also works if
-//! they discover the addresses of the nodes.
+//! Faults on client connections go through `ClientProxies`, unless the network has a router. A router cuts clients off
+//! directly, which works even if they discover the nodes' real addresses.
 
 mod client_proxies;
 mod emulated;
@@ -34,15 +34,15 @@ use crate::placement::LaunchSpec;
 pub use crate::recording::capture::TrafficCapture;
 use crate::target::BoxedFuture;
 
-/// Why a fault on client connections cannot be added to a running test.
+/// The error for a client fault in a test that was started without client proxies.
 pub(crate) const NO_CLIENT_PROXIES: &str = "the clients connect directly; include client-cut in --faults";
 
-/// Bytes that a node has exchanged with one of its peers.
+/// Signals that a node exchanged data with one of its peers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Traffic {
-    /// The network has taken bytes from this node. They may not have been delivered yet.
+    /// This node sent data, which may not have been delivered yet.
     Sent(NodeId),
-    /// The network has delivered bytes to this node.
+    /// Data was delivered to this node.
     Received(NodeId),
 }
 
@@ -75,8 +75,8 @@ pub trait Network: Send + Sync {
         change: LinkChange,
     ) -> BoxedFuture<'a, Outcome>;
 
-    /// Cuts nodes off from all clients, if their traffic passes this network. The cut is in effect when this method
-    /// returns.
+    /// Cuts nodes off from all clients, provided that client traffic goes through this network. The cut is in effect
+    /// when this method returns.
     fn cut_clients<'a>(&'a self, _fault: u64, _nodes: &'a [NodeId]) -> BoxedFuture<'a, Outcome> {
         Box::pin(async { Outcome::failed(NO_CLIENT_PROXIES) })
     }
@@ -105,13 +105,13 @@ pub trait Network: Send + Sync {
     /// Returns the links that have not been observed to work since [`heal`](Self::heal).
     fn broken_links(&self) -> BoxedFuture<'_, Vec<Link>>;
 
-    /// Returns a number for each link that grows whenever the link carries data. Empty if the network cannot tell.
+    /// Returns a per-link counter that increases whenever the link carries data. Empty if unsupported.
     fn activity(&self) -> BoxedFuture<'_, BTreeMap<Link, u64>> {
         Box::pin(async { BTreeMap::new() })
     }
 
-    /// Reports all further traffic as it happens, or returns `None` if the network cannot. Only the first call has an effect,
-    /// and only until the network is [healed](Self::heal).
+    /// Subscribes to traffic events, or returns `None` if unsupported. Only the first call has an effect, and events
+    /// may stop once the network is [healed](Self::heal).
     fn watch_traffic(&self) -> BoxedFuture<'_, io::Result<Option<mpsc::UnboundedReceiver<Traffic>>>> {
         Box::pin(async { Ok(None) })
     }
@@ -121,14 +121,14 @@ pub trait Network: Send + Sync {
         Vec::new()
     }
 
-    /// Adds all further traffic between nodes to a capture. Returns false if the network cannot see that traffic.
+    /// Starts capturing traffic between nodes. Returns false if the network cannot observe that traffic.
     fn capture(&self, _capture: &TrafficCapture) -> bool {
         false
     }
 }
 
-/// Whether a fault affected a message. With few messages and no effect the result is unknown, because that may be
-/// chance.
+/// Returns whether a fault was effective, given that it affected `count` of `offered` messages. Returns `None` if it
+/// affected none but there was too little traffic to rule out chance.
 fn affected(count: u64, offered: u64) -> Option<bool> {
     const MIN_MESSAGES: u64 = 200;
     match count {

@@ -1,4 +1,4 @@
-//! Link faults as rules for packets, wherever the rules are. Their counters are the evidence.
+//! Implements link faults as packet rules, independently of the backend. Packet counters provide the evidence.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -12,38 +12,38 @@ use crate::network::affected;
 use crate::network::namespaces::{PacketCounters, PacketQueue, Path, PathEndpoint, ShaperStats};
 use crate::target::BoxedFuture;
 
-/// The modes in which a cut holds its packets. Of several cuts on one link, the first one here decides.
+/// The cut modes that hold packets, in order of precedence for overlapping cuts.
 const HOLDING_MODES: [CutMode; 3] = [CutMode::Discard, CutMode::Abandon, CutMode::Stall];
 
-/// Something that applies rules to the packets of paths, and counts them.
+/// A backend that applies per-path rules to packets and counts them.
 pub(super) trait PacketRules: Sync {
-    /// Replaces the states of some paths.
+    /// Sets the state of each given path.
     fn set<'a>(&'a self, states: &'a [(Path, LinkState)]) -> BoxedFuture<'a, io::Result<()>>;
 
-    /// The packets of each of these paths so far.
+    /// Returns the cumulative packet counters for each path.
     fn packets<'a>(&'a self, paths: &'a [Path]) -> BoxedFuture<'a, io::Result<Vec<PacketCounters>>>;
 
-    /// The packets of each of these links that a queue has affected so far.
+    /// Returns the cumulative shaper statistics for each link.
     fn shaped<'a>(&'a self, links: &'a [Link]) -> BoxedFuture<'a, io::Result<Vec<ShaperStats>>>;
 
-    /// The queue that holds the packets of a cut in a mode for rounds. Without one, the rules drop or reject them.
+    /// Returns the queue that implements [`HOLDING_MODES`]. Without one, those cuts drop or reject packets instead.
     fn holding_queue(&self) -> Option<&PacketQueue> {
         None
     }
 }
 
-/// What a fault does to packets.
+/// An active fault, with the baseline for measuring its effect.
 #[derive(Clone, Debug)]
 struct Change {
     paths: Vec<Path>,
     change: LinkChange,
-    /// The counters of the paths when it began.
+    /// Each path's counters when the fault started.
     before: Vec<PacketCounters>,
-    /// The packets that the queue had affected in this way by then.
+    /// The result of [`Self::shaped`] when the fault started.
     shaped_before: u64,
 }
 
-/// The current faults. The lock also keeps the changes of the rules in order.
+/// The active faults. The lock also serializes rule updates.
 #[derive(Debug, Default)]
 pub(super) struct PacketFaults(Mutex<BTreeMap<u64, Change>>);
 
@@ -66,7 +66,7 @@ impl PacketFaults {
         Ok(Outcome { evidence, ..Outcome::default() })
     }
 
-    /// Drops all packets that these nodes send to their peers, until [`unmute`](Self::unmute). This needs no evidence.
+    /// Drops all packets from `nodes` to the remaining nodes until [`unmute`](Self::unmute). Collects no evidence.
     pub(super) async fn mute(
         &self,
         rules: &dyn PacketRules,
@@ -106,19 +106,19 @@ impl PacketFaults {
         Ok(change.evaluate(&after?, shaped))
     }
 
-    /// Gives some paths the rules of the current faults again.
+    /// Reapplies the active faults to `paths`.
     pub(super) async fn refresh(&self, rules: &dyn PacketRules, paths: &[Path]) -> io::Result<()> {
         apply(rules, paths, &*self.0.lock().await).await
     }
 }
 
-/// The packets that have passed each of these links so far. Empty if the counters cannot be read.
+/// Returns the total number of packets that have crossed each link. Empty if the counters cannot be read.
 pub(super) async fn passed_packets(rules: &dyn PacketRules, links: &[Link]) -> BTreeMap<Link, u64> {
     let counters = rules.packets(&Vec::from_iter(links.iter().map(path))).await.unwrap_or_default();
     links.iter().copied().zip(counters.iter().map(|counters| counters.passed)).collect()
 }
 
-/// Gives some paths the rules of all current faults.
+/// Updates the rules for `paths` to reflect the combined effect of `faults`.
 async fn apply(rules: &dyn PacketRules, paths: &[Path], faults: &BTreeMap<u64, Change>) -> io::Result<()> {
     let mut states = Vec::new();
     for path in paths {
@@ -135,7 +135,7 @@ async fn apply(rules: &dyn PacketRules, paths: &[Path], faults: &BTreeMap<u64, C
 }
 
 impl Change {
-    /// The queue that holds the packets of this change. `None` if it holds none.
+    /// Returns the queue that holds this fault's packets, or `None` if the fault does not hold packets.
     fn held_by<'a>(&self, rules: &'a dyn PacketRules) -> Option<&'a PacketQueue> {
         match self.change {
             LinkChange::Cut(mode) if HOLDING_MODES.contains(&mode) => rules.holding_queue(),
@@ -143,7 +143,8 @@ impl Change {
         }
     }
 
-    /// The counters of its paths. Held packets pass the rules, so their counters are no evidence, and take time to read.
+    /// Reads the counters for this fault's paths. Skips the slow read if packets are held, because the rules count held
+    /// packets as passed.
     async fn counters(&self, rules: &dyn PacketRules) -> io::Result<Vec<PacketCounters>> {
         if self.held_by(rules).is_some() {
             return Ok(Vec::new());
@@ -151,7 +152,8 @@ impl Change {
         rules.packets(&self.paths).await
     }
 
-    /// The number of packets on its paths that the queue has affected in its way so far.
+    /// Returns the queue's cumulative count for this kind of fault (held, delayed, duplicated, …), summed over its
+    /// paths.
     async fn shaped(&self, rules: &dyn PacketRules) -> io::Result<u64> {
         let links = Vec::from_iter(self.paths.iter().filter_map(link));
         if let Some(queue) = self.held_by(rules) {
@@ -167,8 +169,8 @@ impl Change {
         Ok(rules.shaped(&links).await?.into_iter().map(count).sum())
     }
 
-    /// A cut was effective if packets came and none passed, and a loss if something was dropped. `shaped` is the number of
-    /// packets that the queue has affected in the way of this change so far.
+    /// Decides whether the fault was effective: a cut must have seen packets and passed none, and a loss must have
+    /// dropped some. `after` and `shaped` are the readings at the end of the fault.
     fn evaluate(&self, after: &[PacketCounters], shaped: u64) -> Outcome {
         let mut all_passed = 0;
         let mut all_dropped = 0;
@@ -199,7 +201,7 @@ pub(super) fn path(link: &Link) -> Path {
     Path(PathEndpoint::Node(link.from), PathEndpoint::Node(link.to))
 }
 
-/// The paths between the clients and these nodes, in both directions.
+/// Returns the paths between the clients and `nodes`, in both directions.
 pub(super) fn paths_of_clients(nodes: &[NodeId]) -> Vec<Path> {
     let both_ways = |node| [Path(PathEndpoint::Clients, node), Path(node, PathEndpoint::Clients)];
     nodes.iter().copied().map(PathEndpoint::Node).flat_map(both_ways).collect()
@@ -212,7 +214,7 @@ pub(super) fn link(path: &Path) -> Option<Link> {
     }
 }
 
-/// The outcome of a step that may fail.
+/// Converts an I/O error from `step` into a failed outcome.
 pub(super) fn outcome<'a>(
     step: impl Future<Output = io::Result<Outcome>> + Send + 'a,
 ) -> BoxedFuture<'a, Outcome> {

@@ -1,10 +1,12 @@
-//! Gives each process its own file for the assertions of the Antithesis SDK.
+//! Gives each process a separate output file for Antithesis SDK assertions.
 //!
-//! The SDK reads the path from the environment, and the SDKs for Go and Rust truncate that file at startup. So each launch gets
-//! a unique path. Child processes inherit that path, and would erase the assertions of their parent and their siblings. To prevent
-//! this, a thread renames the file as soon as it is created: its writer keeps the open file, and the next process creates a new one.
+//! The SDK reads the path from the environment, and the Go and Rust SDKs truncate the file at startup, so each launch
+//! needs a unique path. However, child processes inherit that path and would erase their parent's and siblings'
+//! assertions. To prevent this, a background thread renames the file as soon as it is created. The writer keeps its
+//! open descriptor, and the next process creates a new file.
 //!
-//! Two processes can still share a file if both open it before the rename. The reader of the files reports the resulting damage.
+//! Two processes can still share a file if both open it before the rename. Any resulting corruption is reported when
+//! the files are read.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
@@ -20,10 +22,10 @@ use rustix::fs::inotify::{self, CreateFlags, WatchFlags};
 use crate::lock;
 use crate::placement::LaunchSpec;
 
-/// The paths that are being watched in this process.
+/// All paths that this process is currently watching.
 static WATCHED: Mutex<Vec<Watched>> = Mutex::new(Vec::new());
 
-/// The assertion files of one launch: a program and its descendants. Dropping it stops the renaming.
+/// The assertion files written by one program and its descendants. Dropping this stops renaming them.
 #[derive(Debug)]
 pub(super) struct AssertionFiles {
     path: PathBuf,
@@ -36,11 +38,11 @@ impl AssertionFiles {
         let directory =
             spec.assertion_directory.as_deref().or(spec.log_file.parent()).unwrap_or(Path::new(""));
         let log = spec.log_file.file_stem().unwrap_or_default().display();
-        // The files of a remote host are copied to the same directory, so the name includes the process that launched them.
+        // Include our PID, because files from a remote agent are copied into the same directory.
         let name =
             format!("{FILES}{log}-{}-{}", std::process::id(), LAUNCHES.fetch_add(1, Ordering::Relaxed));
 
-        // Only files that end in `.jsonl` are copied from a remote host, so each is copied under its final name only.
+        // Remote hosts mirror `.jsonl` files but not `.new` files, so a file is copied only under its final name.
         let path = directory.join(format!("{name}.new"));
         let mut watched = lock(&WATCHED);
         match watch(directory) {
@@ -55,7 +57,7 @@ impl AssertionFiles {
         }
     }
 
-    /// The path for the environment of the program.
+    /// Returns the path to pass in the program's environment.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -102,7 +104,8 @@ fn watch(directory: &Path) -> io::Result<i32> {
     Ok(inotify::add_watch(inotify, directory, WatchFlags::CREATE)?)
 }
 
-/// The inotify instance of this process; `None` if it cannot be created. A user has only 128 by default, so all launches share it.
+/// Returns the process-wide inotify instance, or `None` if it cannot be created. All launches share it, because the
+/// default limit is 128 instances per user.
 fn instance() -> Option<&'static OwnedFd> {
     static INSTANCE: OnceLock<io::Result<OwnedFd>> = OnceLock::new();
     let start = || {
@@ -114,7 +117,7 @@ fn instance() -> Option<&'static OwnedFd> {
     INSTANCE.get_or_init(start).as_ref().ok()
 }
 
-/// Tries all paths after each event, which also covers events that the kernel has discarded.
+/// Checks every watched path after each event, so events dropped by the kernel do not matter.
 fn rename_new_files(mut events: File) {
     let mut buffer = [0; 4096];
     loop {

@@ -14,7 +14,7 @@ use crate::target::TargetError;
 /// An error that occurred while managing a node's process.
 #[derive(Debug, Error)]
 pub enum PlacementError {
-    /// The thread that starts processes could not be started, or the controller cannot adopt orphans.
+    /// The spawner thread could not be started, or the controller cannot adopt orphans.
     #[error("the controller cannot manage processes: {0}")]
     Controller(io::Error),
     /// The data directory cannot be created or written.
@@ -99,7 +99,7 @@ pub enum PlacementError {
     NotRunning {
         /// The node whose process could not be controlled.
         node: NodeId,
-        /// How the node's last process ended; `None` if it was never started.
+        /// How the node's last process exited; `None` if it was never started.
         exit: Option<Exit>,
     },
     /// A signal could not be sent.

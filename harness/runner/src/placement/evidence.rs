@@ -53,7 +53,7 @@ pub struct StopEvidence {
     pub node: NodeId,
     /// The ID of the exited process.
     pub pid: i32,
-    /// How the process ended.
+    /// How the process exited.
     pub exit: Exit,
     /// Whether SIGKILL was sent. A kill always sends it, whereas a graceful stop sends it only after the
     /// grace period.
@@ -71,7 +71,7 @@ pub struct PauseEvidence {
     pub pid: i32,
     /// The final state from /proc/PID/stat: `T` for a paused process, or `F` for a frozen container.
     pub state: char,
-    /// The number of threads of the process. A pause stops all of them.
+    /// The process's thread count. A pause stops all threads.
     pub threads: usize,
     /// The time from the signal until the process reached its final state, in microseconds.
     pub took_us: u64,

@@ -29,19 +29,19 @@ use nix::unistd::{self, ForkResult, Pid};
 
 use crate::placement::pid_namespace::PidNamespace;
 
-/// Files are closed one by one up to this number if the system has no `close_range` (before Linux 5.9).
+/// Without `close_range` (before Linux 5.9), descriptors below this limit are closed one by one.
 const MAX_FILES: i32 = 1 << 16;
 
-/// The ids of the processes that a guard leaves to the controller.
+/// The PIDs that a guard reports to the controller, which must eventually reap them.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Started {
     pub node: Pid,
-    /// Process 1 of the node's PID namespace, if it has one.
+    /// The init process of the node's PID namespace, if it has one.
     pub init: Option<Pid>,
 }
 
 impl Started {
-    /// Reads what the guard has written to its pipe.
+    /// Reads the PIDs from the guard's pipe.
     pub fn read(mut pipe: impl Read) -> io::Result<Self> {
         let mut ids = [[0; size_of::<i32>()]; 2];
         pipe.read_exact(ids.as_flattened_mut())?;
@@ -54,14 +54,14 @@ impl Started {
         pipe.write_all(ids.map(i32::to_ne_bytes).as_flattened())
     }
 
-    /// Waits until the namespace is empty. The node must have been reaped, because it belongs to the namespace until then.
+    /// Reaps the init process, which waits until the namespace is empty. Reap the node first, or this blocks forever.
     pub fn reap_init(self) {
         while self.init.is_some_and(|init| waitpid(init, None) == Err(Errno::EINTR)) {}
     }
 }
 
-/// Lets the command start a guard, which then starts the program. So the child of [`Command::spawn`] is the guard. It
-/// writes [`Started`] to `pid_pipe`.
+/// Configures `command` to fork a guard before executing the program. The child returned by [`Command::spawn`] is the
+/// guard, which writes [`Started`] to `pid_pipe`.
 pub(crate) fn put_before(command: &mut Command, pid_pipe: PipeWriter, with_namespace: bool) {
     let controller = unistd::getpid();
     let set_up = move || -> io::Result<()> {
@@ -84,14 +84,14 @@ pub(crate) fn put_before(command: &mut Command, pid_pipe: PipeWriter, with_names
             ForkResult::Child => begin_session(guard, Signal::SIGKILL),
         }
     };
-    // SAFETY: the closure runs between fork and exec. It makes async-signal-safe system calls with copied values. It
-    // does not allocate or lock, and creating an error from an errno does not allocate either.
+    // SAFETY: the closure runs between fork and exec, and makes only async-signal-safe system calls. It does not
+    // allocate or lock; in particular, converting an errno to an `io::Error` does not allocate.
     unsafe {
         command.pre_exec(set_up);
     }
 }
 
-/// Lets the command run in a network namespace.
+/// Configures `command` to run in the given network namespace.
 pub(crate) fn enter(command: &mut Command, namespace: File) {
     // SAFETY: the closure runs between fork and exec, and makes one async-signal-safe system call.
     unsafe {
@@ -99,7 +99,7 @@ pub(crate) fn enter(command: &mut Command, namespace: File) {
     }
 }
 
-/// Begins a session, so that signals of the terminal reach only the controller, and asks for a signal when the parent
+/// Starts a new session, so that terminal signals reach only the controller, and requests a signal when the parent
 /// dies.
 fn begin_session(parent: Pid, on_its_death: Signal) -> io::Result<()> {
     unistd::setsid()?;
@@ -108,11 +108,11 @@ fn begin_session(parent: Pid, on_its_death: Signal) -> io::Result<()> {
     if unistd::getppid() == parent { Ok(()) } else { Err(Errno::ESRCH.into()) }
 }
 
-/// The guard. It executes no program, because this crate knows of none that could do this. So it must not allocate or
-/// lock either.
+/// The guard's main loop. It runs in the forked child without calling exec, because this crate has no binary to
+/// execute, so it must not allocate or lock.
 fn watch(node: Pid, controller: Pid) -> ! {
     let _ = prctl::set_name(c"ordalia-guard");
-    // Both signals are blocked before the first look, so none is missed.
+    // Block both signals before the first check, so that neither can be missed.
     let mut signals = SigSet::from(Signal::SIGTERM);
     signals.add(Signal::SIGCHLD);
     let _ = signals.thread_block();
@@ -121,10 +121,10 @@ fn watch(node: Pid, controller: Pid) -> ! {
         any_orphan(node, |orphan| waitpid(orphan, Some(WaitPidFlag::WNOHANG)).is_ok());
     }
     let _ = kill(node, Signal::SIGKILL);
-    // The node stays a zombie: the controller reaps it, so its id is not used again before.
+    // Leave the node as a zombie, so that its PID cannot be reused before the controller reaps it.
     while waitid(Id::Pid(node), WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT) == Err(Errno::EINTR) {}
     while any_orphan(node, end) {}
-    // SAFETY: this ends the process at once, without the handlers of the controller.
+    // SAFETY: `_exit` terminates immediately, without running the exit handlers inherited from the controller.
     unsafe { libc::_exit(0) }
 }
 
@@ -153,7 +153,7 @@ fn has_ended(node: Pid) -> bool {
     !matches!(waitid(Id::Pid(node), flags), Ok(WaitStatus::StillAlive))
 }
 
-/// Kills and reaps a child. False if it belongs to another user.
+/// Kills and reaps a child. Returns false if it cannot be killed because it belongs to another user.
 fn end(child: Pid) -> bool {
     let killed = kill(child, Signal::SIGKILL).is_ok();
     if killed {
@@ -162,13 +162,13 @@ fn end(child: Pid) -> bool {
     killed
 }
 
-/// Calls a function for each child except the node. Returns whether it was true for one of them.
+/// Calls `test` on every child except the node, without short-circuiting. Returns whether any call returned true.
 fn any_orphan(node: Pid, mut test: impl FnMut(Pid) -> bool) -> bool {
     let mut buffer = [0; 4096];
     let file = open(c"/proc/thread-self/children", OFlag::O_RDONLY, Mode::empty());
     let length = file.and_then(|file| unistd::read(file, &mut buffer)).unwrap_or(0);
     let text = str::from_utf8(&buffer[..length]).unwrap_or_default();
-    // There is a space after each number. A last number without it may be cut off.
+    // Every PID is followed by a space, so ignore a trailing fragment that was truncated by the buffer.
     let numbers = text.rsplit_once(' ').map_or("", |(numbers, _)| numbers).split(' ');
     let children = numbers.filter_map(|number| number.parse().ok()).map(Pid::from_raw);
     children.filter(|child| *child != node).fold(false, |any, child| test(child) | any)

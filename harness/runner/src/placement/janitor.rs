@@ -15,17 +15,17 @@ use std::time::Duration;
 
 use crate::lock;
 
-/// A line that was cut off by the end of the controller is not taken.
+/// The janitor's program. It ignores an incomplete last line, which the controller may leave if it dies mid-write.
 const SHELL: &str = r#"trap '' HUP INT TERM
 while IFS= read -r line; do last=$line; done
 eval "$(printf %b "$last")""#;
 
-/// Dropping it runs the script, and waits for its end.
+/// A handle to the janitor process. Dropping it runs the cleanup script and waits for it to finish.
 #[derive(Debug)]
 pub(super) struct Janitor(Mutex<Option<(Child, PipeWriter)>>);
 
 impl Janitor {
-    /// Starts it with an empty script, which will run in this directory.
+    /// Starts a janitor with an empty script. Scripts run in `directory`.
     pub(super) fn start(directory: &Path) -> io::Result<Self> {
         let (scripts, pipe) = io::pipe()?;
         let mut command = Command::new("/bin/sh");
@@ -34,14 +34,14 @@ impl Janitor {
         Ok(Self(Mutex::new(Some((child, pipe)))))
     }
 
-    /// Replaces the script. It is in force when this returns.
+    /// Replaces the cleanup script. The new script is in effect when this returns.
     pub(super) fn set(&self, script: &str) -> io::Result<()> {
         let line = script.replace('\\', r"\\").replace('\n', r"\n") + "\n";
         self.pipe()?.write_all(line.as_bytes())
     }
 
-    /// A command that the script waits for, and that is killed after the limit. Unlike a command of a
-    /// [`Placement`](super::Placement) it may leave a daemon, which does not get the pipe.
+    /// Builds a command that must finish before the cleanup script runs, and that is killed after `limit`. Unlike
+    /// [`Placement`](super::Placement) commands, it may leave a daemon running; the daemon does not inherit the pipe.
     pub(super) fn command(&self, words: &[String], limit: Duration) -> io::Result<Command> {
         let mut command = Command::new("timeout");
         command.args([
@@ -57,7 +57,7 @@ impl Janitor {
         Ok(command)
     }
 
-    /// Runs the script now, and blocks until its end. Returns whether it has succeeded, or has run before.
+    /// Runs the script now and blocks until it finishes. Returns true if it succeeded or had already run.
     pub(super) fn finish(&self) -> bool {
         let Some((mut child, pipe)) = lock(&self.0).take() else { return true };
         drop(pipe);
@@ -75,10 +75,10 @@ impl Drop for Janitor {
     }
 }
 
-/// Runs a [`Janitor::command`] to its end, and returns what it has printed.
+/// Runs a [`Janitor::command`] to completion and returns its output.
 ///
-/// The output goes to unnamed files. Pipes would break at the death of the controller, and kill the command in the middle of a
-/// change that no script can undo, such as the start of a container.
+/// Output goes to anonymous temporary files. Pipes would break if the controller died, killing the command in the
+/// middle of a change that no script can undo, such as starting a container.
 pub(super) fn output(command: &mut Command) -> io::Result<Output> {
     let stdout = tempfile::tempfile()?;
     let stderr = tempfile::tempfile()?;
@@ -93,12 +93,12 @@ fn content(mut file: File) -> io::Result<Vec<u8>> {
     Ok(content)
 }
 
-/// Words as a command of the shell.
+/// Joins words into a shell command, quoting them as needed.
 pub(super) fn quoted(words: &[String]) -> String {
     ordalia_store::plan::Command::new(words.iter().map(String::as_str)).to_string()
 }
 
-/// Quotes a path for the shell. Fails unless it is UTF-8, because a lossy conversion would name another file.
+/// Quotes a path for the shell. Fails unless it is UTF-8, because a lossy conversion would refer to a different file.
 pub(super) fn quoted_path(path: &Path) -> io::Result<String> {
     let text = path.to_str().ok_or_else(|| io::Error::other("expected a path that is valid UTF-8"))?;
     Ok(format!("'{}'", text.replace('\'', r"'\''")))

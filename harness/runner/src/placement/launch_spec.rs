@@ -29,11 +29,12 @@ pub struct LaunchSpec {
     pub working_directory: Option<PathBuf>,
     /// The node's data directory, which is created before the first start and preserved across restarts.
     pub data_directory: PathBuf,
-    /// Files that are written into the data directory before the first start, by name. The node may change them.
+    /// Files to create in the data directory before the first start, as a map from name to contents. The node may
+    /// modify them.
     pub files: BTreeMap<String, String>,
     /// The file for the program's standard output and standard error. Restarts append to it.
     pub log_file: PathBuf,
-    /// The directory for the assertion files of programs that use the Antithesis SDK; the log's directory if absent.
+    /// The directory for Antithesis SDK assertion files. Defaults to the log's directory.
     pub assertion_directory: Option<PathBuf>,
     /// Whether the program's standard input and output are returned to the controller as [`Pipes`]. If so,
     /// only standard error is logged.
@@ -52,7 +53,8 @@ pub struct LaunchSpec {
 }
 
 impl LaunchSpec {
-    /// Returns the program and its arguments for a log. They are not quoted, because that could hide a secret from its redaction.
+    /// Formats the command line for logging. Arguments are not quoted, because escaping could prevent a secret from
+    /// being redacted.
     pub fn command_line(&self) -> String {
         format!("{} {}", self.program.display(), self.args.join(" "))
     }

@@ -1,4 +1,4 @@
-//! Nodes as child processes of the controller.
+//! Runs nodes as child processes of the controller.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -35,8 +35,8 @@ use crate::placement::{
 use crate::recording::capture::FileCapture;
 use crate::target::{BoxedFuture, Ports};
 
-/// The arguments with which `setpriv` runs a command as the user nobody.
-/// It keeps the right to use all files, because the directory of the run belongs to root.
+/// `setpriv` arguments for running a command as `nobody`. The command keeps `CAP_DAC_OVERRIDE`, because the run
+/// directory belongs to root.
 const AS_NOBODY: &str = "--reuid 65534 --regid 65534 --clear-groups --inh-caps +dac_override \
                          --ambient-caps +dac_override --securebits +no_setuid_fixup";
 
@@ -49,7 +49,8 @@ const MAX_OUTPUT: u64 = 1 << 20;
 pub struct LocalPlacement {
     // Dropped before the spawner, whose thread must outlive the processes.
     nodes: Mutex<BTreeMap<NodeId, Incarnation>>,
-    /// A start holds it for writing and a signal for reading, so that no signal misses a process that is being started.
+    /// Write-locked while starting a process and read-locked while signalling, so that a signal cannot miss a new
+    /// process.
     starting: RwLock<()>,
     spawner: Spawner,
     supervisors: Mutex<BTreeMap<NodeId, Arc<Supervised>>>,
@@ -69,8 +70,8 @@ struct Incarnation {
 }
 
 impl LocalPlacement {
-    /// Creates a placement without nodes. From now on the calling process adopts its orphaned descendants
-    /// (`PR_SET_CHILD_SUBREAPER`).
+    /// Creates an empty placement. As a side effect, the calling process becomes a subreaper and adopts its orphaned
+    /// descendants (`PR_SET_CHILD_SUBREAPER`).
     ///
     /// # Errors
     /// Fails if no thread can be started, or if the process cannot adopt orphans.
@@ -88,7 +89,7 @@ impl LocalPlacement {
         })
     }
 
-    /// Prepares a node's supervisor for the next process. The supervisor is started with the first one.
+    /// Returns a handle for attaching a node's next process to its supervisor, starting the supervisor if necessary.
     pub(crate) fn entrance(
         &self,
         node: NodeId,
@@ -118,14 +119,14 @@ impl LocalPlacement {
         process.ok_or(PlacementError::NotRunning { node, exit: None })
     }
 
-    /// Tells the supervisor of a node, if it has one, of a signal that the node is about to get.
+    /// Notifies a node's supervisor, if any, that the node is about to be signalled.
     fn announce(&self, node: NodeId, note: fn(&Supervisor)) {
         if let Some(supervised) = lock(&self.supervisors).get(&node) {
             note(&supervised.supervisor);
         }
     }
 
-    /// The latest process of each node, whether or not it has ended.
+    /// Returns each node's latest process, whether or not it has exited.
     fn processes(&self) -> Vec<Arc<NodeProcess>> {
         lock(&self.nodes).values().map(|latest| Arc::clone(&latest.process)).collect()
     }
@@ -145,7 +146,7 @@ impl Placement for LocalPlacement {
         let Ports::Fixed(port) = ports else { return Ok(reserved) };
         let address =
             SocketAddr::from((if nodes == 1 { Ipv4Addr::LOCALHOST } else { own_address(reserved) }, port));
-        // Otherwise the test would talk to a stranger, and change its data.
+        // If the port is taken, the test could talk to an unrelated server and modify its data.
         let taken = |error| {
             io::Error::other(format!(
                 "{address} is in use ({error}); stop the process that is listening on it, or use \
@@ -192,7 +193,8 @@ impl Placement for LocalPlacement {
         command: LaunchSpec,
     ) -> BoxedFuture<'_, Result<(Exit, String), PlacementError>> {
         Box::pin(async move {
-            // A placement of its own ends the command with this future, and starts it in the network of this thread.
+            // Use a separate placement, so that the command starts in this thread's network namespace and is killed if
+            // this future is dropped.
             let own = Self::new()?;
             let mut bytes = Vec::new();
             let (_, pipes) = own.start(node, &LaunchSpec { piped: true, ..command }).await?;
@@ -215,7 +217,7 @@ impl Placement for LocalPlacement {
 
     fn stop(&self, node: NodeId, grace: Duration) -> BoxedFuture<'_, Result<StopEvidence, PlacementError>> {
         Box::pin(async move {
-            // Other nodes may start during the grace period.
+            // Release the lock immediately, so that other nodes can start during the grace period.
             drop(self.starting.read().await);
             self.announce(node, Supervisor::note_stop);
             self.process(node)?.terminate(grace).await
@@ -278,7 +280,7 @@ impl Placement for LocalPlacement {
 
 impl Drop for LocalPlacement {
     fn drop(&mut self) {
-        // Signal all of them first, so that they end at the same time. Dropping a process waits for its end.
+        // Signal all processes first so that they exit in parallel, because dropping each one blocks until it exits.
         for process in &self.processes() {
             process.begin_kill();
         }
@@ -318,7 +320,8 @@ impl LaunchSpec {
         Ok((command, assertions))
     }
 
-    /// The command without its arguments. Names are looked up here, because the launch may come from another machine.
+    /// Builds the command without the program's arguments. `PATH` is searched here, because the spec may come from
+    /// another machine.
     fn program(&self) -> Command {
         let found = |name: &Path| {
             let bare = name.to_str().filter(|name| !name.contains('/'));

@@ -1,4 +1,4 @@
-//! The log of a node: the output of all its incarnations.
+//! A node's log, which contains the output of all its incarnations.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -9,10 +9,10 @@ use ordalia_store::record::{ConfinedPath, last_lines};
 /// The prefix of the log line that separates two incarnations.
 pub const RESTART_MARK: &str = "--- ordalia: started again";
 
-/// The number of log lines that are shown with an error.
+/// Number of log lines to include in an error.
 pub(crate) const SHOWN_LINES: usize = 12;
 
-/// Opens a log for appending. From the second incarnation on, a line marks the start.
+/// Opens a log for appending. For every incarnation after the first, writes a restart marker.
 pub(crate) fn open(path: &Path, incarnation: u32) -> io::Result<File> {
     if let Some(directory) = path.parent() {
         fs::create_dir_all(directory)?;
@@ -37,16 +37,16 @@ fn ends_in_newline(file: &mut File) -> io::Result<bool> {
     Ok(last[0] == b'\n')
 }
 
-/// The last lines of a log, oldest first. Invalid UTF-8 is replaced. The frames of a backtrace are left out: there are
-/// often a hundred, and the message that says what happened stands before them.
+/// Returns the last lines of a log, oldest first, replacing invalid UTF-8. Omits backtrace frames, which would
+/// otherwise push out the error message that precedes them.
 pub(crate) fn tail(path: &Path, lines: usize) -> io::Result<Vec<String>> {
     let mut tail = last_lines(&ConfinedPath::new(path), u64::MAX, usize::MAX).map_err(io::Error::other)?;
     tail.retain(|line| !is_frame(line));
     Ok(tail.split_off(tail.len().saturating_sub(lines)))
 }
 
-/// Whether a line belongs to a frame of a backtrace, as Rust (`  12: main`, `      at src/main.rs:3:5`) and Java
-/// (`  at Main.main(Main.java:3)`) print it.
+/// Returns whether a line is part of a backtrace frame in the format of Rust (`  12: main`, `      at src/main.rs:3:5`)
+/// or Java (`  at Main.main(Main.java:3)`).
 fn is_frame(line: &str) -> bool {
     let text = line.trim_start();
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());

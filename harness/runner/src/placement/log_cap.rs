@@ -1,7 +1,8 @@
-//! Limits the size of a log, and keeps its start, its end, and the lines around each restart.
+//! Caps a log's size, keeping its head, its tail and the lines around each restart.
 //!
-//! A node writes directly to its file, so that it never waits for the controller. The cap frees the blocks in the middle
-//! of the file (`FALLOC_FL_PUNCH_HOLE`). Offsets stay valid during the run; afterwards [`copy_log`] drops the holes.
+//! Nodes write directly to their log files, so that they never wait for the controller. The cap punches holes in the
+//! middle of the file (`FALLOC_FL_PUNCH_HOLE`), which keeps offsets valid during the run. Afterwards, [`copy_log`]
+//! removes the holes.
 
 use std::collections::VecDeque;
 use std::fs::{self, File};
@@ -13,30 +14,30 @@ use nix::errno::Errno;
 use nix::fcntl::{FallocateFlags, fallocate};
 use nix::unistd::{Whence, lseek};
 
-/// The bytes that are kept at the start of a log, and at its end.
+/// Number of bytes to keep at the start and the end of a log.
 const HEAD: u64 = 4 << 20;
 const TAIL: u64 = 8 << 20;
-/// Holes begin and end at multiples of this, so that they consist of whole blocks. At least as much is kept on each side of
-/// a restart.
+/// Holes are aligned to this size, so that they cover whole file system blocks. At least this much is kept on either
+/// side of a restart.
 const BLOCK: u64 = 128 << 10;
 
-/// The cap of one log.
+/// Tracks which parts of one log to keep.
 #[derive(Debug)]
 pub(crate) struct LogCap {
     /// Everything before this offset has been kept or freed.
     decided: u64,
-    /// The later ranges that are kept, in order.
+    /// Ranges after `decided` that must be kept, in order.
     kept: VecDeque<Range<u64>>,
     is_reached: bool,
 }
 
 impl LogCap {
-    /// The cap of a log that had this length in bytes before the first start. Earlier content is never freed.
+    /// Creates a cap for a log that already contains `length` bytes. Existing content is never freed.
     pub fn new(length: u64) -> Self {
         Self { decided: length.next_multiple_of(BLOCK) + HEAD, kept: VecDeque::new(), is_reached: false }
     }
 
-    /// Whether the log has ever been too long.
+    /// Whether the log has ever exceeded the cap.
     pub fn is_reached(&self) -> bool {
         self.is_reached
     }
@@ -81,9 +82,9 @@ pub struct LogGaps(Vec<Gap>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Gap {
-    /// Its bytes in the original.
+    /// The omitted byte range in the original.
     original: Range<u64>,
-    /// The offset after its line in the copy.
+    /// The offset just after the marker line in the copy.
     resumed: u64,
 }
 
@@ -133,7 +134,7 @@ pub fn is_capped(log: &File) -> bool {
     found & lseek(log, 0, Whence::SeekSet).is_ok()
 }
 
-/// The offset of the next hole or the next data, or else the length.
+/// Returns the offset of the next hole or data region, or `length` if there is none.
 fn next(log: &File, from: u64, what: Whence, length: u64) -> io::Result<u64> {
     match lseek(log, from.cast_signed(), what) {
         Err(Errno::ENXIO) => Ok(length),

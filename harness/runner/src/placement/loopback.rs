@@ -1,9 +1,8 @@
-//! Loopback addresses for programs that bind their ports without `SO_REUSEPORT`, and finding the process that listens
-//! on an address.
+//! Dedicated loopback addresses, and `/proc` lookups for the process that is listening on an address.
 //!
-//! Such a program cannot bind a [reserved](crate::placement::reserve_port) port, because the reservation occupies it. But all of
-//! 127.0.0.0/8 belongs to this machine. So the number of a reserved port determines an address 127.HIGH.LOW.1, and the
-//! owner of the reservation may use all ports of this address.
+//! A program that does not set `SO_REUSEPORT` cannot bind a [reserved](crate::placement::reserve_port) port. However,
+//! all of 127.0.0.0/8 is loopback, so we map the reserved port number to the address 127.HIGH.LOW.1. The reservation's
+//! owner can then use any port on that address.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -23,7 +22,7 @@ pub fn own_address(reserved: SocketAddr) -> Ipv4Addr {
 /// Searches for a program in `PATH` and in sibling `sbin` directories. Returns `None` if it is not installed.
 pub fn installed_program(name: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
-    // Servers and network tools are there, but ordinary users do not have it in their path.
+    // Servers and network tools are often installed in `sbin`, which is not on an ordinary user's `PATH`.
     let of_root = std::env::split_paths(&path)
         .filter(|directory| directory.ends_with("bin"))
         .map(|directory| directory.with_file_name("sbin"));
@@ -53,17 +52,17 @@ impl ListenerLookup {
     }
 }
 
-/// The process that listens on an address; `None` if there is none, or if it belongs to another user.
+/// Returns the process listening on an address, or `None` if there is none or it belongs to another user.
 fn listening_process(address: SocketAddrV4) -> Option<u32> {
     let table = fs::read_to_string("/proc/net/tcp").ok()?;
     holders(listening_socket(&table, address.into())?).next()
 }
 
-/// Whether a process that is not paused listens on an IPv4 address, or on its port at all addresses, in the network of a
-/// node's process. False if the listener belongs to another user.
+/// Returns whether an unpaused process is listening on an IPv4 `address`, or on the wildcard address with the same
+/// port, in the network namespace of `node_process`. Returns false if the listener belongs to another user.
 pub(crate) fn has_running_listener(node_process: i32, address: SocketAddr) -> bool {
     let IpAddr::V4(own) = address.ip() else { return false };
-    // Go and Java serve IPv4 through sockets of IPv6.
+    // Go and Java serve IPv4 through IPv6 sockets.
     let candidates: [(&str, IpAddr); 4] = [
         ("tcp", own.into()),
         ("tcp", Ipv4Addr::UNSPECIFIED.into()),
@@ -79,11 +78,11 @@ pub(crate) fn has_running_listener(node_process: i32, address: SocketAddr) -> bo
     false
 }
 
-/// Whether a socket in the network of a process listens at all addresses, so that other containers can connect to it.
+/// Returns whether the process's network namespace has a wildcard listener, which other containers could connect to.
 pub(crate) fn has_public_listener(process: i32) -> bool {
     for name in ["tcp", "tcp6"] {
         let table = fs::read_to_string(format!("/proc/{process}/net/{name}")).unwrap_or_default();
-        // The wildcard address has only zeros.
+        // The wildcard address is all zeros.
         if listeners(&table).any(|(address, _)| address.trim_start_matches('0').starts_with(':')) {
             return true;
         }
@@ -96,21 +95,21 @@ fn is_running(process: u32) -> bool {
     !states.is_empty() && !states.contains(&'T')
 }
 
-/// The processes that have the socket with this inode open.
+/// Iterates over the processes that have a socket inode open.
 fn holders(inode: &str) -> impl Iterator<Item = u32> + use<> {
     let socket = format!("socket:[{inode}]");
     let processes = fs::read_dir("/proc").into_iter().flatten().flatten();
     let ids = processes.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
     ids.filter(move |id| {
-        // The process may have ended, or belong to another user.
+        // The process may have exited, or may belong to another user.
         let Ok(files) = fs::read_dir(format!("/proc/{id}/fd")) else { return false };
         let mut targets = files.flatten().filter_map(|file| fs::read_link(file.path()).ok());
         targets.any(|target| target.as_os_str() == socket.as_str())
     })
 }
 
-/// The inode of the listening socket, from the table of sockets in /proc/net/tcp or tcp6 (see `proc_net_tcp` in the kernel
-/// documentation). Addresses are words in the byte order of the machine, ports in network byte order; the state 0A is LISTEN.
+/// Finds the inode of the socket listening on `address`, given the contents of `/proc/net/tcp` or `tcp6`. The table
+/// prints addresses in hex as native-endian 32-bit words; see `proc_net_tcp` in the kernel documentation.
 fn listening_socket(table: &str, address: SocketAddr) -> Option<&str> {
     let bytes = match address.ip() {
         IpAddr::V4(ip) => ip.octets().to_vec(),
@@ -125,7 +124,7 @@ fn listening_socket(table: &str, address: SocketAddr) -> Option<&str> {
     Some(inode)
 }
 
-/// The local address and the inode of each listening socket in such a table.
+/// Iterates over the local address and inode of each socket in state `0A` (LISTEN) in a `/proc/net/tcp` table.
 fn listeners(table: &str) -> impl Iterator<Item = (&str, &str)> {
     table.lines().filter_map(|row| match Vec::from_iter(row.split_whitespace())[..] {
         [_, address, _, "0A", _, _, _, _, _, inode, ..] => Some((address, inode)),

@@ -26,7 +26,7 @@ use crate::recording::capture::FileCapture;
 pub enum MachineRequest {
     /// Treats everything that the node has written so far as synced. Does nothing if there is no supervisor.
     DeclareDurable,
-    /// Calls [`Supervisor::end_first_start`]. Without a supervisor it does nothing.
+    /// Calls [`Supervisor::end_first_start`]. Does nothing if there is no supervisor.
     EndFirstStart,
     /// Records that the latest process has finished starting. Does nothing if there is no supervisor.
     NoteReady,
@@ -36,7 +36,7 @@ pub enum MachineRequest {
     Observe(u64),
     /// Ends the given fault and reports its [`MachineResponse::Effect`].
     End(u64),
-    /// Reports the [`MachineResponse::Interference`] of the supervisor, if there was any.
+    /// Reports any [`MachineResponse::Interference`] caused by the supervisor.
     AskInterference,
     /// Drains the node's [`MachineResponse::FileEvents`].
     TakeFileEvents,
@@ -51,9 +51,9 @@ pub enum MachineRequest {
     },
     /// Copies the data to this new directory.
     Copy(PathBuf),
-    /// Damages the data of a node that is down. Reports [`MachineResponse::Damaged`], unless there is nothing to damage.
+    /// Damages a stopped node's data. Reports [`MachineResponse::Damaged`], unless there is nothing to damage.
     Damage {
-        /// What is done to the data.
+        /// The kind of damage to inflict.
         damage: Damage,
         /// A new directory in which to back up the original contents.
         backup: PathBuf,
@@ -88,7 +88,7 @@ pub enum MachineRequest {
     Withdraw(PathBuf, String),
     /// Checks whether a file exists, and reports the result as [`MachineResponse::Holds`].
     Exists(PathBuf),
-    /// Looks for a file, by its absolute path or its name in `PATH`. Reports [`MachineResponse::Path`] if it is there.
+    /// Looks up a file by absolute path or by name in `PATH`. Reports [`MachineResponse::Path`] if it exists.
     Find(PathBuf),
     /// Looks up a file by absolute path or by name in `PATH`, and reports the [`MachineResponse::Digest`] of its
     /// contents.
@@ -126,23 +126,23 @@ pub enum MachineResponse {
     Digest(u64),
 }
 
-/// The supervisor of a node.
+/// A node's supervisor and its associated state.
 #[derive(Debug)]
 pub(super) struct Supervised {
     pub supervisor: Supervisor,
     pub capture: FileCapture,
-    /// Damage that no repair has been attempted for yet, oldest first.
+    /// Damage awaiting a repair attempt, oldest first.
     pub damages: Mutex<Vec<DamageRecord>>,
 }
 
 impl MachineRequest {
-    /// Whether it may take long enough to hold up the clients.
+    /// Whether the request may block long enough to delay clients on the same runtime.
     pub(super) fn is_slow(&self) -> bool {
         use MachineRequest::*;
         matches!(self, LosePower { .. } | Copy(_) | Damage { .. } | Repair | ClearData { .. } | Digest(_))
     }
 
-    /// Carries it out on this machine.
+    /// Executes the request on this machine.
     pub(super) fn obey(self, supervised: Option<&Supervised>) -> io::Result<MachineResponse> {
         match (self, supervised) {
             (Self::CheckData { data, foreign }, _) => check_data(&data, &foreign),

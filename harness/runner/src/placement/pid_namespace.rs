@@ -1,10 +1,12 @@
-//! A PID namespace for one node, so that its processes end even if its guard is killed; see `pid_namespaces(7)`.
+//! A per-node PID namespace, which ensures that the node's processes die even if its guard is killed; see
+//! `pid_namespaces(7)`.
 //!
-//! Only the kernel can clean up after SIGKILL, and it kills all processes of a namespace when process 1 of it ends. That
-//! process does nothing but wait until a socket to the guard is closed. The node is not process 1, which would ignore
-//! signals and have to reap orphans: it remains the child of the guard, which stays outside.
+//! Only the kernel can clean up after SIGKILL, and it kills every process in a namespace when the namespace's init
+//! process (PID 1) exits. Our init process just waits for its socket to the guard to close. The node itself cannot be
+//! PID 1, because it would then ignore signals and have to reap orphans. Instead, it remains a child of the guard,
+//! which stays outside the namespace.
 //!
-//! All functions run between fork and exec, so they neither allocate nor lock.
+//! Everything in this module runs between fork and exec, so it must not allocate or lock.
 
 #![expect(unsafe_code, reason = "a fork, and what a forked process may do: see the SAFETY comments")]
 
@@ -24,19 +26,19 @@ use nix::unistd::{self, ForkResult, Pid};
 
 use crate::placement::guard::close_files_except;
 
-/// A namespace that the children of this process are born into.
+/// The PID namespace in which this process's future children are created.
 pub(crate) struct PidNamespace {
-    /// The id of its process 1, as seen from outside.
+    /// The init process's PID, as seen from outside the namespace.
     pub init: Pid,
-    /// The namespace ends when this is closed.
+    /// Closing this socket makes init exit, which destroys the namespace.
     pub lifeline: UnixStream,
 }
 
 impl PidNamespace {
-    /// Creates the namespace with its own `/proc`. The calling process must have a single thread.
+    /// Creates the namespace with its own `/proc`. The calling process must be single-threaded.
     pub fn create() -> io::Result<Self> {
         unshare_with_rights(CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWNS)?;
-        // Mounts of the machine still arrive here, but the new /proc does not leave.
+        // Host mounts still propagate in, but the new /proc does not propagate out.
         mount(c"none", c"/", libc::MS_REC | libc::MS_SLAVE)?;
         let (mut lifeline, inner) = UnixStream::pair()?;
         let guard = unistd::getpid();
@@ -53,8 +55,8 @@ impl PidNamespace {
     }
 }
 
-/// An ordinary user gets the right to create namespaces in a user namespace, and keeps the same ids there. Root would
-/// lose its rights to the files and ids of other users, so it does without.
+/// Calls `unshare`. An unprivileged user falls back to a user namespace with the same IDs. Root does not, because it
+/// would lose access to other users' files and IDs.
 fn unshare_with_rights(flags: CloneFlags) -> io::Result<()> {
     let user = unistd::geteuid();
     let group = unistd::getegid();
@@ -69,7 +71,7 @@ fn unshare_with_rights(flags: CloneFlags) -> io::Result<()> {
     }
 }
 
-/// Process 1. It reports with one byte that the namespace is ready, and ends when the guard has ended.
+/// Runs as PID 1. Writes one byte to signal that the namespace is ready, and exits when the guard does.
 fn be_init(mut guard_socket: UnixStream, guard: Pid) -> ! {
     let _ = prctl::set_name(c"ordalia-init");
     let _ = SigSet::all().thread_block();
@@ -78,20 +80,20 @@ fn be_init(mut guard_socket: UnixStream, guard: Pid) -> ! {
     if prepare(guard).and_then(|()| guard_socket.write_all(&[0])).is_ok() {
         let _ = unistd::read(close_files_except(&guard_socket), &mut [0]);
     }
-    // SAFETY: this ends the process at once, without the handlers of the controller.
+    // SAFETY: `_exit` terminates immediately, without running the exit handlers inherited from the controller.
     unsafe { libc::_exit(0) }
 }
 
-/// Programs derive random seeds, ids and names of files from their process id, so nodes must not all be process 2. Inside
-/// of its namespace a node gets the id that its guard has outside, which no other node has.
+/// Mounts `/proc` and chooses the node's PID. Programs derive seeds, IDs and file names from their PID, so nodes must
+/// not all be PID 2. Each node therefore reuses its guard's outer PID, which is unique.
 fn prepare(guard: Pid) -> io::Result<()> {
     mount(c"proc", c"/proc", libc::MS_NOSUID | libc::MS_NODEV | libc::MS_NOEXEC)?;
-    // This counter belongs to the namespace of the writer.
+    // This sysctl applies to the writer's PID namespace.
     write_setting(c"/proc/sys/kernel/ns_last_pid", format_args!("{}", guard.as_raw() - 1))
 }
 
 fn mount(kind: &CStr, at: &CStr, flags: libc::c_ulong) -> io::Result<()> {
-    // SAFETY: the strings end with a zero byte, and the options may be null.
+    // SAFETY: the strings are NUL-terminated, and `mount` accepts a null `data` argument.
     let result = unsafe { libc::mount(kind.as_ptr(), at.as_ptr(), kind.as_ptr(), flags, std::ptr::null()) };
     Ok(Errno::result(result).map(drop)?)
 }

@@ -1,9 +1,8 @@
 //! Ports that stay reserved while a node is down.
 //!
-//! # Ports are reserved
-//! The controller binds a free port with `SO_REUSEPORT` and never listens on it. The node binds the same port and listens. So
-//! addresses stay the same after restarts, connections to a dead node are refused, and parallel runs cannot take each other's
-//! ports.
+//! The controller binds a free port with `SO_REUSEPORT` but never listens on it. The node binds the same port and
+//! listens. As a result, addresses are stable across restarts, connections to a dead node are refused, and parallel
+//! runs cannot take each other's ports.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};

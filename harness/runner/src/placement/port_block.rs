@@ -1,9 +1,8 @@
 //! Ports for programs that bind without `SO_REUSEPORT` and therefore cannot share a
 //! [reserved](crate::placement::reserve_port) port.
 //!
-//! # These programs use a block of ports
-//! The ports lie below the dynamic range, and an abstract socket locks them against other runs. A program
-//! with fixed ports is assigned a dedicated address instead: 127.HIGH.LOW.1, derived from a reserved port
+//! Such a program gets a block of ports below the dynamic range, locked against other runs by an abstract socket. A
+//! program with fixed ports is assigned a dedicated address instead: 127.HIGH.LOW.1, derived from a reserved port
 //! number.
 
 use std::io;
@@ -14,7 +13,8 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 
 use socket2::{Domain, Socket, Type};
 
-/// Below the ports that Linux gives to outgoing connections, so none of them takes the port of a node that is down.
+/// This is below Linux's dynamic port range, so an outgoing connection cannot take a node's port while the node is
+/// down.
 const PORTS: Range<u16> = 12_000..32_000;
 
 /// A block of consecutive free ports. No other run on this machine uses them until the block is dropped.
@@ -22,7 +22,8 @@ const PORTS: Range<u16> = 12_000..32_000;
 pub struct PortBlock {
     /// The lowest port.
     pub first: u16,
-    /// An abstract socket: its name can be bound only once, and ends with the process.
+    /// An abstract socket that serves as a lock: its name can be bound only once, and is released when the process
+    /// exits.
     _lock: UnixDatagram,
 }
 
@@ -45,7 +46,8 @@ impl PortBlock {
         let lock =
             UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(format!("ordalia-ports-{first}"))?)?;
         for port in first..first + Self::LENGTH {
-            // Without `SO_REUSEADDR`, as the program may do. It fails while connections of an earlier run linger.
+            // Bind without `SO_REUSEADDR`, as the program might. This fails while connections from an earlier run
+            // linger.
             let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
             socket.bind(&SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, port).into())?;
         }

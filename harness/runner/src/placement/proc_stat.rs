@@ -1,11 +1,11 @@
-//! The state of a process in /proc.
+//! Reads process state from `/proc`.
 
 use std::fs;
 
 /// The file names of common shells.
 pub(crate) const SHELLS: [&str; 5] = ["sh", "bash", "dash", "ksh", "zsh"];
 
-/// The states of all threads of a process, the main one first; empty if there is no such process.
+/// Returns the state of each of a process's threads, main thread first. Empty if there is no such process.
 pub(crate) fn thread_states(pid: i32) -> Vec<char> {
     let main = state(&format!("/proc/{pid}/stat"));
     let Ok(tasks) = fs::read_dir(format!("/proc/{pid}/task")) else { return Vec::new() };
@@ -19,12 +19,13 @@ fn state(stat_file: &str) -> Option<char> {
     parse_state(&fs::read_to_string(stat_file).ok()?)
 }
 
-/// The third field. The second field, the name in parentheses, may itself contain spaces and parentheses.
+/// Extracts the third field. The second field is the name in parentheses, which may itself contain spaces and
+/// parentheses.
 fn parse_state(stat: &str) -> Option<char> {
     stat.rsplit_once(") ")?.1.chars().next()
 }
 
-/// The children of all threads of a process.
+/// Returns a process's children, across all its threads.
 pub(crate) fn children(pid: i32) -> Vec<i32> {
     let threads = fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
     let lists: String =
@@ -32,7 +33,7 @@ pub(crate) fn children(pid: i32) -> Vec<i32> {
     lists.split_whitespace().filter_map(|child| child.parse().ok()).collect()
 }
 
-/// The programs that a shell and its nested shells have started. Empty if the process is no shell.
+/// Returns the programs started by a shell and its nested shells. Empty if the process is not a shell.
 pub(crate) fn programs_of_shell(pid: i32) -> Vec<i32> {
     let mut programs = Vec::new();
     let mut shells = Vec::from_iter(is_shell(pid).then_some(pid));
@@ -50,7 +51,7 @@ fn is_shell(pid: i32) -> bool {
         .is_ok_and(|program| SHELLS.iter().any(|name| program.ends_with(name)))
 }
 
-/// True if a thread of a process, or of one of its descendants, runs or waits for a processor or a disk.
+/// Returns whether any thread in a process or its descendants is runnable or waiting for disk I/O.
 pub(crate) fn is_busy(pid: i32) -> bool {
     let is_itself_busy = thread_states(pid).iter().any(|state| matches!(state, 'R' | 'D'));
     is_itself_busy || children(pid).into_iter().any(is_busy)

@@ -1,4 +1,4 @@
-//! One incarnation of a node.
+//! Signals a node's process and waits for evidence that the signal took effect.
 
 use std::io;
 use std::time::{Duration, Instant};
@@ -12,12 +12,12 @@ use crate::placement::proc_stat::thread_states;
 use crate::placement::reaper::{Running, Whom};
 use crate::placement::{PauseEvidence, PlacementError, StopEvidence};
 
-/// How long a signal that cannot be ignored may take to have its effect.
+/// How long to wait for an uncatchable signal to take effect.
 const EFFECT_DEADLINE: Duration = Duration::from_secs(10);
-/// The interval for reading /proc.
+/// The interval for polling `/proc`.
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
-/// One incarnation of a node. It also exists after the process has ended, and then says how it ended.
+/// One incarnation of a node. The handle remains valid after the process exits, and reports its exit status.
 #[derive(Debug)]
 pub(crate) struct NodeProcess {
     pub node: NodeId,
@@ -25,28 +25,30 @@ pub(crate) struct NodeProcess {
 }
 
 impl NodeProcess {
-    /// Sends SIGKILL and does not wait.
+    /// Sends SIGKILL without waiting.
     pub fn begin_kill(&self) {
-        // An error means that the process has already ended.
+        // This fails only if the process has already exited.
         let _ = self.running.signal(Whom::Group, Signal::SIGKILL);
     }
 
-    /// Sends SIGKILL, and waits until everything that it started has ended.
+    /// Sends SIGKILL, and waits for the process and all its descendants to exit.
     pub async fn kill(&self) -> Result<StopEvidence, PlacementError> {
         let begun = Instant::now();
         self.signal(Whom::Group, Signal::SIGKILL).await?;
         self.wait_for_end(begun, true).await
     }
 
-    /// Sends SIGTERM, and SIGKILL after the grace period. Waits until everything that the process started has ended.
+    /// Sends SIGTERM, followed by SIGKILL after the grace period. Waits for the process and all its descendants to
+    /// exit.
     pub async fn terminate(&self, grace: Duration) -> Result<StopEvidence, PlacementError> {
         let begun = Instant::now();
-        // A wrapper script would exit at once, and its server would be killed in the middle of shutting down.
+        // Signal a wrapper script's children first. Otherwise, the script would exit immediately and its server would
+        // be killed mid-shutdown.
         let programs = self.running.terminate_programs_of_shell();
         if programs.is_empty() {
             self.signal(Whom::Group, Signal::SIGTERM).await?;
         }
-        // A paused process must continue to handle the signal. It may have ended in the meantime.
+        // A paused process must be resumed to handle the signal. It may already have exited, so ignore errors.
         let _ = self.running.signal(Whom::Group, Signal::SIGCONT);
         let forced = timeout(grace, self.wait_for_shutdown(&programs)).await.is_err();
         if forced {
@@ -55,14 +57,14 @@ impl NodeProcess {
         self.wait_for_end(begun, forced).await
     }
 
-    /// Waits until the process has ended. If it is a shell, it gets SIGTERM once its `programs` have exited.
+    /// Waits for the process to exit. If it is a shell, sends it SIGTERM once its `programs` have exited.
     async fn wait_for_shutdown(&self, programs: &[i32]) {
         if !programs.is_empty() {
             let is_running = |pid: &i32| thread_states(*pid).iter().any(|state| !matches!(state, 'Z' | 'X'));
             while programs.iter().any(is_running) {
                 sleep(POLL_INTERVAL).await;
             }
-            // The shell has usually ended with its last program.
+            // The shell has usually exited along with its last program.
             let _ = self.running.signal(Whom::Group, Signal::SIGTERM);
         }
         self.running.wait().await;
@@ -70,7 +72,7 @@ impl NodeProcess {
 
     /// Sends SIGSTOP to the process tree, and waits until all its threads have stopped.
     pub async fn pause(&self) -> Result<PauseEvidence, PlacementError> {
-        // A traced thread shows its stop as `t`.
+        // A stopped thread has state `t` if it is being traced.
         let all_stopped =
             |states: &[char]| !states.is_empty() && states.iter().all(|state| matches!(state, 'T' | 't'));
         let begun = Instant::now();
@@ -82,7 +84,7 @@ impl NodeProcess {
     async fn stop_tree(&self, begun: Instant) -> Result<(), PlacementError> {
         loop {
             let pass = self.running.stop_next();
-            // A pass can miss a process that gets a new parent meanwhile, so it counts only if the next one is the same.
+            // A pass can miss a process that is concurrently reparented, so require two identical passes.
             if pass.running.is_empty() && self.running.stop_next() == pass {
                 return Ok(());
             }

@@ -1,4 +1,4 @@
-//! All processes of one incarnation, including the daemons that have left its process group and lost their parent.
+//! Stops and resumes all processes in an incarnation, including orphaned daemons that have left its process group.
 
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
@@ -6,15 +6,15 @@ use nix::unistd::Pid;
 
 use crate::placement::proc_stat::{children, thread_states};
 
-/// The descendants of a [guard](crate::placement::guard). It adopts the orphans of its node, or its child `init` does.
+/// The descendants of a [guard](crate::placement::guard). The node's orphans are adopted by the guard or by `init`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ProcessTree {
     pub guard: Pid,
-    /// Process 1 of the node's PID namespace, if it has one. It belongs to the harness, and gets no signal.
+    /// The init process of the node's PID namespace, if any. It is part of the harness and is never signalled.
     pub init: Option<Pid>,
 }
 
-/// The ids of the processes that one pass over the tree has found.
+/// The PIDs found in one traversal of the tree.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Pass {
     pub stopped: Vec<i32>,
@@ -25,8 +25,8 @@ pub(crate) struct Pass {
 impl ProcessTree {
     /// Sends SIGSTOP to each running process whose parent is stopped. Repeated passes stop the whole tree.
     ///
-    /// A stopped parent starts no further children. And during a vfork it can stop only after its child has continued, which
-    /// would never happen if both were stopped at the same time.
+    /// Stopping top-down ensures that a parent cannot spawn more children. It also avoids a deadlock: a parent in
+    /// `vfork` cannot stop until its child calls exec or exits, which a stopped child never does.
     pub fn stop_next(self) -> Pass {
         let mut pass = Pass::default();
         let mut waiting = self.roots();
@@ -42,8 +42,8 @@ impl ProcessTree {
                 pass.running.push(process);
                 continue;
             }
-            // Another user's process cannot be stopped. If it responds to a request, the pause does not
-            // count.
+            // We cannot stop another user's process, so skip it. If it responds to a request, the pause is not
+            // considered effective.
             waiting.extend(children(process));
         }
         pass
@@ -58,12 +58,12 @@ impl ProcessTree {
             waiting.extend(children(process));
         }
         for process in parents_first.into_iter().rev() {
-            // A process that has just ended needs no signal.
+            // Ignore processes that have just exited.
             let _ = kill(Pid::from_raw(process), Signal::SIGCONT);
         }
     }
 
-    /// The started process and the orphans.
+    /// Returns the node's main process and its adopted orphans.
     fn roots(self) -> Vec<i32> {
         let mut roots = children(self.guard.as_raw());
         if let Some(init) = self.init {
@@ -74,7 +74,7 @@ impl ProcessTree {
     }
 }
 
-/// Whether no thread of a process can run: each is stopped by a signal or by a tracer, or has ended.
+/// Returns whether every thread has exited or is stopped by a signal or a tracer.
 fn is_stopped(thread_states: &[char]) -> bool {
     thread_states.iter().all(|state| matches!(state, 'T' | 't' | 'Z' | 'X'))
 }

@@ -24,7 +24,7 @@ use crate::placement::process_tree::{Pass, ProcessTree};
 
 #[derive(Debug, Default)]
 struct Guarded {
-    /// Whether the process may have been reaped, so that another process may have its id.
+    /// Whether the process may have been reaped, in which case its PID may have been reused.
     reaped: bool,
     /// Whether the controller killed or terminated it.
     asked: bool,
@@ -35,13 +35,14 @@ type Shared = Arc<Mutex<Guarded>>;
 /// The target of a signal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Whom {
-    /// The started process.
+    /// Only the node's main process.
     Leader,
     /// The process group. When the process exits, its guard kills any descendants outside that group.
     Group,
 }
 
-/// A started process, which leads a process group. Dropping this kills it and everything that it started, and waits.
+/// A handle to a process group leader. Dropping it kills the process and all its descendants, and waits for them to
+/// exit.
 #[derive(Debug)]
 pub(crate) struct Running {
     pid: Pid,
@@ -49,12 +50,12 @@ pub(crate) struct Running {
     shared: Shared,
     exit: watch::Receiver<Option<Exit>>,
     reaper: Option<JoinHandle<()>>,
-    /// The other end of the child's standard input, which is closed when the controller dies.
+    /// The write end of the child's stdin, which closes when the controller dies.
     _stdin: Option<ChildStdin>,
 }
 
 impl Running {
-    /// Starts to wait for a process that leads a process group, and for its guard, which is a child.
+    /// Spawns a thread that reaps the guard and the process that it started.
     pub fn watch(mut guard: Child, started: Started) -> io::Result<Self> {
         let stdin = guard.stdin.take();
         let pid = started.node;
@@ -69,7 +70,7 @@ impl Running {
         match reaper {
             Ok(reaper) => Ok(Self { pid, tree, shared, exit, reaper: Some(reaper), _stdin: stdin }),
             Err(error) => {
-                // Without the thread, the process would not be reaped.
+                // There is no reaper thread, so clean up here.
                 let _ = killpg(pid, Signal::SIGKILL);
                 let _ = guard.wait();
                 let _ = waitpid(pid, None);
@@ -83,14 +84,14 @@ impl Running {
         self.pid.as_raw()
     }
 
-    /// How it ended; `None` while any process that it started exists.
+    /// Returns the exit status, or `None` until the process and all its descendants have exited.
     pub fn exit(&self) -> Option<Exit> {
         self.exit.borrow().clone()
     }
 
-    /// Waits until the process and everything that it started have ended.
+    /// Waits for the process and all its descendants to exit.
     pub async fn wait(&self) -> Exit {
-        // The reaper always reports before it ends.
+        // The reaper always reports a status before it exits, so this is only a fallback.
         let unknown = Exit { code: None, signal: None, asked: false };
         self.exit
             .clone()
@@ -101,7 +102,7 @@ impl Running {
             .unwrap_or(unknown)
     }
 
-    /// Sends a signal; `ESRCH` if the process has ended already.
+    /// Sends a signal. Fails with `ESRCH` if the process has already exited.
     pub fn signal(&self, whom: Whom, signal: Signal) -> Result<(), Errno> {
         let mut guarded = lock(&self.shared);
         if guarded.reaped || has_ended(self.pid) {
@@ -109,7 +110,7 @@ impl Running {
         }
         guarded.asked |= matches!(signal, Signal::SIGKILL | Signal::SIGTERM);
         match whom {
-            // Daemons and the backends of PostgreSQL have groups of their own.
+            // Resume the whole tree, because daemons and PostgreSQL backends have their own process groups.
             Whom::Group if signal == Signal::SIGCONT => {
                 self.tree.resume();
                 Ok(())
@@ -119,7 +120,7 @@ impl Running {
         }
     }
 
-    /// If the process is a shell, sends SIGTERM to its programs but not to itself. Returns their ids.
+    /// If the process is a shell, sends SIGTERM to its programs but not to the shell itself. Returns their PIDs.
     pub fn terminate_programs_of_shell(&self) -> Vec<i32> {
         let mut guarded = lock(&self.shared);
         if guarded.reaped || has_ended(self.pid) {
@@ -128,7 +129,7 @@ impl Running {
         let programs = programs_of_shell(self.pid.as_raw());
         for &program in &programs {
             guarded.asked = true;
-            // A program that has just ended needs no signal.
+            // Ignore programs that have just exited.
             let _ = kill(Pid::from_raw(program), Signal::SIGTERM);
         }
         programs
@@ -144,7 +145,7 @@ impl Running {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // An error means that the process has already ended.
+        // This fails only if the process has already exited.
         let _ = self.signal(Whom::Group, Signal::SIGKILL);
         if let Some(reaper) = self.reaper.take() {
             let _ = reaper.join();
@@ -160,7 +161,7 @@ fn has_ended(pid: Pid) -> bool {
 fn reap(guard: Pid, started: Started, shared: &Shared, report: &watch::Sender<Option<Exit>>) {
     let pid = started.node;
     while waitpid(guard, None) == Err(Errno::EINTR) {}
-    // From here on the process is a child of the controller. If somebody killed its guard, it is just being killed too.
+    // The process is now our child. If its guard was killed, the process may still be dying, so wait for it.
     while waitid(Id::Pid(pid), WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT) == Err(Errno::EINTR) {}
     let asked = {
         let mut guarded = lock(shared);
@@ -170,13 +171,13 @@ fn reap(guard: Pid, started: Started, shared: &Shared, report: &watch::Sender<Op
     };
     let mut exit = Exit { code: None, signal: None, asked };
     loop {
-        // Orphaned descendants are children of the controller now.
+        // Reap the whole process group, since orphaned descendants are now our children too.
         match waitpid(Pid::from_raw(-pid.as_raw()), None) {
             Ok(WaitStatus::Exited(ended, code)) if ended == pid => exit.code = Some(code),
             Ok(WaitStatus::Signaled(ended, signal, _)) if ended == pid => {
                 exit.signal = Some(signal.as_str().to_owned());
             }
-            // `nix` has no name for real-time signals, but the process is reaped.
+            // `nix` returns `EINVAL` for real-time signals, but the process has still been reaped.
             Ok(_) | Err(Errno::EINTR | Errno::EINVAL) => {}
             Err(_) => break,
         }

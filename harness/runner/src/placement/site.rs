@@ -1,4 +1,4 @@
-//! Where the nodes of a test are to run. This is plain data; nothing is contacted until it is opened.
+//! Describes where a test's nodes run. A site is plain data, and contacts nothing until it is opened.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use super::running::RunningSystem;
 use super::{ExistingClusterPlan, HostsPlan, Placement, PlacementError, Project};
 use crate::target::Target;
 
-/// Where the nodes of a target run.
+/// Where a target's nodes run.
 #[derive(Clone, Debug, Default)]
 pub enum Site {
     /// The nodes run in the [`Target::placement`], usually as child processes of the controller.
@@ -71,7 +71,7 @@ impl Site {
         Some(PlacementInfo { kind, places })
     }
 
-    /// Takes control of the places. `records` has the directory of each node in the directory `run`.
+    /// Connects to the site and returns its placement. `records` maps each node to its directory under `run`.
     pub(crate) async fn open(
         &self,
         target: &dyn Target,

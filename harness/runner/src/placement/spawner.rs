@@ -1,5 +1,5 @@
-//! The thread that starts all processes of a cluster. Starting one blocks for milliseconds, which would delay clients
-//! in the threads of a runtime. It also caps their logs.
+//! A dedicated thread that spawns a cluster's processes and caps their logs. Spawning blocks for milliseconds, which
+//! would delay clients if it ran on the async runtime.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -19,7 +19,7 @@ use crate::placement::guard::{self, Started};
 use crate::placement::log_cap::LogCap;
 use crate::placement::reaper::Running;
 
-/// The time between two looks at the length of a log, once a log has reached its cap, and until then.
+/// How often log sizes are checked: `TRIM_INTERVAL` once any log has reached its cap, and `IDLE_INTERVAL` until then.
 const TRIM_INTERVAL: Duration = Duration::from_millis(50);
 const IDLE_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -32,7 +32,7 @@ struct Request {
     answer: oneshot::Sender<io::Result<Running>>,
 }
 
-/// The handle of the thread. Dropping it ends the thread.
+/// A handle to the spawner thread. Dropping it stops the thread.
 #[derive(Debug)]
 pub(crate) struct Spawner {
     requests: Option<mpsc::Sender<Request>>,
@@ -40,14 +40,13 @@ pub(crate) struct Spawner {
 }
 
 impl Spawner {
-    /// Starts the thread.
     pub fn start() -> io::Result<Self> {
         let (requests, inbox) = mpsc::channel::<Request>();
         let thread = thread::Builder::new().name("spawner".to_owned()).spawn(move || serve(&inbox))?;
         Ok(Self { requests: Some(requests), thread: Some(thread) })
     }
 
-    /// Starts a process.
+    /// Spawns `command` under a guard, optionally attached to a supervisor.
     pub async fn spawn(
         &self,
         command: Command,
@@ -68,7 +67,7 @@ impl Drop for Spawner {
     fn drop(&mut self) {
         self.requests = None;
         if let Some(thread) = self.thread.take() {
-            // A panic of the thread was already reported.
+            // If the thread panicked, the panic hook has already reported it.
             let _ = thread.join();
         }
     }
@@ -79,7 +78,7 @@ fn serve(inbox: &mpsc::Receiver<Request>) {
     loop {
         let is_trimming = caps.values().any(LogCap::is_reached);
         let request = inbox.recv_timeout(if is_trimming { TRIM_INTERVAL } else { IDLE_INTERVAL });
-        // A log that cannot be capped is still a log.
+        // Capping is best effort.
         for (path, cap) in &mut caps {
             drop(cap.trim(path));
         }
@@ -96,7 +95,7 @@ fn serve(inbox: &mpsc::Receiver<Request>) {
     }
 }
 
-/// Whether the machine allows PID namespaces. The steps to one cannot be undone, so a process tries them first.
+/// Returns whether this machine allows PID namespaces. The setup cannot be undone, so a throwaway process tests it.
 fn has_pid_namespaces() -> bool {
     static ALLOWED: OnceLock<bool> = OnceLock::new();
     *ALLOWED.get_or_init(|| {
@@ -109,16 +108,16 @@ fn has_pid_namespaces() -> bool {
 fn spawn(mut command: Command, with_namespace: bool, entrance: Option<AttachHandle>) -> io::Result<Running> {
     let (pids, pid_pipe) = io::pipe()?;
     guard::put_before(&mut command, pid_pipe, with_namespace);
-    // After the guard has forked, so that only the node is watched.
+    // Register this after the guard's hook, so that only the node is supervised.
     if let Some(entrance) = entrance {
         entrance.admit(&mut command);
     }
     let guard = command.spawn();
-    // This closes the controller's own end of the pipe.
+    // Close our copy of the pipe's write end, so that the read below cannot block forever.
     drop(command);
     let started = Started::read(pids);
     if let (Err(_), Ok(started)) = (&guard, &started) {
-        // The program was not executed, and the guard has left its process behind.
+        // The exec failed after the guard had forked, so reap the processes that it left behind.
         let _ = waitpid(started.node, None);
         started.reap_init();
     }

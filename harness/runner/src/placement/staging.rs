@@ -25,11 +25,11 @@ use super::janitor::{Janitor, quoted_path};
 use super::log::RESTART_MARK;
 use crate::lock;
 
-/// The time between two copies. A killed controller loses about this much of each log.
+/// The interval between copies. If the controller is killed, roughly this much of each log is lost.
 const COPY_INTERVAL: Duration = Duration::from_millis(50);
 /// The maximum number of chunks per log in a flush. A server that outlives the test may never stop writing.
 const MAX_FLUSH_CHUNKS: usize = 4096;
-/// A shorter secret, such as `true`, could be part of the syntax of an assertion file.
+/// The minimum length of a secret to redact in JSON files. A shorter one, such as `true`, could match JSON syntax.
 pub(crate) const MIN_BYTES_IN_JSON: usize = 6;
 
 /// A private temporary directory. It is removed when it is dropped, or when this process is killed.
@@ -62,8 +62,8 @@ impl ScratchDirectory {
     }
 }
 
-/// Copies the logs in a staging directory to a run directory. Dropping it completes the copies, and removes the staging
-/// directory.
+/// Continuously copies logs from a staging directory to a run directory. Dropping it flushes the copies and removes the
+/// staging directory.
 pub struct Staging {
     copier: Arc<Mutex<LogCopier>>,
     stop: mpsc::Sender<()>,
@@ -89,7 +89,7 @@ impl Staging {
         Ok(Self { copier, stop, thread: Some(thread), _directory: directory })
     }
 
-    /// Completes the copies. Call this after the programs have exited.
+    /// Copies any remaining log output. Call this after the programs have exited.
     ///
     /// # Errors
     /// Fails if any part of a log could not be copied.
@@ -101,7 +101,7 @@ impl Staging {
 impl Drop for Staging {
     fn drop(&mut self) {
         if let (Ok(()), Some(thread)) = (self.stop.send(()), self.thread.take()) {
-            // A panic of the thread was already reported.
+            // If the thread panicked, the panic hook has already reported it.
             let _ = thread.join();
         }
         if let Err(error) = self.flush() {
@@ -125,7 +125,7 @@ struct LogCopier {
     redactor: Redactor,
     tails: Tails,
     mirror: Mirror,
-    /// Each log's stream by file name, with the offset of the stream's next output.
+    /// Each log's redacting stream and next output offset, by file name.
     streams: BTreeMap<String, (RedactedStream, u64)>,
     children: BTreeMap<PathBuf, LogCopier>,
     /// The first error since the last flush.
@@ -207,7 +207,8 @@ impl LogCopier {
         self.write_held_back()
     }
 
-    /// Writes the end of each stream. If a log does continue, the next chunk overwrites these bytes.
+    /// Writes the bytes that each stream is holding back as a possible secret prefix. If the log continues, the next
+    /// chunk overwrites them.
     fn write_held_back(&mut self) -> io::Result<()> {
         for (name, (stream, offset)) in &self.streams {
             let bytes = Bytes(stream.held_back().to_vec());

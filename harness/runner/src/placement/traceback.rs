@@ -1,15 +1,15 @@
-//! Finds the part of a log that explains most: the first traceback.
+//! Extracts the first traceback from a log, which is usually its most informative part.
 
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-/// At most this many bytes at the beginning of a log are searched.
+/// Only this many bytes at the start of a log are searched.
 const SEARCHED_BYTES: u64 = 1 << 20;
-/// A longer traceback is cut.
+/// Longer tracebacks are truncated.
 const MAX_LINES: usize = 24;
 
-/// How the runtimes of Python, Go, Java and Ruby begin a traceback.
+/// Traceback headers printed by Python, Go, Java and Ruby.
 const HEADERS: [&str; 6] = [
     "Traceback (most recent call last)",
     "(most recent call first)",
@@ -33,7 +33,8 @@ pub fn first_traceback(log: &Path) -> Vec<String> {
 fn find<'a>(lines: &'a [&'a str]) -> &'a [&'a str] {
     let Some(start) = (0..lines.len()).find(|at| begins_traceback(&lines[*at..])) else { return &[] };
     let lines = &lines[start..lines.len().min(start + MAX_LINES)];
-    // Frames are indented. Go has up to three lines before the first one, and Python names the error after the last one.
+    // Frames are indented. Go prints up to three lines before the first frame, and Python prints the error after the
+    // last.
     let mut last_frame = 0;
     while let Some(distance) = lines[last_frame + 1..].iter().take(4).position(|line| is_indented(line)) {
         last_frame += distance + 1;
@@ -41,7 +42,8 @@ fn find<'a>(lines: &'a [&'a str]) -> &'a [&'a str] {
     &lines[..lines.len().min(last_frame + 2)]
 }
 
-/// JavaScript has no header, only frames after the message.
+/// Returns whether `lines` starts with a traceback. JavaScript prints no header, so also look for a frame on the next
+/// line.
 fn begins_traceback(lines: &[&str]) -> bool {
     let is_rust = lines[0].starts_with("thread '") && lines[0].contains("panicked at");
     let has_frame =

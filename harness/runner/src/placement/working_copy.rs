@@ -87,7 +87,7 @@ impl Drop for WorkingCopy {
     }
 }
 
-/// Returns whether a directory contains anything, or still stands in for an original.
+/// Returns whether a directory has any contents, or is a working copy whose original has not been restored.
 pub(super) fn has_data(data: &Path) -> io::Result<bool> {
     if holder_of(data).exists() {
         return Ok(true);

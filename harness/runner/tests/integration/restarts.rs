@@ -1,4 +1,4 @@
-//! Kills during the start of a node. The nodes of this test are shell scripts that start slowly.
+//! Tests killing a node while it is starting. The nodes are shell scripts that start slowly.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -20,7 +20,7 @@ use ordalia_store::plan::{Concurrency, Rate, TestPlan};
 use ordalia_store::record::{FaultRecord, TargetSettings, read_json_lines};
 use tokio::sync::watch;
 
-/// A node that responds half a second after its start.
+/// A target whose nodes become ready half a second after they start.
 pub struct Slow {
     pub directory: PathBuf,
 }

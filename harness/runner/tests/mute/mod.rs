@@ -1,4 +1,4 @@
-//! A system whose nodes send no messages when idle, and which answers no client.
+//! A system whose nodes send no messages when idle and never respond to clients.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -20,7 +20,7 @@ use ordalia_store::record::{RunInfo, TargetSettings, read_json};
 
 use super::{Writes, run, settings};
 
-/// A node that runs and answers no request.
+/// A node that stays up but ignores all requests.
 #[derive(Debug)]
 pub struct Mute;
 
@@ -75,7 +75,7 @@ impl Target for Foreign {
     }
 }
 
-/// The idle links count as healed. That no client is answered is found despite short timeouts.
+/// Idle links must be reported as healed, and the lack of responses must be detected despite short timeouts.
 pub fn a_cluster_that_answers_no_client_is_found() {
     let results = tempfile::tempdir().unwrap();
     let target = Foreign(BuiltInTarget {

@@ -34,22 +34,22 @@ use crate::target::BoxedFuture;
 /// A request to a filter. Requests and responses (`Result<Reply, String>`) are each one line of JSON.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Request {
-    /// The first request. It makes the table, in which all packets pass.
+    /// Must be the first request. Creates the nftables table, which initially passes all packets.
     Open(Opening),
-    /// Makes delays, duplicates and the like possible.
+    /// Opens the packet queue, which is needed for faults such as delay and duplication.
     OpenQueue,
-    /// Replaces the states of the links from these nodes.
+    /// Sets the state of the incoming link from each given node.
     Set(BTreeMap<NodeId, LinkState>),
-    /// Asks for [`Reply::Counts`].
+    /// Returns [`Reply::Counts`].
     Count,
-    /// Asks whether packets get to an address and back.
+    /// Tests whether packets can make a round trip to an address.
     Reaches(SocketAddr),
 }
 
-/// What a filter must know.
+/// The configuration that a filter receives at startup.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Opening {
-    /// The node whose packets it filters.
+    /// The node whose incoming packets are filtered.
     pub node: NodeId,
     /// The addresses of all nodes.
     pub addresses: BTreeMap<NodeId, Ipv4Addr>,
@@ -62,7 +62,7 @@ pub(crate) struct Opening {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Reply {
     Done,
-    /// The packets from each other node so far.
+    /// Cumulative packet counts, by sending node.
     Counts(BTreeMap<NodeId, Counts>),
     Reaches(bool),
 }
@@ -73,7 +73,7 @@ pub(crate) struct Counts {
     pub shaped: ShaperStats,
 }
 
-/// The way to the filter of one node.
+/// A handle for sending requests to one node's filter.
 pub(crate) trait Filter: Send + Sync {
     fn ask(&self, request: Request) -> BoxedFuture<'_, io::Result<Reply>>;
 }

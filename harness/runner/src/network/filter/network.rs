@@ -1,4 +1,4 @@
-//! The filters of all nodes as one [`Network`].
+//! Combines the per-node filters into a [`Network`].
 
 use std::collections::BTreeMap;
 use std::io;
@@ -15,18 +15,19 @@ use crate::network::namespaces::{PacketCounters, Path, ShaperStats};
 use crate::network::packets::{PacketFaults, PacketRules, link, outcome, passed_packets, path};
 use crate::target::BoxedFuture;
 
-/// Starts the filter of a node.
+/// Starts a node's filter.
 type Starter = Box<dyn Fn(NodeId) -> io::Result<Box<dyn Filter>> + Send + Sync>;
 
-/// How long the network namespace of a node lasts.
+/// How long a node's network namespace lives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Lifetime {
+    /// The namespace survives restarts of the node.
     Run,
-    /// Each start makes a new one, which has no rules.
+    /// Every restart creates a new namespace with no rules.
     Incarnation,
 }
 
-/// A filter is started when it is first needed, so a test without link faults needs no permission for it.
+/// Filters are started lazily, so a test without link faults needs no network privileges.
 pub(crate) struct FilterNetwork {
     start: Starter,
     lifetime: Lifetime,
@@ -37,9 +38,9 @@ pub(crate) struct FilterNetwork {
 }
 
 struct Node {
-    /// Its host or its service, for errors.
+    /// The node's host or service, as shown in error messages.
     name: String,
-    /// Where its peers reach it.
+    /// The address on which the node listens for peers.
     address: SocketAddrV4,
     slot: Mutex<Slot>,
 }
@@ -47,14 +48,14 @@ struct Node {
 #[derive(Default)]
 struct Slot {
     filter: Option<Box<dyn Filter>>,
-    /// The states of the links to this node, by their senders.
+    /// The state of each incoming link, by sender.
     states: BTreeMap<NodeId, LinkState>,
-    /// What the filters of its earlier incarnations have counted.
+    /// Counts carried over from the filters of previous incarnations.
     earlier: BTreeMap<NodeId, Counts>,
 }
 
 impl FilterNetwork {
-    /// `nodes` has the name of each node's place, and its address for peers.
+    /// Each item in `nodes` is a node's ID, its host or service name, and its peer address.
     pub(crate) fn new(
         nodes: impl IntoIterator<Item = (NodeId, String, SocketAddrV4)>,
         spared_ports: Vec<u16>,
@@ -68,7 +69,7 @@ impl FilterNetwork {
         Self { start, lifetime, nodes: nodes.collect(), spared_ports, seed, faults: PacketFaults::default() }
     }
 
-    /// Starts a filter that has the current states.
+    /// Starts a node's filter and applies the given link states.
     async fn open(&self, node: NodeId, states: &BTreeMap<NodeId, LinkState>) -> io::Result<Box<dyn Filter>> {
         let addresses = self.nodes.iter().map(|(node, endpoint)| (*node, *endpoint.address.ip())).collect();
         let filter = (self.start)(node)?;
@@ -116,7 +117,7 @@ impl FilterNetwork {
             .collect()
     }
 
-    /// The links to those nodes that have a filter. No other link can have had a fault.
+    /// Returns the incoming links of nodes that have a filter. No other link can have been faulted.
     async fn filtered_links(&self) -> Vec<Link> {
         let mut links = Vec::new();
         for (&to, node) in &self.nodes {
@@ -127,7 +128,7 @@ impl FilterNetwork {
         links
     }
 
-    /// Replaces the filter of an earlier incarnation.
+    /// Replaces a restarted node's filter, carrying over its link states and counts.
     async fn renew(&self, node: NodeId) -> io::Result<()> {
         let Some(Node { slot, .. }) = self.nodes.get(&node) else { return Ok(()) };
         let Slot { filter, states, earlier } = &mut *slot.lock().await;
@@ -203,7 +204,7 @@ impl Network for FilterNetwork {
             let clear = Vec::from_iter(
                 self.filtered_links().await.iter().map(|link| (path(link), LinkState::default())),
             );
-            // If this fails, the links that stay cut are found by the test connections.
+            // If this fails, `broken_links` detects the links that are still cut.
             drop(self.set(&clear).await);
         })
     }

@@ -9,11 +9,11 @@ use crate::network::namespaces::find;
 /// A no-op command and the start of its output, used to mark the end of the previous command's output.
 const MARK: (&str, &str) = ("describe meta mark", "meta expression");
 
-/// Dropping it ends the process, and with it its tables.
+/// Dropping this kills the `nft` process, which removes its tables.
 #[derive(Debug)]
 pub(super) struct Nft {
     child: Child,
-    /// Its standard output and its standard error.
+    /// Merged stdout and stderr.
     output: BufReader<PipeReader>,
 }
 
@@ -21,16 +21,16 @@ impl Nft {
     pub(super) fn start() -> io::Result<Self> {
         let (output, writer) = io::pipe()?;
         let mut command = Command::new(find("nft")?);
-        // Otherwise it would leave a file with its history.
+        // Prevent nft from writing a history file.
         command.arg("-i").env("HOME", "/dev/null");
         let child = command.stdin(Stdio::piped()).stdout(writer.try_clone()?).stderr(writer).spawn()?;
         Ok(Self { child, output: BufReader::new(output) })
     }
 
-    /// Runs the lines of a script as one transaction, and returns their output.
+    /// Runs a script as a single transaction and returns its output.
     pub(super) fn run(&mut self, script: &str) -> io::Result<String> {
         let input = self.child.stdin.as_mut().ok_or(io::ErrorKind::BrokenPipe)?;
-        // If it does not read, its own words say more.
+        // If the write fails, nft's own output explains more than the broken pipe does.
         let _ = writeln!(input, "{}\n{}", script.trim_end().replace('\n', " ; "), MARK.0);
         let mut output = String::new();
         let mut line = String::new();
@@ -52,7 +52,7 @@ impl Nft {
 
 impl Drop for Nft {
     fn drop(&mut self) {
-        // An error means that it has already ended.
+        // These fail only if the process has already exited.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

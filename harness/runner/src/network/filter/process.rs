@@ -1,4 +1,4 @@
-//! Starts a filter on this machine, and talks to it.
+//! Runs a filter as a local subprocess and communicates with it over pipes.
 
 use std::io::{self, BufRead, BufReader, PipeReader, Write};
 use std::os::unix::process::CommandExt;
@@ -12,19 +12,20 @@ use super::{Filter, Reply, Request};
 use crate::lock;
 use crate::target::BoxedFuture;
 
-/// A filter that is a child of this process. Dropping it ends the filter, and waits until its rules are gone.
+/// A filter running as a child process. Dropping it stops the filter and waits until its rules are removed.
 #[derive(Debug)]
 pub(crate) struct FilterProcess(Arc<Mutex<Pipes>>);
 
 #[derive(Debug)]
 struct Pipes {
     child: Child,
-    /// Its standard output and its standard error.
+    /// Merged stdout and stderr.
     output: BufReader<PipeReader>,
 }
 
 impl FilterProcess {
-    /// Starts it in the network namespace of a process, or else in ours. An ordinary user needs `sudo` for that.
+    /// Starts a filter in the network namespace of process `namespace_pid`, or in ours if that is `None`. Uses `sudo`
+    /// unless running as root.
     pub(crate) fn start(beside: Option<i32>) -> io::Result<Self> {
         let mut words = Vec::new();
         if !geteuid().is_root() {
@@ -36,7 +37,8 @@ impl FilterProcess {
         words.extend([std::env::current_exe()?.display().to_string(), "filter".to_owned()]);
         let (output, writer) = io::pipe()?;
         let mut command = Command::new(&words[0]);
-        // Ctrl-C must leave the rules to the heal.
+        // Use a separate process group, so that Ctrl-C does not kill the filter before the controller has healed its
+        // faults.
         command.args(&words[1..]).process_group(0);
         let child = command.stdin(Stdio::piped()).stdout(writer.try_clone()?).stderr(writer).spawn();
         let child = child.map_err(|error| not_allowed(&format!("{}: {error}", words[0])))?;
@@ -55,10 +57,10 @@ fn not_allowed(last_line: &str) -> io::Error {
 impl Pipes {
     fn ask(&mut self, request: &Request) -> io::Result<Reply> {
         let input = self.child.stdin.as_mut().ok_or(io::ErrorKind::BrokenPipe)?;
-        // If it does not read, its own words say more.
+        // If the write fails, the child's own output explains more than the broken pipe does.
         let _ = writeln!(input, "{}", serde_json::to_string(request)?);
         let mut last_line = String::new();
-        // Other lines are from sudo or nsenter.
+        // Lines that are not JSON come from sudo or nsenter.
         for line in (&mut self.output).lines() {
             let line = line?;
             match serde_json::from_str::<Result<Reply, String>>(&line) {
@@ -76,14 +78,15 @@ impl Pipes {
 impl Filter for FilterProcess {
     fn ask(&self, request: Request) -> BoxedFuture<'_, io::Result<Reply>> {
         let pipes = Arc::clone(&self.0);
-        // The thread reads the response even if the caller has stopped waiting.
+        // The blocking task consumes the response even if the caller is cancelled, which keeps the stream in sync.
         Box::pin(async { spawn_blocking(move || lock(&pipes).ask(&request)).await? })
     }
 }
 
 impl Drop for Pipes {
     fn drop(&mut self) {
-        // This closes its standard input first. It may belong to root, so no signal could reach it.
+        // `wait` closes stdin first, which makes the filter exit. We cannot signal it, because it may be running as
+        // root.
         let _ = self.child.wait();
     }
 }

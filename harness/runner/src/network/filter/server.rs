@@ -1,4 +1,4 @@
-//! The filter process.
+//! The main loop of the filter process.
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind, Write};
@@ -16,7 +16,7 @@ use super::{Counts, Opening, Reply, Request};
 use crate::network::namespaces::{PacketCounters, PacketQueue, QueueRule, Rule, table_of_node};
 use crate::network::packets::path;
 
-/// How long a test connection may take.
+/// The timeout for a connectivity check.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(800);
 
 /// Serves requests from standard input until it is closed. The process must be running in a node's network
@@ -118,13 +118,14 @@ impl Server {
     }
 }
 
-/// Checks that this is the network of the node, and that its packets have the address by which the other filters know them.
+/// Checks that we are in the node's network namespace, and that outgoing packets carry the source address that the
+/// other filters match on.
 fn check_addresses(Opening { node, addresses, .. }: &Opening) -> io::Result<()> {
     let own = *addresses.get(node).ok_or(ErrorKind::InvalidInput)?;
     UdpSocket::bind((own, 0))
         .map_err(|error| io::Error::other(format!("{own} is not one of its addresses: {error}")))?;
     for (peer, address) in addresses.iter().filter(|(peer, _)| *peer != node) {
-        // This only looks up the route, and sends nothing.
+        // Connecting a UDP socket only looks up the route; it sends nothing.
         let socket = UdpSocket::bind("0.0.0.0:0")?;
         socket
             .connect((*address, 9))
@@ -140,7 +141,7 @@ fn check_addresses(Opening { node, addresses, .. }: &Opening) -> io::Result<()> 
     Ok(())
 }
 
-/// A refused connection also counts as a response.
+/// Returns whether `address` is reachable. A refused connection also proves that it is.
 async fn reaches(address: SocketAddr) -> bool {
     let connected = timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await;
     connected

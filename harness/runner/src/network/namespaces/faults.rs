@@ -32,11 +32,11 @@ pub struct NamespaceNetwork {
     queue: Option<PacketQueue>,
     links: Vec<Link>,
     faults: PacketFaults,
-    /// The router's rules, for the paths that have ever had another one than [`Rule::Pass`].
+    /// The rules installed in the router. A missing entry means [`Rule::Pass`].
     rules: Mutex<BTreeMap<Path, Rule>>,
-    /// Whether the packets of all links go through the queue, which reports them.
+    /// Whether every link is routed through the queue, so that its traffic can be reported.
     is_watched: AtomicBool,
-    /// The task that captures the traffic.
+    /// The packet capture task.
     sniffer: Mutex<JoinSet<()>>,
 }
 
@@ -68,7 +68,7 @@ impl NamespaceNetwork {
     /// Fails if iptables is not installed or the kernel does not support packet queues. The error suggests a
     /// fix.
     pub fn open_queue(&mut self, seed: u64) -> io::Result<()> {
-        // The statement `queue` of nft needs one more module, which some kernels lack.
+        // Use iptables, because nft's `queue` statement requires an extra module that some kernels lack.
         let rule =
             format!("-A FORWARD -m mark --mark {QUEUED} -j NFQUEUE --queue-num {QUEUED} --queue-bypass");
         run("iptables-nft", &Vec::from_iter(rule.split(' ')), "").map_err(refused)?;
@@ -77,7 +77,7 @@ impl NamespaceNetwork {
         Ok(())
     }
 
-    /// Whether a test packet gets from one node to another. It blocks for 100 ms if not.
+    /// Returns whether a test packet crosses the link. Blocks for 100 ms if it does not.
     pub(crate) fn passes(&self, link: Link) -> bool {
         self.router.passes(link.from, link.to)
     }
@@ -101,7 +101,8 @@ impl PacketRules for NamespaceNetwork {
                 }
             }
 
-            // A change takes many milliseconds, which a round cannot spare.
+            // Skip unchanged rules: running nft takes several milliseconds, which is too slow for short partition
+            // rounds.
             let mut changes =
                 Vec::from_iter(states.iter().map(|(path, state)| (*path, self.rule(path, *state))));
             changes.retain(|(path, rule)| rule != lock(&self.rules).get(path).unwrap_or(&Rule::Pass));
@@ -157,7 +158,7 @@ impl Network for NamespaceNetwork {
             for &node in nodes {
                 destroyed = destroyed.and(self.router.destroy_orphans(node).await);
             }
-            // The nodes must not stay muted after an error.
+            // Unmute the nodes even if destroying their sockets failed.
             self.faults.unmute(self, fault).await?;
             destroyed
         })
@@ -188,17 +189,18 @@ impl Network for NamespaceNetwork {
     }
 
     fn heal(&self) -> BoxedFuture<'_, ()> {
-        // A test packet blocks the thread of the queue, so it must not pass there.
+        // Stop routing everything through the queue: `broken_links` blocks the thread that serves it, so queued test
+        // packets would never arrive.
         self.is_watched.store(false, Relaxed);
         if let Some(queue) = &self.queue {
             for link in &self.links {
                 queue.hold(*link, None);
             }
         }
-        // A change that was cancelled may have taken effect, so all rules are written again.
+        // A cancelled update may still have taken effect, so invalidate the cache to force all rules to be rewritten.
         lock(&self.rules).extend(self.links.iter().map(|link| (path(link), Rule::Drop)));
         let clear = Vec::from_iter(self.links.iter().map(|link| (path(link), LinkState::default())));
-        // If nft fails, the links that stay cut are found by the test packets.
+        // If nft fails, `broken_links` detects the links that are still cut.
         Box::pin(async move { drop(self.set(&clear).await) })
     }
 

@@ -1,7 +1,8 @@
-//! Holds the packets of a link that is cut in one of the modes for rounds.
+//! Buffers a link's packets during a `Stall`, `Discard` or `Abandon` cut. Partition rounds use these modes.
 //!
-//! TCP would retransmit a dropped packet only after a backoff of 200 ms or more, which is longer than many rounds. A held packet
-//! arrives as soon as its link is restored. Holding also needs no change of the router's rules, each of which starts a program.
+//! TCP retransmits a dropped packet only after a backoff of at least 200 ms, which is longer than many rounds. A held
+//! packet, by contrast, arrives as soon as the link is restored. Holding also avoids updating the router's rules, which
+//! requires spawning `nft`.
 
 use std::collections::BTreeMap;
 use std::mem::take;
@@ -12,24 +13,24 @@ use ordalia_nemesis::{CutMode, PacketAction, ShaperPacket};
 use super::nfqueue::Packet;
 use super::segment::{self, Flow};
 
-/// The most packets that one link holds. Further ones are dropped, as by a router whose buffer is full.
+/// Maximum number of packets held per link. Excess packets are dropped, like in a router with a full buffer.
 const MAX_PACKETS: usize = 512;
-/// The longest time for which the packets of an abandoned connection wait on a link that works.
+/// Maximum time that an abandoned connection's packets are delayed after the link is restored.
 const MAX_LATENESS: Duration = Duration::from_secs(1);
 
-/// The held packets of one link. Times are relative to an arbitrary fixed origin.
+/// One link's held packets. Times are relative to an arbitrary fixed origin.
 #[derive(Debug, Default)]
 pub(super) struct Hold {
-    /// `None` while packets pass.
+    /// The active cut, or `None` if the link is not cut.
     mode: Option<CutMode>,
     packets: Vec<Packet>,
-    /// The packets of abandoned connections.
+    /// Packets from abandoned connections, awaiting late delivery.
     late: Vec<Packet>,
-    /// When they arrive, unless the link is cut before.
+    /// When the `late` packets are delivered, unless another cut starts first.
     late_until: Option<Duration>,
-    /// What must be done at once.
+    /// Actions that are ready to be executed.
     due: Vec<PacketAction<Packet>>,
-    /// The number of packets that have met a cut so far.
+    /// Total number of packets intercepted during cuts.
     pub(super) count: u64,
 }
 
@@ -38,11 +39,11 @@ impl Hold {
         self.mode.is_some()
     }
 
-    /// Begins, changes or ends the cut. The end of a mode decides what becomes of the packets that it has held.
+    /// Starts, changes or ends the cut. The outgoing mode determines what happens to the packets held so far.
     pub(super) fn set(&mut self, mode: Option<CutMode>, now: Duration) {
         match std::mem::replace(&mut self.mode, mode) {
             previous if previous == mode => return,
-            // Late requests do the most harm just before a cut, when the sender has no time left to correct them.
+            // Late requests do the most damage just before a cut, when the sender has no time to correct them.
             None => self.deliver_late(),
             Some(CutMode::Discard) => {
                 let lost = self.reset_connections(true);
@@ -60,7 +61,7 @@ impl Hold {
         }
     }
 
-    /// Takes what the link would do without the cut.
+    /// Accepts an action from the traffic shaper. During a cut, packets are held and duplicates are discarded.
     pub(super) fn offer(&mut self, action: PacketAction<Packet>) {
         match action {
             PacketAction::Pass(packet) if self.is_holding() => {
@@ -93,8 +94,8 @@ impl Hold {
         self.due.extend(take(&mut self.late).into_iter().map(PacketAction::Pass));
     }
 
-    /// Resets each connection with held data at its sender, and possibly at its receiver. Removes and returns the packets of these
-    /// connections, and all datagrams.
+    /// Resets every connection that has held data, at the sender and optionally at the receiver. Removes and returns
+    /// the packets of those connections, along with all datagrams.
     fn reset_connections(&mut self, resets_receiver: bool) -> Vec<Packet> {
         // For each flow with data, its first data segment and its last packet.
         let mut flows = BTreeMap::<Flow, (&Packet, &Packet)>::new();
@@ -126,7 +127,7 @@ mod tests {
 
     const NOW: Duration = Duration::ZERO;
 
-    /// A link that has held one data segment from 10.0.0.1 to 10.0.0.2 in this mode, and works again.
+    /// Returns a restored link that held one data segment from 10.0.0.1 to 10.0.0.2 during a cut in `mode`.
     fn restored_after(mode: CutMode) -> Hold {
         let ip = [0x45, 0, 0, 41, 0, 0, 0, 0, 64, 6, 0, 0, 10, 0, 0, 1, 10, 0, 0, 2];
         let tcp = [0, 1, 0, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0x50, 0x18, 0, 0, 0, 0, 0, 0];

@@ -12,19 +12,19 @@ use tokio::net::UdpSocket;
 
 use super::rules::QUEUED;
 
-/// The length of `nlmsghdr` and `nfgenmsg`, with which each message begins.
+/// The combined size of `nlmsghdr` and `nfgenmsg`, which start every message.
 const HEADER: usize = 20;
 
 /// The maximum number of packets that the kernel queues. Excess packets pass straight through, so a delay
 /// never becomes a loss.
 const MAX_PACKETS: u32 = 16_384;
 
-/// Our queue in the network namespace in which it was opened. Tokio has no type for netlink, and drives any socket for datagrams
-/// like one of UDP.
+/// A netlink socket bound to our queue, in the network namespace where it was opened. Tokio has no netlink socket type,
+/// but its `UdpSocket` works with any datagram socket.
 #[derive(Debug)]
 pub(super) struct Queue(UdpSocket);
 
-/// An IP packet that waits for its verdict.
+/// An IP packet awaiting a verdict.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Packet {
     pub id: u32,
@@ -32,7 +32,8 @@ pub(super) struct Packet {
 }
 
 impl Queue {
-    /// The kernel splits large segments and completes their checksums, so each packet is one that a wire could carry.
+    /// Binds the queue. GSO is left disabled, so the kernel splits large segments and fills in checksums before
+    /// queueing them.
     pub(super) fn open() -> io::Result<Self> {
         let protocol = Protocol::from(libc::NETLINK_NETFILTER);
         let socket = Socket::new(Domain::from(libc::AF_NETLINK), Type::RAW, Some(protocol))?;
@@ -52,11 +53,11 @@ impl Queue {
         socket.set_nonblocking(true).and_then(|()| UdpSocket::from_std(socket.into())).map(Self)
     }
 
-    /// Waits for the next packet. `buffer` must have room for the largest one.
+    /// Waits for the next packet. `buffer` must be large enough for any packet.
     pub(super) async fn receive(&self, buffer: &mut [u8]) -> io::Result<Packet> {
         loop {
             match self.0.recv(buffer).await {
-                // The packets that did not fit into the socket have passed.
+                // The socket buffer overflowed. The queue fails open, so the excess packets were not lost.
                 Err(error) if error.raw_os_error() == Some(libc::ENOBUFS) => {}
                 read => {
                     if let Some(packet) = Packet::parse(&buffer[..read?]) {
@@ -72,7 +73,7 @@ impl Queue {
         let verdict = if passes { libc::NF_ACCEPT } else { libc::NF_DROP } as u32;
         let header = [verdict.to_be_bytes(), id.to_be_bytes()].concat();
         let message = message(libc::NFQNL_MSG_VERDICT, 0, &[(libc::NFQA_VERDICT_HDR, &header)]);
-        // The kernel handles it within the call, so it never has to wait.
+        // The kernel processes the verdict synchronously, so this never blocks.
         SockRef::from(&self.0).send(&message).map(drop)
     }
 }
@@ -85,12 +86,12 @@ pub(super) fn acknowledged(answer: &[u8]) -> io::Result<()> {
     }
 }
 
-/// A message about our queue.
+/// Builds a netlink message for our queue.
 fn message(kind: i32, flags: i32, fields: &[(i32, &[u8])]) -> Vec<u8> {
     netfilter_message(libc::NFNL_SUBSYS_QUEUE << 8 | kind, flags, (0, QUEUED), fields)
 }
 
-/// A request about a resource of an address family.
+/// Builds an nfnetlink request for the given address family and resource ID.
 pub(super) fn netfilter_message(
     kind: i32,
     flags: i32,
@@ -107,7 +108,7 @@ pub(super) fn netfilter_message(
     bytes
 }
 
-/// Attributes of netlink, each with its type and its value.
+/// Encodes `(type, value)` pairs as netlink attributes.
 pub(super) fn attributes(fields: &[(i32, &[u8])]) -> Vec<u8> {
     let mut bytes = Vec::new();
     for (kind, value) in fields {
@@ -119,7 +120,7 @@ pub(super) fn attributes(fields: &[(i32, &[u8])]) -> Vec<u8> {
 }
 
 impl Packet {
-    /// `None` if the message is no packet.
+    /// Returns `None` unless the message contains a queued packet.
     fn parse(message: &[u8]) -> Option<Self> {
         let number = |bytes: &[u8], at: usize| Some(u16::from_ne_bytes(*bytes.get(at..)?.first_chunk()?));
         if i32::from(number(message, 4)?) != libc::NFNL_SUBSYS_QUEUE << 8 | libc::NFQNL_MSG_PACKET {

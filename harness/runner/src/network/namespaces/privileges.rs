@@ -10,7 +10,7 @@ use nix::unistd::{getegid, geteuid};
 
 use crate::network::namespaces::tools::{find, run};
 
-/// Settings of the kernel that forbid user namespaces: the name, the value that forbids, and one that allows.
+/// Sysctls that can disable user namespaces, as (name, disabling value, enabling value).
 const SWITCHES: [(&str, &str, &str); 3] = [
     ("kernel.apparmor_restrict_unprivileged_userns", "1", "0"),
     ("kernel.unprivileged_userns_clone", "0", "1"),
@@ -32,7 +32,7 @@ fn try_acquire() -> io::Result<()> {
     let ip = find("ip")?;
     let has = |right| caps::has_cap(None, CapSet::Effective, right).unwrap_or(false);
     let is_root = has(Capability::CAP_SYS_ADMIN) && has(Capability::CAP_NET_ADMIN);
-    // A process cannot leave a user namespace that turns out to be useless. So another one tries first.
+    // Entering a user namespace cannot be undone, so test the required features in subprocesses first.
     let flags = if is_root { "-n" } else { "-Urn" };
     run("unshare", &[flags, "true"], "").map_err(|error| forbidden(&error))?;
     let no_module = |error| io::Error::other(format!("{error}; try: sudo modprobe -a veth nf_tables"));
@@ -49,11 +49,11 @@ fn enter() -> io::Result<()> {
     let user = geteuid();
     let group = getegid();
     unshare(CloneFlags::CLONE_NEWUSER)?;
-    // The same ids as outside, because many databases refuse to run as root.
+    // Keep the same IDs as outside, because many databases refuse to run as root.
     fs::write("/proc/self/setgroups", "deny")?;
     fs::write("/proc/self/uid_map", format!("{user} {user} 1"))?;
     fs::write("/proc/self/gid_map", format!("{group} {group} 1"))?;
-    // Otherwise ip and nft would start without it.
+    // Make the capability ambient, so that `ip` and `nft` inherit it.
     let pass_on = |set| caps::raise(None, set, Capability::CAP_NET_ADMIN).map_err(io::Error::other);
     [CapSet::Inheritable, CapSet::Ambient].into_iter().try_for_each(pass_on)
 }

@@ -1,6 +1,7 @@
-//! Delays, holds, reorders and duplicates packets in the router, or in the filter of a node. `tc netem` would need a module that many kernels lack.
+//! Delays, holds, reorders and duplicates packets in user space, for the router or a node's filter. `tc netem` would
+//! require a module that many kernels lack.
 //!
-//! Only packets of links with such a fault come here. All others stay in the kernel.
+//! Only links that need it are routed through this queue. All other packets stay in the kernel.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -23,7 +24,7 @@ use super::segment;
 use crate::lock;
 use crate::network::Traffic;
 
-/// The queue of the network namespace in which this thread is. Dropping it closes the queue, and packets pass again.
+/// The packet queue for one network namespace. Dropping it closes the queue, after which packets bypass it.
 #[derive(Debug)]
 pub(crate) struct PacketQueue {
     shared: Arc<Shared>,
@@ -33,21 +34,22 @@ pub(crate) struct PacketQueue {
 #[derive(Debug)]
 struct Shared {
     shapers: Mutex<BTreeMap<Link, TrafficShaper<Packet>>>,
-    /// The packets of a link come here after its shaper.
+    /// Each link's packets go through its shaper first, and then its hold.
     holds: Mutex<BTreeMap<Link, Hold>>,
-    /// Where the packets with data are reported.
+    /// Receives an event for each packet that carries data.
     watcher: OnceLock<mpsc::UnboundedSender<Traffic>>,
     seed: u64,
-    /// The moment from which the shapers count their time.
+    /// The time origin for shapers and holds.
     opened: Instant,
     nodes: BTreeMap<Ipv4Addr, NodeId>,
     changed: Notify,
-    /// Why the task has ended.
+    /// Set if the background task has failed.
     failure: OnceLock<String>,
 }
 
 impl PacketQueue {
-    /// Opens the queue, and serves it in the current runtime. A rule must send the marked packets to it.
+    /// Opens the queue in this thread's network namespace and serves it on the current runtime. The caller must install
+    /// a rule that sends marked packets to it.
     pub(crate) fn open(seed: u64, addresses: &BTreeMap<NodeId, Ipv4Addr>) -> io::Result<Self> {
         let nodes = addresses.iter().map(|(node, address)| (*address, *node)).collect();
         let queue = Queue::open().map_err(refused)?;
@@ -71,13 +73,13 @@ impl PacketQueue {
         Ok(Self { shared, task })
     }
 
-    /// Changes the faults of a link.
+    /// Sets a link's shaping parameters.
     pub(crate) fn set(&self, link: Link, state: LinkState) {
         self.shared.with_shaper(link, |shaper, now| shaper.set(state, now));
         self.shared.changed.notify_one();
     }
 
-    /// Holds the packets of a link in a mode for rounds, or lets them pass again.
+    /// Starts holding a link's packets in the given mode, or stops if `mode` is `None`.
     pub(crate) fn hold(&self, link: Link, mode: Option<CutMode>) {
         lock(&self.shared.holds).entry(link).or_default().set(mode, self.shared.opened.elapsed());
         self.shared.changed.notify_one();
@@ -87,20 +89,20 @@ impl PacketQueue {
         lock(&self.shared.holds).get(&link).is_some_and(Hold::is_holding)
     }
 
-    /// The number of packets that a link has held so far. Fails if the queue does not work any more.
+    /// Returns the total number of packets held on a link, or an error if the queue has failed.
     pub(crate) fn held(&self, link: Link) -> io::Result<u64> {
         self.check()?;
         Ok(lock(&self.shared.holds).get(&link).map_or(0, |hold| hold.count))
     }
 
-    /// Reports the data in all further packets of the queue. Only the first call has an effect.
+    /// Subscribes to events for queued packets that carry data. Only the first call has an effect.
     pub(crate) fn watch_traffic(&self) -> mpsc::UnboundedReceiver<Traffic> {
         let (sender, receiver) = mpsc::unbounded_channel();
         self.shared.watcher.get_or_init(|| sender);
         receiver
     }
 
-    /// The packets of a link that were affected so far. Fails if the queue does not work any more.
+    /// Returns a link's cumulative shaper statistics, or an error if the queue has failed.
     pub(crate) fn shaped(&self, link: Link) -> io::Result<ShaperStats> {
         self.check()?;
         Ok(self.shared.with_shaper(link, |shaper, _| shaper.shaped()))
@@ -139,13 +141,13 @@ impl Shared {
         }
     }
 
-    /// The link of an IPv4 packet, by the addresses in its header.
+    /// Identifies an IPv4 packet's link from its source and destination addresses.
     fn link(&self, packet: &[u8]) -> Option<Link> {
         let node = |offset| self.nodes.get(&address_at(packet, offset)?).copied();
         Some(Link { from: node(12)?, to: node(16)? })
     }
 
-    /// Calls a function with the shaper of a link and the current time.
+    /// Calls `work` with the link's shaper and the current time.
     fn with_shaper<T>(&self, link: Link, work: impl FnOnce(&mut TrafficShaper<Packet>, Duration) -> T) -> T {
         let number = u64::from(link.from.number()) << 16 | u64::from(link.to.number());
         let mut shapers = lock(&self.shapers);
@@ -153,7 +155,7 @@ impl Shared {
         work(shaper, self.opened.elapsed())
     }
 
-    /// Does all that is due, and returns the time of the next action.
+    /// Executes all actions that are due, and returns when the next one is due.
     fn act(&self, queue: &Queue, copies: &Socket) -> io::Result<Option<Instant>> {
         let now = self.opened.elapsed();
         let mut holds = lock(&self.holds);
@@ -178,12 +180,12 @@ impl Shared {
         Ok(times.into_iter().min().map(|time| self.opened + time))
     }
 
-    /// Tells the watcher about a packet, unless it is only TCP's own.
+    /// Reports a packet to the watcher, unless it is a TCP segment with no payload.
     fn report(&self, packet: &Packet, traffic: Traffic) {
         if let Some(watcher) = self.watcher.get()
             && (packet.stream_bytes() > 0 || segment::flow(&packet.bytes).is_none())
         {
-            // The watcher leaves at the end of the load.
+            // The receiver is dropped when the workload ends.
             let _ = watcher.send(traffic);
         }
     }
@@ -213,7 +215,7 @@ impl ShaperPacket for Packet {
 fn send_copy(copies: &Socket, bytes: &[u8]) -> io::Result<()> {
     let receiver = SocketAddr::from((address_at(bytes, 16).unwrap_or(Ipv4Addr::UNSPECIFIED), 0));
     match copies.send_to(bytes, &receiver.into()) {
-        // A full link may lose a copy.
+        // It is fine to lose an injected packet when the link is congested.
         Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(()),
         sent => sent.map(drop),
     }
@@ -223,7 +225,7 @@ fn address_at(packet: &[u8], offset: usize) -> Option<Ipv4Addr> {
     packet.get(offset..)?.first_chunk::<4>().copied().map(Ipv4Addr::from)
 }
 
-/// Adds the remedy to an error of the kernel about the queue.
+/// Adds a suggested fix to a kernel error about the queue.
 pub(super) fn refused(error: impl Display) -> io::Error {
     let remedy = "the kernel may need: sudo modprobe -a nfnetlink_queue xt_NFQUEUE nft_compat";
     io::Error::other(format!("cannot delay packets on this machine: {error}; {remedy}"))

@@ -22,14 +22,14 @@ const OWNER: u32 = 2;
 /// `NLA_F_NESTED`.
 const NESTED: i32 = 0x8000;
 
-/// Dropping it removes the table.
+/// Owns the rule's table. Dropping this removes the table.
 #[derive(Debug)]
 pub(crate) struct QueueRule {
     _owner: Socket,
 }
 
 impl QueueRule {
-    /// Adds the table to the network namespace of this thread.
+    /// Creates the table in this thread's network namespace.
     pub(crate) fn add() -> io::Result<Self> {
         let protocol = Protocol::from(libc::NETLINK_NETFILTER);
         let socket =
@@ -65,14 +65,14 @@ fn transaction() -> Vec<u8> {
     .concat()
 }
 
-/// Load the mark into register 1, compare it, and queue the packet.
+/// Encodes the rule: load the packet's mark into register 1, compare it, and queue the packet if it matches.
 fn expressions() -> Vec<u8> {
     let number = |value: i32| value.to_be_bytes();
     let expression = |name: &[u8], fields: &[(i32, &[u8])]| {
         attributes(&[(1 | NESTED, &attributes(&[(1, name), (2 | NESTED, &attributes(fields))]))])
     };
     let ours = attributes(&[(1, &u32::from(QUEUED).to_ne_bytes())]);
-    // `xt_NFQ_info_v3`: the first queue, the number of queues, the flag that lets packets pass without a listener, and padding.
+    // `xt_NFQ_info_v3`: first queue number, queue count, bypass flag (pass packets if nobody is listening), padding.
     let queue = [QUEUED, 1, 1, 0].map(u16::to_ne_bytes);
     [
         expression(b"meta\0", &[(1, &number(1)), (2, &number(libc::NFT_META_MARK))]),

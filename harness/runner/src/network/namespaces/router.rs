@@ -1,4 +1,4 @@
-//! The namespaces of one cluster.
+//! Creates a cluster's network namespaces and the router that connects them.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -16,7 +16,7 @@ use tokio::task::spawn_blocking;
 use crate::network::namespaces::rules::{self, PacketCounters, Path, Rule};
 use crate::network::namespaces::tools::run;
 
-/// How long a test packet may take.
+/// How long to wait for a test packet to arrive.
 const TEST_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Returns a node's IP address. Up to 255 nodes are supported.
@@ -37,7 +37,7 @@ pub struct Router {
 #[derive(Debug)]
 struct Host {
     namespace: File,
-    /// A socket inside, for test packets.
+    /// A socket in the namespace, used to send and receive test packets.
     socket: UdpSocket,
 }
 
@@ -89,12 +89,12 @@ impl Router {
         paths.iter().map(|path| PacketCounters::new(*path, &listing)).collect()
     }
 
-    /// Destroys the closed TCP sockets of a node that would still retransmit their FIN. A kernel without
-    /// `CONFIG_INET_DIAG_DESTROY` keeps them.
+    /// Destroys a node's closed TCP sockets that would otherwise keep retransmitting their FIN. Has no effect on
+    /// kernels without `CONFIG_INET_DIAG_DESTROY`.
     pub(super) async fn destroy_orphans(&self, node: NodeId) -> io::Result<()> {
         let Some(host) = self.hosts.get(&node) else { return Ok(()) };
         let namespace = host.namespace.try_clone()?;
-        // A thread of the blocking pool must not stay in the node's namespace.
+        // Use a dedicated thread, because `setns` would leave a pooled thread in the node's namespace.
         let thread = thread::Builder::new().spawn(move || {
             setns(namespace, CloneFlags::CLONE_NEWNET)?;
             let arguments = "--kill --tcp --numeric state fin-wait-1 state last-ack state closing";
@@ -113,7 +113,7 @@ impl Router {
 }
 
 impl Host {
-    /// Moves this thread into a new namespace connected to another thread's namespace.
+    /// Moves this thread into a new namespace, and connects it to the `router` thread's namespace with a veth pair.
     fn enter(node: NodeId, router: Pid) -> io::Result<Self> {
         unshare(CloneFlags::CLONE_NEWNET)?;
         let commands = [

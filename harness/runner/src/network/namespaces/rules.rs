@@ -1,4 +1,4 @@
-//! The rules of the router and of filters, in the language of `nft(8)`. Each path has a chain and two counters.
+//! Generates `nft(8)` scripts for the router and the filters. Each path has a chain and two counters.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -19,7 +19,7 @@ pub(super) const QUEUED: u16 = 0x0da1;
 /// A sender or receiver of packets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PathEndpoint {
-    /// All processes in the namespace of one node.
+    /// All processes in one node's namespace.
     Node(NodeId),
     /// All clients, which run in the router's namespace.
     Clients,
@@ -73,7 +73,8 @@ impl Path {
         format!("{}_{}", self.0, self.1)
     }
 
-    /// The commands that make its chain, and send these packets of a hook to it.
+    /// Returns a script that creates this path's chain and counters, and sends it the packets in `hook` that match
+    /// `packets`.
     fn script(self, hook: &str, packets: &str) -> String {
         let name = self.name();
         format!(
@@ -84,7 +85,7 @@ impl Path {
     }
 }
 
-/// The commands that make the table, in which all packets pass.
+/// Returns a script that creates the router's table, which initially passes all packets.
 pub(crate) fn table(nodes: &[NodeId]) -> String {
     let mut script = format!("add table {TABLE}\n");
     for hook in ["forward", "input", "output"] {
@@ -94,7 +95,7 @@ pub(crate) fn table(nodes: &[NodeId]) -> String {
         let end = PathEndpoint::Node(node);
         let own = address(node);
         script += &Path(end, PathEndpoint::Clients).script("input", &format!("ip saddr {own}"));
-        // Copies of packets between nodes leave the router too, but with the address of their sender.
+        // The router also emits duplicates of packets between nodes, but those keep the original source address.
         let of_clients = format!("ip saddr {} ip daddr {own}", router_address(node));
         script += &Path(PathEndpoint::Clients, end).script("output", &of_clients);
         for &peer in nodes.iter().filter(|peer| **peer != node) {
@@ -105,7 +106,8 @@ pub(crate) fn table(nodes: &[NodeId]) -> String {
     script
 }
 
-/// The commands that make the table of a filter, in which all packets pass. It fails if there is such a table already.
+/// Returns a script that creates a filter's table, which initially passes all packets. The script fails if the table
+/// already exists.
 pub(crate) fn table_of_node(
     node: NodeId,
     addresses: &BTreeMap<NodeId, Ipv4Addr>,
@@ -113,7 +115,7 @@ pub(crate) fn table_of_node(
 ) -> String {
     let mut script = format!("create table {TABLE} {{ flags owner; }}\n");
     script += &format!("add chain {TABLE} input {{ type filter hook input priority -1; }}\n");
-    // The copies of packets come from there.
+    // Duplicated packets are injected over loopback, and must not be filtered again.
     script += &format!("add rule {TABLE} input iif lo accept\n");
     for port in spared_ports {
         script += &format!(
@@ -128,7 +130,7 @@ pub(crate) fn table_of_node(
 }
 
 impl Rule {
-    /// The rule for the state of a link.
+    /// Returns the rule that implements a link state.
     pub(crate) fn new(state: LinkState) -> Self {
         match state.cut {
             Some(CutMode::Reject) => Self::Reject,
@@ -139,7 +141,7 @@ impl Rule {
         }
     }
 
-    /// The commands that give a path this rule.
+    /// Returns a script that installs this rule on a path.
     pub(crate) fn script(self, path: Path) -> String {
         let name = path.name();
         let rule = |packets: &str, action: &str| {
@@ -163,10 +165,10 @@ impl Rule {
 }
 
 impl PacketCounters {
-    /// The command that lists the counters.
+    /// The nft command that lists all counters.
     pub(crate) const LISTING: &str = "list counters table inet ordalia";
 
-    /// Finds them in its output: `counter NAME { packets 3 bytes 180 }`.
+    /// Parses a path's counters from the output of [`Self::LISTING`]: `counter NAME { packets 3 bytes 180 }`.
     pub(crate) fn new(path: Path, listing: &str) -> io::Result<Self> {
         let counter = |kind: &str| {
             let (_, rest) = listing.split_once(&format!("counter {kind}_{} {{", path.name()))?;

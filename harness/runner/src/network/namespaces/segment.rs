@@ -1,14 +1,14 @@
-//! Shortens TCP segments in IPv4 packets, and resets their connections. The header layouts are specified in RFC 791 and RFC 9293.
+//! Truncates TCP segments in IPv4 packets, and forges TCP resets. See RFC 791 and RFC 9293 for the header layouts.
 
 use internet_checksum::Checksum;
 
 const PROTOCOL_TCP: u8 = 6;
 const MIN_HEADER_BYTES: usize = 20;
-/// The flags ACK and PSH. A segment with others, such as FIN, is left whole.
+/// ACK and PSH. Segments with any other flag, such as FIN, are never truncated.
 const DATA_FLAGS: u8 = 0x18;
 const FLAG_RST: u8 = 0x04;
 
-/// One direction of a TCP connection: the addresses of the sender and the receiver, and their ports.
+/// One direction of a TCP connection: the source and destination addresses, and the source and destination ports.
 pub(super) type Flow = ([u8; 8], [u8; 4]);
 
 /// Returns the fixed part of a packet's TCP header. `None` for other protocols and for fragments.
@@ -20,7 +20,7 @@ fn tcp_header(packet: &[u8]) -> Option<&[u8; MIN_HEADER_BYTES]> {
     packet.get(usize::from(ip[0] & 0x0f) * 4..)?.first_chunk()
 }
 
-/// A fragment has the flag "more fragments" or an offset in its IPv4 header.
+/// Returns whether the IPv4 header has the "more fragments" flag or a nonzero fragment offset.
 pub(super) fn is_fragment(packet: &[u8]) -> bool {
     packet.get(6..8).is_none_or(|field| field[0] & 0x3f != 0 || field[1] != 0)
 }
@@ -31,13 +31,14 @@ pub(super) fn flow(packet: &[u8]) -> Option<Flow> {
     Some((*packet[12..].first_chunk()?, ports))
 }
 
-/// Returns the packet that resets a segment's connection at its receiver, which must be waiting for that segment.
+/// Builds a RST for the segment's receiver. It is valid only if this segment is the next one that the receiver expects.
 pub(super) fn reset_of_receiver(packet: &[u8]) -> Option<Vec<u8>> {
     let sequence = &tcp_header(packet)?[4..8];
     reset(flow(packet)?, sequence)
 }
 
-/// Returns the packet that resets a segment's connection at its sender, which must not have received anything since.
+/// Builds a RST for the segment's sender. It is valid only if the sender has received no data since sending the
+/// segment.
 pub(super) fn reset_of_sender(packet: &[u8]) -> Option<Vec<u8>> {
     let acknowledgement = &tcp_header(packet)?[8..12];
     let (mut addresses, mut ports) = flow(packet)?;
@@ -46,14 +47,14 @@ pub(super) fn reset_of_sender(packet: &[u8]) -> Option<Vec<u8>> {
     reset((addresses, ports), acknowledgement)
 }
 
-/// TCP ignores a reset unless it has exactly the next sequence number (RFC 5961, section 3).
+/// Builds a RST. TCP ignores it unless `sequence` is exactly the next expected number (RFC 5961, section 3).
 fn reset((addresses, ports): Flow, sequence: &[u8]) -> Option<Vec<u8>> {
     let ip = [0x45, 0, 0, 0, 0, 0, 0, 0, 64, PROTOCOL_TCP, 0, 0];
     let rest = [0, 0, 0, 0, 0x50, FLAG_RST, 0, 0, 0, 0, 0, 0];
     with_checksum([&ip[..], &addresses, &ports, sequence, &rest].concat(), MIN_HEADER_BYTES)
 }
 
-/// The offsets of the TCP header and of the payload. `None` unless the packet is a plain data segment.
+/// Returns the offsets of the TCP header and the payload, or `None` unless the packet is a plain data segment.
 pub(super) fn offsets(packet: &[u8]) -> Option<(usize, usize)> {
     let tcp = usize::from(packet.first()? & 0x0f) * 4;
     let header = packet.get(tcp..)?.first_chunk::<MIN_HEADER_BYTES>()?;
@@ -63,7 +64,7 @@ pub(super) fn offsets(packet: &[u8]) -> Option<(usize, usize)> {
     (is_well_formed && packet[9] == PROTOCOL_TCP && header[13] & !DATA_FLAGS == 0).then_some((tcp, payload))
 }
 
-/// The packet with only the first `length` bytes of its payload. A raw socket fills in the IP length and checksum.
+/// Truncates the payload to `length` bytes. The raw socket fills in the IP length and checksum when sending.
 pub(super) fn truncated(packet: &[u8], length: usize) -> Option<Vec<u8>> {
     let (tcp, payload) = offsets(packet)?;
     with_checksum(packet.get(..payload + length)?.to_vec(), tcp)
@@ -74,7 +75,7 @@ fn with_checksum(mut packet: Vec<u8>, tcp: usize) -> Option<Vec<u8>> {
     let checksum_field = tcp + 16..tcp + 18;
     packet[checksum_field.clone()].fill(0);
 
-    // The checksum also covers a pseudo-header: both addresses, the protocol and the length of the segment.
+    // The checksum also covers a pseudo-header: both addresses, the protocol and the segment length.
     let mut checksum = Checksum::new();
     checksum.add_bytes(&packet[12..20]);
     checksum.add_bytes(&[0, PROTOCOL_TCP]);

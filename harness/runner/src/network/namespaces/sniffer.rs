@@ -16,27 +16,27 @@ use tokio::net::UdpSocket;
 use super::address;
 use crate::recording::capture::TrafficCapture;
 
-/// The kernel's buffer for packets that have not been read yet, in bytes.
+/// Size of the socket's receive buffer.
 const BUFFER_BYTES: usize = 8 << 20;
 
-/// The largest IP packet, in bytes.
+/// Maximum size of an IP packet.
 const MAX_PACKET_BYTES: usize = 1 << 16;
 
-/// The length of an IP packet with a TCP acknowledgement and its timestamp option.
+/// Size of an IP packet that contains a bare TCP ACK with a timestamp option.
 const ACK_BYTES: u32 = 52;
 
-/// A socket that receives a copy of each packet with data that leaves the router. Tokio has no type for it, and drives any
-/// socket for datagrams like one of UDP.
+/// A packet socket that receives a copy of every data packet leaving the router. Tokio has no packet socket type, but
+/// its `UdpSocket` works with any datagram socket.
 #[derive(Debug)]
 pub(super) struct Sniffer(UdpSocket);
 
 impl Sniffer {
-    /// Opens the socket in the network namespace of the calling thread.
+    /// Opens the socket in the calling thread's network namespace.
     pub(super) fn open() -> io::Result<Self> {
         let all_protocols = Protocol::from(i32::from((libc::ETH_P_ALL as u16).to_be()));
         let socket = Socket::new(Domain::PACKET, Type::DGRAM.nonblocking(), Some(all_protocols))?;
         socket.attach_filter(&filter())?;
-        // Only the real root may exceed `net.core.rmem_max`.
+        // Exceeding `net.core.rmem_max` requires real root, not just root in a user namespace.
         if setsockopt(&socket, sockopt::RcvBufForce, &BUFFER_BYTES).is_err() {
             socket.set_recv_buffer_size(BUFFER_BYTES)?;
         }
@@ -62,7 +62,7 @@ impl Sniffer {
     }
 }
 
-/// Reads a packet. Returns its length, and the number of packets that have not fitted into the kernel's buffer so far.
+/// Reads a packet. Returns its length and the total number of packets dropped because the receive buffer was full.
 fn receive(socket: &UdpSocket, packet: &mut [u8]) -> io::Result<(usize, u32)> {
     let mut control = nix::cmsg_space!(u32);
     let mut buffers = [IoSliceMut::new(packet)];
@@ -74,12 +74,12 @@ fn receive(socket: &UdpSocket, packet: &mut [u8]) -> io::Result<(usize, u32)> {
     Ok((message.bytes, missed))
 }
 
-/// The BPF program that spares this process the incoming copy of each packet, the clients' packets and bare acknowledgements.
+/// Returns a BPF program that discards client packets, bare ACKs, and the incoming copy of each forwarded packet.
 fn filter() -> [SockFilter; 10] {
     let load = |size: u32, offset: i32| {
         SockFilter::new((libc::BPF_LD | size | libc::BPF_ABS) as u16, 0, 0, offset as u32)
     };
-    // A jump skips a number of instructions, which depends on the result of its comparison.
+    // `if_true` and `if_false` are the number of instructions to skip.
     let jump = |test: u32, value: u32, if_true, if_false| {
         SockFilter::new((libc::BPF_JMP | test | libc::BPF_K) as u16, if_true, if_false, value)
     };
@@ -87,10 +87,10 @@ fn filter() -> [SockFilter; 10] {
     [
         load(libc::BPF_W, libc::SKF_AD_OFF + libc::SKF_AD_PKTTYPE),
         jump(libc::BPF_JEQ, libc::PACKET_OUTGOING.into(), 0, 7),
-        // The last byte of the source address tells a node from the router, where the clients are.
+        // The last byte of the source address distinguishes nodes from the router, where the clients run.
         load(libc::BPF_B, 15),
         jump(libc::BPF_JEQ, address(NodeId::new(1)).octets()[3].into(), 0, 5),
-        // The protocol, and then the total length.
+        // Keep all UDP packets, and any other packet that is larger than a bare ACK.
         load(libc::BPF_B, 9),
         jump(libc::BPF_JEQ, libc::IPPROTO_UDP as u32, 2, 0),
         load(libc::BPF_H, 2),
@@ -100,7 +100,7 @@ fn filter() -> [SockFilter; 10] {
     ]
 }
 
-/// Returns the data of a TCP or UDP packet between two nodes.
+/// Parses a TCP or UDP packet that carries data between two nodes. Returns `None` for any other packet.
 fn parse(packet: &[u8], now_ns: u64) -> Option<Transfer> {
     let SlicedPacket { net: Some(NetSlice::Ipv4(ip)), transport, .. } = SlicedPacket::from_ip(packet).ok()?
     else {

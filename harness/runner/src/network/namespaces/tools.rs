@@ -1,4 +1,4 @@
-//! The programs that configure networks.
+//! Runs network configuration tools such as `ip` and `nft`.
 
 use std::io::{self, Write};
 use std::path::PathBuf;
@@ -15,13 +15,13 @@ pub(crate) fn find(name: &str) -> io::Result<PathBuf> {
     installed_program(name).ok_or_else(|| io::Error::other(missing()))
 }
 
-/// Runs a program in the network of this thread, and returns its output.
+/// Runs a program in this thread's network namespace and returns its stdout.
 pub(crate) fn run(name: &str, args: &[&str], input: &str) -> io::Result<String> {
     tracing::debug!("running {name} {}", args.join(" "));
     let mut command = Command::new(find(name)?);
     let mut child =
         command.args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
-    // If it does not read, its own error says more.
+    // If the write fails, the program's stderr explains more than the broken pipe does.
     let _ = child.stdin.take().map(|mut stdin| stdin.write_all(input.as_bytes()));
     let output = child.wait_with_output()?;
     if !output.status.success() {

@@ -1,7 +1,7 @@
-//! Delivers the requests of a connection after their sender has given it up.
+//! Delivers a connection's requests after the sender has abandoned it.
 //!
-//! A sender that times out repeats its request on a new connection. The old segments may still be in the network, and arrive after
-//! the new ones. TCP orders only the bytes of each connection, so the receiver must cope with that.
+//! A sender that times out retries its request on a new connection. The old segments may still be in flight and arrive
+//! after the new ones. TCP orders bytes only within a connection, so the receiver must handle this.
 
 use std::time::{Duration, Instant};
 
@@ -14,15 +14,15 @@ use super::pump::Ending;
 use super::socket::set_dropping;
 use super::traffic::ports;
 
-/// The longest time for which the requests wait on a link that works.
+/// Maximum time that the requests are delayed after the link is restored.
 const MAX_LATENESS: Duration = Duration::from_secs(1);
-/// How long the receiver may take to read the requests and to close the connection.
+/// How long to wait for the receiver to read the requests and close the connection.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
-/// The most that is taken from the sender, in bytes. The rest is lost, as if it had never left the sender's buffer.
+/// Maximum amount of data to deliver late. The rest is lost, as if it had never left the sender's buffer.
 const MAX_BYTES: usize = 1024 * 1024;
 
-/// Resets `from`, and later sends the receiver the `queued` bytes and those that were still unread. The receiver is
-/// then reset too, unless the sender had closed its side.
+/// Resets `from`, and later delivers `queued` and any unread data to `to`. The receiver is then reset too, unless the
+/// sender had already closed its side.
 pub(super) async fn deliver_late(
     link: &Link,
     mut rules: Rules,
@@ -39,13 +39,13 @@ pub(super) async fn deliver_late(
     }
     end(link, Ending::Abandoned, &[&from]);
     drop(from);
-    // The sender may be in the middle of a request, which an orderly end would make look complete.
+    // The sender may be in the middle of a request, and a graceful close would make that request look complete.
     end(link, Ending::Broken, &[&to]);
     if queued.is_empty() {
         return;
     }
 
-    // The requests do the most harm just before the next cut, when the sender has no time left to correct them.
+    // Late requests do the most damage just before the next cut, when the sender has no time to correct them.
     if rules.wait_until_blocked(false).await.is_err() {
         return;
     }
@@ -53,7 +53,7 @@ pub(super) async fn deliver_late(
         return;
     }
 
-    // The responses are read until the receiver closes the connection, because an early reset could discard the requests.
+    // Drain responses until the receiver closes the connection, because an early reset could discard the requests.
     set_dropping(&to, false);
     let delivery = async {
         to.write_all(&queued).await?;
@@ -63,6 +63,6 @@ pub(super) async fn deliver_late(
         }
         copy(&mut to, &mut sink()).await
     };
-    // The receiver may have closed the connection or restarted. Then the requests are lost.
+    // If the receiver has closed the connection or restarted, the requests are simply lost.
     let _ = timeout(CLOSE_TIMEOUT, delivery).await;
 }

@@ -1,12 +1,12 @@
-//! A token bucket that limits the bandwidth, with a short burst.
+//! A token bucket for bandwidth limits.
 
 use std::time::{Duration, Instant};
 
-/// The burst is the number of bytes at the full rate in this time. It is short enough for the limit to take effect at
-/// once, and long enough that a timer resolution of one millisecond does not lower the rate.
+/// The bucket's capacity, expressed as time at the full rate. It is short enough for the limit to take effect promptly,
+/// but long enough that the 1 ms timer resolution does not reduce throughput.
 const BURST_TIME: Duration = Duration::from_millis(10);
 
-/// A token is one byte. The bucket fills at the rate, up to the size of the burst.
+/// Each token is one byte. The bucket refills at `rate` bytes per second, up to the burst size.
 #[derive(Debug)]
 pub(crate) struct Bucket {
     rate: u64,
@@ -15,11 +15,11 @@ pub(crate) struct Bucket {
 }
 
 impl Bucket {
-    /// A bucket with a rate in bytes per second, which must be at least 1. It is full if `jam` is zero, and otherwise gets
-    /// its first tokens after that time.
+    /// Creates a bucket with a `rate` in bytes per second, which must be at least 1. The bucket starts full if `jam` is
+    /// zero; otherwise, it has no tokens until `jam` has elapsed.
     pub fn new(rate: u64, jam: Duration, now: Instant) -> Self {
         let mut bucket = Self { rate, tokens: 0.0, filled: now };
-        // A jam is a debt of tokens, which takes exactly that long to pay off at this rate.
+        // Model a jam as a token debt that takes exactly `jam` to repay.
         bucket.tokens = if jam.is_zero() { bucket.burst() } else { -(rate as f64) * jam.as_secs_f64() };
         bucket
     }
@@ -28,23 +28,23 @@ impl Bucket {
         self.rate
     }
 
-    /// The bytes that may be written now.
+    /// Refills the bucket and returns how many bytes may be written now.
     pub fn available(&mut self, now: Instant) -> usize {
         let elapsed = now.saturating_duration_since(self.filled).as_secs_f64();
         self.tokens = (self.tokens + elapsed * self.rate as f64).min(self.burst());
         self.filled = now;
-        // The cast turns the negative tokens of a jam into 0.
+        // The cast saturates, so a negative balance becomes 0.
         self.tokens as usize
     }
 
-    /// Removes the tokens for written bytes.
+    /// Consumes tokens for bytes that were written.
     pub fn take(&mut self, bytes: usize) {
         self.tokens -= bytes as f64;
     }
 
-    /// When there will be tokens for `wanted` bytes, or for half a burst if that is less.
+    /// Returns when tokens will be available for `wanted` bytes or half a burst, whichever is less.
     pub fn ready_at(&self, wanted: usize) -> Instant {
-        // With half a burst, the bucket can still fill up if the timer is late.
+        // Waking at half a burst leaves headroom, so a late timer does not waste tokens.
         let target = (wanted as f64).min(self.burst() / 2.0).max(1.0);
         let missing = (target - self.tokens).max(0.0);
         self.filled + Duration::from_secs_f64(missing / self.rate as f64)

@@ -39,7 +39,7 @@ pub struct LinkCounters {
     pub returned_bytes: u64,
     /// Connections accepted from the sender, including those that were then reset.
     pub connections_accepted: u64,
-    /// Open connections, including those that wait because the link is cut.
+    /// Open connections, including those stalled by a cut.
     pub connections_open: u64,
     /// Connections reset by the rule.
     pub connections_rejected: u64,
@@ -47,7 +47,7 @@ pub struct LinkCounters {
     pub connections_unreachable: u64,
 }
 
-/// Messages and bytes, counted together.
+/// A message count paired with a byte count.
 #[derive(Debug, Default)]
 pub(crate) struct Tally {
     messages: AtomicU64,
@@ -70,7 +70,7 @@ impl Tally {
     }
 }
 
-/// The counters in atomics. There is no lock, so they are not read at exactly the same time.
+/// The live counters for one direction. They are individually atomic, so a snapshot may be slightly inconsistent.
 #[derive(Debug, Default)]
 pub(crate) struct Counters {
     pub offered: Tally,

@@ -17,13 +17,13 @@ use crate::network::proxy::{LinkCounters, Mode, Proxies, ProxyError, Rule};
 use crate::network::{Network, Traffic, TrafficCapture, affected};
 use crate::target::{BoxedFuture, Transport, Wiring};
 
-/// The timeout of a test connection over an idle link.
+/// The timeout for probing an idle link with a test connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// For each current fault of links: its change, and the counters of its links when it began.
+/// The active faults by ID, each with its change and its links' counters when it started.
 type Changes = BTreeMap<u64, (LinkChange, BTreeMap<Link, LinkCounters>)>;
 
-/// The counters of one link at the beginning and at the end of a fault.
+/// A link's counters at the start and end of a fault.
 struct Measurement {
     link: Link,
     before: LinkCounters,
@@ -37,7 +37,7 @@ pub struct ProxyNetwork {
     proxies: Proxies,
     wiring: Wiring,
     changes: Mutex<Changes>,
-    /// The links that have delivered nothing since the heal, each with the bytes that it had delivered before.
+    /// Links that have delivered nothing since the heal, with their delivered byte count at the time of the heal.
     silent: Mutex<BTreeMap<Link, u64>>,
 }
 
@@ -54,7 +54,7 @@ impl ProxyNetwork {
         self.proxies.counters(link.from, link.to).unwrap_or_default()
     }
 
-    /// Nodes that never open a connection to each other have no proxy.
+    /// A link has no proxy if its sender never connects to its receiver.
     fn has_proxy(&self, link: Link) -> bool {
         self.proxies.address(link.from, link.to).is_ok()
     }
@@ -82,14 +82,14 @@ impl ProxyNetwork {
         let links: Vec<Link> = links.iter().copied().filter(exists).collect();
         let read_counters = || links.iter().map(|link| (*link, self.sent(*link))).collect();
 
-        // The rule of a link is composed from all current changes, so this change is added first.
+        // Insert the change first, because each link's rule is composed from all active changes.
         let mut changes = lock(&self.changes);
         changes.insert(fault, (change, read_counters()));
         for link in &links {
             self.apply(*link, &changes)?;
         }
 
-        // The counters are read again, because messages that were delivered before the rule was in force do not count.
+        // Take a new baseline, to exclude messages delivered before the rule took effect.
         changes.insert(fault, (change, read_counters()));
         Ok(Outcome { evidence: json!({"links": links.len(), "rule": change}), ..Outcome::default() })
     }
@@ -100,7 +100,7 @@ impl ProxyNetwork {
             return Ok(Outcome::default());
         };
 
-        // The counters are read while the rule is still in force, because a link delivers again as soon as it is restored.
+        // Read the counters before lifting the rule, because delivery resumes immediately afterwards.
         let mut measurements = Vec::new();
         for (link, before) in links {
             measurements.push(Measurement { link, before, after: self.sent(link) });
@@ -112,10 +112,10 @@ impl ProxyNetwork {
         Ok(evaluate(change, self.wiring.transport, &measurements))
     }
 
-    /// Ends the connections of a link, if the change that ends does not deliver what it has held.
+    /// Resets or abandons a link's connections when a `Discard` or `Abandon` cut ends.
     fn end_connections(&self, link: Link, change: LinkChange) -> Result<(), ProxyError> {
         match change {
-            // Only TCP connections of the system itself can be abandoned. Other messages are just late.
+            // Only the system's own TCP connections can be abandoned. With other transports, messages just arrive late.
             _ if !self.has_proxy(link) || self.wiring.transport == Transport::Datagrams => Ok(()),
             LinkChange::Cut(CutMode::Discard) => self.proxies.reset_connections(link.from, link.to),
             LinkChange::Cut(CutMode::Abandon) if self.has_answers() => {
@@ -125,7 +125,7 @@ impl ProxyNetwork {
         }
     }
 
-    /// Sets the rules of the proxies that carry the traffic of a link, from the changes of all current faults.
+    /// Updates the proxies that carry a link's traffic to reflect all active faults.
     fn apply(&self, link: Link, changes: &Changes) -> Result<(), ProxyError> {
         for proxied in [link, link.reversed()] {
             if !self.has_proxy(proxied) {
@@ -142,19 +142,19 @@ impl ProxyNetwork {
         Ok(())
     }
 
-    /// The rule of a link under the changes of all current faults.
+    /// Combines all active faults on a link into one rule.
     fn current_rule(&self, link: Link, changes: &Changes) -> Rule {
         let current = changes.values().filter(|(_, links)| links.contains_key(&link));
         let current = Vec::from_iter(current.map(|(change, _)| *change));
         let mut state = compose(&current);
-        // The proxy ends the connections of the other modes itself, when their cut ends.
+        // Every mode except `Reject` stalls the link. `end_connections` handles their differences when the cut ends.
         let has_mode = |mode| current.contains(&LinkChange::Cut(mode));
         let is_stalled = state.cut.is_some() && !has_mode(CutMode::Reject);
         if is_stalled {
             state.cut = Some(CutMode::Drop);
         }
         if self.wiring.transport == Transport::Datagrams && state.cut.is_some() {
-            // A cut loses datagrams, whereas a cut proxy would keep them until the heal.
+            // A cut must lose datagrams, but a stalled proxy would buffer them until the heal.
             state.cut = None;
             state.loss = 1.0;
         }
@@ -187,7 +187,7 @@ impl Network for ProxyNetwork {
     }
 
     fn mute<'a>(&'a self, _: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, io::Result<()>> {
-        // With other transports, the connections belong to the harness and not to the system.
+        // With other transports, connections belong to the harness rather than the system under test.
         if self.wiring.transport == Transport::Streams {
             for &node in nodes {
                 self.proxies.announce_power_loss(node);
@@ -202,7 +202,7 @@ impl Network for ProxyNetwork {
 
     fn heal(&self) -> BoxedFuture<'_, ()> {
         self.proxies.heal();
-        // A link that no node has ever used may lead to a node without a port, such as the worker of a job queue.
+        // Skip links that were never used: the receiver might not listen at all, like a worker in a job queue.
         let is_used =
             |link: &Link| self.wiring.sends_when_idle || self.counters(*link).connections_accepted > 0;
         let links = self.proxies.links().into_iter().map(Link::from).filter(is_used);
@@ -210,7 +210,7 @@ impl Network for ProxyNetwork {
         Box::pin(async {})
     }
 
-    /// A link works if it has delivered something. If peers may be idle, a test connection is enough.
+    /// A link works if it has delivered data since the heal. If peers may be idle, a test connection is enough.
     fn broken_links(&self) -> BoxedFuture<'_, Vec<Link>> {
         let test = move |link: Link| async move {
             if self.proxies.is_passable(link.from, link.to, CONNECT_TIMEOUT).await.unwrap_or(false) {
@@ -258,7 +258,7 @@ impl Network for ProxyNetwork {
     }
 }
 
-/// The proxy's rule for the state of a link.
+/// Converts a link state into a proxy rule.
 fn rule(state: &LinkState) -> Rule {
     Rule {
         mode: match state.cut {
@@ -279,10 +279,10 @@ fn rule(state: &LinkState) -> Rule {
     }
 }
 
-/// Whether a change was effective, according to the counters. A cut was effective if none of its links delivered
-/// anything, a loss if a message was lost, and so on. Without traffic, the result is unknown.
+/// Uses the counters to decide whether a fault was effective: a cut must have blocked all delivery, a loss must have
+/// dropped a message, and so on. The result is unknown if there was too little traffic to tell.
 fn evaluate(change: LinkChange, transport: Transport, measurements: &[Measurement]) -> Outcome {
-    // How much a counter has grown during the fault, summed over all links.
+    // A counter's increase during the fault, summed over all links.
     let grown = |counter: fn(&LinkCounters) -> u64| -> u64 {
         measurements
             .iter()
@@ -298,7 +298,7 @@ fn evaluate(change: LinkChange, transport: Transport, measurements: &[Measuremen
         LinkChange::Cut(_) if transport == Transport::Datagrams => {
             ("cut", (delivered == 0 || grown(|counters| counters.dropped_messages) > 0).then_some(true))
         }
-        // The nodes may have found a way around the proxies.
+        // The nodes may be bypassing the proxies.
         LinkChange::Cut(_) if transport == Transport::Streams && measurements.iter().all(is_unused) => {
             ("cut", None)
         }
@@ -315,7 +315,7 @@ fn evaluate(change: LinkChange, transport: Transport, measurements: &[Measuremen
         LinkChange::Replay(_) => {
             ("replayed", affected(grown(|counters| counters.duplicated_messages), offered))
         }
-        // Rare types may not appear at all.
+        // A rare message type may not have been sent during the fault.
         LinkChange::Hold(_) => (
             "held",
             measurements.iter().any(|measurement| measurement.after.held_messages > 0).then_some(true),

@@ -1,7 +1,7 @@
 //! Splits the stream into messages at newlines, and drops, delays, duplicates or reorders them.
 //!
-//! This applies to complete messages only. If the beginning of a message was already forwarded under an earlier rule,
-//! the rest is forwarded unchanged. The same is true for a message that is longer than [`MAX_MESSAGE`].
+//! Faults apply only to complete messages. If the start of a message has already been forwarded, either under an
+//! earlier rule or because the message exceeds [`MAX_MESSAGE`], the rest is forwarded unchanged.
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
@@ -15,27 +15,27 @@ use crate::network::proxy::Rule;
 use crate::network::proxy::counters::Counters;
 use crate::network::proxy::queue::Queue;
 
-/// The maximum length in bytes up to which the proxy waits for the end of a message.
+/// Maximum number of bytes to buffer while waiting for the end of a message.
 const MAX_MESSAGE: usize = 16 * 1024 * 1024;
 
-/// How long a message that is to be reordered waits for the next one.
+/// How long a message selected for reordering waits for a successor to swap with.
 const REORDER_TIMEOUT: Duration = Duration::from_millis(50);
 
 /// The maximum number of held messages. Further messages are forwarded.
 const MAX_HELD: usize = 4096;
 
-/// Copies for a replay are kept only while fewer messages than this are held. So the earliest messages are replayed.
+/// Copies are saved for replay only while fewer than this many messages are held, so the earliest ones are replayed.
 const MAX_REPLAYED: usize = 16;
 
-/// The body of a ping, with which a host keeps an idle link alive.
+/// The body of a ping, which hosts send to keep an idle link alive.
 const PING: &[u8] = br#"{"type":"ping"}"#;
 
-/// The number of messages that end in these bytes.
+/// Counts the message terminators (newlines) in `bytes`.
 pub(crate) fn count_messages(bytes: &[u8]) -> u64 {
     memchr::memchr_iter(b'\n', bytes).count() as u64
 }
 
-/// A message that waits for the next one, to be sent after it.
+/// A message that is held back so that the next one can overtake it.
 #[derive(Debug)]
 struct Postponed {
     bytes: Vec<u8>,
@@ -51,12 +51,12 @@ pub(crate) struct Shaper<'a> {
 }
 
 impl Shaper<'_> {
-    /// Returns true with this probability. A probability of 0 uses no random number.
+    /// Returns true with the given probability. Does not advance the RNG if the probability is 0.
     fn happens(&mut self, probability: f64) -> bool {
         probability > 0.0 && self.rng.random_bool(probability)
     }
 
-    /// Samples the time at which a message is delivered: after the delay and a random part of the jitter.
+    /// Samples a message's delivery time: now, plus the delay, plus random jitter.
     fn due(&mut self) -> Instant {
         let jitter = match self.rule.jitter {
             Duration::ZERO => Duration::ZERO,
@@ -66,27 +66,27 @@ impl Shaper<'_> {
     }
 }
 
-/// The state of splitting the stream between two reads.
+/// Framing state that persists between reads.
 #[derive(Debug, Default)]
 pub(crate) struct Frames {
-    /// The beginning of an incomplete message.
+    /// The start of an incomplete message.
     partial: Vec<u8>,
-    /// Whether the last forwarded bytes end inside a message.
+    /// Whether the data forwarded so far ends in the middle of a message.
     is_inside_message: bool,
     postponed: Option<Postponed>,
-    /// Messages that are kept until the rule ends.
+    /// Messages held until the rule is lifted.
     held: Vec<Vec<u8>>,
     types: MessageTypes,
 }
 
-/// The body of a message, without its sender and receiver.
+/// Returns a message's body, skipping the sender and receiver fields.
 fn body(line: &[u8]) -> &[u8] {
     const BODY: &[u8] = br#""body":"#;
     memmem::find(line, BODY).map_or(line, |at| &line[at + BODY.len()..])
 }
 
 impl Frames {
-    /// Records bytes that are forwarded without splitting them.
+    /// Tracks message boundaries in bytes that bypassed [`Self::split`].
     pub fn passed(&mut self, bytes: &[u8]) {
         if let Some(last) = bytes.last() {
             self.is_inside_message = *last != b'\n';
@@ -101,7 +101,7 @@ impl Frames {
             let mut message = std::mem::take(&mut self.partial);
             message.extend_from_slice(head);
             if self.is_inside_message {
-                // The beginning of this message is already forwarded, so its end must follow unchanged.
+                // The start of this message was already forwarded, so the rest must follow unchanged.
                 self.is_inside_message = false;
                 queue.push(shaper.due(), message);
             } else {
@@ -109,14 +109,14 @@ impl Frames {
             }
         }
 
-        // The rest has no newline. It waits for its end, unless its message is partly forwarded or too long.
+        // Buffer the incomplete tail, unless its message is already partly forwarded or too long.
         self.partial.extend_from_slice(bytes);
         if self.is_inside_message || self.partial.len() > MAX_MESSAGE {
             self.flush_partial(shaper.due(), queue);
         }
     }
 
-    /// Holds, drops, postpones or queues one complete message, as the rule says.
+    /// Holds, drops, postpones or queues one complete message, according to the rule.
     fn decide(&mut self, message: Vec<u8>, shaper: &mut Shaper<'_>, queue: &mut Queue) {
         if shaper.rule.held_types != 0 && self.is_held(body(&message), shaper.rule.held_types) {
             self.held.push(message);
@@ -128,7 +128,7 @@ impl Frames {
             return;
         }
 
-        // To reorder messages, one is postponed and then queued behind the next.
+        // Reorder by postponing this message and queueing it behind the next one.
         if self.postponed.is_none() && shaper.happens(shaper.rule.reorder) {
             let release_at = shaper.now + REORDER_TIMEOUT;
             self.postponed = Some(Postponed { bytes: message, release_at });
@@ -146,7 +146,7 @@ impl Frames {
         self.held.len() < MAX_HELD && !body.starts_with(PING) && self.types.is_selected(body, types)
     }
 
-    /// Queues a message. The rule may add a duplicate, and keep another copy for a replay.
+    /// Queues a message. Depending on the rule, also queues a duplicate or saves a copy for replay.
     fn queue_copies(&mut self, message: Vec<u8>, shaper: &mut Shaper<'_>, queue: &mut Queue) {
         let due = shaper.due();
         if shaper.happens(shaper.rule.duplicate) {
@@ -162,8 +162,8 @@ impl Frames {
         queue.push(due, message);
     }
 
-    /// Queues the held messages, because the rule does not hold messages any more. If a message that is too long is
-    /// only partly forwarded, they wait for the next change.
+    /// Queues the held messages once the rule stops holding them. If an oversized message is partly forwarded, they
+    /// stay held until the next rule change.
     pub fn release_held(&mut self, due: Instant, queue: &mut Queue) {
         if !self.is_inside_message {
             self.types.clear();
@@ -173,19 +173,19 @@ impl Frames {
         }
     }
 
-    /// When the postponed message is sent if no other message arrives.
+    /// Returns the deadline for sending the postponed message if no successor arrives.
     pub fn next_release(&self) -> Option<Instant> {
         self.postponed.as_ref().map(|late| late.release_at)
     }
 
-    /// Queues the postponed message if its time is up.
+    /// Queues the postponed message if its deadline has passed.
     pub fn release(&mut self, shaper: &mut Shaper<'_>, queue: &mut Queue) {
         if let Some(late) = self.postponed.take_if(|late| late.release_at <= shaper.now) {
             self.queue_copies(late.bytes, shaper, queue);
         }
     }
 
-    /// Queues all waiting bytes, because the stream ends or the rule no longer applies to messages.
+    /// Queues all buffered data. Called when the stream ends or the rule no longer shapes messages.
     pub fn flush(&mut self, due: Instant, queue: &mut Queue) {
         self.release_held(due, queue);
         if let Some(late) = self.postponed.take() {
@@ -194,7 +194,7 @@ impl Frames {
         self.flush_partial(due, queue);
     }
 
-    /// Queues the beginning of an incomplete message. Its rest will be forwarded unchanged.
+    /// Queues the start of an incomplete message. The rest will be forwarded unchanged.
     fn flush_partial(&mut self, due: Instant, queue: &mut Queue) {
         if !self.partial.is_empty() {
             self.is_inside_message = true;
@@ -202,7 +202,7 @@ impl Frames {
         }
     }
 
-    /// All waiting bytes, for counting.
+    /// Iterates over all buffered data.
     pub fn remaining(&self) -> impl Iterator<Item = &[u8]> {
         let late = self.postponed.iter().map(|late| late.bytes.as_slice());
         let held = self.held.iter().map(Vec::as_slice);
@@ -216,7 +216,7 @@ mod tests {
 
     use super::*;
 
-    /// Splits chunks, each with its rule, and returns the queued bytes.
+    /// Splits each chunk under its own rule, and returns the queued bytes.
     fn split(frames: &mut Frames, chunks: &[(&[u8], Rule)]) -> Vec<u8> {
         let mut rng = ChaCha8Rng::seed_from_u64(1);
         let counters = Counters::default();
@@ -271,7 +271,7 @@ mod tests {
         assert_eq!(split(&mut Frames::default(), &[(b"1\n2\n", rule)]), b"1\n1\n2\n2\n");
     }
 
-    /// The lines that are queued when the held messages are released.
+    /// Releases the held messages and returns them.
     fn released(frames: &mut Frames) -> Vec<u8> {
         let mut queue = Queue::default();
         frames.release_held(Instant::now(), &mut queue);

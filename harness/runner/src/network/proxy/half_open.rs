@@ -13,10 +13,10 @@ use crate::network::proxy::socket::segments_received;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The surviving side of a connection.
+/// The side of a connection that did not lose power.
 pub(super) struct Survivor<'a> {
     stream: &'a TcpStream,
-    /// The number of segments that it had sent until the power loss.
+    /// How many segments the survivor had sent at the time of the power loss.
     segments: u32,
 }
 
@@ -26,7 +26,7 @@ impl<'a> Survivor<'a> {
         Some(Self { stream, segments: segments_received(stream)? })
     }
 
-    /// Waits until the survivor has sent anything since the power loss.
+    /// Waits until the survivor sends any segment after the power loss.
     pub(super) async fn wait_for_segment(&self) {
         while segments_received(self.stream) == Some(self.segments) {
             if timeout(POLL_INTERVAL, self.stream.peek(&mut [0])).await.is_ok() {

@@ -17,13 +17,13 @@ use crate::network::proxy::link::Rules;
 use crate::network::proxy::pump::Ending;
 use crate::network::proxy::socket::{idle_time, set_dropping};
 
-/// A socket is idle after this time without data. It is also the shortest possible keepalive time.
+/// How long a socket must carry no data to be considered idle. This is also the minimum TCP keepalive time.
 const IDLE: Duration = Duration::from_secs(1);
 
 /// The proxy's socket for one of a connection's two nodes.
 pub(super) struct Endpoint {
     pub stream: TcpStream,
-    /// Whether the other node has lost power, which this node must find out for itself.
+    /// Whether the other node has lost power. This node must discover that on its own.
     is_half_open: AtomicBool,
 }
 
@@ -36,7 +36,7 @@ impl Endpoint {
         self.is_half_open.load(Relaxed)
     }
 
-    /// Stops probing the node, because its responses would end a half-open connection.
+    /// Marks the connection half-open and stops probing the node, whose responses would trigger the reset.
     pub fn leave_half_open(&self) {
         self.is_half_open.store(true, Relaxed);
         self.stop_probing();

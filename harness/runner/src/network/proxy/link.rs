@@ -1,4 +1,4 @@
-//! The state of a link, and opening and closing its connections.
+//! Per-link state and the connection lifecycle.
 
 use std::net::Shutdown;
 use std::pin::pin;
@@ -29,10 +29,10 @@ use crate::network::proxy::traffic::{Ports, TrafficLog};
 use crate::network::proxy::upstream::Upstream;
 use crate::network::proxy::{LinkCounters, Mode, Rule};
 
-/// The pause after an error in accepting a connection, for example if there are no file descriptors left.
+/// The backoff after `accept` fails, for example because file descriptors are exhausted.
 const ACCEPT_RETRY: Duration = Duration::from_millis(10);
 
-/// The shared state of the connections of a link.
+/// State shared by all connections on a link.
 #[derive(Debug)]
 pub(crate) struct Link {
     pub from: NodeId,
@@ -41,20 +41,20 @@ pub(crate) struct Link {
     origin: Arc<Upstream>,
     /// The real port of `to`.
     pub upstream: Arc<Upstream>,
-    /// Announces each connection that has reached `to`.
+    /// Notified whenever a connection reaches `to`.
     pub reached: watch::Sender<()>,
-    /// What `from` sends.
+    /// Traffic from `from` to `to`.
     pub requests: Direction,
-    /// What `to` sends back on the same connections.
+    /// Traffic that `to` sends back on the same connections.
     pub answers: Direction,
-    /// Announces each power loss of one of the two nodes to the open connections.
+    /// Notifies open connections when either node loses power.
     pub power_losses: watch::Sender<NodeId>,
-    /// Tells the open connections to reset themselves, and how.
+    /// Tells open connections to terminate with the given ending.
     pub resets: watch::Sender<Ending>,
 }
 
 impl Link {
-    /// A link. Its random numbers depend only on the seed and the two nodes.
+    /// Creates a link whose RNG streams depend only on the seed and the two nodes.
     pub fn new(from: NodeId, to: NodeId, origin: Arc<Upstream>, upstream: Arc<Upstream>, seed: u64) -> Self {
         let stream = u64::from(from.number()) << 16 | u64::from(to.number());
         let requests = Direction::new(seed, stream);
@@ -78,27 +78,27 @@ impl Link {
         self.requests.is_stream.load(Relaxed)
     }
 
-    /// The traffic so far.
+    /// Returns a snapshot of the traffic counters.
     pub fn counters(&self) -> LinkCounters {
         self.requests.counters.read(&self.answers.counters)
     }
 }
 
-/// The shared state of one direction of all connections of a link.
+/// State for one direction of a link, shared by all its connections.
 #[derive(Debug)]
 pub(crate) struct Direction {
     pub counters: Counters,
     /// Whether the protocol is not line-oriented, in which case the proxy must never wait for a newline.
     pub is_stream: AtomicBool,
-    /// Unset unless the traffic is captured.
+    /// Set only if traffic is being captured.
     pub log: OnceLock<TrafficLog>,
-    /// Unset unless the traffic is watched.
+    /// Set only if traffic is being watched.
     pub tap: OnceLock<Tap>,
     rng: Mutex<ChaCha8Rng>,
     bucket: Mutex<Option<Bucket>>,
 }
 
-/// Where the traffic of one direction is reported. If nobody watches any more, the reports are dropped.
+/// Reports traffic events for one direction. Events are discarded once the receiver is dropped.
 #[derive(Debug)]
 pub(crate) struct Tap {
     pub from: NodeId,
@@ -128,7 +128,7 @@ impl Direction {
         }
     }
 
-    /// Counts bytes that were written to the receiver, after they have `waited` in the proxy.
+    /// Records bytes written to the receiver. `waited` is the time that they spent in the proxy.
     pub fn note_delivery(&self, bytes: &[u8], ports: Ports, waited: Duration) {
         self.counters.delivered.add(count_messages(bytes), bytes.len());
         if bytes.is_empty() {
@@ -151,13 +151,13 @@ impl Direction {
         lock(&self.rng)
     }
 
-    /// Forgets the token bucket, because the bandwidth was not limited until now.
+    /// Discards the token bucket, so that the next bandwidth limit starts with a fresh one.
     pub fn reset_bucket(&self) {
         *lock(&self.bucket) = None;
     }
 
-    /// Calls a function with the token bucket. If the rate has changed, the bucket is new. A new bucket is
-    /// empty for the time `jam`.
+    /// Calls `work` with the token bucket, replacing the bucket first if the rate has changed. A new bucket stays empty
+    /// for the duration of `jam`.
     pub fn with_bucket<T>(
         &self,
         rate: u64,
@@ -174,7 +174,7 @@ impl Direction {
     }
 }
 
-/// The current rules of the two directions of a link.
+/// The current rules for both directions of a link.
 #[derive(Clone)]
 pub(crate) struct Rules {
     pub requests: watch::Receiver<Rule>,
@@ -187,7 +187,7 @@ impl Rules {
         self.requests.borrow().mode == Mode::Drop || self.answers.borrow().mode == Mode::Drop
     }
 
-    /// Waits until at least one direction drops its traffic, or until neither does. Fails if the network was dropped.
+    /// Waits until [`Self::is_blocked`] equals `is_blocked`. Fails if the network was dropped.
     pub async fn wait_until_blocked(&mut self, is_blocked: bool) -> Result<(), Ending> {
         loop {
             self.requests.has_changed().map_err(|_| Ending::Shutdown)?;
@@ -209,7 +209,7 @@ pub(crate) async fn serve(link: Arc<Link>, listener: Arc<Listener>, mut rules: R
             changed = rules.requests.changed() => if changed.is_err() { return },
             accepted = listener.accept() => match accepted {
                 Ok(from) => {
-                    // A node that has just started may ask its peer to connect back.
+                    // The sender may have just started, and may ask its peer to connect back.
                     link.origin.refresh_if_down();
                     link.requests.counters.accepted.fetch_add(1, Relaxed);
                     tokio::spawn(handle(Arc::clone(&link), from, rules.clone()));
@@ -223,7 +223,7 @@ pub(crate) async fn serve(link: Arc<Link>, listener: Arc<Listener>, mut rules: R
     }
 }
 
-/// Counts an open connection until this is dropped.
+/// A guard that counts a connection as open until it is dropped.
 struct Open<'a>(&'a Counters);
 
 impl<'a> Open<'a> {
@@ -242,7 +242,7 @@ impl Drop for Open<'_> {
 /// Handles an accepted connection until it ends.
 async fn handle(link: Arc<Link>, from: TcpStream, mut rules: Rules) {
     let _open = Open::new(&link.requests.counters);
-    // If this fails, the connection still works.
+    // Best effort: the connection works without `TCP_NODELAY`.
     let _ = from.set_nodelay(true);
     let to = match reach(&link, &mut rules.requests).await {
         Ok(to) => to,
@@ -256,14 +256,15 @@ async fn handle(link: Arc<Link>, from: TcpStream, mut rules: Rules) {
     let mut resets = link.resets.subscribe();
     let mut undelivered = Vec::new();
     let ending = tokio::select! {
-        // A reset, and the end of dropping segments after a heal, must come before any data is forwarded.
+        // Handle resets, and stop dropping segments after a heal, before forwarding any more data.
         biased;
         ending = next_reset(&mut resets) => ending,
         Err(ending) = from.follow_cuts(rules.clone()), if link.carries_streams() => ending,
         Err(ending) = to.follow_cuts(rules.clone()), if link.carries_streams() => ending,
         ending = relay(&link, rules.clone(), &from, &to, &mut undelivered) => ending,
     };
-    // What a node had sent before its power loss was still in its memory, and a rebooted receiver has no such connection.
+    // Nothing arrives late after a power loss: the sender's unsent data died with it, and a rebooted receiver no longer
+    // knows the connection.
     if ending == Ending::Abandoned && !from.is_half_open() && !to.is_half_open() {
         return abandoned::deliver_late(&link, rules, from.stream, to.stream, undelivered).await;
     }
@@ -277,7 +278,7 @@ async fn next_reset(resets: &mut watch::Receiver<Ending>) -> Ending {
     }
 }
 
-/// Forwards both directions until both are closed or one fails. `undelivered` gets the requests that were still queued.
+/// Forwards both directions until both are closed or one fails. Requests still queued are moved to `undelivered`.
 async fn forward(
     link: &Link,
     rules: Rules,
@@ -298,7 +299,7 @@ async fn forward(
         return ending;
     }
 
-    // If this fails, the other direction reads the error.
+    // If this fails, the other direction will see the error.
     let _ = SockRef::from(&sink.stream).shutdown(Shutdown::Write);
     tokio::select! {
         biased;
@@ -308,7 +309,7 @@ async fn forward(
     }
 }
 
-/// Forwards a connection until it ends. If a node loses power, its peer is not told.
+/// Forwards a connection until it ends. If a node loses power, its peer is not notified.
 async fn relay(
     link: &Link,
     mut rules: Rules,
@@ -328,7 +329,7 @@ async fn relay(
     let Some(survivor) = Survivor::new(&endpoint.stream) else { return forwarding.await };
     endpoint.leave_half_open();
     if rules.is_blocked() {
-        // What a cut holds back was still in the sender's memory, so it is lost. A shutdown is noticed below.
+        // Data held by a cut models the sender's unsent buffer, so it is lost. A shutdown is detected below.
         let _ = rules.wait_until_blocked(false).await;
     } else if let ending @ (Ending::Rejected | Ending::Shutdown) = forwarding.await {
         return ending;
@@ -340,15 +341,15 @@ async fn relay(
     }
 }
 
-/// Connects to the receiver as soon as the rule allows it. If the rule changes meanwhile, the attempt continues,
-/// because the receiver may have accepted the connection already.
+/// Connects to the receiver as soon as the rule allows it. A rule change other than a reject does not cancel the
+/// attempt, because the receiver may already have accepted the connection.
 async fn reach(link: &Link, rules: &mut watch::Receiver<Rule>) -> Result<TcpStream, Ending> {
     rules
         .wait_for(|rule| rule.mode != Mode::Drop || rule.accepts_connections)
         .await
         .map_err(|_| Ending::Shutdown)?;
     tokio::select! {
-        // `biased`, so that a link that rejects does not even try to connect.
+        // Check the rule first, so that a rejecting link never attempts to connect.
         biased;
         rejected = rules.wait_for(|rule| rule.mode == Mode::Reject) => {
             Err(rejected.map_or(Ending::Shutdown, |_| Ending::Rejected))
@@ -366,7 +367,7 @@ async fn connect(link: &Link) -> Result<TcpStream, Ending> {
     })
 }
 
-/// Prepares the streams for a reset if necessary. Dropping them closes the connection.
+/// Counts the ending and, unless it is graceful, configures the streams to send a reset when they are dropped.
 pub(super) fn end(link: &Link, ending: Ending, streams: &[&TcpStream]) {
     match ending {
         Ending::Rejected | Ending::Abandoned => {
@@ -379,7 +380,7 @@ pub(super) fn end(link: &Link, ending: Ending, streams: &[&TcpStream]) {
         Ending::Closed | Ending::Shutdown => return,
     }
 
-    // With a linger time of zero, closing a socket sends a reset instead of an orderly end.
+    // With a linger time of zero, closing a socket sends RST instead of FIN.
     for stream in streams {
         // This fails only if the socket is already closed.
         let _ = stream.set_zero_linger();

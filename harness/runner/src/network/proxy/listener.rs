@@ -19,10 +19,9 @@ use crate::network::proxy::Mode;
 use crate::network::proxy::socket::set_dropping;
 use crate::placement::{PortReservation, reserve_port};
 
-/// The maximum number of connections that wait to be accepted.
 const BACKLOG: u32 = 1024;
 
-/// A port on 127.0.0.1. Each change is in effect when its method returns.
+/// A listening port on 127.0.0.1. Changes take effect before the setter returns.
 #[derive(Debug)]
 pub(crate) struct Listener {
     /// Keeps other programs from taking the port while no socket listens on it.
@@ -36,7 +35,7 @@ pub(crate) struct Listener {
 struct State {
     mode: Mode,
     is_upstream_down: bool,
-    /// Absent while connections are refused.
+    /// `None` while connections are being refused.
     socket: Option<TcpListener>,
 }
 
@@ -53,7 +52,7 @@ impl Listener {
         self.port.addr
     }
 
-    /// Sets what the link does with handshakes. Fails if the port cannot be reopened.
+    /// Sets how handshakes are treated. Fails if the port cannot be reopened.
     pub fn set_mode(&self, mode: Mode) -> io::Result<()> {
         let mut state = lock(&self.state);
         state.mode = mode;
@@ -83,11 +82,11 @@ impl Listener {
     }
 
     fn apply(&self, state: &mut State) -> io::Result<()> {
-        // A receiver's refusal cannot cross a link that drops.
+        // A dropping link would also drop the receiver's refusal, so dropping takes precedence.
         let is_dropping = state.mode == Mode::Drop;
         if state.mode == Mode::Reject || (state.is_upstream_down && !is_dropping) {
             if let Some(socket) = state.socket.take() {
-                // Closing is not enough, because a child process that is just starting shares the socket.
+                // Closing is not enough, because a forked child shares the socket until it calls exec.
                 let _ = SockRef::from(&socket).shutdown(Shutdown::Both);
             }
         } else if let Some(socket) = &state.socket {

@@ -21,7 +21,7 @@
 //! | `pump` | one direction of a connection: reading, queueing and writing |
 //! | `listener`, `upstream` | whether `connect` succeeds, times out or is refused |
 //! | `keepalive`, `half_open` | what an idle connection observes during a cut and after a power loss |
-//! | `abandoned` | requests that arrive after their sender has given up the connection |
+//! | `abandoned` | requests that arrive after their sender has abandoned the connection |
 //! | `socket` | the socket options that these modules need |
 //! | `frames` | splits the stream into messages and applies the rule to them |
 //! | `traffic` | the capture of delivered traffic |

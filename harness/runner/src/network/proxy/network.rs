@@ -1,4 +1,4 @@
-//! The links of a cluster.
+//! [`Proxies`], the handle for controlling all link proxies in a cluster.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -34,14 +34,14 @@ pub struct Proxies {
 struct Entry {
     link: Arc<Link>,
     listener: Arc<Listener>,
-    /// The tasks of the link end when this is dropped.
+    /// The rule for requests. Dropping this sender stops the link's tasks.
     rules: watch::Sender<Rule>,
     /// The rule for responses.
     answer_rules: watch::Sender<Rule>,
 }
 
 impl Entry {
-    /// Puts valid rules into effect.
+    /// Applies rules that have already been validated.
     fn apply(&self, requests: Rule, answers: Rule) -> Result<(), ProxyError> {
         let Link { from, to, .. } = *self.link;
         let directions =
@@ -98,7 +98,7 @@ impl Proxies {
             }
         }
 
-        // All links to a node share its upstream, so one call of `set_upstream` applies to all of them.
+        // All links to a node share one upstream, so a single `set_upstream` call updates them all.
         for (&to, upstream) in &network.upstreams {
             network.watchers.spawn(Arc::clone(upstream).watch());
             for &from in network.upstreams.keys().filter(|from| **from != to && exists(**from, to)) {
@@ -124,7 +124,7 @@ impl Proxies {
     }
 
     /// Treats all links as opaque byte streams rather than lines, so that cuts, delays and bandwidth limits
-    /// work with any protocol. From now on, `connect` fails across a cut and to a node that does not listen.
+    /// work with any protocol. Afterwards, `connect` fails across a cut, or if the receiver is not listening.
     pub fn carry_streams(&self) {
         for entry in self.links.values() {
             entry.link.requests.is_stream.store(true, Relaxed);
@@ -135,15 +135,16 @@ impl Proxies {
         }
     }
 
-    /// Checks whether a node listens, and makes the links that carry streams to it accept or refuse connections
-    /// accordingly. Without this call, they notice a closed port only at the next connection.
+    /// Probes a node's port, and makes the stream links to that node accept or refuse connections accordingly.
+    /// Otherwise, they would not notice a closed port until the next connection attempt.
     pub fn refresh_upstream(&self, node: NodeId) {
         if let Some(upstream) = self.upstreams.get(&node) {
             upstream.refresh();
         }
     }
 
-    /// Adds all further traffic to a capture. `node_at` returns `None` for an end of a link that stands for the clients.
+    /// Starts capturing traffic. `node_at` maps each link endpoint to its node, or to `None` if it represents the
+    /// clients.
     pub fn capture(&self, capture: &TrafficCapture, node_at: impl Fn(NodeId) -> Option<NodeId>) {
         let log = |from, to| TrafficLog { from: node_at(from), to: node_at(to), capture: capture.clone() };
         for (&(from, to), entry) in &self.links {
@@ -160,7 +161,7 @@ impl Proxies {
         Ok(self.entry(from, to)?.listener.address())
     }
 
-    /// Sets the real address of a node. It applies to new connections.
+    /// Sets a node's real address. Only new connections are affected.
     ///
     /// # Errors
     /// Fails if there is no such node.
@@ -203,8 +204,8 @@ impl Proxies {
         entry.apply(rule, answers)
     }
 
-    /// Announces that a node is about to lose power. When its current connections close, each peer sees nothing until it sends a
-    /// segment, and then gets a reset.
+    /// Announces that a node is about to lose power. Its peers will not see its current connections close; instead,
+    /// each receives a reset the next time it sends a segment.
     pub fn announce_power_loss(&self, node: NodeId) {
         for (&(from, to), entry) in &self.links {
             if from == node || to == node {
@@ -213,7 +214,7 @@ impl Proxies {
         }
     }
 
-    /// Resets the open connections of a link, and discards the data that they hold. New connections are not affected.
+    /// Resets a link's open connections and discards their buffered data. New connections are not affected.
     ///
     /// # Errors
     /// Fails if there is no such link.
@@ -222,9 +223,9 @@ impl Proxies {
         Ok(())
     }
 
-    /// Resets the open connections of a link on the side of `from`, but keeps the data that it has sent on them. That data reaches
-    /// `to` late: when the link has worked again and is cut once more, or a second after it has begun to work. To `to`, this looks
-    /// like packets that the network has delayed beyond their sender's timeout.
+    /// Resets a link's open connections at `from`, but keeps the data already sent on them. After the link is restored,
+    /// that data is delivered at the next cut or after one second, whichever comes first. To the receiver, this looks
+    /// like packets that were delayed beyond the sender's timeout.
     ///
     /// # Errors
     /// Fails if there is no such link.
@@ -233,7 +234,7 @@ impl Proxies {
         Ok(())
     }
 
-    /// Reports all further traffic. Only the first call has an effect.
+    /// Subscribes to traffic events. Only the first call has an effect.
     pub fn watch_traffic(&self) -> mpsc::UnboundedReceiver<Traffic> {
         let (events, receiver) = mpsc::unbounded_channel();
         for (&(from, to), entry) in &self.links {
@@ -246,7 +247,7 @@ impl Proxies {
     /// Sets all links to [`Rule::pass`].
     pub fn heal(&self) {
         for entry in self.links.values() {
-            // A link that stays closed is found by `is_passable`.
+            // `is_passable` will detect that the link is still closed.
             if let Err(error) = entry.apply(Rule::pass(), Rule::pass()) {
                 tracing::warn!(%error, "cannot heal a link");
             }

@@ -1,7 +1,7 @@
-//! One direction of a connection: reads, queues and writes data according to the rule of the link.
+//! Pumps one direction of a connection: reads, queues and writes data according to the link's rule.
 //!
-//! The rule is borrowed from its watch channel during every read and write. So `set_rule` waits for the current system
-//! calls, which do not block, and the new rule is in force when it returns.
+//! Each read and write holds a borrow of the rule's watch channel. `set_rule` therefore waits for any (non-blocking)
+//! system call in progress, which guarantees that the new rule is in effect when it returns.
 
 use std::convert::Infallible;
 use std::io;
@@ -19,15 +19,15 @@ use crate::network::proxy::{Mode, Rule};
 
 /// The maximum size of a read.
 const BUFFER_BYTES: usize = 64 * 1024;
-/// The size of the queue from which on nothing more is read.
+/// Reading pauses while the queue is at least this large.
 const QUEUE_BYTES: usize = 8 * 1024 * 1024;
-/// The size of a full queue on a link with limited bandwidth. It is small, to keep the delay short.
+/// The queue limit on a bandwidth-limited link, kept small to bound the queueing delay.
 const LIMITED_QUEUE_BYTES: usize = 256 * 1024;
 
 /// Why a connection ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ending {
-    /// The sender has finished in an orderly way, and all its data was delivered.
+    /// The sender closed the connection gracefully, and all its data was delivered.
     Closed,
     /// One side reset the connection, so the other side is reset too.
     Broken,
@@ -41,7 +41,7 @@ pub(crate) enum Ending {
     Shutdown,
 }
 
-/// What a pump waits for before its next step, in addition to a change of the rule.
+/// The events that wake a pump for its next step. A rule change always wakes it.
 #[derive(Clone, Copy, Debug, Default)]
 struct Wait {
     readable: bool,
@@ -50,12 +50,12 @@ struct Wait {
 }
 
 impl Wait {
-    /// Ends the wait at `time` at the latest.
+    /// Moves the deadline up to `time`, unless it is already earlier.
     fn wake_by(&mut self, time: Instant) {
         self.until = Some(self.until.map_or(time, |earlier| earlier.min(time)));
     }
 
-    /// Waits until the rule changes, a wanted socket is ready, or the time is up. Fails if the network was dropped.
+    /// Waits for a rule change, socket readiness or the deadline. Fails if the network was dropped.
     async fn pause(
         self,
         rules: &mut watch::Receiver<Rule>,
@@ -68,7 +68,7 @@ impl Wait {
                 None => std::future::pending().await,
             }
         };
-        // Errors of the sockets are ignored here, because the next read or write returns them again.
+        // Socket errors can be ignored here, because the next read or write returns them again.
         tokio::select! {
             changed = rules.changed() => changed.map_err(|_| Ending::Shutdown),
             _ = source.readable(), if self.readable => Ok(()),
@@ -78,7 +78,7 @@ impl Wait {
     }
 }
 
-/// Takes the steps of a pump from `source` to `sink`, each under the current rule, until the connection ends.
+/// Calls `step` with the current rule on every wakeup, until the connection ends.
 async fn run(
     mut rules: watch::Receiver<Rule>,
     source: &TcpStream,
@@ -91,8 +91,8 @@ async fn run(
     }
 }
 
-/// Forwards bytes in one direction until that direction ends. `undelivered` gets the bytes that were read and not delivered, also
-/// if the future is dropped.
+/// Forwards bytes in one direction until that direction ends. Bytes that were read but not delivered are moved to
+/// `undelivered`, even if the future is dropped.
 pub(crate) async fn forward(
     direction: &Direction,
     rules: watch::Receiver<Rule>,
@@ -125,9 +125,9 @@ struct Pump<'a> {
     buffer: Vec<u8>,
     queue: Queue,
     frames: Frames,
-    /// How the sender ended the connection. Bytes that were read before are delivered first.
+    /// How the sender ended the connection, if it has. Queued bytes are still delivered first.
     source_ended: Option<Ending>,
-    /// The rule of the last step.
+    /// The rule used in the previous step, for detecting changes.
     last_rule: Rule,
 }
 
@@ -139,7 +139,7 @@ impl Pump<'_> {
             self.change_rule(rule, now);
         }
 
-        // A link that drops neither reads nor writes until its rule changes. So the bytes are kept, as TCP would keep them.
+        // A dropping link stops reading and writing rather than discarding data, because TCP would retransmit it.
         match rule.mode {
             Mode::Pass => {}
             Mode::Drop => return Ok(Wait::default()),
@@ -151,7 +151,7 @@ impl Pump<'_> {
         self.release(rule, now, &mut wait);
         self.write(rule, now, &mut wait)?;
 
-        // The end of the connection is passed on only after all queued bytes are delivered.
+        // Propagate the close only after all queued bytes have been delivered.
         match self.source_ended {
             Some(ending) if self.queue.is_empty() => Err(ending),
             _ => Ok(wait),
@@ -187,7 +187,8 @@ impl Pump<'_> {
         Ok(())
     }
 
-    /// True if more bytes may be read. A plain rule writes past the queue, so the queue must be empty to keep the order.
+    /// Returns whether more bytes may be read. A plain rule bypasses the queue, so the queue must drain first to
+    /// preserve order.
     fn has_room(&self, rule: &Rule) -> bool {
         if rule.is_plain() {
             self.queue.is_empty()
@@ -203,7 +204,7 @@ impl Pump<'_> {
         self.frames.flush(now + rule.delay, &mut self.queue);
     }
 
-    /// Handles bytes that were read: writes them at once if the rule does nothing, and queues them otherwise.
+    /// Handles `count` newly read bytes: writes them immediately under a plain rule, and queues them otherwise.
     fn accept(&mut self, count: usize, rule: &Rule, now: Instant) -> Result<(), Ending> {
         let bytes = &self.buffer[..count];
         let counters = &self.direction.counters;
@@ -217,7 +218,7 @@ impl Pump<'_> {
             return Ok(());
         }
 
-        // The rule does not apply to single messages. Bytes that cannot be written at once wait in the queue.
+        // No per-message faults are active. Queue whatever cannot be written immediately.
         self.frames.passed(bytes);
         let written = if rule.is_plain() { write_some(self.to, bytes)? } else { 0 };
         let (done, left) = bytes.split_at(written);
@@ -241,7 +242,7 @@ impl Pump<'_> {
         self.frames.release(&mut Shaper { rule, rng, counters, now }, &mut self.queue);
     }
 
-    /// Writes the bytes that are due, but at most one buffer, so that a change of the rule does not wait long.
+    /// Writes the bytes that are due, up to one buffer per step so that rule changes are not held up.
     fn write(&mut self, rule: &Rule, now: Instant, wait: &mut Wait) -> Result<(), Ending> {
         let mut budget = BUFFER_BYTES;
         while let Some(bytes) = self.queue.due_bytes(now) {
@@ -253,7 +254,7 @@ impl Pump<'_> {
             if allowed == 0
                 && let Some(rate) = rule.bandwidth
             {
-                // The bandwidth is used up, so wait for new tokens.
+                // Out of tokens, so wait for the bucket to refill.
                 wait.wake_by(
                     self.direction.with_bucket(rate, rule.jam, now, |bucket| bucket.ready_at(wanted)),
                 );
@@ -266,13 +267,13 @@ impl Pump<'_> {
             }
             budget -= written;
             if written == 0 || budget == 0 {
-                // The socket is full, or this step has written enough. The next step continues once the socket is writable.
+                // The socket is full or the budget is spent. Continue when the socket is writable.
                 wait.writable = true;
                 return Ok(());
             }
         }
 
-        // The queue may have been full before these writes.
+        // These writes may have made room in a full queue.
         wait.readable = self.source_ended.is_none() && self.has_room(rule);
         if let Some(due) = self.queue.next_due() {
             wait.wake_by(due);
@@ -293,7 +294,7 @@ impl Pump<'_> {
 }
 
 impl Drop for Pump<'_> {
-    /// Counts the bytes that were read and not delivered.
+    /// Counts undelivered bytes as discarded, and hands them to the caller.
     fn drop(&mut self) {
         let counters = &self.direction.counters;
         for bytes in self.queue.remaining().chain(self.frames.remaining()) {

@@ -1,12 +1,12 @@
-//! The queue of bytes with due times.
+//! A FIFO delay queue for stream data.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-/// Pieces with the same due time are merged up to this size, to save system calls.
+/// Chunks with the same due time are merged up to this size, to save system calls.
 const MERGED_BYTES: usize = 64 * 1024;
 
-/// Bytes with a due time.
+/// A run of bytes that share a due time.
 #[derive(Debug)]
 pub(crate) struct Piece {
     queued: Instant,
@@ -16,7 +16,7 @@ pub(crate) struct Piece {
     written: usize,
 }
 
-/// Pieces in order. The due times never decrease from front to back.
+/// Invariant: due times never decrease from front to back.
 #[derive(Debug, Default)]
 pub(crate) struct Queue {
     pieces: VecDeque<Piece>,
@@ -28,7 +28,7 @@ impl Queue {
         self.pieces.is_empty()
     }
 
-    /// The number of waiting bytes.
+    /// Returns the number of queued bytes.
     pub fn bytes(&self) -> usize {
         self.bytes
     }
@@ -39,7 +39,7 @@ impl Queue {
             return;
         }
 
-        // Bytes of a stream must not overtake each other, even if jitter gives later ones an earlier time.
+        // Preserve stream order, even if jitter gives later bytes an earlier due time.
         let due = self.pieces.back().map_or(due, |last| last.due.max(due));
         self.bytes += bytes.len();
 
@@ -53,23 +53,23 @@ impl Queue {
         self.pieces.push_back(Piece { queued: Instant::now(), due, bytes, written: 0 });
     }
 
-    /// The due time of the first piece.
+    /// Returns the first chunk's due time.
     pub fn next_due(&self) -> Option<Instant> {
         self.pieces.front().map(|piece| piece.due)
     }
 
-    /// The unwritten bytes of the first piece, if that piece is due.
+    /// Returns the first chunk's unwritten bytes, if it is due.
     pub fn due_bytes(&self, now: Instant) -> Option<&[u8]> {
         let front = self.pieces.front().filter(|piece| piece.due <= now)?;
         Some(&front.bytes[front.written..])
     }
 
-    /// How long the first piece has been in the queue.
+    /// Returns how long the first chunk has been queued.
     pub fn waited(&self, now: Instant) -> Duration {
         self.pieces.front().map_or(Duration::ZERO, |piece| now.saturating_duration_since(piece.queued))
     }
 
-    /// Marks bytes of the first piece as written.
+    /// Marks `count` bytes of the first chunk as written.
     pub fn advance(&mut self, count: usize) {
         let Some(front) = self.pieces.front_mut() else { return };
         front.written += count;
@@ -79,14 +79,14 @@ impl Queue {
         }
     }
 
-    /// Limits all due times to `latest`, when a new rule has a shorter delay.
+    /// Caps all due times at `latest`, for when a new rule shortens the delay.
     pub fn limit_due(&mut self, latest: Instant) {
         for piece in &mut self.pieces {
             piece.due = piece.due.min(latest);
         }
     }
 
-    /// All waiting bytes, for counting.
+    /// Iterates over all queued data.
     pub fn remaining(&self) -> impl Iterator<Item = &[u8]> {
         self.pieces.iter().map(|piece| &piece.bytes[piece.written..])
     }

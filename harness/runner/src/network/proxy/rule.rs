@@ -7,7 +7,7 @@ use thiserror::Error;
 /// The maximum delay and jitter of a rule.
 pub const MAX_DELAY: Duration = Duration::from_secs(3600);
 
-/// Whether a link works at all.
+/// Whether a link forwards, blocks or rejects traffic.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Mode {
     /// Data is forwarded according to the rest of the rule.
@@ -23,9 +23,9 @@ pub enum Mode {
 /// The traffic rule for a directed link. Defaults to [`Rule::pass`].
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Rule {
-    /// Whether the link works at all.
+    /// Whether the link forwards, blocks or rejects traffic.
     pub mode: Mode,
-    /// Whether [`Mode::Drop`] lets new connections be opened, and holds only their data.
+    /// Whether new connections can still be established under [`Mode::Drop`], with only their data held.
     pub accepts_connections: bool,
     /// The delay added to every message.
     pub delay: Duration,
@@ -36,8 +36,7 @@ pub struct Rule {
     pub loss: f64,
     /// The probability that a message arrives twice in a row.
     pub duplicate: f64,
-    /// The probability that a message is swapped with the next one. If there is no next one, it is sent after a short
-    /// time.
+    /// The probability that a message is swapped with the next one. If none follows, it is sent after a short timeout.
     pub reorder: f64,
     /// The bandwidth limit in bytes per second, shared by all connections on the link.
     pub bandwidth: Option<u64>,
@@ -72,7 +71,7 @@ impl Rule {
         !self.shapes_messages() && self.bandwidth.is_none()
     }
 
-    /// Whether the rule applies to single messages.
+    /// Whether the rule operates on individual messages, which requires splitting the stream.
     pub(crate) fn shapes_messages(&self) -> bool {
         self.loss > 0.0
             || self.duplicate > 0.0
@@ -82,7 +81,7 @@ impl Rule {
             || !self.jitter.is_zero()
     }
 
-    /// Whether messages may be kept until the rule ends.
+    /// Whether messages may be held until the rule is lifted.
     pub(crate) fn keeps_messages(&self) -> bool {
         self.held_types != 0 || self.replay > 0.0
     }

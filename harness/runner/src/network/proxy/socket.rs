@@ -1,4 +1,4 @@
-//! The socket options with which the proxy imitates a firewall. None of them requires privileges.
+//! Socket options that let the proxy imitate a firewall. None of them requires privileges.
 
 #![expect(unsafe_code, reason = "neither nix nor socket2 wraps TCP_INFO or IP_MINTTL")]
 
@@ -8,7 +8,7 @@ use std::time::Duration;
 use nix::errno::Errno;
 use nix::libc;
 
-/// The positions of fields in `struct tcp_info` of `linux/tcp.h`, in 32-bit words.
+/// Field offsets in `struct tcp_info` (`linux/tcp.h`), in 32-bit words.
 const LAST_DATA_SENT: usize = 11;
 const LAST_DATA_RECEIVED: usize = 13;
 const SEGMENTS_IN: usize = 35;
@@ -20,7 +20,7 @@ const SEGMENTS_IN: usize = 35;
 /// recent kernels do not let ordinary users attach one to a TCP socket.
 pub(super) fn set_dropping(socket: &impl AsRawFd, is_dropping: bool) {
     let min_ttl: libc::c_int = if is_dropping { 255 } else { 0 };
-    // SAFETY: the kernel only reads the value, whose size it is given.
+    // SAFETY: the pointer and length describe `min_ttl`, which the kernel only reads.
     let result = unsafe {
         libc::setsockopt(
             socket.as_raw_fd(),

@@ -9,10 +9,10 @@ use tokio::net::TcpStream;
 
 use crate::recording::capture::TrafficCapture;
 
-/// The ports of the programs that send and receive on a connection.
+/// A connection's source and destination ports, as used by the programs at either end.
 pub(crate) type Ports = (u16, u16);
 
-/// Returns the ports at the far ends of the proxy's two sockets. A socket that was already reset has port 0.
+/// Returns the peer ports of the proxy's two sockets, using 0 for a socket that was already reset.
 pub(crate) fn ports(from: &TcpStream, to: &TcpStream) -> Ports {
     let port = |stream: &TcpStream| stream.peer_addr().map_or(0, |address| address.port());
     (port(from), port(to))
@@ -27,7 +27,7 @@ pub(crate) struct TrafficLog {
 }
 
 impl TrafficLog {
-    /// Captures bytes that are delivered now, after they have `waited` in the proxy.
+    /// Captures bytes as they are delivered. `waited` is the time that they spent in the proxy.
     pub fn add(&self, bytes: &[u8], ports: Ports, waited: Duration, is_stream: bool) {
         let now_ns = ordalia_host::monotonic_ns();
         self.capture.push(Transfer {

@@ -12,7 +12,8 @@ use tokio::time::timeout;
 use crate::lock;
 use crate::network::proxy::listener::Listener;
 
-/// A closed port is polled at this fraction of the time that it has been closed, because some nodes never open one.
+/// The poll interval is the time since the port closed divided by this. Polling backs off because some nodes never
+/// listen.
 const INTERVAL_DIVISOR: u32 = 100;
 const MIN_INTERVAL: Duration = Duration::from_millis(2);
 const MAX_INTERVAL: Duration = Duration::from_millis(50);
@@ -27,7 +28,7 @@ pub(crate) struct Upstream {
 #[derive(Debug, Default)]
 struct State {
     address: Option<SocketAddr>,
-    /// The listeners that mirror the port.
+    /// The proxy listeners that open and close along with the node's port.
     mirrors: Vec<Arc<Listener>>,
     is_down: bool,
 }
@@ -43,18 +44,18 @@ impl Upstream {
         self.refresh();
     }
 
-    /// Makes a listener mirror the port from the next [`refresh`](Self::refresh) on.
+    /// Makes a listener mirror the port, starting at the next [`refresh`](Self::refresh).
     pub fn add_mirror(&self, listener: Arc<Listener>) {
         lock(&self.state).mirrors.push(listener);
     }
 
-    /// Updates the mirrors, because the port may have been opened or closed.
+    /// Probes the port and updates the mirrors. Call this when the port may have opened or closed.
     pub fn refresh(&self) {
         self.update_mirrors();
         self.refreshed.notify_one();
     }
 
-    /// Updates the mirrors if they refuse connections.
+    /// Probes the port again if it was last seen closed.
     pub fn refresh_if_down(&self) {
         if self.is_down() {
             self.update_mirrors();
@@ -107,7 +108,7 @@ fn probe(address: SocketAddr) -> io::Result<()> {
     let socket = Socket::new(Domain::for_address(address), Type::STREAM.nonblocking(), None)?;
     socket.set_tcp_quickack(false)?;
     socket.set_linger(Some(Duration::ZERO))?;
-    // The call reports that it is in progress, but on loopback the response has arrived when it returns.
+    // `connect` returns `EINPROGRESS`, but on loopback the response has already arrived by then.
     let started = socket.connect(&address.into());
     socket.take_error()?.map_or(started, Err)
 }

@@ -1,4 +1,4 @@
-//! Finds the engine and its Compose program, and lets that program resolve a project.
+//! Locates the container engine and its Compose implementation, and uses Compose to resolve a project.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -8,10 +8,10 @@ use super::stderr::complaints;
 use crate::placement::installed_program;
 use crate::target::TargetError;
 
-/// The time limit of a command that only reads, in seconds.
+/// The timeout for read-only commands, in seconds.
 const QUERY_LIMIT: &str = "120";
 
-/// What `podman-compose` 1.0.3 prints before the files that it has merged.
+/// The marker that `podman-compose` 1.0.3 prints before the merged document.
 const MERGED: &str = "** merged:";
 
 /// Which engine runs the containers.
@@ -31,7 +31,7 @@ pub enum EngineChoice {
 pub struct Compose {
     /// `docker` or `podman`.
     pub(super) engine: &'static str,
-    /// The first words of each command, such as `docker compose`.
+    /// The command that invokes Compose, such as `docker compose`.
     pub(super) command: Vec<String>,
 }
 
@@ -119,8 +119,8 @@ fn find_engine(choice: EngineChoice) -> Result<&'static str, TargetError> {
     )))
 }
 
-/// The `podman-compose` of Debian 12 has no command `config`. But whenever it has several files, it prints the result of merging
-/// them, with the values of the variables. So it gets one more file, which is empty.
+/// Resolves the project with Debian 12's `podman-compose`, which lacks the `config` command. When given multiple files,
+/// it prints the merged document with variables substituted, so we pass it an extra, empty file.
 fn merged_by_podman_compose(
     directory: &Path,
     mut words: Vec<String>,
@@ -147,7 +147,7 @@ fn merged_by_podman_compose(
     Ok(ResolvedProject { text: document.to_string(), is_escaped: false })
 }
 
-/// Runs a command that changes nothing, and returns its standard output.
+/// Runs a read-only command and returns its stdout.
 fn query(directory: &Path, words: &[impl AsRef<str>]) -> Result<String, TargetError> {
     let words = Vec::from_iter(words.iter().map(AsRef::as_ref));
     let mut command = Command::new("timeout");

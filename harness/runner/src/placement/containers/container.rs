@@ -1,4 +1,4 @@
-//! The container of one node.
+//! Controls one node's container.
 
 use std::net::Ipv4Addr;
 use std::path::Path;
@@ -21,10 +21,10 @@ use crate::placement::{
 };
 use crate::target::TargetError;
 
-/// How long the engine may take to report the end of a container that it has killed.
+/// How long to wait for the engine to report that a killed container has exited.
 const END_LIMIT: Duration = Duration::from_secs(30);
 
-/// How long the rest of the log may take after that.
+/// How long to wait for the remaining log output after a container exits.
 const LOG_LIMIT: Duration = Duration::from_secs(5);
 
 pub(super) struct Container {
@@ -33,10 +33,10 @@ pub(super) struct Container {
     name: String,
     pub address: Ipv4Addr,
     pub port: Option<u16>,
-    /// One command at a time. It says whether the container is paused.
+    /// Whether the container is paused. The lock also serializes engine commands.
     turn: tokio::sync::Mutex<bool>,
     latest: Mutex<Option<Incarnation>>,
-    /// Runs the command that copies its output to its log.
+    /// Runs `logs --follow`, which copies the container's output to the node's log.
     follower: LocalPlacement,
     engine: Arc<Engine>,
 }
@@ -44,9 +44,9 @@ pub(super) struct Container {
 struct Incarnation {
     number: u32,
     pid: i32,
-    /// Whether it was asked to end.
+    /// Whether the controller killed or stopped this incarnation.
     asked: bool,
-    /// Its status when it has ended, or why that is unknown.
+    /// `None` while running; then the exit status, or an error if the status could not be determined.
     end: watch::Receiver<Option<Result<i32, String>>>,
     _waiter: JoinSet<()>,
 }
@@ -71,7 +71,7 @@ impl Container {
         })
     }
 
-    /// The service, as errors name it.
+    /// Describes the service for error messages.
     pub(super) fn place(&self) -> String {
         format!("service {}", self.service)
     }
@@ -88,7 +88,7 @@ impl Container {
         self.engine.state(&self.name).await.map_err(|why| self.failed(why))
     }
 
-    /// A command of the engine for this container that changes nothing, so it may be killed at any time.
+    /// Builds an engine command that only observes this container, and can therefore be killed at any time.
     fn observer(&self, args: &[&str], log_file: &Path) -> LaunchSpec {
         LaunchSpec {
             program: self.engine.program.into(),
@@ -99,14 +99,14 @@ impl Container {
         }
     }
 
-    /// The launch that runs a command in the container.
+    /// Wraps a command so that it runs inside the container.
     pub(super) fn inside(&self, command: LaunchSpec) -> LaunchSpec {
         let mut launch = self.observer(&["exec"], &command.log_file);
         launch.args.extend([command.program.display().to_string()].into_iter().chain(command.args));
         launch
     }
 
-    /// Starts the next incarnation. The first one was started by Compose, and is only adopted.
+    /// Starts the next incarnation. Compose has already started the first one, so that one is only adopted.
     pub(super) async fn start(&self, log_file: &Path) -> Result<StartEvidence, PlacementError> {
         let node = self.node;
         let mut is_paused = self.turn.lock().await;
@@ -117,7 +117,8 @@ impl Container {
         let mut follow = vec!["logs".to_owned(), "--follow".to_owned()];
         if number > 1 {
             self.complete_log().await;
-            // The engine notes the time of a start only after the first lines. It has the clock of this machine.
+            // Use our own clock, which the engine shares, because it records the start time only after the first log
+            // lines.
             let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
             follow.push(format!("--since={}.{:09}", now.as_secs(), now.subsec_nanos()));
             self.run(&["start"]).await?;
@@ -134,7 +135,7 @@ impl Container {
         Ok(StartEvidence { node, pid, incarnation: number })
     }
 
-    /// Kills it, or with a grace period asks it to end first.
+    /// Stops the container gracefully if `grace` is set, and kills it otherwise.
     pub(super) async fn stop(&self, grace: Option<Duration>) -> Result<StopEvidence, PlacementError> {
         let mut is_paused = self.turn.lock().await;
         let begun = Instant::now();
@@ -163,7 +164,7 @@ impl Container {
         Ok(StopEvidence { node: self.node, pid, exit, forced, took_us: elapsed_us(begun) })
     }
 
-    /// Freezes or thaws its cgroup, unless it is in that state.
+    /// Freezes or thaws the container's cgroup, unless it is already in the requested state.
     pub(super) async fn set_paused(&self, wanted: bool) -> Result<PauseEvidence, PlacementError> {
         let mut is_paused = self.turn.lock().await;
         let begun = Instant::now();
@@ -185,7 +186,7 @@ impl Container {
         Ok(PauseEvidence { node: self.node, pid, state, threads: states.len(), took_us: elapsed_us(begun) })
     }
 
-    /// A command also fails if the container has just ended by itself.
+    /// Replaces `error` with `NotRunning` if the command failed because the container had just exited.
     async fn unless_ended(&self, error: PlacementError) -> PlacementError {
         match self.state().await {
             Ok(state) if !state.is_alive() => {
@@ -207,12 +208,12 @@ impl Container {
         self.exit()
     }
 
-    /// If the container has ended, waits until its log has all its output.
+    /// If the container has exited, waits until all its output has reached the log.
     pub(super) async fn complete_log(&self) {
         let begun = Instant::now();
         while self.pid().is_none() && self.follower.pid(self.node).is_some() {
             if begun.elapsed() > LOG_LIMIT {
-                // An error means that it has just ended.
+                // This fails only if the follower has just exited.
                 let _ = self.follower.kill(self.node).await;
                 return;
             }
@@ -236,14 +237,14 @@ impl Container {
         Some(exit_of(status, *asked))
     }
 
-    /// The engine does not say any more whether the container runs.
+    /// Returns an error if we can no longer tell whether the container is running.
     pub(super) fn failure(&self) -> Option<PlacementError> {
         let end = lock(&self.latest).as_ref()?.end.borrow().clone();
         end?.err().map(|why| self.failed(TargetError::Command(why)))
     }
 }
 
-/// Waits for the end of a container with this command.
+/// Runs the engine's `wait` command and returns the container's exit status.
 async fn status(node: NodeId, wait: LaunchSpec) -> Result<i32, String> {
     let log = wait.log_file.clone();
     let (_, output) =
@@ -254,7 +255,7 @@ async fn status(node: NodeId, wait: LaunchSpec) -> Result<i32, String> {
         .map_err(|_| format!("the container engine did not report an exit status; see {}", log.display()))
 }
 
-/// An engine reports a signal as 128 and its number, as a shell does.
+/// Decodes an exit status. Like a shell, the engine reports death by a signal as 128 plus the signal number.
 fn exit_of(status: i32, asked: bool) -> Exit {
     let signal = Signal::try_from(status.saturating_sub(128)).ok().map(|signal| signal.as_str().to_owned());
     Exit { code: signal.is_none().then_some(status), signal, asked }

@@ -1,4 +1,4 @@
-//! The command line of Docker or Podman, for one project.
+//! Drives the Docker or Podman CLI for one project.
 
 use std::fs::{DirBuilder, File};
 use std::io::{self, Write};
@@ -18,19 +18,19 @@ use crate::placement::PlacementError;
 use crate::placement::janitor::{self, Janitor, quoted};
 use crate::target::TargetError;
 
-/// The time limit of a command for one container.
+/// The timeout for ordinary engine commands.
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// The time limit of Compose, which may have to pull and build images.
+/// The timeout for Compose commands, which may have to pull and build images.
 const COMPOSE_LIMIT: Duration = Duration::from_secs(3600);
 
 /// The maximum number of log lines kept for a service that is not a node.
 const KEPT_LINES: &str = "10000";
 
-/// The most data that is copied for one bind mount, in KiB. A full disk would harm the user's own services.
+/// Maximum size of a bind mount that is copied. Filling the disk would harm the user's own services.
 const MAX_COPY_KIB: u64 = 4 << 20;
 
-/// What the engine says of a container.
+/// A container's state, as reported by `container inspect`.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub(super) struct State {
@@ -51,37 +51,38 @@ struct Health {
 }
 
 impl State {
-    /// Whether it has processes, paused or not.
+    /// Whether the container is running or paused.
     pub(super) fn is_alive(&self) -> bool {
         self.running || self.paused
     }
 
-    /// `starting`, `healthy` or `unhealthy`. It is empty if the container has no health check.
+    /// Returns `starting`, `healthy` or `unhealthy`, or an empty string if the container has no health check.
     pub(super) fn health(&self) -> &str {
         self.health.as_ref().map_or("", |health| &health.status)
     }
 }
 
-/// An engine with the containers of one project. Dropping it removes them.
+/// A handle to the container engine that owns one project's containers. Dropping it removes them.
 #[derive(Debug)]
 pub(super) struct Engine {
     /// `docker` or `podman`.
     pub program: &'static str,
     project: String,
-    /// The first words of a command of Compose for this project.
+    /// The Compose command, including this project's name and file.
     compose: Vec<String>,
-    /// The directory for the logs of the services that are no nodes.
+    /// The log directory for services that are not nodes.
     logs: PathBuf,
     janitor: Janitor,
 }
 
 impl Engine {
-    /// Creates and starts the containers, and waits for their jobs. The error says what went wrong, and what may help.
+    /// Creates and starts the containers, and waits for all jobs to finish. Errors suggest a fix where possible.
     pub(super) async fn up(project: &Project, logs: PathBuf) -> Result<Self, TargetError> {
         project.subnet.check_unused()?;
         let choice = project.settings.engine;
         let found = spawn_blocking(move || Compose::find(choice)).await.map_err(TargetError::other)??;
-        // It is beside the user's file, so that relative paths mean the same. It is in no run, because it may have secrets.
+        // Put the modified file next to the original, so that relative paths resolve the same way. It must stay out of
+        // the run directory, because it may contain secrets.
         let file = project.settings.directory().join(format!(".{}.json", project.name));
         let mut compose = found.command;
         compose.extend(["-p", &project.name, "-f", &file.to_string_lossy()].map(str::to_owned));
@@ -112,7 +113,7 @@ impl Engine {
         self.output(&words, COMPOSE_LIMIT).await.map_err(TargetError::other)
     }
 
-    /// Makes the private copies of the writable bind mounts.
+    /// Creates private copies of the writable bind mounts.
     async fn copy_mounts(&self, project: &Project) -> Result<(), TargetError> {
         let copies = &project.copies;
         if copies.originals.is_empty() {
@@ -123,7 +124,7 @@ impl Engine {
         for original in &copies.originals {
             let Some(copy) = copies.copy_of(original) else { continue };
             if !original.exists() {
-                // Compose creates such a directory too.
+                // Compose would also create a missing source as a directory.
                 std::fs::create_dir(&copy).map_err(failed)?;
                 continue;
             }
@@ -151,7 +152,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Writes the output of each service that is no node to the run.
+    /// Saves the logs of all services that are not nodes to the run directory.
     pub(super) async fn save_logs(&self, project: &Project) {
         for (name, service) in &project.services {
             if service.role != Role::Node {
@@ -160,7 +161,8 @@ impl Engine {
         }
     }
 
-    /// Writes the output of a service to the run, and returns the path. A log that cannot be written is no reason to end a test.
+    /// Saves a service's log to the run directory and returns its path. Errors are ignored, so that they do not abort
+    /// the test.
     pub(super) async fn save_log(&self, project: &Project, service: &str) -> PathBuf {
         let file = self.logs.join(format!("{}.log", service.replace('/', "-")));
         let script = r#"mkdir -p "${0%/*}" && exec "$@" >"$0" 2>&1"#;
@@ -172,8 +174,8 @@ impl Engine {
         file
     }
 
-    /// Not every Compose can give a container a fixed address, but every engine can. Some end with status 0 whatever happens,
-    /// so this also finds the containers that are missing.
+    /// Assigns static addresses through the engine, because not every Compose implementation can. Also detects missing
+    /// containers, because some implementations exit with status 0 even on failure.
     async fn pin_addresses(&self, project: &Project, stderr: &str) -> Result<(), TargetError> {
         for (service, planned) in &project.services {
             let container = project.container(service);
@@ -187,7 +189,7 @@ impl Engine {
             let [a, b, c, d] = attachment.address.octets();
             let mac_address = format!("02:42:{a:02x}:{b:02x}:{c:02x}:{d:02x}");
             let mut connect = vec!["network", "connect", "--ip", &address];
-            // Docker derives the MAC address in this way itself, or announces a new one.
+            // Docker either derives the same MAC address itself or announces the new one.
             if self.program == "podman" {
                 connect.extend(["--mac-address", mac_address.as_str()]);
             }
@@ -198,7 +200,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Lets Compose start these services, and checks that it has done so.
+    /// Starts the services with Compose, and verifies that they started.
     pub(super) async fn start(&self, project: &Project, services: &[&str]) -> Result<(), TargetError> {
         let stderr = self.run_compose(&[&["start"], services].concat()).await?.stderr;
         for &service in services {
@@ -206,7 +208,7 @@ impl Engine {
             if state.status == "created" {
                 return Err(TargetError::Command(format!("cannot start the {service} service{stderr}")));
             }
-            // The network has its gateway only while a container runs.
+            // The gateway address exists only while a container is running.
             if project.address(service).is_some()
                 && UdpSocket::bind((project.subnet.gateway(), 0)).is_err()
                 && self.state(&project.container(service)).await?.is_alive()
@@ -221,9 +223,11 @@ impl Engine {
         Ok(())
     }
 
-    /// The script that removes all of the project. A daemon may still be creating something for a command that was killed.
+    /// Returns a script that removes all of the project's resources. It retries, because the daemon may still be
+    /// creating something on behalf of a killed command.
     ///
-    /// Services create files as root or as a user of their own, so only a container may be able to remove those.
+    /// Services create files as root or as their own user, so the script falls back to deleting those from inside a
+    /// container.
     fn removal(&self, file: &Path, copies: &Path) -> String {
         let copies = quoted(&[copies.display().to_string()]);
         let engine = self.program;
@@ -253,7 +257,7 @@ exit 1"#
         )
     }
 
-    /// Removes all of the project, and blocks until it is gone.
+    /// Removes all of the project's resources, blocking until they are gone.
     pub(super) fn down(&self) -> Result<(), PlacementError> {
         let project = &self.project;
         let copies = std::env::temp_dir().join(format!(".{project}"));
@@ -285,6 +289,7 @@ exit 1"#
         self.demand(&[&[self.program], args].concat()).await
     }
 
+    /// Runs a command and returns its stdout. Fails if the command does.
     async fn demand(&self, words: &[&str]) -> Result<String, TargetError> {
         let owned = Vec::from_iter(words.iter().map(|word| (*word).to_owned()));
         match self.output(&owned, LIMIT).await {
@@ -308,7 +313,7 @@ exit 1"#
 struct Output {
     is_success: bool,
     text: String,
-    /// The end of its standard error, each line after a line break.
+    /// An excerpt from stderr, with each line preceded by a newline.
     stderr: String,
 }
 

@@ -1,4 +1,4 @@
-//! Finds the keys of a Compose file through which a test could reach the user's own servers and data.
+//! Detects Compose settings that could let a test reach the user's own servers or data.
 
 use std::net::Ipv4Addr;
 use std::path::Path;
@@ -13,7 +13,7 @@ use super::mounts::{Mount, PrivateCopies, has_read_only_option, has_way_out, is_
 const HOST_CAPABILITIES: [&str; 7] =
     ["ALL", "SYS_ADMIN", "SYS_BOOT", "SYS_MODULE", "SYS_RAWIO", "SYS_TIME", "DAC_READ_SEARCH"];
 
-/// The names that engines give to this machine.
+/// Hostnames that resolve to the host machine from inside a container.
 const HOST_NAMES: [&str; 2] = ["host.docker.internal", "host.containers.internal"];
 
 /// Keys that, whenever set, give a service access to something outside the project, each with a description.
@@ -26,18 +26,18 @@ const HOST_KEYS: [(&str, &str); 6] = [
     ("provider", "resources managed by a program on this machine"),
 ];
 
-/// What the hazards of a service depend on, besides its own keys.
+/// The project-level context needed to find a service's hazards.
 pub(super) struct Surroundings<'a> {
-    /// The whole file, with its `volumes` and `networks`.
+    /// The whole Compose file, including the top-level `volumes` and `networks`.
     pub document: &'a Value,
-    /// The directory of the file.
+    /// The directory that contains the Compose file.
     pub directory: &'a Path,
-    /// The copies to which the bind mounts of the services have been redirected.
+    /// The private copies that bind mounts have been redirected to.
     pub copies: &'a PrivateCopies,
 }
 
 impl Surroundings<'_> {
-    /// Describes each hazard of a service in one line, with the key and the remedy.
+    /// Returns a one-line description of each hazard in a service, naming the key and a fix.
     pub(super) fn hazards(&self, name: &str, service: &Value) -> Vec<String> {
         let mut found = shared_namespaces(service);
         found.extend(privileges(service));
@@ -68,7 +68,7 @@ impl Surroundings<'_> {
                     .to_owned(),
             );
         }
-        // Published ports have addresses of this machine too, but a run publishes none.
+        // `ports` may also mention host addresses, but is skipped because a run publishes no ports.
         let keys = ["command", "entrypoint", "environment", "extra_hosts", "healthcheck"];
         let keys = keys.map(|key| service[key].to_string()).join(" ");
         if found.is_empty()
@@ -82,7 +82,7 @@ impl Surroundings<'_> {
         found
     }
 
-    /// Secrets and configs are read-only bind mounts too.
+    /// Checks secrets and configs, which are effectively read-only bind mounts.
     fn special_files(&self, service: &Value) -> Vec<String> {
         let mut found = Vec::new();
         for key in ["secrets", "configs"] {
@@ -129,7 +129,7 @@ impl Surroundings<'_> {
                 "uses the external volume {source} through `volumes`; remove `external` from that volume"
             ));
         }
-        // Options of the driver can bind a named volume to a directory or to a network share.
+        // Driver options can back a named volume with a host directory or a network share.
         let is_backed = volume["driver_opts"].is_object() && volume["driver_opts"]["type"] != "tmpfs";
         let has_plugin = volume["driver"].as_str().is_some_and(|driver| driver != "local");
         (is_backed || has_plugin).then(|| {
@@ -138,7 +138,7 @@ impl Surroundings<'_> {
     }
 }
 
-/// Finds a name or an address in a text by which a container reaches this machine.
+/// Searches `text` for a hostname or IP address that refers to the host machine.
 fn name_of_this_machine(text: &str) -> Option<&str> {
     if let Some(name) = HOST_NAMES.iter().find(|name| text.contains(*name)) {
         return Some(name);
@@ -156,7 +156,7 @@ fn name_of_this_machine(text: &str) -> Option<&str> {
     None
 }
 
-/// The namespaces that a service shares with the machine, or with a container that is not of the run.
+/// Reports namespaces that a service shares with the host or with a container outside the project.
 fn shared_namespaces(service: &Value) -> Vec<String> {
     let mut found = Vec::new();
     if let Some(mode) = service["network_mode"].as_str()

@@ -47,19 +47,19 @@ use crate::network::Network;
 use crate::network::filter::{Filter, FilterNetwork, FilterProcess, Lifetime};
 use crate::target::{BoxedFuture, Ports, TargetError};
 
-/// The [`Placement`] of the first nodes in containers. Any others are children of the controller. Dropping it removes the
-/// containers.
+/// A [`Placement`] that runs the first nodes in containers, and any remaining nodes as local processes. Dropping it
+/// removes the containers.
 pub(super) struct Containers {
     containers: Arc<BTreeMap<NodeId, Container>>,
     others: LocalPlacement,
     engine: Arc<Engine>,
     project: Project,
-    /// The services that were taken for servers or workers, because they still ran when the test began.
+    /// Services assumed to be long-running, because they were still running when the test started.
     guessed_sidecars: Vec<String>,
 }
 
 impl Containers {
-    /// Creates and starts all services. `logs` is the directory for the logs of those that are no nodes.
+    /// Creates and starts all services. `logs` is the log directory for services that are not nodes.
     pub(super) async fn create(project: &Project, logs: PathBuf) -> Result<Self, PlacementError> {
         let others = LocalPlacement::new()?;
         let engine = Arc::new(Engine::up(project, logs).await.map_err(|why| unusable(project, why))?);
@@ -87,11 +87,12 @@ impl Containers {
         })
     }
 
-    /// Fails if a service has turned out to be a job, because what that job did to the data must not be blamed on the nodes.
+    /// Fails if a presumed sidecar turned out to be a job, because its changes to the data must not be blamed on the
+    /// nodes.
     async fn check_for_late_jobs(&self) -> Result<(), PlacementError> {
         for name in &self.guessed_sidecars {
             let state = self.engine.state(&self.project.container(name)).await;
-            // A server may well fail when a node does.
+            // A sidecar may legitimately crash when a node fails, so an error status alone does not indicate a job.
             let is_possible_job = self.project.services[name].role == Role::PossibleJob;
             if state.is_ok_and(|state| !state.is_alive() && (state.exit_code == 0 || is_possible_job)) {
                 let why = format!(
@@ -110,7 +111,7 @@ fn unusable(project: &Project, why: TargetError) -> PlacementError {
     PlacementError::Unusable { place: project.settings.file.display().to_string(), why }
 }
 
-/// Each method goes to the container of the node, or else to the placement of the other nodes.
+/// Each method delegates to the node's container if it has one, and to the local placement otherwise.
 impl Placement for Containers {
     fn reserve_address(&mut self, node: NodeId, ports: Ports, nodes: usize) -> io::Result<SocketAddr> {
         match self.containers.get(&node).and_then(|container| Some((container.address, container.port?))) {
@@ -182,7 +183,7 @@ impl Placement for Containers {
 
     fn stop_all(&self, grace: Duration) -> BoxedFuture<'_, Result<Vec<StopEvidence>, PlacementError>> {
         Box::pin(async move {
-            // Some services end with the nodes, so this comes first.
+            // Check before stopping the nodes, because some services exit when the nodes do.
             let late_jobs = self.check_for_late_jobs().await;
             let others = self.others.stop_all(grace).await;
             let ends = join_all(self.containers.values().map(|container| container.stop(Some(grace)))).await;
@@ -216,7 +217,7 @@ impl Placement for Containers {
     }
 
     fn has_running_listener(&self, node: NodeId, address: SocketAddr) -> BoxedFuture<'_, bool> {
-        // The sockets of a container are not visible.
+        // We cannot inspect a container's sockets.
         Box::pin(async move {
             !self.containers.contains_key(&node) && self.others.has_running_listener(node, address).await
         })

@@ -1,6 +1,6 @@
-//! The `volumes` of services, and the private copies that replace writable bind mounts.
+//! Parses service `volumes`, and replaces writable bind mounts with private copies.
 //!
-//! Texts in a resolved Compose file have `$$` for each `$`.
+//! Strings in a resolved Compose file escape each `$` as `$$`.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::os::unix::fs::FileTypeExt;
@@ -8,7 +8,7 @@ use std::path::{Component, Path, PathBuf};
 
 use serde_json::{Map, Value};
 
-/// Directories through which a container reaches this machine itself. A copy of them would be useless.
+/// Directories that expose the host itself, so copying them would be pointless.
 const SYSTEM_DIRECTORIES: [&str; 4] = ["/dev", "/proc", "/sys", "/run"];
 
 /// The maximum number of files scanned for sockets in a read-only mount.
@@ -17,14 +17,14 @@ const MAX_SEARCHED_ENTRIES: usize = 20_000;
 /// An entry of `volumes` that has a source.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Mount<'a> {
-    /// A path or the name of a volume, as it is written.
+    /// A path or volume name, exactly as written in the file.
     pub source: &'a str,
     pub is_bind: bool,
     pub is_read_only: bool,
 }
 
 impl<'a> Mount<'a> {
-    /// Reads the short or the long syntax. Returns `None` for an anonymous volume and for a `tmpfs`.
+    /// Parses the short or long syntax. Returns `None` for anonymous volumes and `tmpfs` mounts.
     pub(super) fn parse(entry: &'a Value) -> Option<Self> {
         let Some(text) = entry.as_str() else {
             let source = entry["source"].as_str()?;
@@ -39,7 +39,7 @@ impl<'a> Mount<'a> {
         Some(Self { source, is_bind: is_path(source), is_read_only: has_read_only_option(text) })
     }
 
-    /// The mounts of a service.
+    /// Returns all of a service's mounts.
     pub(super) fn all(service: &'a Value) -> Vec<Self> {
         list(service, "volumes").iter().filter_map(Self::parse).collect()
     }
@@ -52,7 +52,7 @@ impl<'a> Mount<'a> {
             Ok(rest) => std::env::home_dir().unwrap_or_default().join(rest),
             Err(_) => directory.join(source),
         };
-        // The end of the path may not exist yet, so links are followed step by step.
+        // Resolve links one component at a time, because the full path may not exist yet.
         let mut path = PathBuf::new();
         for component in written.components() {
             if component == Component::ParentDir {
@@ -77,13 +77,13 @@ pub(super) fn has_read_only_option(entry: &str) -> bool {
     has("ro") && !has("rw")
 }
 
-/// The entries of a key whose value is a list.
+/// Returns the list under `key`, or an empty slice if there is none.
 pub(super) fn list<'s>(service: &'s Value, key: &str) -> &'s [Value] {
     service[key].as_array().map_or(&[], Vec::as_slice)
 }
 
-/// Returns true if a path is a socket, a device or a pipe, or a directory in which this machine keeps those. A container can use
-/// these even if they are mounted read-only.
+/// Returns whether a path is a socket, device or pipe, or a system directory that contains them. A container can use
+/// these even through a read-only mount.
 pub(super) fn is_special(path: &Path) -> bool {
     let is_ordinary = path.metadata().map_or(true, |metadata| metadata.is_file() || metadata.is_dir());
     let is_socket_name = path.extension().is_some_and(|extension| extension == "sock");
@@ -91,8 +91,8 @@ pub(super) fn is_special(path: &Path) -> bool {
     !is_ordinary || is_socket_name || SYSTEM_DIRECTORIES.iter().any(overlaps)
 }
 
-/// Returns true if a read-only mount of this directory would still let a container change something: through a socket in it, or
-/// through a file system that is mounted below it, to which `ro` does not apply.
+/// Returns whether a container could modify the host despite mounting this directory read-only, either through a socket
+/// in it or through a writable nested mount, which `ro` does not cover.
 pub(super) fn has_way_out(directory: &Path) -> bool {
     let mounts = std::fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
     for line in mounts.lines() {
@@ -103,7 +103,7 @@ pub(super) fn has_way_out(directory: &Path) -> bool {
             }
         }
     }
-    // Servers keep their sockets near the top, so the search is breadth-first.
+    // Search breadth-first, because servers usually keep their sockets near the top.
     let mut waiting = VecDeque::from([directory.to_owned()]);
     let mut visited = 0;
     while visited < MAX_SEARCHED_ENTRIES
@@ -121,18 +121,18 @@ pub(super) fn has_way_out(directory: &Path) -> bool {
     false
 }
 
-/// The files and directories of the user that a run gets as copies.
+/// The user's files and directories that a run replaces with copies.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PrivateCopies {
-    /// The directory with all copies. It exists only during the run.
+    /// The directory that contains the copies. It exists only during the run.
     pub directory: PathBuf,
     /// The original paths, none of which is nested inside another.
     pub originals: Vec<PathBuf>,
 }
 
 impl PrivateCopies {
-    /// Plans a copy of each path to which a service can write, and points all mounts within these paths to the copies. Services
-    /// that share a directory thus share its copy. `base` is the directory of the Compose file.
+    /// Plans a copy of every path that a service can write to, and rewrites all mounts under those paths to use the
+    /// copies. Services that share a directory therefore share its copy. `base` contains the Compose file.
     pub(super) fn redirect(services: &mut Map<String, Value>, base: &Path, directory: PathBuf) -> Self {
         let mut writable = BTreeSet::new();
         for service in services.values() {
@@ -158,7 +158,7 @@ impl PrivateCopies {
         copies
     }
 
-    /// A directory cannot be copied into itself.
+    /// Special files cannot be copied, and neither can a directory that contains the destination.
     fn can_copy(&self, path: &Path) -> bool {
         !is_special(path) && !self.directory.starts_with(path)
     }
@@ -178,7 +178,7 @@ impl PrivateCopies {
         }
     }
 
-    /// Where the copy of a path is. `None` if the path is within no original.
+    /// Maps a path to its location in the copies, or returns `None` if it is not under any copied path.
     pub(super) fn copy_of(&self, path: &Path) -> Option<PathBuf> {
         for (index, original) in self.originals.iter().enumerate() {
             if let Ok(rest) = path.strip_prefix(original) {
@@ -197,7 +197,7 @@ mod tests {
 
     use super::*;
 
-    /// The mounts of a service in `/app` after they were redirected to `/copies`.
+    /// Redirects the mounts of a service in `/app` to `/copies`, and returns the result.
     fn redirected(mounts: &Value) -> Value {
         let mut services = Map::from_iter([("db".to_owned(), json!({ "volumes": mounts }))]);
         PrivateCopies::redirect(&mut services, Path::new("/app"), "/copies".into());

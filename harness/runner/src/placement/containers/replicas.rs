@@ -1,4 +1,4 @@
-//! Turns a service with replicas into one service for each container, because each needs an address of its own.
+//! Expands a replicated service into one service per container, because each needs its own address.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ pub fn replica_names(name: &str, service: &Value) -> Result<Vec<String>, TargetE
     let Some(written) = service.pointer("/deploy/replicas").or(service.get("scale")) else {
         return Ok(vec![name.to_owned()]);
     };
-    // The value of a variable is a text.
+    // Variable substitution yields a string rather than a number.
     let count = written.as_u64().or_else(|| written.as_str()?.parse().ok());
     match count {
         Some(1) => Ok(vec![name.to_owned()]),
@@ -29,7 +29,7 @@ pub fn replica_names(name: &str, service: &Value) -> Result<Vec<String>, TargetE
     }
 }
 
-/// Replaces each service by its replicas. Returns their names by the name of the service.
+/// Replaces each service with its replicas. Returns a map from each original name to its replicas' names.
 pub(super) fn expand(
     services: &mut Map<String, Value>,
 ) -> Result<BTreeMap<String, Vec<String>>, TargetError> {

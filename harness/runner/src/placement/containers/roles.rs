@@ -1,4 +1,4 @@
-//! What the start of each service waits for, and which services are jobs that prepare the nodes.
+//! Service dependencies and roles, including a heuristic for recognizing setup jobs.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::mounts::list;
 
-/// What a service needs of another one before it starts, as in `depends_on`.
+/// A `depends_on` condition, which a dependency must meet before the service starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Condition {
     Started,
@@ -14,30 +14,29 @@ pub(crate) enum Condition {
     Completed,
 }
 
-/// What a service is to the test.
+/// A service's role in the test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Role {
-    /// It gets requests and faults.
+    /// Part of the system under test, subject to requests and faults.
     Node,
-    /// It must end with status 0 before the test begins.
+    /// Must exit with status 0 before the test starts.
     Job,
-    /// It looks like a job, but it may turn out to be a server or a worker.
+    /// Looks like a job, but may turn out to be a long-running server or worker.
     PossibleJob,
-    /// It runs beside the nodes.
+    /// Runs alongside the nodes.
     Sidecar,
 }
 
-/// The services that must meet a condition before `service` starts, each with that condition.
+/// Returns the containers that `service` depends on, each with its condition.
 ///
-/// `service` is a definition from the Compose file. `replicas` maps each service name in that file to the names of its
-/// replicas: the name itself if there is one, and otherwise `NAME-1`, `NAME-2` and so on. The result is keyed by the names of
-/// the replicas, so a dependency on a service applies to all of them. Names that are not in `replicas` are left out.
+/// `replicas` maps each service name to its container names. Depending on a service means depending on all its
+/// replicas. Services missing from `replicas` are ignored.
 pub(super) fn dependencies(
     service: &Value,
     replicas: &BTreeMap<String, Vec<String>>,
 ) -> BTreeMap<String, Condition> {
     let mut needed: Vec<(&str, Condition)> = Vec::new();
-    // These keys name other services too.
+    // These keys create implicit dependencies.
     for key in ["network_mode", "pid", "ipc"] {
         if let Some(name) = service[key].as_str().and_then(|mode| mode.strip_prefix("service:")) {
             needed.push((name, Condition::Started));
@@ -67,7 +66,7 @@ pub(super) fn dependencies(
     dependencies
 }
 
-/// When the engine starts a service again that has ended.
+/// A service's restart policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Restart {
     Never,
@@ -76,7 +75,7 @@ pub(crate) enum Restart {
 }
 
 impl Restart {
-    /// Reads `restart`, or else the `restart_policy` in `deploy`.
+    /// Reads `restart`, falling back to `deploy.restart_policy`.
     pub(super) fn from_service(service: &Value) -> Self {
         let deployed = service
             .pointer("/deploy/restart_policy")
@@ -89,8 +88,8 @@ impl Restart {
     }
 }
 
-/// Returns true if nothing in the keys of a service says that it keeps running, and if it waits for another service or names a
-/// node. Compose files have no key that marks a job.
+/// Guesses whether a service is a one-off job, since Compose has no key for that. It must show no sign of being
+/// long-running, and must either depend on another service or mention a node.
 pub(super) fn looks_like_a_job(service: &Value, node_names: &[&str]) -> bool {
     let serves = !list(service, "ports").is_empty()
         || !list(service, "expose").is_empty()

@@ -1,7 +1,7 @@
-//! Starts the services in the order of their dependencies, and waits for the jobs that prepare the nodes.
+//! Starts services in dependency order, and waits for setup jobs to finish.
 //!
-//! Not every Compose program honours the conditions in `depends_on`, and none waits for a job that no service depends on. So
-//! Compose gets the services in waves, and is not told their dependencies.
+//! Not every Compose implementation honours `depends_on` conditions, and none waits for a job that nothing depends on.
+//! We therefore hide the dependencies from Compose and start the services in waves ourselves.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -15,18 +15,18 @@ use crate::placement::log;
 use crate::placement::loopback::has_public_listener;
 use crate::target::TargetError;
 
-/// How long all services and jobs may take together.
+/// The overall timeout for starting all services and finishing all jobs.
 const START_LIMIT: Duration = Duration::from_secs(600);
 
-/// A possible job that still runs so long after the last start is taken for a worker.
+/// A possible job is assumed to be a worker if it is still running this long after the last service started.
 const POSSIBLE_JOB_LIMIT: Duration = Duration::from_secs(60);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
-/// The lines of a service's log in an error.
+/// Number of log lines to include in an error.
 const SHOWN_LINES: usize = 5;
 
-/// The start of one project.
+/// Tracks the progress of starting a project.
 pub(super) struct Startup<'a> {
     engine: &'a Engine,
     project: &'a Project,
@@ -39,7 +39,7 @@ impl<'a> Startup<'a> {
         Self { engine, project, started: BTreeSet::new(), begun: Instant::now() }
     }
 
-    /// Returns when all services were started and all jobs have ended. The error names the service that has failed.
+    /// Starts all services and waits for all jobs to finish. Errors name the service that failed.
     pub(super) async fn run(mut self) -> Result<(), TargetError> {
         self.start_services().await?;
         let last_start = Instant::now();
@@ -91,7 +91,7 @@ impl<'a> Startup<'a> {
         Ok(())
     }
 
-    /// Says what a service still waits for, once all its dependencies were started.
+    /// Describes a service's first unmet `depends_on` condition, if any. All its dependencies must have been started.
     async fn unmet_dependency(&self, name: &str) -> Result<Option<String>, TargetError> {
         for (other, condition) in &self.project.services[name].dependencies {
             let is_met = match condition {
@@ -110,7 +110,7 @@ impl<'a> Startup<'a> {
         self.engine.state(&self.project.container(name)).await
     }
 
-    /// Returns true if a job has ended with status 0, and fails if it has ended otherwise for good.
+    /// Returns whether a job has exited with status 0. Fails if the job failed and will not be restarted.
     async fn has_completed(&self, name: &str) -> Result<bool, TargetError> {
         let state = self.state(name).await?;
         if state.is_alive() {
@@ -125,12 +125,12 @@ impl<'a> Startup<'a> {
         Err(self.failure(name, &format!("the {name} job exited with status {}", state.exit_code)).await)
     }
 
-    /// Returns true if a service that has ended with an error is about to be started again.
+    /// Returns whether the engine is going to restart a failed service.
     async fn will_restart(&self, name: &str) -> Result<bool, TargetError> {
         if self.project.services[name].restart == Restart::Never {
             return Ok(false);
         }
-        // A policy may allow only a few retries. An engine makes the next one at once, or says that it is restarting.
+        // The policy may limit retries, so watch the container for a few seconds to see whether it is restarted.
         sleep(POLL_INTERVAL * 10).await;
         let first = self.state(name).await?;
         sleep(POLL_INTERVAL * 10).await;
@@ -138,11 +138,11 @@ impl<'a> Startup<'a> {
         Ok(second.is_alive() || second.exit_code == 0 || second.started_at != first.started_at)
     }
 
-    /// Returns true if the `healthcheck` of a service has passed, and false if the caller should ask again later.
+    /// Returns whether a service's `healthcheck` has passed. If not, the caller should poll again.
     ///
     /// # Errors
-    /// Fails if the service has ended and has no restart policy, if it has no `healthcheck`, or if Docker reports it as
-    /// unhealthy. Also fails if the state of its container cannot be read.
+    /// Fails if the service has exited and has no restart policy, has no `healthcheck`, or is unhealthy according to
+    /// Docker. Also fails if the container's state cannot be read.
     async fn is_healthy(&self, name: &str) -> Result<bool, TargetError> {
         if self.engine.program == "podman" {
             // Podman relies on systemd timers to run health checks, and systemd may be absent, so run one here. The status of
@@ -171,7 +171,8 @@ impl<'a> Startup<'a> {
         }
     }
 
-    /// Lets some time pass. Nodes have lost their restart policy, so it is applied here until the watchdog takes over.
+    /// Sleeps for one poll interval, or fails with `obstacle` if startup has timed out. Also restarts nodes that have
+    /// exited, because their restart policy was removed and the watchdog is not running yet.
     async fn wait(&self, obstacle: &str) -> Result<(), TargetError> {
         if self.begun.elapsed() > START_LIMIT {
             return Err(TargetError::Unavailable(format!("{obstacle} after {} s", START_LIMIT.as_secs())));
@@ -196,7 +197,7 @@ impl<'a> Startup<'a> {
         Ok(())
     }
 
-    /// An error with the end of a service's log.
+    /// Builds an error that includes the tail of a service's log.
     async fn failure(&self, name: &str, what: &str) -> TargetError {
         let file = self.engine.save_log(self.project, name).await;
         let mut text = format!("{what}; its log is {}", file.display());

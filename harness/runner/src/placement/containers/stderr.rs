@@ -3,8 +3,8 @@
 /// The maximum number of lines of a failed command's output quoted in an error.
 const SHOWN_LINES: usize = 5;
 
-/// The last errors, or else the last lines. `podman-compose` also prints its commands, whose variables may be secrets, and
-/// an error for each volume that it is about to create.
+/// Returns the last error lines, or simply the last lines if none is an error. Skips noise from `podman-compose`: its
+/// echoed commands, which may contain secrets, and a spurious error for each volume that it is about to create.
 pub(super) fn complaints(errors: &str) -> String {
     let is_command = |line: &&str| {
         line.starts_with("podman ") || line.starts_with("['podman'") || line.contains("no such volume")

@@ -1,4 +1,4 @@
-//! The range of addresses of a run's network.
+//! Chooses the IPv4 subnet for a run's network.
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -17,7 +17,7 @@ pub(crate) struct Subnet {
 }
 
 impl Subnet {
-    /// A random private subnet to which this machine has no route of its own.
+    /// Picks a random private /24 that does not overlap any of this machine's routes.
     pub(super) fn unused() -> Result<Self, TargetError> {
         let routes = machine_routes();
         let random = |(first, count): (u32, u32)| Self {
@@ -33,7 +33,7 @@ impl Subnet {
         })
     }
 
-    /// The subnet of the file that has all these addresses.
+    /// Finds the subnet declared in `networks` that contains all of `addresses`.
     pub(super) fn declared(
         networks: Option<&Value>,
         addresses: &BTreeSet<Ipv4Addr>,
@@ -54,7 +54,8 @@ impl Subnet {
         (self.first ^ other.first) & self.mask & other.mask == 0
     }
 
-    /// Fails if this machine has a route into the subnet already. Clients would then reach real servers instead of the containers.
+    /// Fails if this machine already has a route into the subnet, because clients could then reach real servers instead
+    /// of the containers.
     pub(super) fn check_unused(self) -> Result<(), TargetError> {
         match machine_routes().into_iter().find(|route| route.overlaps(self)) {
             None => Ok(()),
@@ -65,7 +66,7 @@ impl Subnet {
         }
     }
 
-    /// The address that engines give to this machine.
+    /// Returns the address that the engine assigns to the host.
     pub(super) fn gateway(self) -> Ipv4Addr {
         Ipv4Addr::from_bits(self.first.saturating_add(1))
     }
@@ -80,7 +81,7 @@ fn machine_routes() -> Vec<Subnet> {
     routes(&fs::read_to_string("/proc/thread-self/net/route").unwrap_or_default())
 }
 
-/// The destinations in `/proc/net/route`. Very wide ones stand for the rest of the world, so they do not count.
+/// Parses the destinations in `/proc/net/route`, ignoring catch-all routes wider than /8.
 fn routes(table: &str) -> Vec<Subnet> {
     let field =
         |line: &str, at| u32::from_str_radix(line.split_whitespace().nth(at)?, 16).ok().map(u32::from_be);

@@ -51,7 +51,7 @@ pub fn serve(directory: &Path, output: File) -> io::Result<()> {
     runtime.block_on(Arc::new(agent).obey(calls))
 }
 
-/// Reads and writes in threads, so that a link that has stopped cannot keep the agent from ending.
+/// Does I/O on dedicated threads, so that a stalled connection cannot prevent the agent from exiting.
 fn connect(mut output: File) -> io::Result<(UnboundedReceiver<Call>, UnboundedSender<AgentResponse>)> {
     let (called, calls) = unbounded_channel();
     let (answers, mut answered) = unbounded_channel();
@@ -71,9 +71,9 @@ fn connect(mut output: File) -> io::Result<(UnboundedReceiver<Call>, UnboundedSe
 struct Agent {
     directory: HostDirectory,
     local: LocalPlacement,
-    /// Its node, and the lock of the host.
+    /// The node that this agent runs, and a socket that locks the host against other agents.
     tenant: OnceLock<(NodeId, UnixDatagram)>,
-    /// The first port of the node, until the controller has shown that it reaches it.
+    /// Listens on the node's first port until the controller has proved that it can connect.
     door: Mutex<Option<TcpListener>>,
     filter: OnceLock<FilterProcess>,
     tails: Mutex<Tails>,
@@ -112,7 +112,7 @@ impl Agent {
             exit: self.local.try_exit(*node),
         };
         let process = self.tenant.get().map(process).unwrap_or_default();
-        // If it cannot be written, the input ends too.
+        // If the output is broken, the input will close too and end the main loop.
         let _ = self.answers.send(AgentResponse { id, result, process, chunks });
     }
 
@@ -150,7 +150,7 @@ impl Agent {
         let door = lock(&self.door).take().ok_or(io::ErrorKind::NotConnected)?;
         let door = door.set_nonblocking(true).and_then(|()| tokio::net::TcpListener::from_std(door))?;
         let Ok(accepted) = timeout(LEASE / 5, door.accept()).await else { return Ok(false) };
-        // A connection that lingers could keep the node from its port.
+        // Close with a reset, because a connection in TIME_WAIT could prevent the node from binding its port.
         SockRef::from(&accepted?.0).set_linger(Some(Duration::ZERO)).map(|()| true)
     }
 
@@ -161,7 +161,8 @@ impl Agent {
         }
     }
 
-    /// Takes the host for a node. The faults of two runs would hit each other, so there is only one at a time.
+    /// Claims the host for a node. Only one agent may run per host, because concurrent runs would suffer each other's
+    /// faults.
     fn welcome(&self, &Hello { node, address, port }: &Hello) -> Result<Welcome, String> {
         let connection = std::env::var("SSH_CONNECTION").unwrap_or_default();
         let mut own_end = connection.split(' ').skip(2);
@@ -180,7 +181,7 @@ impl Agent {
             SocketAddr::from_abstract_name("ordalia-agent").and_then(|name| UnixDatagram::bind_addr(&name));
         self.tenant.set((node, lock.map_err(|_| taken)?)).map_err(|_| taken)?;
         for port in (port..=port.saturating_add(2)).rev() {
-            // Otherwise the test would talk to a stranger, and change its data.
+            // If the port is taken, the test could talk to an unrelated server and modify its data.
             let listener = TcpListener::bind((address, port)).map_err(|error| {
                 format!(
                     "cannot listen on {address}:{port} ({error}); stop the process that is using the \
@@ -201,6 +202,6 @@ fn append(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {
     path.parent().map(fs::create_dir_all).transpose()?;
     let mut file = File::options().create(true).append(true).open(path)?;
     file.write_all(bytes)?;
-    // The next part must still be written.
+    // Keep the file writable for the next chunk.
     file.set_permissions(Permissions::from_mode(mode & 0o777 | 0o200))
 }

@@ -11,23 +11,24 @@ use super::LEASE;
 use crate::placement::LaunchSpec;
 use crate::target::TargetError;
 
-/// The program is sent in blocks of so many bytes. Each must arrive within a lease, so a cut link leaves nothing either.
+/// The binary is sent in blocks of this size. Each must arrive within the lease, so that the script still cleans up if
+/// the connection stalls.
 const BLOCK: usize = 1 << 20;
 
-/// The start of the line with which the script names its system. The user's shell may print other lines before it.
+/// Prefix of the line in which the script reports the host's platform. The login shell may print other lines first.
 const GREETING: &str = "ordalia-host ";
 
-/// The start of the line with which the script ends the copy. The rest is 0, or the status of the command that has failed.
+/// Prefix of the line that reports the result of the copy: 0, or the failed command's exit status.
 const COPIED: &str = "ordalia-copied ";
 
-/// The status of `timeout` if a block has not arrived in time.
+/// The exit status of `timeout` when a block does not arrive in time.
 const TIMED_OUT: &str = "124";
 
-/// The error if the program does not reach the host.
+/// The error message for an interrupted upload.
 const CUT: &str = "the connection dropped or stalled while copying Ordalia to the host; check the network and try \
      again";
 
-/// The running executable, filled up to whole blocks. Zeros at its end mean nothing to the kernel.
+/// Returns the running executable, zero-padded to a whole number of blocks. The kernel ignores the padding.
 pub(super) fn program() -> io::Result<Vec<u8>> {
     let mut bytes = fs::read("/proc/self/exe")?;
     bytes.resize(bytes.len().next_multiple_of(BLOCK), 0);
@@ -37,7 +38,7 @@ pub(super) fn program() -> io::Result<Vec<u8>> {
 /// Builds the `ssh` command that runs the script on a host. Local and remote errors go to `ssh.log` in
 /// `records`.
 pub(super) fn ssh(destination: &str, records: &Path, bytes: usize) -> LaunchSpec {
-    // It has no terminal on which it could ask anything.
+    // There is no terminal, so ssh must not prompt.
     let options = format!("-T -o BatchMode=yes -o ConnectTimeout={} --", LEASE.as_secs());
     let command = format!("exec sh -c '{}'", script(bytes));
     LaunchSpec {
@@ -50,7 +51,8 @@ pub(super) fn ssh(destination: &str, records: &Path, bytes: usize) -> LaunchSpec
     }
 }
 
-/// It is one line without single quotes, so that any login shell passes it on unchanged. `/tmp` is often no disk.
+/// Builds the bootstrap script. It is a single line without single quotes, so that any login shell passes it through
+/// unchanged. It defaults to `/var/tmp`, because `/tmp` is often a tmpfs.
 fn script(bytes: usize) -> String {
     let blocks = bytes / BLOCK;
     let lease = LEASE.as_secs();
@@ -61,14 +63,14 @@ fn script(bytes: usize) -> String {
         &format!(r#"echo; echo "{GREETING}$(uname -sm)"; i=0"#),
         &format!("while [ $i -lt {blocks} ]; do i=$((i+1))"),
         &format!(r#"timeout {lease} dd bs={BLOCK} count=1 iflag=fullblock status=none >>"$d/ordalia" || {{ echo "{COPIED}$?"; exit 1; }}"#),
-        // `dd` also succeeds at the end of its input, so only the size shows that the controller is gone.
+        // `dd` also succeeds at EOF, so check the file size to detect that the controller has disconnected.
         &format!(r#"[ $(wc -c <"$d/ordalia") -eq $((i*{BLOCK})) ] || exit; done"#),
         &format!(r#"echo "{COPIED}0" && chmod +x "$d/ordalia" && "$d/ordalia" agent "$d""#),
     ]
     .join("; ")
 }
 
-/// Waits for the script, and sends the program. The error says what went wrong, and what may help.
+/// Waits for the script's greeting, and then uploads the binary. Errors suggest a fix.
 pub(super) async fn send(
     input: &mut Sender,
     output: &mut BufReader<Receiver>,
@@ -84,13 +86,13 @@ pub(super) async fn send(
     for block in program.chunks(BLOCK) {
         match timeout(2 * LEASE, input.write_all(block)).await {
             Ok(Ok(())) => {}
-            // `ssh` has ended. If the script ended first, it has said why.
+            // `ssh` has exited. If the script failed first, its output says why.
             Ok(Err(_)) => break,
             Err(_) => return Err(TargetError::Unavailable(CUT.to_owned())),
         }
     }
 
-    // The last blocks may still be on their way.
+    // The last blocks may still be in flight.
     let status = timeout(4 * LEASE, line_after(COPIED, output)).await.ok().flatten();
     match status.as_deref() {
         Some("0") => Ok(()),
@@ -103,7 +105,7 @@ pub(super) async fn send(
     }
 }
 
-/// The rest of the next line that has this start. `None` if the output ends before it.
+/// Skips to the next line that begins with `prefix` and returns the rest of it, or `None` at EOF.
 async fn line_after(start: &str, output: &mut BufReader<Receiver>) -> Option<String> {
     let mut lines = output.split(b'\n');
     loop {
@@ -131,7 +133,7 @@ mod tests {
 
     use super::*;
 
-    /// The output of the script with this input, and the number of entries that it leaves.
+    /// Runs the script on `input`. Returns its output and the number of entries left in `$TMPDIR`.
     fn run(input: &[u8]) -> (String, usize) {
         let directory = tempfile::tempdir().unwrap();
         let mut shell = Command::new("sh");
@@ -165,7 +167,7 @@ mod tests {
         assert_eq!(trace.matches(" dd ").count(), 1, "{trace}");
     }
 
-    /// The result of sending two blocks to the script, which runs after these commands of the shell.
+    /// Uploads two blocks to the script, with `commands` prepended to its shell command line.
     async fn sent_after(commands: &str) -> Result<(), TargetError> {
         let directory = tempfile::tempdir().unwrap();
         let (mut input, stdin) = tokio::net::unix::pipe::pipe().unwrap();

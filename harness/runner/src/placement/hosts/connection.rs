@@ -25,16 +25,16 @@ use crate::network::filter::{self, Filter};
 use crate::placement::{LocalPlacement, Placement, PlacementError, log_tail};
 use crate::target::{BoxedFuture, TargetError};
 
-/// The time between two requests for the logs. They also renew the lease, and bring the state of the node.
+/// The interval between log polls, which also renew the lease and refresh the node's state.
 const PERIOD: Duration = Duration::from_millis(50);
 
 /// The maximum number of requests per log catch-up. A node may write faster than the link can carry.
 const MAX_TAILS: usize = 64;
 
-/// The number of lines of `ssh` in an error. Its warning about a changed key has so many.
+/// Number of `ssh` log lines to include in an error. This is enough for its changed host key warning.
 const SHOWN_LINES: usize = 14;
 
-/// Dropping it kills `ssh`, so the agent sees the end of its input.
+/// A connection to an agent. Dropping it kills `ssh`, so the agent sees EOF and cleans up.
 pub(super) struct Connection {
     shared: Arc<Shared>,
     _tasks: JoinSet<()>,
@@ -46,7 +46,7 @@ struct Shared {
     destination: String,
     records: PathBuf,
     next_id: AtomicU64,
-    /// `None` ends the input of the agent.
+    /// Outgoing messages. Sending `None` closes the agent's stdin.
     calls: UnboundedSender<Option<Call>>,
     waiting: Mutex<BTreeMap<u64, oneshot::Sender<Result<Value, Refusal>>>>,
     process: Mutex<Process>,
@@ -64,7 +64,7 @@ enum End {
 }
 
 impl Connection {
-    /// Logs in, and starts the agent.
+    /// Logs in to the host and starts the agent.
     pub(super) async fn open(
         node: NodeId,
         destination: &str,
@@ -103,7 +103,7 @@ impl Connection {
         Ok(Self { shared, _tasks: tasks, _ssh: ssh })
     }
 
-    /// The host, as errors name it.
+    /// Describes the host for error messages.
     pub(super) fn place(&self) -> String {
         self.shared.place()
     }
@@ -121,7 +121,7 @@ impl Connection {
         lock(&self.shared.process).clone()
     }
 
-    /// Copies what the logs have now.
+    /// Fetches all log output written so far.
     pub(super) async fn catch_up(&self) -> Result<(), PlacementError> {
         for _ in 0..MAX_TAILS {
             if !self.call::<bool>(Request::Tail).await? {
@@ -131,17 +131,18 @@ impl Connection {
         Ok(())
     }
 
-    /// The copy of a file in the directory of the node. Without a name it is the log, which may be elsewhere.
+    /// Returns the path of the local copy of a file in the node's directory. `None` selects the main log, which may be
+    /// stored elsewhere on the host.
     pub(super) fn copy_of(&self, name: Option<&Path>) -> PathBuf {
         self.shared.records.join(name.unwrap_or(Path::new("log")))
     }
 
-    /// Why the host is lost, if it is.
+    /// Returns an error if the connection to the host has been lost.
     pub(super) fn failure(&self) -> Option<PlacementError> {
         self.shared.end.borrow().is_some().then(|| self.shared.lost())
     }
 
-    /// Ends the agent, and waits until it has cleaned up. It is no error if the host was lost before.
+    /// Shuts down the agent and waits for it to clean up. Succeeds if the connection was already lost.
     pub(super) async fn close(&self) -> Result<(), PlacementError> {
         let mut end = self.shared.end.subscribe();
         let was_open = end.borrow().is_none();
@@ -153,14 +154,14 @@ impl Connection {
 
 async fn write(mut input: Sender, mut calls: UnboundedReceiver<Option<Call>>) {
     while let Some(Ok(line)) = calls.recv().await.flatten().map(|call| serde_json::to_string(&call)) {
-        // The reader finds out why.
+        // The reader task reports the cause.
         if input.write_all((line + "\n").as_bytes()).await.is_err() {
             return;
         }
     }
 }
 
-/// Tells the agent if nobody waits for a command any more.
+/// Unregisters a request on drop. If it is an `Exec` that is still running, also tells the agent to cancel it.
 struct Waiting<'a> {
     shared: &'a Shared,
     id: u64,
@@ -187,7 +188,7 @@ impl Shared {
         let is_command = matches!(request, Request::Exec(_));
         lock(&self.waiting).insert(id, answer);
         let _waiting = Waiting { shared: self, id, is_command };
-        // If the writer has ended, the reader ends too.
+        // If the writer task has exited, the reader will exit too and wake us below.
         let _ = self.calls.send(Some(Call::Ask(id, Box::new(request))));
         let result = tokio::select! {
             biased;
@@ -215,7 +216,7 @@ impl Shared {
         let mut mirror = Mirror::new(self.records.clone());
         let mut at_end = End::NotStarted;
         let end = loop {
-            // At first, the agent may still be starting.
+            // Allow extra time for the first response, because the agent may still be starting.
             let limit = if at_end == End::NotStarted { 4 * LEASE } else { LEASE };
             match timeout(limit, lines.next_line()).await {
                 Ok(Ok(Some(line))) => match self.take(&line, &mut mirror) {
@@ -271,7 +272,7 @@ impl Shared {
         }
     }
 
-    /// What `ssh` and the host have printed, each on a new line.
+    /// Returns the tail of `ssh.log`, with each line preceded by a newline.
     fn last_words(&self) -> String {
         let lines = log_tail(&self.records.join("ssh.log"), SHOWN_LINES).unwrap_or_default();
         lines.iter().map(|line| format!("\n    {}", line.trim_end())).collect()
@@ -282,7 +283,7 @@ impl Filter for Weak<Connection> {
     fn ask(&self, request: filter::Request) -> BoxedFuture<'_, io::Result<filter::Reply>> {
         Box::pin(async move {
             let connection = self.upgrade().ok_or(io::ErrorKind::NotConnected)?;
-            // The network names the host itself.
+            // Unwrap the error, because `FilterNetwork` adds the host's name itself.
             connection.call(Request::Filter(request)).await.map_err(|error| match error {
                 PlacementError::Failed { why, .. } => io::Error::other(why),
                 other => io::Error::other(other),

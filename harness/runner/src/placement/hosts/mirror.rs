@@ -1,4 +1,4 @@
-//! Copies the logs of a node from its host while they grow, so that a lost host loses none of them.
+//! Streams a node's logs from its host as they grow, so that they survive the loss of the host.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -11,15 +11,15 @@ use nix::unistd::{Whence, lseek};
 use super::protocol::{Bytes, CHUNK, Chunk};
 use crate::placement::log_cap::LogCap;
 
-/// The name of the copy of the node's own log.
+/// The file name for the copy of the node's main log.
 const LOG: &str = "log";
 
-/// Whether a file in the directory of a node is one that only grows, and is copied.
+/// Returns whether a file in the node's directory is an append-only log that should be mirrored.
 fn is_copied(name: &str) -> bool {
     !name.contains('/') && (name == LOG || name.ends_with(".log") || name.ends_with(".jsonl"))
 }
 
-/// The agent's side: how far each log has been sent.
+/// The agent's side of the mirror, which tracks how much of each log has been sent.
 #[derive(Debug)]
 pub(crate) struct Tails {
     directory: PathBuf,
@@ -29,9 +29,9 @@ pub(crate) struct Tails {
 #[derive(Debug)]
 struct Tail {
     path: PathBuf,
-    /// The next offset in the file.
+    /// The next read offset in the original.
     read: u64,
-    /// The next offset in the copy.
+    /// The next write offset in the copy.
     written: u64,
 }
 
@@ -40,13 +40,14 @@ impl Tails {
         Self { directory, tails: BTreeMap::new() }
     }
 
-    /// Call this before a start. A log in a place of its own may have lines from before the run, which are left out.
+    /// Starts following the main log from its current end, because a log at a custom path may predate the run. Call
+    /// this before starting the node.
     pub(crate) fn follow_log(&mut self, path: &Path) {
         let read = fs::metadata(path).map_or(0, |log| log.len());
         self.tails.entry(LOG.to_owned()).or_insert_with(|| Tail { path: path.to_owned(), read, written: 0 });
     }
 
-    /// Adds the next part of each log that has grown. Returns whether there may be more.
+    /// Appends the next chunk of each log that has grown. Returns whether there may be more.
     pub(crate) fn read(&mut self, chunks: &mut Vec<Chunk>) -> io::Result<bool> {
         for entry in fs::read_dir(&self.directory)? {
             let entry = entry?;
@@ -54,7 +55,7 @@ impl Tails {
                 self.tails.entry(name).or_insert_with(|| Tail { path: entry.path(), read: 0, written: 0 });
             }
         }
-        // A file may not exist yet, or not any more.
+        // Ignore files that do not exist yet or have been deleted.
         chunks.extend(self.tails.iter_mut().filter_map(|(name, tail)| tail.next(name).ok().flatten()));
         Ok(chunks.iter().any(|chunk| chunk.bytes.0.len() as u64 == CHUNK))
     }
@@ -65,13 +66,13 @@ impl Tail {
         let file = File::open(&self.path)?;
         let length = file.metadata()?.len();
         if length < self.read {
-            // The program has begun a new log.
+            // The log was truncated or rotated.
             self.read = 0;
         }
         if length == self.read {
             return Ok(None);
         }
-        // What the cap has freed becomes a hole of the copy too.
+        // Skip holes punched by the log cap, so that they become holes in the copy too.
         let start = lseek(&file, self.read.cast_signed(), Whence::SeekData)?.cast_unsigned();
         let mut bytes = vec![0; length.saturating_sub(start).min(CHUNK) as usize];
         file.read_exact_at(&mut bytes, start)?;
@@ -82,7 +83,7 @@ impl Tail {
     }
 }
 
-/// The controller's side: the copies in the directory of the node in the run.
+/// The controller's side of the mirror, which writes the copies to the node's directory in the run.
 #[derive(Debug)]
 pub(crate) struct Mirror {
     directory: PathBuf,
@@ -94,7 +95,7 @@ impl Mirror {
         Self { directory, caps: BTreeMap::new() }
     }
 
-    /// Keeps the lines around the present end of the log.
+    /// Records a restart, so that the log cap preserves the lines around the current end of the log.
     pub(crate) fn note_start(&mut self) {
         let length = fs::metadata(self.directory.join(LOG)).map_or(0, |log| log.len());
         if let Some(cap) = self.caps.get_mut(LOG) {
@@ -102,7 +103,7 @@ impl Mirror {
         }
     }
 
-    /// The name comes from another machine, so it is checked.
+    /// Writes a chunk to its copy. The file name comes from another machine, so it is validated first.
     pub(crate) fn write(&mut self, Chunk { name, offset, bytes }: &Chunk) -> io::Result<()> {
         if !is_copied(name) {
             return Err(io::Error::other(format!("expected the name of a log, found {name:?}")));
@@ -115,7 +116,7 @@ impl Mirror {
             .open(&path)?
             .write_all_at(&bytes.0, *offset)?;
         if !name.ends_with(".jsonl") {
-            // A log that cannot be capped is still a log.
+            // Capping is best effort.
             let _ = self.caps.entry(name.clone()).or_insert_with(|| LogCap::new(0)).trim(&path);
         }
         Ok(())

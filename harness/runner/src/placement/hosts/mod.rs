@@ -3,7 +3,7 @@
 //! | file | purpose |
 //! |---|---|
 //! | `bootstrap.rs` | copies the running binary to a new directory on the host and starts it |
-//! | `agent.rs` | the remote process: a [`LocalPlacement`](super::LocalPlacement) placement and a filter, controlled over standard input |
+//! | `agent.rs` | the remote process: a [`LocalPlacement`](super::LocalPlacement) and a filter, controlled over stdin |
 //! | `protocol.rs`, `connection.rs` | the messages, and the controller's end of the connection |
 //! | `mirror.rs` | streams the logs to the run directory |
 //! | `upload.rs` | copies the target's files to the host |
@@ -75,19 +75,20 @@ pub struct HostsPlan {
 }
 
 impl HostsPlan {
-    /// The first port of each node.
+    /// Returns the first of each node's ports.
     pub(crate) fn port(&self) -> u16 {
         self.port.unwrap_or(Ports::DEFAULT)
     }
 }
 
-/// The destination of `ssh` in an entry of [`HostsPlan::hosts`], and the address after it.
+/// Splits an entry in [`HostsPlan::hosts`] into the `ssh` destination and the optional address.
 pub(crate) fn split(host: &str) -> (&str, Option<Ipv4Addr>) {
     let address = host.rsplit_once('=').and_then(|(name, address)| Some((name, Some(address.parse().ok()?))));
     address.unwrap_or((host, None))
 }
 
-/// The [`Placement`] of each node on a host of its own. Dropping it closes the connections, and then the agents clean up.
+/// A [`Placement`] that runs each node on its own host. Dropping it closes the connections, which makes the agents
+/// clean up.
 pub(super) struct Hosts {
     hosts: BTreeMap<NodeId, Host>,
     port: u16,
@@ -99,7 +100,7 @@ struct Host {
 }
 
 impl Hosts {
-    /// Starts the agents, and checks that the test is possible with them.
+    /// Starts an agent on each host, and checks that the hosts can run the test.
     pub(super) async fn connect(
         plan: &HostsPlan,
         records: &BTreeMap<NodeId, PathBuf>,
@@ -121,7 +122,7 @@ impl Hosts {
         }
         match failures.into_iter().next() {
             None => Ok(hosts),
-            // The user will try again at once, so the other hosts must be free by then.
+            // The user is likely to retry immediately, so release the other hosts before returning.
             Some(failure) => hosts.release().await.and(Err(failure)),
         }
     }
@@ -165,7 +166,8 @@ impl Host {
     }
 }
 
-/// Clients run here. Behind a firewall a node would seem never to come up, and another machine may have the same address.
+/// Checks that clients, which run on this machine, can reach the node's port. A firewall would make the node appear
+/// never to start. The agent confirms the connection, because another machine may have the same address.
 async fn check_reachable(
     connection: &Connection,
     welcome: &Welcome,
@@ -227,7 +229,7 @@ impl Placement for Hosts {
     ) -> BoxedFuture<'a, Result<(StartEvidence, Option<Pipes>), PlacementError>> {
         Box::pin(async move {
             let started = self.call(node, Request::Start(spec.clone())).await?;
-            // Without the mark of the restart, a probe of the log would see the lines of the previous incarnation.
+            // Fetch the restart marker now, or a log probe could match lines from the previous incarnation.
             self.connection(node)?.catch_up().await?;
             Ok((started, None))
         })
@@ -294,7 +296,7 @@ impl Placement for Hosts {
     fn fetch<'a>(&'a self, node: NodeId, file: &'a Path) -> BoxedFuture<'a, io::Result<PathBuf>> {
         Box::pin(async move {
             let Host { connection, welcome } = self.hosts.get(&node).ok_or(io::ErrorKind::NotFound)?;
-            // What has arrived is better than nothing, also from a host that is lost.
+            // If the host is lost, a partial copy is better than nothing.
             let _ = connection.catch_up().await;
             Ok(connection.copy_of(file.strip_prefix(welcome.directory.node()).ok()))
         })

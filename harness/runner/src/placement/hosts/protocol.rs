@@ -36,23 +36,23 @@ impl HostDirectory {
     }
 }
 
-/// A message to the agent. Several requests may be under way.
+/// A message to the agent. Multiple requests may be in flight at once.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Call {
-    /// A request with its number.
+    /// A request and its ID.
     Ask(u64, Box<Request>),
-    /// Nobody waits for this request any more. A command is killed.
+    /// Cancels the request with this ID, killing its command.
     Cancel(u64),
 }
 
-/// Most requests are methods of a [`Placement`](crate::placement::Placement), and have the same results.
+/// Most requests correspond to [`Placement`](crate::placement::Placement) methods and return the same results.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Request {
-    /// The first request. Its result is a [`Welcome`].
+    /// Must be the first request. Returns a [`Welcome`].
     Hello(Hello),
-    /// Asks whether a connection to the port of the node has arrived, and frees that port.
+    /// Returns whether the controller's test connection reached the node's port, and releases that port.
     Reached,
-    /// Appends to a file among the uploads, which gets these permissions.
+    /// Appends to a file in the upload directory and sets its permissions.
     Upload {
         name: PathBuf,
         mode: u32,
@@ -67,7 +67,7 @@ pub(super) enum Request {
     Listens(SocketAddr),
     Order(MachineRequest),
     Filter(filter::Request),
-    /// Asks for the next [`Chunk`] of each log. The result says whether there is more.
+    /// Fetches the next [`Chunk`] of each log. Returns whether there may be more.
     Tail,
 }
 
@@ -76,14 +76,14 @@ pub(super) struct Hello {
     pub node: NodeId,
     /// The node's address, if the user specified one.
     pub address: Option<Ipv4Addr>,
-    /// Its first port.
+    /// The first of the node's ports.
     pub port: u16,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Welcome {
     pub address: Ipv4Addr,
-    /// The port at which the host has accepted the connection.
+    /// The host's port for this ssh connection.
     pub ssh_port: u16,
     pub directory: HostDirectory,
 }
@@ -91,11 +91,11 @@ pub(super) struct Welcome {
 /// A message to the controller.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct AgentResponse {
-    /// The number of the request.
+    /// The ID of the request that this responds to.
     pub id: u64,
     /// The type of the value depends on the request.
     pub result: Result<Value, Refusal>,
-    /// The state of the node when this was sent.
+    /// The node's state when the response was sent.
     pub process: Process,
     pub chunks: Vec<Chunk>,
 }
@@ -106,17 +106,17 @@ pub(super) struct Process {
     pub exit: Option<Exit>,
 }
 
-/// A part of a log.
+/// A contiguous part of a log.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Chunk {
-    /// The name of its copy.
+    /// The copy's file name.
     pub name: String,
-    /// Its place in the copy.
+    /// The byte offset in the copy.
     pub offset: u64,
     pub bytes: Bytes,
 }
 
-/// What the controller must know of a [`PlacementError`].
+/// A serializable summary of a [`PlacementError`].
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Refusal {
     NotRunning(Option<Exit>),
@@ -146,7 +146,7 @@ impl From<std::io::Error> for Refusal {
     }
 }
 
-/// Bytes, which are Base64 in JSON.
+/// Bytes that are serialized as Base64.
 #[derive(Debug)]
 pub(crate) struct Bytes(pub Vec<u8>);
 

@@ -1,4 +1,4 @@
-//! Copies the files of a target to a host.
+//! Copies a target's files to a host.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -34,7 +34,7 @@ pub(super) async fn send(connection: &Connection, uploads: &[Upload]) -> Result<
         } else if metadata.is_file() {
             let file = File::open(&upload.source).map_err(unreadable)?;
             let mode = metadata.permissions().mode();
-            // The last part may be empty, so an empty file is created too.
+            // The range is inclusive, so that even an empty file gets one chunk and is created.
             for _ in 0..=metadata.len() / CHUNK {
                 let mut bytes = Vec::new();
                 (&file).take(CHUNK).read_to_end(&mut bytes).map_err(unreadable)?;

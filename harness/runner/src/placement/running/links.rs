@@ -1,4 +1,4 @@
-//! The partitions of a running system.
+//! Network partitions for a system that is already running.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -14,18 +14,18 @@ use crate::lock;
 use crate::network::Network;
 use crate::target::BoxedFuture;
 
-/// The [`Network`] whose links are cut and healed by the commands of the user.
+/// A [`Network`] that cuts and heals links by running user-supplied commands.
 pub(super) struct CommandedLinks {
     shell: Arc<Shell>,
-    /// The lock also keeps the commands in order.
+    /// The lock also serializes the commands.
     cuts: Mutex<Cuts>,
 }
 
 #[derive(Default)]
 struct Cuts {
-    /// The links of each current fault.
+    /// The links cut by each active fault.
     current: BTreeMap<u64, Vec<Link>>,
-    /// The links of all faults so far.
+    /// Every link that has been cut during the run.
     ever: BTreeSet<Link>,
 }
 
@@ -42,7 +42,7 @@ impl CommandedLinks {
         self.shell.succeeds(link.to, &self.commands(link)?.reaches).await
     }
 
-    /// Returns the links for which the command `reaches` succeeds.
+    /// Returns the links whose `reaches` command succeeds.
     async fn passing(&self, links: &[Link]) -> io::Result<Vec<Link>> {
         let tested = join_all(links.iter().map(|link| self.reaches(*link))).await;
         let mut passing = Vec::new();
@@ -59,7 +59,7 @@ impl CommandedLinks {
         let open = self.passing(links).await?;
         cuts.current.insert(fault, links.to_vec());
         cuts.ever.extend(links);
-        // One after the other, because tools such as iptables refuse to run twice at once.
+        // Run the commands sequentially, because tools such as iptables do not allow concurrent invocations.
         for &link in links {
             if !lock(&self.shell.undone).cut.contains(&link) {
                 self.shell.note(|undone| undone.cut.insert(link))?;
@@ -70,14 +70,15 @@ impl CommandedLinks {
             let test = quoted(&self.commands(*link)?.reaches);
             return Err(io::Error::other(format!("`{test}` still succeeds after cutting {link}")));
         }
-        // The test of a node that another fault has stopped meanwhile fails without any cut.
+        // If another fault has stopped a node in the meantime, `reaches` fails regardless of the cut and proves
+        // nothing.
         let is_shown = |link: &&Link| !self.shell.is_stopped(link.from) && !self.shell.is_stopped(link.to);
         let shown = Vec::from_iter(open.iter().filter(is_shown).map(Link::to_string));
         let effective = (!shown.is_empty()).then_some(true);
         Ok(Outcome { effective, evidence: json!({ "no_longer_reached": shown }), error: None })
     }
 
-    /// Heals the links that no current fault cuts. It tries all of them before it returns the first error.
+    /// Heals the links that no active fault is cutting. Tries all of them before returning the first error.
     async fn heal_unused(&self, cuts: &Cuts) -> io::Result<()> {
         let mut links = lock(&self.shell.undone).cut.clone();
         let mut healed = Ok(());
@@ -135,7 +136,7 @@ impl Network for CommandedLinks {
         Box::pin(async {
             let mut cuts = self.cuts.lock().await;
             cuts.current.clear();
-            // The links that stay cut are found by their tests.
+            // If this fails, `broken_links` detects the links that are still cut.
             drop(self.heal_unused(&cuts).await);
         })
     }

@@ -35,10 +35,10 @@ use crate::lock;
 use crate::network::Network;
 use crate::target::{BoxedFuture, Ports, TargetError};
 
-/// The time limit of each command. A `start` is only given up after it.
+/// The timeout for each command. A `start` command that exceeds it is abandoned rather than killed.
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// How long a port may take to accept a connection.
+/// The timeout for probing a node's port.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The nodes of a running system, and the commands for its faults. Each command is a list of words.
@@ -76,23 +76,23 @@ pub struct LinkCommands {
     pub reaches: Vec<String>,
 }
 
-/// The [`Placement`] of a system that somebody else has started.
+/// A [`Placement`] for a system that was started externally.
 pub(super) struct RunningSystem {
     shell: Arc<Shell>,
-    /// How long a node may take to close its port, or to open it.
+    /// How long to wait for a node's port to open or close.
     patience: Duration,
-    /// One command at a time for each node, with the number of its starts.
+    /// Each node's incarnation number. The lock also serializes that node's commands.
     turns: BTreeMap<NodeId, tokio::sync::Mutex<u32>>,
-    /// The nodes that `start` has brought back at least once.
+    /// Nodes that their `start` command has successfully restarted at least once.
     have_returned: Mutex<BTreeSet<NodeId>>,
-    /// For each stopped node, the nodes that accepted connections before its `stop`.
+    /// For each stopped node, the other nodes that were accepting connections before it was stopped.
     bystanders: Mutex<BTreeMap<NodeId, Vec<NodeId>>>,
-    /// The first sign that a command is wrong.
+    /// The first sign that a user-supplied command is misbehaving, which aborts the run.
     doubt: OnceLock<String>,
     commands: LocalPlacement,
 }
 
-/// Runs the commands, and keeps the janitor up to date.
+/// Runs the user's commands, and keeps the janitor's cleanup script up to date.
 struct Shell {
     plan: ExistingClusterPlan,
     records: BTreeMap<NodeId, PathBuf>,
@@ -100,7 +100,7 @@ struct Shell {
     janitor: Janitor,
 }
 
-/// What the janitor would have to undo now.
+/// The faults that the janitor would have to undo if the controller died now.
 #[derive(Default)]
 struct Undone {
     stopped: BTreeSet<NodeId>,
@@ -122,7 +122,7 @@ impl Shell {
         lock(&self.undone).stopped.contains(&node)
     }
 
-    /// Call this before a command that breaks something, and after one that has repaired it.
+    /// Updates the active faults and the cleanup script. Call this before injecting a fault and after healing it.
     fn note(&self, change: impl FnOnce(&mut Undone) -> bool) -> io::Result<()> {
         let mut undone = lock(&self.undone);
         change(&mut undone);
@@ -130,12 +130,13 @@ impl Shell {
         let starts =
             undone.stopped.iter().filter_map(|node| Some(&self.node(*node).ok()?.stop_and_start.as_ref()?.1));
         let heals = heals.map(|words| format!("timeout {} {} || status=1\n", LIMIT.as_secs(), quoted(words)));
-        // A start may stay in the foreground, so nothing shows that it has worked.
+        // A `start` command may stay in the foreground, so run it in the background and report the cleanup as
+        // unconfirmed.
         let starts = starts.map(|words| format!("setsid {} & status=1\n", quoted(words)));
         self.janitor.set(&format!("status=0\n{}exit $status", String::from_iter(heals.chain(starts))))
     }
 
-    /// Runs a command, whose output goes to `commands.log` of a node. Returns whether its status was 0.
+    /// Runs a command, appending its output to the node's `commands.log`. Returns whether it exited with status 0.
     async fn succeeds(&self, node: NodeId, words: &[String]) -> io::Result<bool> {
         let output = log::open(&self.log(node), 1)?;
         let mut command = self.janitor.command(words, LIMIT)?;
@@ -150,7 +151,7 @@ impl Shell {
         }
     }
 
-    /// Starts a command that is never waited for and never killed, because it may be the user's server itself.
+    /// Spawns a command that we never wait for or kill, because it may be the user's server itself.
     fn launch(&self, node: NodeId, words: &[String]) -> io::Result<Child> {
         let output = log::open(&self.log(node), 1)?;
         let mut command = Command::new("/bin/sh");
@@ -176,7 +177,7 @@ async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
 }
 
 impl RunningSystem {
-    /// Checks that each node accepts connections.
+    /// Attaches to the system, checking that every node accepts connections.
     pub(super) async fn adopt(
         plan: &ExistingClusterPlan,
         records: &BTreeMap<NodeId, PathBuf>,
@@ -213,7 +214,7 @@ impl RunningSystem {
         })
     }
 
-    /// Whether a port accepts connections or does not, as wanted, within the time that a node may take.
+    /// Waits until a port is open or closed, according to `is_open`. Returns false on timeout.
     async fn becomes(&self, address: SocketAddr, is_open: bool) -> bool {
         let begun = Instant::now();
         while connect(address).await.is_ok() != is_open {
@@ -225,7 +226,7 @@ impl RunningSystem {
         true
     }
 
-    /// Runs the command that starts a node, and returns whether the port has opened.
+    /// Runs a node's `start` command, and returns whether its port opened.
     async fn bring_back(&self, node: NodeId, address: SocketAddr, start: &[String]) -> io::Result<bool> {
         let mut command = self.shell.launch(node, start)?;
         let begun = Instant::now();
@@ -239,7 +240,7 @@ impl RunningSystem {
         Ok(true)
     }
 
-    /// The nodes that accept connections, and that no fault has stopped.
+    /// Returns the nodes that accept connections and have not been stopped by a fault.
     async fn serving(&self) -> Vec<NodeId> {
         let addresses = self.shell.plan.nodes.iter().map(|node| connect(node.address));
         let tried = self.turns.keys().zip(join_all(addresses).await);
@@ -249,7 +250,7 @@ impl RunningSystem {
             .collect()
     }
 
-    /// Ends the run if a command has hit other nodes than its own. They are started again at the end.
+    /// Aborts the run if a `stop` command also took down other nodes. The janitor restarts those at the end.
     async fn check_bystanders(&self, mut before: Vec<NodeId>, stop: &[String]) -> io::Result<()> {
         before.retain(|node| !self.shell.is_stopped(*node));
         let serving = self.serving().await;
@@ -263,8 +264,9 @@ impl RunningSystem {
         Ok(())
     }
 
-    /// Looks at the bystanders of a node again once all nodes should be back. A process that the same `stop` has killed can keep
-    /// its port a little longer than that node did, and a system may close its ports while it lacks a quorum.
+    /// Rechecks a node's bystanders once all nodes should be up again. The first check can miss a process whose port
+    /// stays open a little longer than the target's. We wait until no fault is active, because a system may close its
+    /// ports while it lacks a quorum.
     async fn check_bystanders_again(&self, node: NodeId, stop: &[String]) -> io::Result<()> {
         let bystanders = lock(&self.bystanders).remove(&node).unwrap_or_default();
         let is_whole = || lock(&self.shell.undone).is_empty();

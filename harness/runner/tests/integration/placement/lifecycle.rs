@@ -32,7 +32,7 @@ async fn a_kill_reaps_the_process_and_returns_evidence() {
     assert_eq!(again.to_string(), "n1: expected it to be running, but it was killed by SIGKILL");
 }
 
-/// The contents of the assertion files in a node's directory, sorted.
+/// Returns the sorted contents of the assertion files in a node's directory.
 fn assertion_files(spec: &LaunchSpec) -> Vec<String> {
     let mut texts = Vec::new();
     for entry in spec.log_file.parent().unwrap().read_dir().unwrap() {
@@ -48,10 +48,10 @@ fn assertion_files(spec: &LaunchSpec) -> Vec<String> {
 #[tokio::test]
 async fn no_process_truncates_the_assertions_of_another() {
     let root = tempfile::tempdir().unwrap();
-    // Each step truncates the file, as the SDK for Go does at startup, and waits until it has been renamed.
+    // Each step truncates the file, as the Go SDK does at startup, and waits for it to be renamed.
     let text = r#"file=$ANTITHESIS_SDK_LOCAL_OUTPUT
         for who in parent child; do printf $who > "$file"; while [ -e "$file" ]; do sleep 0.01; done; done"#;
-    // Like a node and its client, both programs have their own placement, and the same directory.
+    // Like a node and its client, the two programs have separate placements but share a directory.
     let (first, node) = one(root.path(), text);
     let (second, _) = one(root.path(), text);
     for cluster in [&first, &second] {
@@ -64,7 +64,7 @@ async fn no_process_truncates_the_assertions_of_another() {
 #[tokio::test]
 async fn a_kill_ends_all_descendants() {
     let root = tempfile::tempdir().unwrap();
-    // The inner shell has a child of its own. The daemon has left the process group, and its parent has ended.
+    // Start a nested shell with a child, and an orphaned daemon outside the process group.
     let text = "sh -c 'echo $$; sleep 1000 & echo $!; wait' & echo $!; (setsid sleep 1000 & echo $!); wait";
     let (cluster, node) = one(root.path(), text);
     cluster.start(node).await.unwrap();
@@ -117,7 +117,7 @@ async fn pause_and_resume_are_visible_in_proc() {
 #[tokio::test]
 async fn a_pause_reaches_a_daemon() {
     let root = tempfile::tempdir().unwrap();
-    // Both numbers are in the log only when the daemon has its own session, and its parent has ended.
+    // Once both PIDs are logged, the daemon has its own session and its parent has exited.
     let (cluster, node) =
         one(root.path(), "(setsid sh -c 'echo $$; exec sleep 1000' &); echo $$; exec sleep 1000");
     cluster.start(node).await.unwrap();

@@ -1,4 +1,4 @@
-//! Tests of the module `placement`.
+//! Tests for the `placement` module.
 
 mod lifecycle;
 mod orphans;

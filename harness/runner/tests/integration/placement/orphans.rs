@@ -1,5 +1,4 @@
-//! No node outlives the controller, nor does anything that it started. No node ends because another thread of the
-//! controller ends.
+//! Nodes and their descendants never outlive the controller, but do outlive the thread that started them.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -17,7 +16,7 @@ use crate::placement::support::{
     Cluster, DEADLINE, eventually, is_stopped, numbers_in_log, one, runs, script,
 };
 
-/// The environment variable with the directory, for the test executable as the controller.
+/// Passes the root directory to this test binary when it runs as the controller.
 const ROOT: &str = "ORDALIA_TEST_ROOT";
 
 #[test]
@@ -26,8 +25,8 @@ fn controller() {
     let root = PathBuf::from(std::env::var(ROOT).unwrap());
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().unwrap();
     runtime.block_on(async {
-        // n3 ends when its standard input is closed. n4 is paused when the controller dies. n5 starts a daemon, which
-        // has another session, another parent and no environment.
+        // n2 ignores signals, n3 exits when its stdin closes, and n4 is paused when the controller dies. n5 starts an
+        // orphaned daemon with its own session and an empty environment.
         let scripts = [
             "exec sleep 1000",
             "trap '' TERM HUP INT; while :; do sleep 1; done",
@@ -70,7 +69,8 @@ fn all_processes_end_within_two_seconds_after_the_controller_is_killed() {
     assert!(killed.elapsed() < Duration::from_secs(2), "took {:?}", killed.elapsed());
 }
 
-/// A node with a daemon, in a PID namespace. Root runs it as nobody, which clears the parent-death signal.
+/// Returns a node that starts a daemon in a PID namespace. Under root, it switches to `nobody`, which clears the
+/// parent-death signal.
 fn isolated(root: &Path, node: NodeId) -> (NodeId, LaunchSpec) {
     let is_root = nix::unistd::geteuid().is_root();
     let user = if is_root { "setpriv --reuid 65534 --regid 65534 --clear-groups" } else { "" };
@@ -117,7 +117,7 @@ fn no_process_survives_if_the_controller_and_its_guards_are_killed_together() {
     eventually("three nodes and three daemons run", || named("sleep").len() == 6);
     let all = descendants(pid);
     let victims = [named("ordalia-guard"), vec![pid]].concat();
-    // They are stopped first, so that none can react to the end of another.
+    // Stop them all first, so that none can react to another's death.
     for signal in [Signal::SIGSTOP, Signal::SIGKILL] {
         for victim in &victims {
             kill(Pid::from_raw(*victim), signal).unwrap();
@@ -171,7 +171,7 @@ async fn in_a_pid_namespace_a_pause_reaches_a_daemon() {
 async fn a_listener_that_a_pause_has_missed_is_seen_in_the_network_of_its_node() {
     let root = tempfile::tempdir().unwrap();
     let node = NodeId::new(1);
-    // This server has a network of its own, and another node joins it there.
+    // This server runs in its own network namespace, which the node under test then joins.
     let listens =
         "import socket, time; s = socket.create_server(('', 0)); print(s.getsockname()[1]); time.sleep(1000)";
     let (outsider, _) =
@@ -201,10 +201,10 @@ fn a_node_survives_the_end_of_the_calling_thread() {
         (cluster, node, nix::unistd::gettid())
     });
     let (cluster, node, thread) = starter.join().unwrap();
-    // A parent-death signal is sent before the entry of the thread disappears.
+    // Any parent-death signal is sent before the thread's `/proc` entry disappears.
     eventually("the thread is gone", || !fs::exists(format!("/proc/self/task/{thread}")).unwrap());
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    // A process that has got a SIGKILL cannot be paused.
+    // Pausing would fail if the process had received SIGKILL.
     let paused = runtime.block_on(async { tokio::time::timeout(DEADLINE, cluster.pause(node)).await });
     assert_eq!(paused.unwrap().unwrap().state, 'T');
 }

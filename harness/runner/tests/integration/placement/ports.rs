@@ -1,4 +1,4 @@
-//! A reserved port belongs to its node over crashes and restarts.
+//! A node keeps its reserved port across crashes and restarts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{ErrorKind, Read};
@@ -10,7 +10,7 @@ use socket2::{Domain, Socket, Type};
 
 use crate::placement::support::{Cluster, DEADLINE, eventually, script};
 
-/// The environment variable with the address, for the test executable as the node.
+/// Passes the listen address to this test binary when it runs as a node.
 const ADDRESS: &str = "ORDALIA_TEST_ADDRESS";
 
 #[test]
@@ -31,7 +31,7 @@ fn no_port_is_reserved_twice() {
     let reserved: Vec<_> = (0..200).map(|_| reserve_port().unwrap()).collect();
     let ports: BTreeSet<_> = reserved.iter().map(|reservation| reservation.addr.port()).collect();
     assert_eq!(ports.len(), reserved.len());
-    // Binding the port by its number fails too.
+    // Binding the port explicitly fails too.
     let error = TcpListener::bind(reserved[0].addr).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::AddrInUse);
 }

@@ -1,4 +1,4 @@
-//! A placement from outside the crate, and launches that are amended on their way to it.
+//! Tests that `Placement` can be implemented outside the crate, and that it receives amended launch specs.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -26,7 +26,8 @@ const NODE: NodeId = NodeId::new(1);
 
 type Calls = Arc<Mutex<Vec<String>>>;
 
-/// Stands for another machine: each launch travels as JSON, and runs under a supervisor that writes to the log.
+/// Imitates a remote machine and records its calls. Each launch spec is round-tripped through JSON and wrapped in a
+/// script that writes to the log.
 struct Remote(LocalPlacement, Calls);
 
 impl Remote {
@@ -94,7 +95,7 @@ impl Placement for Remote {
         self.0.has_running_listener(node, address)
     }
 
-    /// The files of the nodes arrive with another extension.
+    /// Pretends that fetched files are stored with a `.fetched` extension.
     fn fetch<'a>(&'a self, _: NodeId, file: &'a Path) -> BoxedFuture<'a, io::Result<PathBuf>> {
         Box::pin(async { Ok(file.with_extension("fetched")) })
     }

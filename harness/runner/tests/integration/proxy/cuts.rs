@@ -1,4 +1,4 @@
-//! Links that are cut, by blocking or by resetting connections, and connections that end.
+//! Tests for cutting links, by blocking or resetting connections, and for closing connections.
 
 use std::time::Duration;
 
@@ -308,7 +308,7 @@ async fn is_passable_checks_an_idle_link() {
     assert!(!net.network.is_passable(FROM, TO, DEADLINE).await.unwrap(), "nobody listens there");
 }
 
-/// The sender of a connection whose receiver has lost power.
+/// Returns the sender's end of a connection whose receiver has lost power.
 async fn half_open(net: &mut TestNetwork) -> TcpStream {
     let mut connection = net.connect().await;
     connection.send("one\n").await;
@@ -363,7 +363,7 @@ async fn the_requests_of_an_abandoned_connection_arrive_although_its_sender_was_
     assert_reset(&mut old.sender).await;
     net.network.heal();
     assert_eq!(old.receive().await, "queued\n");
-    // The sender never closed its side, so the receiver must not see an orderly end.
+    // The sender never closed its side, so the receiver must not see a graceful close.
     assert_reset(old.receiver.get_mut()).await;
 }
 

@@ -1,5 +1,5 @@
-//! Runs the same socket scenarios through the proxy and between network namespaces, where the kernel's TCP
-//! meets a real firewall. Both networks must produce the expected observation.
+//! Runs the same socket scenarios through the proxy and through network namespaces with a real firewall. Both networks
+//! must behave as expected.
 
 use std::fs::File;
 use std::io::{self, ErrorKind};
@@ -25,9 +25,9 @@ use crate::proxy::support::{DEADLINE, FROM, TO};
 
 const FORWARD: Link = Link { from: FROM, to: TO };
 const BACKWARD: Link = Link { from: TO, to: FROM };
-/// How long a scenario watches for something that must not happen. A slow machine cannot make that fail.
+/// How long to wait for something that must not happen. A slow machine cannot cause a false failure here.
 const SILENCE: Duration = Duration::from_millis(150);
-/// Set in the child process that repeats a test in a user namespace.
+/// Set in the child process that reruns a test in a user namespace.
 const IN_NAMESPACE: &str = "ORDALIA_TEST_IN_NAMESPACE";
 
 /// A client on `FROM` and a server on `TO`.
@@ -112,8 +112,8 @@ fn run(pair: impl Future<Output = Pair>, scenario: impl AsyncFn(&Pair)) {
         .block_on(async move { timeout(DEADLINE, scenario(&pair.await)).await.expect("the scenario hangs") });
 }
 
-/// Runs a scenario on both networks. A process with threads cannot enter a user namespace, so the current test
-/// is repeated in a child process.
+/// Runs a scenario on both networks. A multi-threaded process cannot enter a user namespace, so the current test is
+/// rerun in a child process.
 fn on_both_networks(scenario: impl AsyncFn(&Pair)) {
     if env::var_os(IN_NAMESPACE).is_some() {
         return run(Pair::with_namespaces(), scenario);
@@ -137,7 +137,7 @@ async fn read_to_end(stream: &mut TcpStream) -> Result<String, ErrorKind> {
     Ok(text)
 }
 
-/// Sends a request and a response, each of which ends with a shutdown.
+/// Sends a request and a response, half-closing the connection after each.
 async fn exchange(mut first: TcpStream, mut second: TcpStream) {
     first.write_all(b"request").await.unwrap();
     first.shutdown().await.unwrap();

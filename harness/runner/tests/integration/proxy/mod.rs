@@ -1,4 +1,4 @@
-//! Tests of the module `network::proxy`.
+//! Tests for the `network::proxy` module.
 
 mod cuts;
 mod differential;

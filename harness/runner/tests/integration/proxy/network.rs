@@ -1,4 +1,4 @@
-//! Proxies behind the trait [`Network`], as the injectors use them.
+//! Tests the proxies through the [`Network`] trait, as the fault injectors use them.
 
 use ordalia_nemesis::{CutMode, Link, LinkChange};
 use ordalia_runner::network::proxy::Proxies;
@@ -11,7 +11,7 @@ use crate::proxy::support::{FROM, TO};
 const LINK: Link = Link { from: FROM, to: TO };
 const CUT: LinkChange = LinkChange::Cut(CutMode::Reject);
 
-/// A network with the link FROM → TO only, which has been used once. Its receiver closes each connection at once.
+/// Returns a network whose only link, FROM → TO, has been used once. The receiver closes every connection immediately.
 async fn network() -> Box<dyn Network> {
     let proxies = Proxies::start_where(&[FROM, TO], 1, |from, _| from == FROM).unwrap();
     let receiver = TcpListener::bind("127.0.0.1:0").await.unwrap();

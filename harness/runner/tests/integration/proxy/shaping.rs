@@ -56,7 +56,7 @@ async fn jitter_keeps_the_order_of_messages() {
     for number in 0..100 {
         assert_eq!(connection.receive().await, format!("{number}\n"));
     }
-    // The jitter is up to an hour, so it is practically never zero for all of these.
+    // With up to an hour of jitter, all three messages are almost certain to be held.
     net.set(Rule { jitter: FOREVER, ..Rule::pass() });
     connection.send("a\nb\nc\n").await;
     net.until("they wait", |c| c.held_messages == 3).await;
@@ -180,7 +180,7 @@ async fn bandwidth_is_never_exceeded() {
     drop(connection.sender);
     let mut received = Vec::new();
     timeout(DEADLINE, connection.receiver.read_to_end(&mut received)).await.unwrap().unwrap();
-    // The burst of 10 ms is sent at once.
+    // The first 10 ms of data is sent immediately as a burst.
     assert!(begun.elapsed() >= Duration::from_millis(190), "{:?}", begun.elapsed());
     assert_eq!(received, text.repeat(2000).into_bytes());
     net.until("all is counted", |c| c.held_bytes == 0).await;
@@ -194,7 +194,7 @@ async fn connections_share_the_bandwidth_of_their_link() {
     let begun = Instant::now();
     let one = net.connect().await;
     let two = net.connect().await;
-    // Some 49 KB each.
+    // About 49 KB each.
     let (one, two) = tokio::join!(one.numbers(10_000), two.numbers(10_000));
     assert_eq!(one, two);
     assert!(begun.elapsed() >= Duration::from_millis(85), "{:?}", begun.elapsed());

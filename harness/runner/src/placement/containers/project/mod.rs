@@ -1,8 +1,8 @@
-//! A Compose file as one run uses it.
+//! Rewrites a Compose file to isolate it for one run.
 //!
-//! The run must neither disturb the user's own containers nor another run, and a node must keep its address. So all names are
-//! the run's own, no port is published, all services share one new network, and writable bind mounts are copies. Only a fault
-//! or the watchdog restarts a node.
+//! A run must not disturb the user's containers or other runs, and each node must keep its address. The rewritten file
+//! therefore uses run-specific names, publishes no ports, puts all services on one new network, and replaces writable
+//! bind mounts with copies. Only faults and the watchdog restart nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -45,40 +45,40 @@ pub struct ProjectSettings {
     pub engine: EngineChoice,
 }
 
-/// The containers of one run.
+/// A Compose project, rewritten for one run.
 #[derive(Clone, Debug)]
 pub struct Project {
-    /// The file, the nodes and the engine.
+    /// The user's settings for this project.
     pub settings: ProjectSettings,
-    /// True if a service may start with data that it had before this run.
+    /// Whether any service may start with data from before this run.
     pub keeps_data: bool,
-    /// The ways in which the services could change the user's own data, each as one line with its remedy.
+    /// One line for each way in which the services could modify the user's own data, with a suggested fix.
     pub(crate) hazards: Vec<String>,
-    /// The name of the project and of its network.
+    /// The Compose project name, which is also used for the network.
     pub(crate) name: String,
     pub(crate) subnet: Subnet,
-    /// All services that are started, with one entry for each replica.
+    /// All services to start, with one entry per replica.
     pub(crate) services: BTreeMap<String, Service>,
     pub(crate) copies: PrivateCopies,
-    /// The changed file.
+    /// The rewritten Compose file.
     pub(super) document: Value,
 }
 
-/// A container of the run.
+/// The plan for one container.
 #[derive(Clone, Debug)]
 pub(crate) struct Service {
     pub role: Role,
     pub restart: Restart,
     pub dependencies: BTreeMap<String, Condition>,
-    /// Absent if the service has a `network_mode`.
+    /// `None` if the service sets `network_mode`.
     pub attachment: Option<Attachment>,
 }
 
-/// A service in the network of the run.
+/// A service's attachment to the run's network.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Attachment {
     pub address: Ipv4Addr,
-    /// All names by which others may look for it.
+    /// All hostnames that other services may use to reach it.
     pub aliases: BTreeSet<String>,
 }
 
@@ -95,7 +95,7 @@ impl Project {
         for node in &settings.nodes {
             check_node(node, &definitions, &replicas)?;
         }
-        // Compose starts a service with profiles only if it is asked to.
+        // Compose skips services that have profiles unless they are requested explicitly.
         definitions.retain(|name, service| service.get("profiles").is_none() || settings.is_node(name));
         let subnet = choose_subnet(&definitions, document)?;
         let services = plan_services(&settings, &definitions, &replicas, subnet)?;
@@ -132,14 +132,14 @@ impl Project {
         self.services.values().all(|service| service.role != Role::Node || service.restart != Restart::Never)
     }
 
-    /// Returns true if the file would leave a node down that has ended with status 0, but restart it after a failure.
+    /// Returns whether a node's restart policy is `on-failure`, so that it stays down after exiting with status 0.
     pub(crate) fn restarts_only_on_failure(&self, node: &str) -> bool {
         let index = node.parse::<NodeId>().map(NodeId::index).ok();
         let service = index.and_then(|index| self.services.get(&self.settings.nodes.get(index)?.service));
         service.is_some_and(|service| service.restart == Restart::OnFailure)
     }
 
-    /// What the user should know about how the run uses the file, one line each.
+    /// Returns one-line notes for the user about how the run treats the Compose file.
     pub(crate) fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         if let Some(file) = &self.settings.override_file {
@@ -183,7 +183,7 @@ impl Project {
         let mut networks = json!({"default": {"external": true, "name": self.name}});
         for (name, service) in &mut services {
             let mut joined = vec!["default".to_owned()];
-            // In a second network, nodes would reach each other around the link faults.
+            // A second shared network would let nodes bypass link faults.
             if !self.settings.is_node(name) || self.settings.nodes.len() == 1 {
                 for key in external_networks(service, original) {
                     let declared = &original["networks"][key];
@@ -215,7 +215,8 @@ impl Project {
     }
 
     fn isolate_service(&self, name: &str, service: &mut Map<String, Value>, networks: &[String]) {
-        // With its labels, the user's proxy would send real traffic to the service. Its logging may name the user's files.
+        // `labels` could make the user's reverse proxy send real traffic here, and `logging` could write to the user's
+        // files.
         for key in ["ports", "networks", "mac_address", "depends_on", "profiles", "labels", "logging"] {
             service.remove(key);
         }
@@ -231,8 +232,8 @@ impl Project {
         }
     }
 
-    /// Gives each image that is built a name of its own, because a build would move the user's tag. The name is the same in each
-    /// run, so that runs do not pile up images.
+    /// Renames locally built images, because building would otherwise move the user's tags. The new names are stable
+    /// across runs, so images do not accumulate.
     fn rename_built_images(&self, services: &mut Map<String, Value>) {
         let own_name = |of: &str| {
             let digest = crc32fast::hash(format!("{}:{of}", self.settings.file.display()).as_bytes());
@@ -287,7 +288,7 @@ fn read_services(document: &Value) -> Result<Map<String, Value>, TargetError> {
     Ok(services.clone())
 }
 
-/// Returns true if a mount is writable and may have data at the start of the run.
+/// Returns whether a mount is writable and may already contain data when the run starts.
 fn outlasts_run(mount: &Mount<'_>, document: &Value) -> bool {
     let volume = &document["volumes"][mount.source];
     !mount.is_read_only && (mount.is_bind || is_external(volume) || volume["driver_opts"].is_object())
@@ -323,7 +324,7 @@ fn check_node(
     Ok(())
 }
 
-/// The port inside of a service, if this one is only published for it.
+/// If `port` is a published port but not a container port, returns the container port that it maps to.
 fn behind_published(service: &Value, port: u16) -> Option<u16> {
     let pair = |text: &str| {
         let mut ports = text.rsplit(':').map(|part| part.split('/').next()?.parse::<u16>().ok());
@@ -335,12 +336,12 @@ fn behind_published(service: &Value, port: u16) -> Option<u16> {
     pairs.iter().all(|(inner, _)| *inner != port).then_some(behind)
 }
 
-/// The settings of a service in each of its networks.
+/// Iterates over a service's per-network settings.
 fn networks(service: &Value) -> impl Iterator<Item = &Value> {
     service.get("networks").and_then(Value::as_object).into_iter().flat_map(Map::values)
 }
 
-/// The address that the file gives to a service. It is kept, because commands in the file may name it too.
+/// Returns a service's static address, if any. We preserve it because commands in the file may refer to it.
 fn fixed_address(service: &Value) -> Result<Option<Ipv4Addr>, TargetError> {
     let Some(written) = networks(service).find_map(|network| network.get("ipv4_address")) else {
         return Ok(None);
@@ -374,7 +375,7 @@ fn aliases(name: &str, written_name: &str, service: &Value) -> BTreeSet<String> 
     aliases.into_iter().map(str::to_owned).collect()
 }
 
-/// Gives each container its address, its dependencies and its role.
+/// Assigns each container its address, dependencies and role.
 fn plan_services(
     settings: &ProjectSettings,
     definitions: &Map<String, Value>,
@@ -382,7 +383,7 @@ fn plan_services(
     subnet: Subnet,
 ) -> Result<BTreeMap<String, Service>, TargetError> {
     let taken = fixed_addresses(definitions)?;
-    // The engine gives out addresses from below, to services that we do not know.
+    // Allocate from the top, because the engine assigns addresses from the bottom to containers that we do not manage.
     let mut free = subnet.hosts().rev().filter(|address| !taken.contains(address));
     let mut services = BTreeMap::new();
     for (written_name, names) in replicas {
@@ -407,7 +408,8 @@ fn plan_services(
     Ok(services)
 }
 
-/// Marks the jobs: those that the user lists, those whose end another service waits for, and those that look like jobs.
+/// Marks a service as a job if the user lists it or another service waits for it to complete, and as a possible job if
+/// it merely looks like one.
 fn find_jobs(
     settings: &ProjectSettings,
     definitions: &Map<String, Value>,

@@ -1,4 +1,4 @@
-//! Tests of how a Compose file is changed for a run.
+//! Tests for rewriting a Compose file.
 
 use super::*;
 
@@ -108,7 +108,7 @@ fn nodes_do_not_share_an_external_network() {
     assert_eq!(project.document["networks"]["external-default"]["name"], "mine");
 }
 
-/// A file with each kind of service beside the node `db`.
+/// Returns a Compose file with the node `db` and one service of each other kind.
 fn with_jobs() -> Value {
     json!({"services": {
         "db": {"depends_on": {"format": {"condition": "service_completed_successfully"}, "registry": {}}},

@@ -1,4 +1,4 @@
-//! Shared by the tests of processes: launch specs for shell scripts, and functions that read /proc.
+//! Support for the process tests: launch specs for shell scripts, and `/proc` queries.
 
 #![allow(dead_code, reason = "each test binary uses its own part")]
 
@@ -12,7 +12,7 @@ use ordalia_runner::placement::{Exit, LaunchSpec, LocalPlacement, Placement, Pla
 /// Longer than any step takes, even on a loaded machine.
 pub const DEADLINE: Duration = Duration::from_secs(30);
 
-/// Local processes, with the launch spec of each node.
+/// A local placement together with each node's launch spec.
 pub struct Cluster {
     local: LocalPlacement,
     pub specs: BTreeMap<NodeId, LaunchSpec>,
@@ -45,7 +45,7 @@ impl Cluster {
         self.pid(node).is_some()
     }
 
-    /// Waits until the latest process of a node has ended.
+    /// Waits for a node's latest process to exit.
     pub fn exit(&self, node: NodeId) -> Exit {
         eventually("the node ends", || self.try_exit(node).is_some());
         self.try_exit(node).unwrap()
@@ -60,7 +60,7 @@ impl std::ops::Deref for Cluster {
     }
 }
 
-/// A shell script as a node with its directories under `root`.
+/// Returns a launch spec that runs a shell script, with its directories under `root`.
 pub fn script(root: &Path, node: NodeId, text: &str) -> LaunchSpec {
     let directory = root.join("nodes").join(node.to_string());
     LaunchSpec {
@@ -75,7 +75,7 @@ pub fn script(root: &Path, node: NodeId, text: &str) -> LaunchSpec {
     }
 }
 
-/// A cluster of one node, n1, that runs a shell script.
+/// Returns a single-node cluster that runs a shell script.
 pub fn one(root: &Path, text: &str) -> (Cluster, NodeId) {
     let node = NodeId::new(1);
     (Cluster::new(BTreeMap::from([(node, script(root, node, text))])), node)

@@ -1,4 +1,4 @@
-//! Shared by the tests of the proxy: a network of three nodes with real sockets on loopback.
+//! Support for the proxy tests: a three-node network with real loopback sockets.
 
 #![allow(dead_code, reason = "each test binary uses its own part")]
 
@@ -15,14 +15,14 @@ use tokio::time::timeout;
 /// Longer than any step takes, even on a loaded machine.
 pub const DEADLINE: Duration = Duration::from_secs(30);
 
-/// A delay that does not end during a test.
+/// A delay that outlasts any test.
 pub const FOREVER: Duration = Duration::from_secs(3600);
 
 pub const FROM: NodeId = NodeId::new(1);
 pub const TO: NodeId = NodeId::new(2);
 const THIRD: NodeId = NodeId::new(3);
 
-/// A network whose link FROM → TO is tested. The link FROM → THIRD is used for [`TestNetwork::wait_a_while`].
+/// A network in which FROM → TO is the link under test. [`TestNetwork::wait_a_while`] uses FROM → THIRD.
 pub struct TestNetwork {
     pub network: Proxies,
     pub receiver: TcpListener,
@@ -84,8 +84,8 @@ impl TestNetwork {
         Connection { sender, receiver: self.accept().await }
     }
 
-    /// Sends many messages over another link of the same proxy. During this time a wrong link under test would deliver
-    /// its data.
+    /// Exchanges 100 messages over another link, which gives the link under test time to deliver data if it wrongly
+    /// lets any through.
     pub async fn wait_a_while(&mut self) {
         for _ in 0..100 {
             self.other.send("other\n").await;
@@ -102,7 +102,7 @@ impl TestNetwork {
         }
     }
 
-    /// Checks that all data was delivered, lost, or is still waiting.
+    /// Checks that all data is accounted for as delivered, lost or still held.
     pub fn assert_balance(&self) {
         let c = self.counters();
         let out = c.delivered_messages + c.dropped_messages + c.discarded_messages + c.held_messages;
@@ -117,7 +117,7 @@ impl Connection {
         self.sender.write_all(text.as_bytes()).await.unwrap();
     }
 
-    /// The next line at the receiver; empty at the end.
+    /// Returns the next line that the receiver gets, or an empty string at EOF.
     pub async fn receive(&mut self) -> String {
         let mut line = String::new();
         timeout(DEADLINE, self.receiver.read_line(&mut line)).await.expect("nothing arrived").unwrap();
@@ -135,13 +135,13 @@ impl Connection {
     }
 }
 
-/// Waits for the end of the connection, which must be a reset.
+/// Asserts that the connection ends with a reset.
 pub async fn assert_reset(stream: &mut TcpStream) {
     let ended = timeout(DEADLINE, stream.read(&mut [0; 64])).await.expect("still open");
     assert_eq!(ended.unwrap_err().kind(), ErrorKind::ConnectionReset);
 }
 
-/// Opens a connection that must be reset, possibly at once.
+/// Asserts that a new connection is reset, either while connecting or afterwards.
 pub async fn assert_dial_is_reset(address: SocketAddr) {
     match TcpStream::connect(address).await {
         Ok(mut stream) => assert_reset(&mut stream).await,
@@ -149,7 +149,7 @@ pub async fn assert_dial_is_reset(address: SocketAddr) {
     }
 }
 
-/// Waits for the end of the connection, which must not be a reset.
+/// Asserts that the connection is closed gracefully.
 pub async fn assert_closed(stream: &mut TcpStream) {
     assert_eq!(timeout(DEADLINE, stream.read(&mut [0; 64])).await.expect("still open").unwrap(), 0);
 }
