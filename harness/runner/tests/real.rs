@@ -160,9 +160,9 @@ impl Workload for Writes {
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["node", "mute", ..] => return be_node::<mute::Mute>(&arguments),
+        ["node", "mute", ..] => return run_node::<mute::MuteNode>(&arguments),
         ["panic-in-background", results] => panic_in_background(Path::new(results)),
-        ["node", ..] => return be_node::<Sensor>(&arguments),
+        ["node", ..] => return run_node::<Sensor>(&arguments),
         _ => {}
     }
     ordalia_tiers::run_tests(&[
@@ -181,7 +181,7 @@ fn main() -> ExitCode {
 }
 
 /// Runs a node with these arguments, as `ordalia node` does.
-fn be_node<N: Node + 'static>(arguments: &[String]) -> ExitCode {
+fn run_node<N: Node + 'static>(arguments: &[String]) -> ExitCode {
     let all = |name: &str| {
         let pairs = arguments.windows(2).filter(|pair| pair[0] == format!("--{name}"));
         pairs.map(|pair| pair[1].clone()).collect::<Vec<_>>()
@@ -255,14 +255,14 @@ fn sensors() -> BuiltInTarget {
 
 fn node_events_are_merged_into_the_history() {
     let results = tempfile::tempdir().unwrap();
-    examine(&run(&sensors(), &Writes { last: 0 }, &settings(results.path())));
+    check_node_events(&run(&sensors(), &Writes { last: 0 }, &settings(results.path())));
 }
 
 /// A sensor panics in a cluster of five nodes, because it expects four.
 fn a_panic_at_the_start_is_reported_and_the_run_is_kept() {
     let results = tempfile::tempdir().unwrap();
     let settings = TestSettings { schedule: Schedule::empty(5), ..settings(results.path()) };
-    let error = tried(&sensors(), &Writes { last: 0 }, &settings).unwrap_err();
+    let error = try_run(&sensors(), &Writes { last: 0 }, &settings).unwrap_err();
     assert!(matches!(error, RunError::Panicked { .. }), "{error}");
     assert!(error.to_string().contains("a node knows all nodes"), "{error}");
     let info: RunInfo = read_json(
@@ -338,29 +338,29 @@ fn panic_in_background(results: &Path) {
 }
 
 fn run(target: &dyn Target, workload: &dyn Workload, settings: &TestSettings) -> RunDirectory {
-    tried(target, workload, settings).unwrap()
+    try_run(target, workload, settings).unwrap()
 }
 
-fn tried(
+fn try_run(
     target: &dyn Target,
     workload: &dyn Workload,
     settings: &TestSettings,
 ) -> Result<RunDirectory, RunError> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().unwrap();
-    let (_go_on, interrupt) = watch::channel(false);
+    let (_sender, interrupt) = watch::channel(false);
     runtime.block_on(run_test(target, workload, settings, &NoopObserver, interrupt))
 }
 
-fn examine(directory: &RunDirectory) {
+fn check_node_events(directory: &RunDirectory) {
     let history = History::new(jsonl::read(directory.history().path()).unwrap().events).unwrap();
     let of = |f: &str| -> Vec<&Operation> { history.operations.iter().filter(|op| op.f == f).collect() };
     let is_at = |op: &Operation, node: &str| op.node.as_ref().is_some_and(|name| *name == node);
     let posts = of("post");
     for node in ["n3", "n4"] {
-        let mut answered = posts.iter().filter(|op| is_at(op, node) && op.outcome == Outcome::Ok);
-        assert!(answered.clone().count() > 10, "posts of {node} are answered");
+        let mut succeeded = posts.iter().filter(|op| is_at(op, node) && op.outcome == Outcome::Ok);
+        assert!(succeeded.clone().count() > 10, "posts of {node} are answered");
         // The service takes 10 ms, and the invocation is recorded before the call is sent.
-        assert!(answered.all(|op| op.invoked_ns == 0 || op.latency_ns() >= Some(10_000_000)));
+        assert!(succeeded.all(|op| op.invoked_ns == 0 || op.latency_ns() >= Some(10_000_000)));
     }
     let ended = |kind: &str| -> Vec<&Operation> {
         let why = |op: &&&Operation| op.error.as_ref().is_some_and(|error| error.kind == kind);
@@ -379,6 +379,6 @@ fn examine(directory: &RunDirectory) {
     let info: NodeEventsInfo = read_json(&directory.node_events_json(), "acts").unwrap();
     assert!(info.merged.is_some_and(|merged| merged.events > 100 && merged.torn == 0), "{info:?}");
     let links: Vec<LinkTotals> = read_json(&directory.links(), "links").unwrap();
-    let strange = links.iter().filter(|link| link.from.as_str() > "n2" && link.to.as_str() > "n2");
-    assert_eq!((links.len(), strange.count()), (10, 0));
+    let between_sensors = links.iter().filter(|link| link.from.as_str() > "n2" && link.to.as_str() > "n2");
+    assert_eq!((links.len(), between_sensors.count()), (10, 0));
 }

@@ -15,7 +15,7 @@ use ordalia_store::record::LinkTotals;
 
 use super::Network;
 use super::namespaces::{PacketCounters, Path, PathEndpoint, ShaperStats, address, router_address};
-use super::packets::{PacketFaults, PacketRules, outcome, passed_packets, path, paths_of_clients};
+use super::packets::{PacketFaults, PacketRules, client_paths, outcome, passed_packets, path};
 use crate::lock;
 use crate::target::{BoxedFuture, Transport};
 
@@ -113,15 +113,15 @@ impl PacketRules for EmulatedNetwork {
     }
 
     fn packets<'a>(&'a self, paths: &'a [Path]) -> BoxedFuture<'a, io::Result<Vec<PacketCounters>>> {
-        let of = |path: &Path| {
+        let read_counts = |path: &Path| {
             self.count(*path).map(|counts| PacketCounters { passed: counts.passed, dropped: counts.dropped })
         };
-        Box::pin(std::future::ready(paths.iter().map(of).collect()))
+        Box::pin(std::future::ready(paths.iter().map(read_counts).collect()))
     }
 
     fn shaped<'a>(&'a self, links: &'a [Link]) -> BoxedFuture<'a, io::Result<Vec<ShaperStats>>> {
-        let of = |link: &Link| self.count(path(link)).map(|counts| counts.shaped);
-        Box::pin(std::future::ready(links.iter().map(of).collect()))
+        let read_counts = |link: &Link| self.count(path(link)).map(|counts| counts.shaped);
+        Box::pin(std::future::ready(links.iter().map(read_counts).collect()))
     }
 }
 
@@ -142,7 +142,7 @@ impl Network for EmulatedNetwork {
         if self.transport != Transport::Packets {
             return Box::pin(async { Outcome::failed(super::NO_CLIENT_PROXIES) });
         }
-        outcome(self.faults.begin(self, fault, paths_of_clients(nodes), LinkChange::Cut(CutMode::Drop)))
+        outcome(self.faults.begin(self, fault, client_paths(nodes), LinkChange::Cut(CutMode::Drop)))
     }
 
     fn mute<'a>(&'a self, _: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, io::Result<()>> {

@@ -34,7 +34,7 @@ pub(super) trait PacketRules: Sync {
 
 /// An active fault, with the baseline for measuring its effect.
 #[derive(Clone, Debug)]
-struct Change {
+struct ActiveFault {
     paths: Vec<Path>,
     change: LinkChange,
     /// Each path's counters when the fault started.
@@ -45,7 +45,7 @@ struct Change {
 
 /// The active faults. The lock also serializes rule updates.
 #[derive(Debug, Default)]
-pub(super) struct PacketFaults(Mutex<BTreeMap<u64, Change>>);
+pub(super) struct PacketFaults(Mutex<BTreeMap<u64, ActiveFault>>);
 
 impl PacketFaults {
     pub(super) async fn begin(
@@ -56,7 +56,7 @@ impl PacketFaults {
         change: LinkChange,
     ) -> io::Result<Outcome> {
         let mut faults = self.0.lock().await;
-        let mut change = Change { paths, change, before: Vec::new(), shaped_before: 0 };
+        let mut change = ActiveFault { paths, change, before: Vec::new(), shaped_before: 0 };
         change.shaped_before = change.shaped(rules).await?;
         faults.insert(fault, change.clone());
         apply(rules, &change.paths, &faults).await?;
@@ -82,7 +82,10 @@ impl PacketFaults {
         }
         let change = LinkChange::Cut(CutMode::Drop);
         let mut faults = self.0.lock().await;
-        faults.insert(fault, Change { paths: paths.clone(), change, before: Vec::new(), shaped_before: 0 });
+        faults.insert(
+            fault,
+            ActiveFault { paths: paths.clone(), change, before: Vec::new(), shaped_before: 0 },
+        );
         apply(rules, &paths, &faults).await
     }
 
@@ -119,11 +122,15 @@ pub(super) async fn passed_packets(rules: &dyn PacketRules, links: &[Link]) -> B
 }
 
 /// Updates the rules for `paths` to reflect the combined effect of `faults`.
-async fn apply(rules: &dyn PacketRules, paths: &[Path], faults: &BTreeMap<u64, Change>) -> io::Result<()> {
+async fn apply(
+    rules: &dyn PacketRules,
+    paths: &[Path],
+    faults: &BTreeMap<u64, ActiveFault>,
+) -> io::Result<()> {
     let mut states = Vec::new();
     for path in paths {
         let current = faults.values().filter(|fault| fault.paths.contains(path));
-        let (held, others): (Vec<&Change>, Vec<&Change>) =
+        let (held, others): (Vec<&ActiveFault>, Vec<&ActiveFault>) =
             current.partition(|fault| fault.held_by(rules).is_some());
         if let (Some(queue), Some(link)) = (rules.holding_queue(), link(path)) {
             let has = |mode: &CutMode| held.iter().any(|fault| fault.change == LinkChange::Cut(*mode));
@@ -134,7 +141,7 @@ async fn apply(rules: &dyn PacketRules, paths: &[Path], faults: &BTreeMap<u64, C
     rules.set(&states).await
 }
 
-impl Change {
+impl ActiveFault {
     /// Returns the queue that holds this fault's packets, or `None` if the fault does not hold packets.
     fn held_by<'a>(&self, rules: &'a dyn PacketRules) -> Option<&'a PacketQueue> {
         match self.change {
@@ -202,7 +209,7 @@ pub(super) fn path(link: &Link) -> Path {
 }
 
 /// Returns the paths between the clients and `nodes`, in both directions.
-pub(super) fn paths_of_clients(nodes: &[NodeId]) -> Vec<Path> {
+pub(super) fn client_paths(nodes: &[NodeId]) -> Vec<Path> {
     let both_ways = |node| [Path(PathEndpoint::Clients, node), Path(node, PathEndpoint::Clients)];
     nodes.iter().copied().map(PathEndpoint::Node).flat_map(both_ways).collect()
 }
@@ -231,7 +238,7 @@ mod tests {
     fn a_cut_counts_only_if_packets_came_and_none_passed() {
         let before = vec![PacketCounters { passed: 5, dropped: 1 }];
         let paths = vec![Path(PathEndpoint::Clients, PathEndpoint::Clients)];
-        let cut = Change { paths, change: LinkChange::Cut(CutMode::Drop), before, shaped_before: 0 };
+        let cut = ActiveFault { paths, change: LinkChange::Cut(CutMode::Drop), before, shaped_before: 0 };
         let effective = |passed, dropped| cut.evaluate(&[PacketCounters { passed, dropped }], 0).effective;
         assert_eq!([effective(5, 1), effective(5, 2), effective(6, 2)], [None, Some(true), Some(false)]);
     }

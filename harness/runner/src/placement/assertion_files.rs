@@ -23,7 +23,7 @@ use crate::lock;
 use crate::placement::LaunchSpec;
 
 /// All paths that this process is currently watching.
-static WATCHED: Mutex<Vec<Watched>> = Mutex::new(Vec::new());
+static WATCHED: Mutex<Vec<WatchedPath>> = Mutex::new(Vec::new());
 
 /// The assertion files written by one program and its descendants. Dropping this stops renaming them.
 #[derive(Debug)]
@@ -47,7 +47,7 @@ impl AssertionFiles {
         let mut watched = lock(&WATCHED);
         match watch(directory) {
             Ok(descriptor) => {
-                watched.push(Watched { path: path.clone(), descriptor, renamed: 0 });
+                watched.push(WatchedPath { path: path.clone(), descriptor, renamed: 0 });
                 Self { path }
             }
             Err(error) => {
@@ -81,7 +81,7 @@ impl Drop for AssertionFiles {
 }
 
 #[derive(Debug)]
-struct Watched {
+struct WatchedPath {
     path: PathBuf,
     /// The inotify watch on the path's directory.
     descriptor: i32,
@@ -89,7 +89,7 @@ struct Watched {
     renamed: u64,
 }
 
-impl Watched {
+impl WatchedPath {
     /// Gives the file its final name, if it exists.
     fn rename(&mut self) {
         let name = self.path.with_extension(format!("{}.jsonl", self.renamed + 1));
@@ -122,7 +122,7 @@ fn rename_new_files(mut events: File) {
     let mut buffer = [0; 4096];
     loop {
         match events.read(&mut buffer) {
-            Ok(_) => lock(&WATCHED).iter_mut().for_each(Watched::rename),
+            Ok(_) => lock(&WATCHED).iter_mut().for_each(WatchedPath::rename),
             Err(error) if error.kind() == ErrorKind::Interrupted => {}
             Err(_) => return,
         }

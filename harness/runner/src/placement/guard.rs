@@ -34,13 +34,13 @@ const MAX_FILES: i32 = 1 << 16;
 
 /// The PIDs that a guard reports to the controller, which must eventually reap them.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Started {
+pub(crate) struct SpawnedPids {
     pub node: Pid,
     /// The init process of the node's PID namespace, if it has one.
     pub init: Option<Pid>,
 }
 
-impl Started {
+impl SpawnedPids {
     /// Reads the PIDs from the guard's pipe.
     pub fn read(mut pipe: impl Read) -> io::Result<Self> {
         let mut ids = [[0; size_of::<i32>()]; 2];
@@ -61,8 +61,8 @@ impl Started {
 }
 
 /// Configures `command` to fork a guard before executing the program. The child returned by [`Command::spawn`] is the
-/// guard, which writes [`Started`] to `pid_pipe`.
-pub(crate) fn put_before(command: &mut Command, pid_pipe: PipeWriter, with_namespace: bool) {
+/// guard, which writes [`SpawnedPids`] to `pid_pipe`.
+pub(crate) fn install(command: &mut Command, pid_pipe: PipeWriter, with_namespace: bool) {
     let controller = unistd::getpid();
     let set_up = move || -> io::Result<()> {
         begin_session(controller, Signal::SIGTERM)?;
@@ -73,7 +73,7 @@ pub(crate) fn put_before(command: &mut Command, pid_pipe: PipeWriter, with_names
         // SAFETY: this process is single-threaded. Both sides make only async-signal-safe calls afterwards.
         match unsafe { unistd::fork() }? {
             ForkResult::Parent { child } => {
-                Started { node: child, init: namespace.as_ref().map(|namespace| namespace.init) }
+                SpawnedPids { node: child, init: namespace.as_ref().map(|namespace| namespace.init) }
                     .write(&pid_pipe)?;
                 match &namespace {
                     Some(namespace) => _ = close_files_except(&namespace.lifeline),
@@ -101,9 +101,9 @@ pub(crate) fn enter(command: &mut Command, namespace: File) {
 
 /// Starts a new session, so that terminal signals reach only the controller, and requests a signal when the parent
 /// dies.
-fn begin_session(parent: Pid, on_its_death: Signal) -> io::Result<()> {
+fn begin_session(parent: Pid, death_signal: Signal) -> io::Result<()> {
     unistd::setsid()?;
-    prctl::set_pdeathsig(on_its_death)?;
+    prctl::set_pdeathsig(death_signal)?;
     // If the parent died before this call, the signal is never sent.
     if unistd::getppid() == parent { Ok(()) } else { Err(Errno::ESRCH.into()) }
 }
@@ -116,14 +116,14 @@ fn watch(node: Pid, controller: Pid) -> ! {
     let mut signals = SigSet::from(Signal::SIGTERM);
     signals.add(Signal::SIGCHLD);
     let _ = signals.thread_block();
-    while unistd::getppid() == controller && !has_ended(node) {
+    while unistd::getppid() == controller && !has_exited(node) {
         let _ = signals.wait();
         any_orphan(node, |orphan| waitpid(orphan, Some(WaitPidFlag::WNOHANG)).is_ok());
     }
     let _ = kill(node, Signal::SIGKILL);
     // Leave the node as a zombie, so that its PID cannot be reused before the controller reaps it.
     while waitid(Id::Pid(node), WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT) == Err(Errno::EINTR) {}
-    while any_orphan(node, end) {}
+    while any_orphan(node, kill_and_reap) {}
     // SAFETY: `_exit` terminates immediately, without running the exit handlers inherited from the controller.
     unsafe { libc::_exit(0) }
 }
@@ -148,13 +148,13 @@ fn close_files(first: i32) {
     }
 }
 
-fn has_ended(node: Pid) -> bool {
+fn has_exited(node: Pid) -> bool {
     let flags = WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT | WaitPidFlag::WNOHANG;
     !matches!(waitid(Id::Pid(node), flags), Ok(WaitStatus::StillAlive))
 }
 
 /// Kills and reaps a child. Returns false if it cannot be killed because it belongs to another user.
-fn end(child: Pid) -> bool {
+fn kill_and_reap(child: Pid) -> bool {
     let killed = kill(child, Signal::SIGKILL).is_ok();
     if killed {
         let _ = waitpid(child, None);

@@ -23,7 +23,7 @@ use tokio::sync::RwLock;
 use crate::lock;
 use crate::placement::assertion_files::AssertionFiles;
 use crate::placement::loopback::has_running_listener;
-use crate::placement::order::Supervised;
+use crate::placement::order::NodeSupervisor;
 use crate::placement::process::NodeProcess;
 use crate::placement::spawner::Spawner;
 use crate::placement::working_copy::WorkingCopy;
@@ -53,7 +53,7 @@ pub struct LocalPlacement {
     /// process.
     starting: RwLock<()>,
     spawner: Spawner,
-    supervisors: Mutex<BTreeMap<NodeId, Arc<Supervised>>>,
+    supervisors: Mutex<BTreeMap<NodeId, Arc<NodeSupervisor>>>,
     // Dropped after the nodes, which must never see the original directories.
     working_copies: Mutex<BTreeMap<NodeId, WorkingCopy>>,
     ports: Vec<PortReservation>,
@@ -101,7 +101,8 @@ impl LocalPlacement {
         {
             let supervisor = Supervisor::start(&spec.data_directory, intercept)?;
             let capture = FileCapture::start(&supervisor);
-            supervisors.insert(node, Arc::new(Supervised { supervisor, capture, damages: Mutex::default() }));
+            supervisors
+                .insert(node, Arc::new(NodeSupervisor { supervisor, capture, damages: Mutex::default() }));
         }
         let Some(supervised) = supervisors.get(&node) else { return Ok(None) };
         supervised.supervisor.evict_failed_writes()?;
@@ -170,18 +171,18 @@ impl Placement for LocalPlacement {
             let (mut command, assertions) = spec.command(node, number)?;
             let pipes =
                 spec.piped.then(|| connect(&mut command)).transpose().map_err(PlacementError::Controller)?;
-            let entrance =
+            let attach_handle =
                 self.entrance(node, spec).map_err(|source| PlacementError::Supervisor { node, source })?;
             let not_started = |source| match spec.intercept.and(AttachHandle::refusal(&source)) {
                 Some(source) => PlacementError::Supervisor { node, source },
                 None => PlacementError::Spawn { node, program: spec.program.clone(), source },
             };
-            let running = self.spawner.spawn(command, spec, entrance).await.map_err(not_started)?;
-            let pid = running.pid();
+            let handle = self.spawner.spawn(command, spec, attach_handle).await.map_err(not_started)?;
+            let pid = handle.pid();
             if let Some(copy) = lock(&self.working_copies).get(&node) {
                 copy.note_process(pid).map_err(PlacementError::Controller)?;
             }
-            let process = Arc::new(NodeProcess { node, running });
+            let process = Arc::new(NodeProcess { node, handle });
             lock(&self.nodes).insert(node, Incarnation { number, process, _assertions: assertions });
             Ok((StartEvidence { node, pid, incarnation: number }, pipes))
         })
@@ -203,7 +204,7 @@ impl Placement for LocalPlacement {
                 let rest = tokio::io::copy(&mut output, &mut tokio::io::sink()).await;
                 kept.and(rest).map_err(PlacementError::Controller)?;
             }
-            Ok((own.process(node)?.running.wait().await, String::from_utf8_lossy(&bytes).into_owned()))
+            Ok((own.process(node)?.handle.wait().await, String::from_utf8_lossy(&bytes).into_owned()))
         })
     }
 
@@ -244,18 +245,21 @@ impl Placement for LocalPlacement {
         Box::pin(async move {
             let _no_start = self.starting.read().await;
             let processes = self.processes();
-            let ends = join_all(processes.iter().map(|process| process.terminate(grace))).await;
-            ends.into_iter().filter(|end| !matches!(end, Err(PlacementError::NotRunning { .. }))).collect()
+            let results = join_all(processes.iter().map(|process| process.terminate(grace))).await;
+            results
+                .into_iter()
+                .filter(|result| !matches!(result, Err(PlacementError::NotRunning { .. })))
+                .collect()
         })
     }
 
     fn pid(&self, node: NodeId) -> Option<i32> {
-        let running = &self.process(node).ok()?.running;
-        running.exit().is_none().then(|| running.pid())
+        let handle = &self.process(node).ok()?.handle;
+        handle.exit().is_none().then(|| handle.pid())
     }
 
     fn try_exit(&self, node: NodeId) -> Option<Exit> {
-        self.process(node).ok()?.running.exit()
+        self.process(node).ok()?.handle.exit()
     }
 
     fn has_running_listener(&self, node: NodeId, address: SocketAddr) -> BoxedFuture<'_, bool> {
@@ -263,14 +267,14 @@ impl Placement for LocalPlacement {
         Box::pin(async move { process.is_some_and(|process| has_running_listener(process, address)) })
     }
 
-    fn order(&self, node: NodeId, order: MachineRequest) -> BoxedFuture<'_, io::Result<MachineResponse>> {
-        if let MachineRequest::UseWorkingCopy(data) = order {
+    fn order(&self, node: NodeId, request: MachineRequest) -> BoxedFuture<'_, io::Result<MachineResponse>> {
+        if let MachineRequest::UseWorkingCopy(data) = request {
             return Box::pin(self.use_working_copy(node, data));
         }
         let supervised = lock(&self.supervisors).get(&node).cloned();
-        let is_slow = order.is_slow();
-        let obey = move || order.obey(supervised.as_deref());
-        Box::pin(async move { if is_slow { tokio::task::spawn_blocking(obey).await? } else { obey() } })
+        let is_slow = request.is_slow();
+        let execute = move || request.execute(supervised.as_deref());
+        Box::pin(async move { if is_slow { tokio::task::spawn_blocking(execute).await? } else { execute() } })
     }
 
     fn fetch<'a>(&'a self, _: NodeId, file: &'a Path) -> BoxedFuture<'a, io::Result<PathBuf>> {

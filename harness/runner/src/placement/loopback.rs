@@ -23,11 +23,11 @@ pub fn own_address(reserved: SocketAddr) -> Ipv4Addr {
 pub fn installed_program(name: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
     // Servers and network tools are often installed in `sbin`, which is not on an ordinary user's `PATH`.
-    let of_root = std::env::split_paths(&path)
+    let sbin_directories = std::env::split_paths(&path)
         .filter(|directory| directory.ends_with("bin"))
         .map(|directory| directory.with_file_name("sbin"));
     std::env::split_paths(&path)
-        .chain(of_root)
+        .chain(sbin_directories)
         .map(|directory| directory.join(name))
         .find(|file| file.is_file())
 }

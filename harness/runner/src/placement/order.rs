@@ -128,7 +128,7 @@ pub enum MachineResponse {
 
 /// A node's supervisor and its associated state.
 #[derive(Debug)]
-pub(super) struct Supervised {
+pub(super) struct NodeSupervisor {
     pub supervisor: Supervisor,
     pub capture: FileCapture,
     /// Damage awaiting a repair attempt, oldest first.
@@ -143,7 +143,7 @@ impl MachineRequest {
     }
 
     /// Executes the request on this machine.
-    pub(super) fn obey(self, supervised: Option<&Supervised>) -> io::Result<MachineResponse> {
+    pub(super) fn execute(self, supervised: Option<&NodeSupervisor>) -> io::Result<MachineResponse> {
         match (self, supervised) {
             (Self::CheckData { data, foreign }, _) => check_data(&data, &foreign),
             (Self::HasData(data), _) => working_copy::has_data(&data).map(MachineResponse::Holds),
@@ -153,7 +153,7 @@ impl MachineRequest {
                     fs::write(data.join(name), text)?;
                 }
                 supervised.inspect(|supervised| lock(&supervised.damages).clear());
-                Self::DeclareDurable.obey(supervised)
+                Self::DeclareDurable.execute(supervised)
             }
             (Self::Write(path, text), _) => {
                 let partial = path.with_extension("partial");
@@ -173,16 +173,16 @@ impl MachineRequest {
             | (Self::DeclareDurable | Self::EndFirstStart | Self::NoteReady, None) => {
                 Ok(MachineResponse::Done)
             }
-            (order, Some(supervised)) => supervised.obey(order),
+            (request, Some(supervised)) => supervised.execute(request),
             (_, None) => Err(io::Error::other("it has no supervisor")),
         }
     }
 }
 
-impl Supervised {
-    fn obey(&self, order: MachineRequest) -> io::Result<MachineResponse> {
+impl NodeSupervisor {
+    fn execute(&self, request: MachineRequest) -> io::Result<MachineResponse> {
         let Self { supervisor, capture, damages } = self;
-        match order {
+        match request {
             MachineRequest::DeclareDurable => supervisor.declare_durable(),
             MachineRequest::EndFirstStart => supervisor.end_first_start(),
             MachineRequest::NoteReady => supervisor.note_ready(),
@@ -216,7 +216,7 @@ impl Supervised {
                 };
                 return untried.iter().rev().try_fold(true, repair).map(MachineResponse::Holds);
             }
-            of_files => return of_files.obey(None),
+            file_request => return file_request.execute(None),
         }
         Ok(MachineResponse::Done)
     }
@@ -249,8 +249,8 @@ mod tests {
     fn a_file_is_withdrawn_only_by_whoever_has_written_it_last() {
         let directory = tempfile::tempdir().unwrap();
         let file = || directory.path().join("order.json");
-        let exists_after = |order: MachineRequest| {
-            order.obey(None).and_then(|_| MachineRequest::Exists(file()).obey(None)).unwrap()
+        let exists_after = |request: MachineRequest| {
+            request.execute(None).and_then(|_| MachineRequest::Exists(file()).execute(None)).unwrap()
         };
         assert_eq!(
             exists_after(MachineRequest::Write(file(), "later".to_owned())),
@@ -268,7 +268,7 @@ mod tests {
 
     #[test]
     fn a_fault_without_a_supervisor_is_an_error() {
-        assert!(MachineRequest::Disturb(0, SyscallFault::FullDisk).obey(None).is_err());
-        assert_eq!(MachineRequest::DeclareDurable.obey(None).unwrap(), MachineResponse::Done);
+        assert!(MachineRequest::Disturb(0, SyscallFault::FullDisk).execute(None).is_err());
+        assert_eq!(MachineRequest::DeclareDurable.execute(None).unwrap(), MachineResponse::Done);
     }
 }

@@ -37,7 +37,7 @@ pub(crate) struct PidNamespace {
 impl PidNamespace {
     /// Creates the namespace with its own `/proc`. The calling process must be single-threaded.
     pub fn create() -> io::Result<Self> {
-        unshare_with_rights(CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWNS)?;
+        unshare_privileged(CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWNS)?;
         // Host mounts still propagate in, but the new /proc does not propagate out.
         mount(c"none", c"/", libc::MS_REC | libc::MS_SLAVE)?;
         let (mut lifeline, inner) = UnixStream::pair()?;
@@ -45,7 +45,7 @@ impl PidNamespace {
         // SAFETY: this process is single-threaded. Both sides make only async-signal-safe calls afterwards.
         let init = match unsafe { unistd::fork() }? {
             ForkResult::Parent { child } => child,
-            ForkResult::Child => be_init(inner, guard),
+            ForkResult::Child => run_init(inner, guard),
         };
         drop(inner);
         match lifeline.read_exact(&mut [0]) {
@@ -57,7 +57,7 @@ impl PidNamespace {
 
 /// Calls `unshare`. An unprivileged user falls back to a user namespace with the same IDs. Root does not, because it
 /// would lose access to other users' files and IDs.
-fn unshare_with_rights(flags: CloneFlags) -> io::Result<()> {
+fn unshare_privileged(flags: CloneFlags) -> io::Result<()> {
     let user = unistd::geteuid();
     let group = unistd::getegid();
     match unshare(flags) {
@@ -72,7 +72,7 @@ fn unshare_with_rights(flags: CloneFlags) -> io::Result<()> {
 }
 
 /// Runs as PID 1. Writes one byte to signal that the namespace is ready, and exits when the guard does.
-fn be_init(mut guard_socket: UnixStream, guard: Pid) -> ! {
+fn run_init(mut guard_socket: UnixStream, guard: Pid) -> ! {
     let _ = prctl::set_name(c"ordalia-init");
     let _ = SigSet::all().thread_block();
     // SAFETY: this installs no handler. It lets the kernel reap the orphans that this process adopts.

@@ -9,7 +9,7 @@ use ordalia_node::NodeId;
 use tokio::time::{sleep, timeout};
 
 use crate::placement::proc_stat::thread_states;
-use crate::placement::reaper::{Running, Whom};
+use crate::placement::reaper::{ProcessHandle, SignalTarget};
 use crate::placement::{PauseEvidence, PlacementError, StopEvidence};
 
 /// How long to wait for an uncatchable signal to take effect.
@@ -21,40 +21,40 @@ const POLL_INTERVAL: Duration = Duration::from_millis(1);
 #[derive(Debug)]
 pub(crate) struct NodeProcess {
     pub node: NodeId,
-    pub running: Running,
+    pub handle: ProcessHandle,
 }
 
 impl NodeProcess {
     /// Sends SIGKILL without waiting.
     pub fn begin_kill(&self) {
         // This fails only if the process has already exited.
-        let _ = self.running.signal(Whom::Group, Signal::SIGKILL);
+        let _ = self.handle.signal(SignalTarget::Group, Signal::SIGKILL);
     }
 
     /// Sends SIGKILL, and waits for the process and all its descendants to exit.
     pub async fn kill(&self) -> Result<StopEvidence, PlacementError> {
-        let begun = Instant::now();
-        self.signal(Whom::Group, Signal::SIGKILL).await?;
-        self.wait_for_end(begun, true).await
+        let started_at = Instant::now();
+        self.signal(SignalTarget::Group, Signal::SIGKILL).await?;
+        self.wait_for_exit(started_at, true).await
     }
 
     /// Sends SIGTERM, followed by SIGKILL after the grace period. Waits for the process and all its descendants to
     /// exit.
     pub async fn terminate(&self, grace: Duration) -> Result<StopEvidence, PlacementError> {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         // Signal a wrapper script's children first. Otherwise, the script would exit immediately and its server would
         // be killed mid-shutdown.
-        let programs = self.running.terminate_programs_of_shell();
+        let programs = self.handle.terminate_programs_of_shell();
         if programs.is_empty() {
-            self.signal(Whom::Group, Signal::SIGTERM).await?;
+            self.signal(SignalTarget::Group, Signal::SIGTERM).await?;
         }
         // A paused process must be resumed to handle the signal. It may already have exited, so ignore errors.
-        let _ = self.running.signal(Whom::Group, Signal::SIGCONT);
+        let _ = self.handle.signal(SignalTarget::Group, Signal::SIGCONT);
         let forced = timeout(grace, self.wait_for_shutdown(&programs)).await.is_err();
         if forced {
             self.begin_kill();
         }
-        self.wait_for_end(begun, forced).await
+        self.wait_for_exit(started_at, forced).await
     }
 
     /// Waits for the process to exit. If it is a shell, sends it SIGTERM once its `programs` have exited.
@@ -65,9 +65,9 @@ impl NodeProcess {
                 sleep(POLL_INTERVAL).await;
             }
             // The shell has usually exited along with its last program.
-            let _ = self.running.signal(Whom::Group, Signal::SIGTERM);
+            let _ = self.handle.signal(SignalTarget::Group, Signal::SIGTERM);
         }
-        self.running.wait().await;
+        self.handle.wait().await;
     }
 
     /// Sends SIGSTOP to the process tree, and waits until all its threads have stopped.
@@ -75,23 +75,23 @@ impl NodeProcess {
         // A stopped thread has state `t` if it is being traced.
         let all_stopped =
             |states: &[char]| !states.is_empty() && states.iter().all(|state| matches!(state, 'T' | 't'));
-        let begun = Instant::now();
-        self.signal(Whom::Leader, Signal::SIGSTOP).await?;
-        self.stop_tree(begun).await?;
-        self.wait_for_state(begun, "stopped (T)", all_stopped).await
+        let started_at = Instant::now();
+        self.signal(SignalTarget::Leader, Signal::SIGSTOP).await?;
+        self.stop_tree(started_at).await?;
+        self.wait_for_state(started_at, "stopped (T)", all_stopped).await
     }
 
-    async fn stop_tree(&self, begun: Instant) -> Result<(), PlacementError> {
+    async fn stop_tree(&self, started_at: Instant) -> Result<(), PlacementError> {
         loop {
-            let pass = self.running.stop_next();
+            let pass = self.handle.stop_next();
             // A pass can miss a process that is concurrently reparented, so require two identical passes.
-            if pass.running.is_empty() && self.running.stop_next() == pass {
+            if pass.running.is_empty() && self.handle.stop_next() == pass {
                 return Ok(());
             }
-            if begun.elapsed() > EFFECT_DEADLINE {
+            if started_at.elapsed() > EFFECT_DEADLINE {
                 return Err(PlacementError::NoEffect {
                     node: self.node,
-                    pid: self.running.pid(),
+                    pid: self.handle.pid(),
                     expected: "stopped (T)",
                     within: EFFECT_DEADLINE,
                     found: format!("processes {:?} still running", pass.running),
@@ -106,30 +106,30 @@ impl NodeProcess {
         let none_stopped = |states: &[char]| {
             !states.is_empty() && !states.iter().any(|state| matches!(state, 'T' | 'Z' | 'X'))
         };
-        let begun = Instant::now();
-        self.signal(Whom::Group, Signal::SIGCONT).await?;
-        self.wait_for_state(begun, "running again", none_stopped).await
+        let started_at = Instant::now();
+        self.signal(SignalTarget::Group, Signal::SIGCONT).await?;
+        self.wait_for_state(started_at, "running again", none_stopped).await
     }
 
     async fn wait_for_state(
         &self,
-        begun: Instant,
+        started_at: Instant,
         expected: &'static str,
         reached: impl Fn(&[char]) -> bool,
     ) -> Result<PauseEvidence, PlacementError> {
         let node = self.node;
-        let pid = self.running.pid();
+        let pid = self.handle.pid();
         loop {
             let states = thread_states(pid);
             if reached(&states) {
                 let state = states[0];
                 let threads = states.len();
-                return Ok(PauseEvidence { node, pid, state, threads, took_us: elapsed_us(begun) });
+                return Ok(PauseEvidence { node, pid, state, threads, took_us: elapsed_us(started_at) });
             }
-            if let Some(exit) = self.running.exit() {
+            if let Some(exit) = self.handle.exit() {
                 return Err(PlacementError::NotRunning { node, exit: Some(exit) });
             }
-            if begun.elapsed() > EFFECT_DEADLINE {
+            if started_at.elapsed() > EFFECT_DEADLINE {
                 let found = format!("threads in the states {states:?}");
                 return Err(PlacementError::NoEffect { node, pid, expected, within: EFFECT_DEADLINE, found });
             }
@@ -137,26 +137,26 @@ impl NodeProcess {
         }
     }
 
-    async fn signal(&self, whom: Whom, signal: Signal) -> Result<(), PlacementError> {
-        match self.running.signal(whom, signal) {
+    async fn signal(&self, target: SignalTarget, signal: Signal) -> Result<(), PlacementError> {
+        match self.handle.signal(target, signal) {
             Ok(()) => Ok(()),
             Err(Errno::ESRCH) => {
-                Err(PlacementError::NotRunning { node: self.node, exit: Some(self.running.wait().await) })
+                Err(PlacementError::NotRunning { node: self.node, exit: Some(self.handle.wait().await) })
             }
             Err(errno) => Err(PlacementError::Signal {
                 node: self.node,
-                pid: self.running.pid(),
+                pid: self.handle.pid(),
                 signal: signal.as_str(),
                 source: io::Error::from(errno),
             }),
         }
     }
 
-    async fn wait_for_end(&self, begun: Instant, forced: bool) -> Result<StopEvidence, PlacementError> {
+    async fn wait_for_exit(&self, started_at: Instant, forced: bool) -> Result<StopEvidence, PlacementError> {
         let node = self.node;
-        let pid = self.running.pid();
-        match timeout(EFFECT_DEADLINE, self.running.wait()).await {
-            Ok(exit) => Ok(StopEvidence { node, pid, exit, forced, took_us: elapsed_us(begun) }),
+        let pid = self.handle.pid();
+        match timeout(EFFECT_DEADLINE, self.handle.wait()).await {
+            Ok(exit) => Ok(StopEvidence { node, pid, exit, forced, took_us: elapsed_us(started_at) }),
             Err(_) => Err(PlacementError::NoEffect {
                 node,
                 pid,
@@ -168,6 +168,6 @@ impl NodeProcess {
     }
 }
 
-pub(super) fn elapsed_us(begun: Instant) -> u64 {
-    u64::try_from(begun.elapsed().as_micros()).unwrap_or(u64::MAX)
+pub(super) fn elapsed_us(started_at: Instant) -> u64 {
+    u64::try_from(started_at.elapsed().as_micros()).unwrap_or(u64::MAX)
 }

@@ -18,23 +18,23 @@ use tokio::sync::watch;
 
 use crate::lock;
 use crate::placement::Exit;
-use crate::placement::guard::Started;
+use crate::placement::guard::SpawnedPids;
 use crate::placement::proc_stat::{programs_of_shell, thread_states};
 use crate::placement::process_tree::{Pass, ProcessTree};
 
 #[derive(Debug, Default)]
-struct Guarded {
+struct ReaperState {
     /// Whether the process may have been reaped, in which case its PID may have been reused.
     reaped: bool,
     /// Whether the controller killed or terminated it.
     asked: bool,
 }
 
-type Shared = Arc<Mutex<Guarded>>;
+type Shared = Arc<Mutex<ReaperState>>;
 
 /// The target of a signal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Whom {
+pub(crate) enum SignalTarget {
     /// Only the node's main process.
     Leader,
     /// The process group. When the process exits, its guard kills any descendants outside that group.
@@ -44,7 +44,7 @@ pub(crate) enum Whom {
 /// A handle to a process group leader. Dropping it kills the process and all its descendants, and waits for them to
 /// exit.
 #[derive(Debug)]
-pub(crate) struct Running {
+pub(crate) struct ProcessHandle {
     pid: Pid,
     tree: ProcessTree,
     shared: Shared,
@@ -54,18 +54,18 @@ pub(crate) struct Running {
     _stdin: Option<ChildStdin>,
 }
 
-impl Running {
+impl ProcessHandle {
     /// Spawns a thread that reaps the guard and the process that it started.
-    pub fn watch(mut guard: Child, started: Started) -> io::Result<Self> {
+    pub fn watch(mut guard: Child, pids: SpawnedPids) -> io::Result<Self> {
         let stdin = guard.stdin.take();
-        let pid = started.node;
+        let pid = pids.node;
         let guard_pid = Pid::from_raw(i32::try_from(guard.id()).map_err(io::Error::other)?);
-        let tree = ProcessTree { guard: guard_pid, init: started.init };
+        let tree = ProcessTree { guard: guard_pid, init: pids.init };
         let shared = Shared::default();
         let (report, exit) = watch::channel(None);
         let for_reaper = Arc::clone(&shared);
         let reaper = thread::Builder::new().name(format!("reaper-{pid}")).spawn(move || {
-            reap(guard_pid, started, &for_reaper, &report);
+            reap(guard_pid, pids, &for_reaper, &report);
         });
         match reaper {
             Ok(reaper) => Ok(Self { pid, tree, shared, exit, reaper: Some(reaper), _stdin: stdin }),
@@ -74,7 +74,7 @@ impl Running {
                 let _ = killpg(pid, Signal::SIGKILL);
                 let _ = guard.wait();
                 let _ = waitpid(pid, None);
-                started.reap_init();
+                pids.reap_init();
                 Err(error)
             }
         }
@@ -103,32 +103,32 @@ impl Running {
     }
 
     /// Sends a signal. Fails with `ESRCH` if the process has already exited.
-    pub fn signal(&self, whom: Whom, signal: Signal) -> Result<(), Errno> {
-        let mut guarded = lock(&self.shared);
-        if guarded.reaped || has_ended(self.pid) {
+    pub fn signal(&self, target: SignalTarget, signal: Signal) -> Result<(), Errno> {
+        let mut state = lock(&self.shared);
+        if state.reaped || has_exited(self.pid) {
             return Err(Errno::ESRCH);
         }
-        guarded.asked |= matches!(signal, Signal::SIGKILL | Signal::SIGTERM);
-        match whom {
+        state.asked |= matches!(signal, Signal::SIGKILL | Signal::SIGTERM);
+        match target {
             // Resume the whole tree, because daemons and PostgreSQL backends have their own process groups.
-            Whom::Group if signal == Signal::SIGCONT => {
+            SignalTarget::Group if signal == Signal::SIGCONT => {
                 self.tree.resume();
                 Ok(())
             }
-            Whom::Group => killpg(self.pid, signal),
-            Whom::Leader => kill(self.pid, signal),
+            SignalTarget::Group => killpg(self.pid, signal),
+            SignalTarget::Leader => kill(self.pid, signal),
         }
     }
 
     /// If the process is a shell, sends SIGTERM to its programs but not to the shell itself. Returns their PIDs.
     pub fn terminate_programs_of_shell(&self) -> Vec<i32> {
-        let mut guarded = lock(&self.shared);
-        if guarded.reaped || has_ended(self.pid) {
+        let mut state = lock(&self.shared);
+        if state.reaped || has_exited(self.pid) {
             return Vec::new();
         }
         let programs = programs_of_shell(self.pid.as_raw());
         for &program in &programs {
-            guarded.asked = true;
+            state.asked = true;
             // Ignore programs that have just exited.
             let _ = kill(Pid::from_raw(program), Signal::SIGTERM);
         }
@@ -138,15 +138,15 @@ impl Running {
     /// Makes one [pass](ProcessTree::stop_next) to stop the process tree. The pass is empty if the process
     /// has exited.
     pub fn stop_next(&self) -> Pass {
-        let guarded = lock(&self.shared);
-        if guarded.reaped || has_ended(self.pid) { Pass::default() } else { self.tree.stop_next() }
+        let state = lock(&self.shared);
+        if state.reaped || has_exited(self.pid) { Pass::default() } else { self.tree.stop_next() }
     }
 }
 
-impl Drop for Running {
+impl Drop for ProcessHandle {
     fn drop(&mut self) {
         // This fails only if the process has already exited.
-        let _ = self.signal(Whom::Group, Signal::SIGKILL);
+        let _ = self.signal(SignalTarget::Group, Signal::SIGKILL);
         if let Some(reaper) = self.reaper.take() {
             let _ = reaper.join();
         }
@@ -154,20 +154,20 @@ impl Drop for Running {
 }
 
 /// Whether the process is a zombie. It must not have been reaped.
-fn has_ended(pid: Pid) -> bool {
+fn has_exited(pid: Pid) -> bool {
     thread_states(pid.as_raw()).iter().all(|state| matches!(state, 'Z' | 'X'))
 }
 
-fn reap(guard: Pid, started: Started, shared: &Shared, report: &watch::Sender<Option<Exit>>) {
-    let pid = started.node;
+fn reap(guard: Pid, pids: SpawnedPids, shared: &Shared, report: &watch::Sender<Option<Exit>>) {
+    let pid = pids.node;
     while waitpid(guard, None) == Err(Errno::EINTR) {}
     // The process is now our child. If its guard was killed, the process may still be dying, so wait for it.
     while waitid(Id::Pid(pid), WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT) == Err(Errno::EINTR) {}
     let asked = {
-        let mut guarded = lock(shared);
+        let mut state = lock(shared);
         let _ = killpg(pid, Signal::SIGKILL);
-        guarded.reaped = true;
-        guarded.asked
+        state.reaped = true;
+        state.asked
     };
     let mut exit = Exit { code: None, signal: None, asked };
     loop {
@@ -182,6 +182,6 @@ fn reap(guard: Pid, started: Started, shared: &Shared, report: &watch::Sender<Op
             Err(_) => break,
         }
     }
-    started.reap_init();
+    pids.reap_init();
     report.send_replace(Some(exit));
 }

@@ -15,9 +15,9 @@ use ordalia_supervisor::AttachHandle;
 use tokio::sync::oneshot;
 
 use crate::placement::LaunchSpec;
-use crate::placement::guard::{self, Started};
+use crate::placement::guard::{self, SpawnedPids};
 use crate::placement::log_cap::LogCap;
-use crate::placement::reaper::Running;
+use crate::placement::reaper::ProcessHandle;
 
 /// How often log sizes are checked: `TRIM_INTERVAL` once any log has reached its cap, and `IDLE_INTERVAL` until then.
 const TRIM_INTERVAL: Duration = Duration::from_millis(50);
@@ -27,9 +27,9 @@ struct Request {
     command: Command,
     log_file: PathBuf,
     pid_namespace: bool,
-    entrance: Option<AttachHandle>,
+    attach_handle: Option<AttachHandle>,
     /// If the receiver is gone, the process is dropped, which kills it.
-    answer: oneshot::Sender<io::Result<Running>>,
+    reply: oneshot::Sender<io::Result<ProcessHandle>>,
 }
 
 /// A handle to the spawner thread. Dropping it stops the thread.
@@ -51,15 +51,17 @@ impl Spawner {
         &self,
         command: Command,
         spec: &LaunchSpec,
-        entrance: Option<AttachHandle>,
-    ) -> io::Result<Running> {
+        attach_handle: Option<AttachHandle>,
+    ) -> io::Result<ProcessHandle> {
         let gone = || io::Error::other("the thread that starts processes is gone");
-        let (answer, answered) = oneshot::channel();
+        let (reply, response) = oneshot::channel();
         let requests = self.requests.as_ref().ok_or_else(gone)?;
         let log_file = spec.log_file.clone();
         let pid_namespace = spec.pid_namespace;
-        requests.send(Request { command, log_file, pid_namespace, entrance, answer }).map_err(|_| gone())?;
-        answered.await.map_err(|_| gone())?
+        requests
+            .send(Request { command, log_file, pid_namespace, attach_handle, reply })
+            .map_err(|_| gone())?;
+        response.await.map_err(|_| gone())?
     }
 }
 
@@ -83,11 +85,11 @@ fn serve(inbox: &mpsc::Receiver<Request>) {
             drop(cap.trim(path));
         }
         match request {
-            Ok(Request { command, log_file, pid_namespace, entrance, answer }) => {
+            Ok(Request { command, log_file, pid_namespace, attach_handle, reply }) => {
                 let length = log_file.metadata().map_or(0, |log| log.len());
                 caps.entry(log_file).or_insert_with(|| LogCap::new(length)).keep_restart(length);
                 // If the receiver is gone, the process is dropped, which kills it.
-                let _ = answer.send(spawn(command, pid_namespace && has_pid_namespaces(), entrance));
+                let _ = reply.send(spawn(command, pid_namespace && has_pid_namespaces(), attach_handle));
             }
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return,
@@ -105,21 +107,25 @@ fn has_pid_namespaces() -> bool {
     })
 }
 
-fn spawn(mut command: Command, with_namespace: bool, entrance: Option<AttachHandle>) -> io::Result<Running> {
-    let (pids, pid_pipe) = io::pipe()?;
-    guard::put_before(&mut command, pid_pipe, with_namespace);
+fn spawn(
+    mut command: Command,
+    with_namespace: bool,
+    attach_handle: Option<AttachHandle>,
+) -> io::Result<ProcessHandle> {
+    let (pid_reader, pid_pipe) = io::pipe()?;
+    guard::install(&mut command, pid_pipe, with_namespace);
     // Register this after the guard's hook, so that only the node is supervised.
-    if let Some(entrance) = entrance {
-        entrance.admit(&mut command);
+    if let Some(attach_handle) = attach_handle {
+        attach_handle.admit(&mut command);
     }
     let guard = command.spawn();
     // Close our copy of the pipe's write end, so that the read below cannot block forever.
     drop(command);
-    let started = Started::read(pids);
-    if let (Err(_), Ok(started)) = (&guard, &started) {
+    let pids = SpawnedPids::read(pid_reader);
+    if let (Err(_), Ok(pids)) = (&guard, &pids) {
         // The exec failed after the guard had forked, so reap the processes that it left behind.
-        let _ = waitpid(started.node, None);
-        started.reap_init();
+        let _ = waitpid(pids.node, None);
+        pids.reap_init();
     }
-    Running::watch(guard?, started?)
+    ProcessHandle::watch(guard?, pids?)
 }

@@ -14,7 +14,7 @@ use super::janitor::{self, Janitor, quoted_path};
 
 /// The maximum disk usage of a directory that is copied before every test.
 const MAX_BYTES: u64 = 4 << 30;
-const COPY_LIMIT: Duration = Duration::from_secs(600);
+const COPY_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Swaps the directories back. If the controller was killed, the node is being killed too, and must exit first so that
 /// it cannot write to the original. The original is never passed to `rm`.
@@ -55,7 +55,7 @@ impl WorkingCopy {
         fs::create_dir(&holder)?;
         working.note_process(0)?;
         let words = ["cp", "-a", "--reflink=auto"].map(str::to_owned);
-        let copied = janitor::output(working.janitor.command(&words, COPY_LIMIT)?.arg(data).arg(&copy))?;
+        let copied = janitor::output(working.janitor.command(&words, COPY_TIMEOUT)?.arg(data).arg(&copy))?;
         if !copied.status.success() {
             let errors = String::from_utf8_lossy(&copied.stderr);
             return Err(io::Error::other(errors.lines().next().unwrap_or("copying timed out").to_owned()));

@@ -21,17 +21,17 @@ use ordalia_store::record::{FaultRecord, TargetSettings, read_json_lines};
 use tokio::sync::watch;
 
 /// A target whose nodes become ready half a second after they start.
-pub struct Slow {
+pub struct SlowTarget {
     pub directory: PathBuf,
 }
 
-impl Slow {
+impl SlowTarget {
     fn file(&self, address: SocketAddr) -> PathBuf {
         self.directory.join(address.port().to_string())
     }
 }
 
-impl Target for Slow {
+impl Target for SlowTarget {
     fn info(&self) -> TargetInfo {
         let settings = TargetSettings { name: "slow".to_owned(), ..TargetSettings::default() };
         TargetInfo { settings, faults: vec![FaultKind::Kill], ..TargetInfo::default() }
@@ -63,22 +63,22 @@ impl Target for Slow {
     }
 
     fn client(&self, _: NodeId, _: SocketAddr, _: &str) -> Box<dyn Client> {
-        Box::new(Nobody)
+        Box::new(RefusingClient)
     }
 }
 
-struct Nobody;
+struct RefusingClient;
 
-impl Client for Nobody {
+impl Client for RefusingClient {
     fn call<'a>(&'a mut self, _: &'a Body, _: Duration) -> BoxedFuture<'a, Reply> {
         Box::pin(async { Reply::NotSent(OpError::with_text("refused", "nobody answers")) })
     }
 }
 
 /// A workload with almost no operations, which only waits for the faults.
-pub struct Idle;
+pub struct IdleWorkload;
 
-impl Workload for Idle {
+impl Workload for IdleWorkload {
     fn load(&self) -> Box<dyn Generator> {
         let read = Op { f: "read", key: None, value: 0.into() };
         Box::new(generators::delay(2_000_000_000, generators::ops([read.clone(), read])))
@@ -128,9 +128,9 @@ async fn a_node_that_is_killed_again_during_its_start_is_no_error() {
         TimedFault::new(at_ms, for_ms, Kill { targets })
     };
     let settings = settings(results.path(), Schedule::new(1, None, vec![kill(50, 50), kill(250, 400)]));
-    let target = Slow { directory: results.path().to_owned() };
+    let target = SlowTarget { directory: results.path().to_owned() };
     let (_sender, interrupt) = watch::channel(false);
-    let directory = run_test(&target, &Idle, &settings, &NoopObserver, interrupt).await.unwrap();
+    let directory = run_test(&target, &IdleWorkload, &settings, &NoopObserver, interrupt).await.unwrap();
     let records: Vec<FaultRecord> = read_json_lines(&directory.faults(), "what a fault did").unwrap();
     assert_eq!(records.len(), 8, "{records:?}");
     assert!(records.iter().all(|record| record.error.is_none()), "{records:?}");

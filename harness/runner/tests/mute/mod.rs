@@ -22,9 +22,9 @@ use super::{Writes, run, settings};
 
 /// A node that stays up but ignores all requests.
 #[derive(Debug)]
-pub struct Mute;
+pub struct MuteNode;
 
-impl Node for Mute {
+impl Node for MuteNode {
     type Message = u8;
     type Record = u64;
     type Timer = u8;
@@ -51,9 +51,9 @@ impl Node for Mute {
 }
 
 /// A target whose nodes do not know their peers, so they never send messages to them.
-struct Foreign(BuiltInTarget);
+struct PeerlessTarget(BuiltInTarget);
 
-impl Target for Foreign {
+impl Target for PeerlessTarget {
     fn info(&self) -> TargetInfo {
         TargetInfo { wiring: Wiring::default(), ..self.0.info() }
     }
@@ -78,15 +78,15 @@ impl Target for Foreign {
 /// Idle links must be reported as healed, and the lack of responses must be detected despite short timeouts.
 pub fn a_cluster_that_answers_no_client_is_found() {
     let results = tempfile::tempdir().unwrap();
-    let target = Foreign(BuiltInTarget {
+    let target = PeerlessTarget(BuiltInTarget {
         own_transport: None,
         new_executable: None,
         hosts: Vec::new(),
         test_function: None,
         backing: None,
         executable: std::env::current_exe().unwrap(),
-        info: Mute::INFO,
-        topology: Topology::new::<Mute>(),
+        info: MuteNode::INFO,
+        topology: Topology::new::<MuteNode>(),
         settings: TargetSettings { name: "mute".to_owned(), ..TargetSettings::default() },
     });
     let mut settings = TestSettings { schedule: Schedule::empty(3), ..settings(results.path()) };

@@ -35,7 +35,7 @@ use crate::target::BoxedFuture;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Request {
     /// Must be the first request. Creates the nftables table, which initially passes all packets.
-    Open(Opening),
+    Open(FilterConfig),
     /// Opens the packet queue, which is needed for faults such as delay and duplication.
     OpenQueue,
     /// Sets the state of the incoming link from each given node.
@@ -48,7 +48,7 @@ pub(crate) enum Request {
 
 /// The configuration that a filter receives at startup.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Opening {
+pub(crate) struct FilterConfig {
     /// The node whose incoming packets are filtered.
     pub node: NodeId,
     /// The addresses of all nodes.
@@ -75,7 +75,7 @@ pub(crate) struct Counts {
 
 /// A handle for sending requests to one node's filter.
 pub(crate) trait Filter: Send + Sync {
-    fn ask(&self, request: Request) -> BoxedFuture<'_, io::Result<Reply>>;
+    fn call(&self, request: Request) -> BoxedFuture<'_, io::Result<Reply>>;
 }
 
 impl Counts {

@@ -9,14 +9,14 @@ use ordalia_nemesis::{FaultKind, Injector, Link, LinkChange, LinkState, Outcome}
 use ordalia_node::NodeId;
 use tokio::sync::Mutex;
 
-use super::{Counts, Filter, Opening, Reply, Request};
+use super::{Counts, Filter, FilterConfig, Reply, Request};
 use crate::network::Network;
 use crate::network::namespaces::{PacketCounters, Path, ShaperStats};
 use crate::network::packets::{PacketFaults, PacketRules, link, outcome, passed_packets, path};
 use crate::target::BoxedFuture;
 
 /// Starts a node's filter.
-type Starter = Box<dyn Fn(NodeId) -> io::Result<Box<dyn Filter>> + Send + Sync>;
+type FilterFactory = Box<dyn Fn(NodeId) -> io::Result<Box<dyn Filter>> + Send + Sync>;
 
 /// How long a node's network namespace lives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,7 +29,7 @@ pub(crate) enum Lifetime {
 
 /// Filters are started lazily, so a test without link faults needs no network privileges.
 pub(crate) struct FilterNetwork {
-    start: Starter,
+    start: FilterFactory,
     lifetime: Lifetime,
     nodes: BTreeMap<NodeId, Node>,
     spared_ports: Vec<u16>,
@@ -51,7 +51,7 @@ struct Slot {
     /// The state of each incoming link, by sender.
     states: BTreeMap<NodeId, LinkState>,
     /// Counts carried over from the filters of previous incarnations.
-    earlier: BTreeMap<NodeId, Counts>,
+    carried_over: BTreeMap<NodeId, Counts>,
 }
 
 impl FilterNetwork {
@@ -61,7 +61,7 @@ impl FilterNetwork {
         spared_ports: Vec<u16>,
         seed: u64,
         lifetime: Lifetime,
-        start: Starter,
+        start: FilterFactory,
     ) -> Self {
         let nodes = nodes
             .into_iter()
@@ -75,28 +75,28 @@ impl FilterNetwork {
         let filter = (self.start)(node)?;
         let spared_ports = self.spared_ports.clone();
         let seed = self.seed ^ u64::from(node.number());
-        filter.ask(Request::Open(Opening { node, addresses, spared_ports, seed })).await?;
+        filter.call(Request::Open(FilterConfig { node, addresses, spared_ports, seed })).await?;
         if !states.is_empty() {
-            filter.ask(Request::Set(states.clone())).await?;
+            filter.call(Request::Set(states.clone())).await?;
         }
         Ok(filter)
     }
 
-    async fn ask(&self, node: NodeId, request: Request) -> io::Result<Reply> {
+    async fn call(&self, node: NodeId, request: Request) -> io::Result<Reply> {
         let Node { name, slot, .. } = self.nodes.get(&node).ok_or(io::ErrorKind::InvalidInput)?;
-        let named = |error| io::Error::other(format!("{name}: {error}"));
-        let Slot { filter, states, earlier } = &mut *slot.lock().await;
+        let with_name = |error| io::Error::other(format!("{name}: {error}"));
+        let Slot { filter, states, carried_over } = &mut *slot.lock().await;
         if let Request::Set(changed) = &request {
             states.extend(changed);
         }
         let filter = match filter {
             Some(filter) => filter,
-            None => filter.insert(self.open(node, states).await.map_err(named)?),
+            None => filter.insert(self.open(node, states).await.map_err(with_name)?),
         };
-        let mut reply = filter.ask(request).await.map_err(named)?;
+        let mut reply = filter.call(request).await.map_err(with_name)?;
         if let Reply::Counts(counts) = &mut reply {
             for (from, count) in counts.iter_mut() {
-                *count = count.plus(earlier.get(from).copied().unwrap_or_default());
+                *count = count.plus(carried_over.get(from).copied().unwrap_or_default());
             }
         }
         Ok(reply)
@@ -104,16 +104,16 @@ impl FilterNetwork {
 
     async fn counts(&self, links: &[Link]) -> io::Result<Vec<Counts>> {
         let receivers = BTreeMap::from_iter(links.iter().map(|link| (link.to, ())));
-        let replies = join_all(receivers.keys().map(|node| self.ask(*node, Request::Count))).await;
+        let replies = join_all(receivers.keys().map(|node| self.call(*node, Request::Count))).await;
         let replies = receivers.keys().zip(replies).map(|(node, reply)| Ok((*node, reply?)));
         let replies: BTreeMap<NodeId, Reply> = replies.collect::<io::Result<_>>()?;
-        let of = |link: &Link| match replies.get(&link.to) {
+        let counts_for = |link: &Link| match replies.get(&link.to) {
             Some(Reply::Counts(counts)) => counts.get(&link.from).copied(),
             _ => None,
         };
         links
             .iter()
-            .map(|link| of(link).ok_or_else(|| io::Error::other(format!("{link} has no counters"))))
+            .map(|link| counts_for(link).ok_or_else(|| io::Error::other(format!("{link} has no counters"))))
             .collect()
     }
 
@@ -129,14 +129,14 @@ impl FilterNetwork {
     }
 
     /// Replaces a restarted node's filter, carrying over its link states and counts.
-    async fn renew(&self, node: NodeId) -> io::Result<()> {
+    async fn replace_filter(&self, node: NodeId) -> io::Result<()> {
         let Some(Node { slot, .. }) = self.nodes.get(&node) else { return Ok(()) };
-        let Slot { filter, states, earlier } = &mut *slot.lock().await;
+        let Slot { filter, states, carried_over } = &mut *slot.lock().await;
         let Some(filter) = filter else { return Ok(()) };
         let old = std::mem::replace(filter, self.open(node, states).await?);
-        if let Reply::Counts(counts) = old.ask(Request::Count).await? {
+        if let Reply::Counts(counts) = old.call(Request::Count).await? {
             for (from, counted) in counts {
-                let total = earlier.entry(from).or_default();
+                let total = carried_over.entry(from).or_default();
                 *total = total.plus(counted);
             }
         }
@@ -151,7 +151,7 @@ impl PacketRules for FilterNetwork {
             changes.entry(link.to).or_default().insert(link.from, state);
         }
         let requests =
-            join_all(changes.into_iter().map(|(node, states)| self.ask(node, Request::Set(states))));
+            join_all(changes.into_iter().map(|(node, states)| self.call(node, Request::Set(states))));
         Box::pin(async { requests.await.into_iter().try_for_each(|reply| reply.map(drop)) })
     }
 
@@ -173,13 +173,15 @@ impl Network for FilterNetwork {
             }
             let needs_queue = kinds.iter().any(|kind| Injector::PacketQueue.supports(*kind));
             let request = if needs_queue { Request::OpenQueue } else { Request::Count };
-            let replies = join_all(self.nodes.keys().map(|node| self.ask(*node, request.clone()))).await;
+            let replies = join_all(self.nodes.keys().map(|node| self.call(*node, request.clone()))).await;
             replies.into_iter().try_for_each(|reply| reply.map(drop))
         })
     }
 
     fn follow_start(&self, node: NodeId) -> BoxedFuture<'_, io::Result<()>> {
-        Box::pin(async move { if self.lifetime == Lifetime::Run { Ok(()) } else { self.renew(node).await } })
+        Box::pin(async move {
+            if self.lifetime == Lifetime::Run { Ok(()) } else { self.replace_filter(node).await }
+        })
     }
 
     fn change_links<'a>(
@@ -211,7 +213,7 @@ impl Network for FilterNetwork {
 
     fn broken_links(&self) -> BoxedFuture<'_, Vec<Link>> {
         let test = move |link: Link| async move {
-            let reply = self.ask(link.from, Request::Reaches(self.nodes[&link.to].address.into())).await;
+            let reply = self.call(link.from, Request::Reaches(self.nodes[&link.to].address.into())).await;
             (!matches!(reply, Ok(Reply::Reaches(true)))).then_some(link)
         };
         Box::pin(async move {

@@ -26,13 +26,15 @@ struct Pipes {
 impl FilterProcess {
     /// Starts a filter in the network namespace of process `namespace_pid`, or in ours if that is `None`. Uses `sudo`
     /// unless running as root.
-    pub(crate) fn start(beside: Option<i32>) -> io::Result<Self> {
+    pub(crate) fn start(namespace_pid: Option<i32>) -> io::Result<Self> {
         let mut words = Vec::new();
         if !geteuid().is_root() {
             words.extend(["sudo", "-n"].map(str::to_owned));
         }
         words.extend(
-            beside.into_iter().flat_map(|pid| ["nsenter".to_owned(), format!("--net=/proc/{pid}/ns/net")]),
+            namespace_pid
+                .into_iter()
+                .flat_map(|pid| ["nsenter".to_owned(), format!("--net=/proc/{pid}/ns/net")]),
         );
         words.extend([std::env::current_exe()?.display().to_string(), "filter".to_owned()]);
         let (output, writer) = io::pipe()?;
@@ -41,12 +43,12 @@ impl FilterProcess {
         // faults.
         command.args(&words[1..]).process_group(0);
         let child = command.stdin(Stdio::piped()).stdout(writer.try_clone()?).stderr(writer).spawn();
-        let child = child.map_err(|error| not_allowed(&format!("{}: {error}", words[0])))?;
+        let child = child.map_err(|error| permission_error(&format!("{}: {error}", words[0])))?;
         Ok(Self(Arc::new(Mutex::new(Pipes { child, output: BufReader::new(output) }))))
     }
 }
 
-fn not_allowed(last_line: &str) -> io::Error {
+fn permission_error(last_line: &str) -> io::Error {
     io::Error::other(format!(
         "no permission to access its network namespace ({}); link faults require root or passwordless \
          sudo, but process faults such as --faults kill,pause do not",
@@ -55,7 +57,7 @@ fn not_allowed(last_line: &str) -> io::Error {
 }
 
 impl Pipes {
-    fn ask(&mut self, request: &Request) -> io::Result<Reply> {
+    fn call(&mut self, request: &Request) -> io::Result<Reply> {
         let input = self.child.stdin.as_mut().ok_or(io::ErrorKind::BrokenPipe)?;
         // If the write fails, the child's own output explains more than the broken pipe does.
         let _ = writeln!(input, "{}", serde_json::to_string(request)?);
@@ -64,22 +66,22 @@ impl Pipes {
         for line in (&mut self.output).lines() {
             let line = line?;
             match serde_json::from_str::<Result<Reply, String>>(&line) {
-                Ok(answer) => return answer.map_err(io::Error::other),
+                Ok(result) => return result.map_err(io::Error::other),
                 Err(_) => last_line = line,
             }
         }
         Err(match request {
-            Request::Open(_) => not_allowed(&last_line),
+            Request::Open(_) => permission_error(&last_line),
             _ => io::Error::other(format!("its packet filter exited {last_line}")),
         })
     }
 }
 
 impl Filter for FilterProcess {
-    fn ask(&self, request: Request) -> BoxedFuture<'_, io::Result<Reply>> {
+    fn call(&self, request: Request) -> BoxedFuture<'_, io::Result<Reply>> {
         let pipes = Arc::clone(&self.0);
         // The blocking task consumes the response even if the caller is cancelled, which keeps the stream in sync.
-        Box::pin(async { spawn_blocking(move || lock(&pipes).ask(&request)).await? })
+        Box::pin(async { spawn_blocking(move || lock(&pipes).call(&request)).await? })
     }
 }
 

@@ -12,8 +12,8 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::nft::Nft;
-use super::{Counts, Opening, Reply, Request};
-use crate::network::namespaces::{PacketCounters, PacketQueue, QueueRule, Rule, table_of_node};
+use super::{Counts, FilterConfig, Reply, Request};
+use crate::network::namespaces::{PacketCounters, PacketQueue, QueueRule, Rule, filter_table};
 use crate::network::packets::path;
 
 /// The timeout for a connectivity check.
@@ -28,15 +28,15 @@ pub fn serve(mut output: impl Write) -> io::Result<()> {
     let mut filter = None;
     ordalia_host::runtime()?.block_on(async {
         while let Some(line) = spawn_blocking(|| io::stdin().lines().next()).await? {
-            let answer = match (serde_json::from_str(&line?)?, &mut filter) {
-                (Request::Open(opening), None) => Server::open(opening).map(|opened| {
+            let result = match (serde_json::from_str(&line?)?, &mut filter) {
+                (Request::Open(config), None) => Server::open(config).map(|opened| {
                     filter = Some(opened);
                     Reply::Done
                 }),
-                (request, Some(filter)) => filter.answer(request).await,
+                (request, Some(filter)) => filter.handle(request).await,
                 (_, None) => Err(io::Error::other("the filter is not open")),
             };
-            writeln!(output, "{}", serde_json::to_string(&answer.map_err(|error| error.to_string()))?)?;
+            writeln!(output, "{}", serde_json::to_string(&result.map_err(|error| error.to_string()))?)?;
             output.flush()?;
         }
         Ok(())
@@ -44,14 +44,14 @@ pub fn serve(mut output: impl Write) -> io::Result<()> {
 }
 
 struct Server {
-    opening: Opening,
+    config: FilterConfig,
     nft: Nft,
     queue: Option<(QueueRule, PacketQueue)>,
 }
 
 impl Server {
-    fn open(opening: Opening) -> io::Result<Self> {
-        check_addresses(&opening)?;
+    fn open(config: FilterConfig) -> io::Result<Self> {
+        check_addresses(&config)?;
         let mut nft = Nft::start()?;
         let refused = |error| {
             io::Error::other(format!(
@@ -59,11 +59,11 @@ impl Server {
                  network"
             ))
         };
-        nft.run(&table_of_node(opening.node, &opening.addresses, &opening.spared_ports)).map_err(refused)?;
-        Ok(Self { opening, nft, queue: None })
+        nft.run(&filter_table(config.node, &config.addresses, &config.spared_ports)).map_err(refused)?;
+        Ok(Self { config, nft, queue: None })
     }
 
-    async fn answer(&mut self, request: Request) -> io::Result<Reply> {
+    async fn handle(&mut self, request: Request) -> io::Result<Reply> {
         match request {
             Request::Open(_) => return Err(io::Error::other("the filter is already open")),
             Request::OpenQueue => self.open_queue()?,
@@ -76,14 +76,14 @@ impl Server {
 
     fn open_queue(&mut self) -> io::Result<()> {
         if self.queue.is_none() {
-            let Opening { addresses, seed, .. } = &self.opening;
+            let FilterConfig { addresses, seed, .. } = &self.config;
             self.queue = Some((QueueRule::add()?, PacketQueue::open(*seed, addresses)?));
         }
         Ok(())
     }
 
     fn link_from(&self, from: NodeId) -> Link {
-        Link { from, to: self.opening.node }
+        Link { from, to: self.config.node }
     }
 
     fn set(&mut self, states: &BTreeMap<NodeId, LinkState>) -> io::Result<()> {
@@ -103,7 +103,7 @@ impl Server {
 
     fn count(&mut self) -> io::Result<BTreeMap<NodeId, Counts>> {
         let listing = self.nft.run(PacketCounters::LISTING)?;
-        let of = |&from: &NodeId| {
+        let counts_for = |&from: &NodeId| {
             let link = self.link_from(from);
             let shaped = self.queue.as_ref().map(|(_, queue)| queue.shaped(link)).transpose()?;
             Ok((
@@ -114,13 +114,13 @@ impl Server {
                 },
             ))
         };
-        self.opening.addresses.keys().filter(|from| **from != self.opening.node).map(of).collect()
+        self.config.addresses.keys().filter(|from| **from != self.config.node).map(counts_for).collect()
     }
 }
 
 /// Checks that we are in the node's network namespace, and that outgoing packets carry the source address that the
 /// other filters match on.
-fn check_addresses(Opening { node, addresses, .. }: &Opening) -> io::Result<()> {
+fn check_addresses(FilterConfig { node, addresses, .. }: &FilterConfig) -> io::Result<()> {
     let own = *addresses.get(node).ok_or(ErrorKind::InvalidInput)?;
     UdpSocket::bind((own, 0))
         .map_err(|error| io::Error::other(format!("{own} is not one of its addresses: {error}")))?;
@@ -145,5 +145,5 @@ fn check_addresses(Opening { node, addresses, .. }: &Opening) -> io::Result<()> 
 async fn reaches(address: SocketAddr) -> bool {
     let connected = timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await;
     connected
-        .is_ok_and(|answer| answer.err().is_none_or(|error| error.kind() == ErrorKind::ConnectionRefused))
+        .is_ok_and(|result| result.err().is_none_or(|error| error.kind() == ErrorKind::ConnectionRefused))
 }

@@ -11,15 +11,13 @@ use ordalia_node::NodeId;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-use super::queue::{PacketQueue, refused};
+use super::queue::{PacketQueue, queue_error};
 use super::rules::QUEUED;
 use super::sniffer::Sniffer;
 use super::tools::run;
 use super::{PacketCounters, Path, Router, Rule, ShaperStats, address};
 use crate::lock;
-use crate::network::packets::{
-    PacketFaults, PacketRules, link, outcome, passed_packets, path, paths_of_clients,
-};
+use crate::network::packets::{PacketFaults, PacketRules, client_paths, link, outcome, passed_packets, path};
 use crate::network::{Network, Traffic, TrafficCapture};
 use crate::placement::LaunchSpec;
 use crate::target::BoxedFuture;
@@ -71,7 +69,7 @@ impl NamespaceNetwork {
         // Use iptables, because nft's `queue` statement requires an extra module that some kernels lack.
         let rule =
             format!("-A FORWARD -m mark --mark {QUEUED} -j NFQUEUE --queue-num {QUEUED} --queue-bypass");
-        run("iptables-nft", &Vec::from_iter(rule.split(' ')), "").map_err(refused)?;
+        run("iptables-nft", &Vec::from_iter(rule.split(' ')), "").map_err(queue_error)?;
         let addresses = self.links.iter().map(|link| (link.from, address(link.from))).collect();
         self.queue = Some(PacketQueue::open(seed, &addresses)?);
         Ok(())
@@ -95,8 +93,8 @@ impl PacketRules for NamespaceNetwork {
     fn set<'a>(&'a self, states: &'a [(Path, LinkState)]) -> BoxedFuture<'a, io::Result<()>> {
         Box::pin(async move {
             if let Some(queue) = &self.queue {
-                let of_links = states.iter().filter_map(|(path, state)| Some((link(path)?, *state)));
-                for (link, state) in of_links {
+                let link_states = states.iter().filter_map(|(path, state)| Some((link(path)?, *state)));
+                for (link, state) in link_states {
                     queue.set(link, state);
                 }
             }
@@ -120,9 +118,9 @@ impl PacketRules for NamespaceNetwork {
     }
 
     fn shaped<'a>(&'a self, links: &'a [Link]) -> BoxedFuture<'a, io::Result<Vec<ShaperStats>>> {
-        let of =
+        let read_counts =
             |link: &Link| self.queue.as_ref().map_or(Ok(ShaperStats::default()), |queue| queue.shaped(*link));
-        Box::pin(std::future::ready(links.iter().map(of).collect()))
+        Box::pin(std::future::ready(links.iter().map(read_counts).collect()))
     }
 
     fn holding_queue(&self) -> Option<&PacketQueue> {
@@ -145,7 +143,7 @@ impl Network for NamespaceNetwork {
     }
 
     fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, Outcome> {
-        outcome(self.faults.begin(self, fault, paths_of_clients(nodes), LinkChange::Cut(CutMode::Drop)))
+        outcome(self.faults.begin(self, fault, client_paths(nodes), LinkChange::Cut(CutMode::Drop)))
     }
 
     fn mute<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, io::Result<()>> {

@@ -106,9 +106,9 @@ impl Hold {
             }
         }
         for (first, last) in flows.values() {
-            let mut resets = Vec::from_iter(segment::reset_of_sender(&last.bytes));
+            let mut resets = Vec::from_iter(segment::reset_for_sender(&last.bytes));
             if resets_receiver {
-                resets.extend(segment::reset_of_receiver(&first.bytes));
+                resets.extend(segment::reset_for_receiver(&first.bytes));
             }
             self.due
                 .extend(resets.into_iter().map(|bytes| PacketAction::Copy(Packet { id: last.id, bytes })));

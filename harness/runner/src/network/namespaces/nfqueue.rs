@@ -47,9 +47,9 @@ impl Queue {
             (libc::NFQA_CFG_FLAGS, &fail_open),
         ];
         socket.send(&message(libc::NFQNL_MSG_CONFIG, libc::NLM_F_ACK, &attributes))?;
-        let mut answer = [0; 256];
-        let length = (&socket).read(&mut answer)?;
-        acknowledged(&answer[..length])?;
+        let mut response = [0; 256];
+        let length = (&socket).read(&mut response)?;
+        check_ack(&response[..length])?;
         socket.set_nonblocking(true).and_then(|()| UdpSocket::from_std(socket.into())).map(Self)
     }
 
@@ -69,7 +69,7 @@ impl Queue {
     }
 
     /// Accepts or drops a packet.
-    pub(super) fn decide(&self, id: u32, passes: bool) -> io::Result<()> {
+    pub(super) fn set_verdict(&self, id: u32, passes: bool) -> io::Result<()> {
         let verdict = if passes { libc::NF_ACCEPT } else { libc::NF_DROP } as u32;
         let header = [verdict.to_be_bytes(), id.to_be_bytes()].concat();
         let message = message(libc::NFQNL_MSG_VERDICT, 0, &[(libc::NFQA_VERDICT_HDR, &header)]);
@@ -79,8 +79,8 @@ impl Queue {
 }
 
 /// Fails unless this kernel response is an acknowledgement.
-pub(super) fn acknowledged(answer: &[u8]) -> io::Result<()> {
-    match answer.get(16..).and_then(|rest| rest.first_chunk()).map(|code| i32::from_ne_bytes(*code)) {
+pub(super) fn check_ack(response: &[u8]) -> io::Result<()> {
+    match response.get(16..).and_then(|rest| rest.first_chunk()).map(|code| i32::from_ne_bytes(*code)) {
         Some(0) => Ok(()),
         code => Err(io::Error::from_raw_os_error(code.map_or(libc::EPROTO, |code| -code))),
     }

@@ -11,7 +11,7 @@ use nix::unistd::{getegid, geteuid};
 use crate::network::namespaces::tools::{find, run};
 
 /// Sysctls that can disable user namespaces, as (name, disabling value, enabling value).
-const SWITCHES: [(&str, &str, &str); 3] = [
+const SYSCTLS: [(&str, &str, &str); 3] = [
     ("kernel.apparmor_restrict_unprivileged_userns", "1", "0"),
     ("kernel.unprivileged_userns_clone", "0", "1"),
     ("user.max_user_namespaces", "0", "15000"),
@@ -61,7 +61,7 @@ fn enter() -> io::Result<()> {
 fn forbidden(error: &io::Error) -> io::Error {
     let value =
         |name: &str| fs::read_to_string(format!("/proc/sys/{}", name.replace('.', "/"))).unwrap_or_default();
-    let remedy = match SWITCHES.iter().find(|(name, forbids, _)| value(name).trim() == *forbids) {
+    let remedy = match SYSCTLS.iter().find(|(name, forbids, _)| value(name).trim() == *forbids) {
         Some((name, _, allows)) => format!("allow them with: sudo sysctl {name}={allows}"),
         None => "in Docker, allow them with: docker run --privileged".to_owned(),
     };

@@ -52,7 +52,7 @@ impl PacketQueue {
     /// a rule that sends marked packets to it.
     pub(crate) fn open(seed: u64, addresses: &BTreeMap<NodeId, Ipv4Addr>) -> io::Result<Self> {
         let nodes = addresses.iter().map(|(node, address)| (*address, *node)).collect();
-        let queue = Queue::open().map_err(refused)?;
+        let queue = Queue::open().map_err(queue_error)?;
         let copies = Socket::new(Domain::IPV4, Type::RAW, Some(Protocol::from(libc::IPPROTO_RAW)))?;
         copies.set_nonblocking(true)?;
         let shared = Arc::new(Shared {
@@ -65,10 +65,10 @@ impl PacketQueue {
             changed: Notify::new(),
             failure: OnceLock::new(),
         });
-        let of_task = Arc::clone(&shared);
+        let task_shared = Arc::clone(&shared);
         let task = tokio::spawn(async move {
-            let Err(error) = of_task.serve(&queue, &copies).await;
-            of_task.failure.get_or_init(|| format!("the packet queue has failed: {error}"));
+            let Err(error) = task_shared.serve(&queue, &copies).await;
+            task_shared.failure.get_or_init(|| format!("the packet queue has failed: {error}"));
         });
         Ok(Self { shared, task })
     }
@@ -123,7 +123,7 @@ impl Shared {
     async fn serve(&self, queue: &Queue, copies: &Socket) -> io::Result<std::convert::Infallible> {
         let mut buffer = vec![0; 1 << 17];
         loop {
-            let next_time = self.act(queue, copies)?;
+            let next_time = self.run_due_actions(queue, copies)?;
             tokio::select! {
                 packet = queue.receive(&mut buffer) => {
                     let packet = packet?;
@@ -132,7 +132,7 @@ impl Shared {
                             self.report(&packet, Traffic::Sent(link.from));
                             self.with_shaper(link, |shaper, now| shaper.offer(packet, now));
                         }
-                        None => queue.decide(packet.id, true)?,
+                        None => queue.set_verdict(packet.id, true)?,
                     }
                 }
                 () = sleep_until(next_time.unwrap_or_else(Instant::now).into()), if next_time.is_some() => {}
@@ -156,7 +156,7 @@ impl Shared {
     }
 
     /// Executes all actions that are due, and returns when the next one is due.
-    fn act(&self, queue: &Queue, copies: &Socket) -> io::Result<Option<Instant>> {
+    fn run_due_actions(&self, queue: &Queue, copies: &Socket) -> io::Result<Option<Instant>> {
         let now = self.opened.elapsed();
         let mut holds = lock(&self.holds);
         let mut times = Vec::new();
@@ -169,9 +169,9 @@ impl Shared {
                 match action {
                     PacketAction::Pass(packet) => {
                         self.report(&packet, Traffic::Received(link.to));
-                        queue.decide(packet.id, true)?;
+                        queue.set_verdict(packet.id, true)?;
                     }
-                    PacketAction::Drop(packet) => queue.decide(packet.id, false)?,
+                    PacketAction::Drop(packet) => queue.set_verdict(packet.id, false)?,
                     PacketAction::Copy(packet) => send_copy(copies, &packet.bytes)?,
                 }
             }
@@ -226,7 +226,7 @@ fn address_at(packet: &[u8], offset: usize) -> Option<Ipv4Addr> {
 }
 
 /// Adds a suggested fix to a kernel error about the queue.
-pub(super) fn refused(error: impl Display) -> io::Error {
+pub(super) fn queue_error(error: impl Display) -> io::Error {
     let remedy = "the kernel may need: sudo modprobe -a nfnetlink_queue xt_NFQUEUE nft_compat";
     io::Error::other(format!("cannot delay packets on this machine: {error}; {remedy}"))
 }

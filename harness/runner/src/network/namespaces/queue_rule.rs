@@ -9,8 +9,8 @@ use std::io::{self, Read};
 use nix::libc;
 use socket2::{Domain, Protocol, Socket, Type};
 
-use super::nfqueue::{acknowledged, attributes, netfilter_message};
-use super::queue::refused;
+use super::nfqueue::{attributes, check_ack, netfilter_message};
+use super::queue::queue_error;
 use super::rules::QUEUED;
 
 const TABLE: &[u8] = b"ordalia_queue\0";
@@ -33,11 +33,11 @@ impl QueueRule {
     pub(crate) fn add() -> io::Result<Self> {
         let protocol = Protocol::from(libc::NETLINK_NETFILTER);
         let socket =
-            Socket::new(Domain::from(libc::AF_NETLINK), Type::RAW, Some(protocol)).map_err(refused)?;
-        let mut answer = [0; 1024];
+            Socket::new(Domain::from(libc::AF_NETLINK), Type::RAW, Some(protocol)).map_err(queue_error)?;
+        let mut response = [0; 1024];
         let length =
-            socket.send(&transaction()).and_then(|_| (&socket).read(&mut answer)).map_err(refused)?;
-        acknowledged(&answer[..length]).map_err(refused)?;
+            socket.send(&transaction()).and_then(|_| (&socket).read(&mut response)).map_err(queue_error)?;
+        check_ack(&response[..length]).map_err(queue_error)?;
         Ok(Self { _owner: socket })
     }
 }

@@ -55,8 +55,8 @@ impl Router {
         let mut hosts = BTreeMap::new();
         let mut commands = "link set lo up\n".to_owned();
         for &node in nodes {
-            let made = thread::Builder::new().spawn(move || Host::enter(node, router))?.join();
-            hosts.insert(node, made.map_err(|_| io::Error::other("a thread panicked"))??);
+            let host = thread::Builder::new().spawn(move || Host::enter(node, router))?.join();
+            hosts.insert(node, host.map_err(|_| io::Error::other("a thread panicked"))??);
             commands +=
                 &format!("address add {}/24 dev {node}\nlink set dev {node} up\n", router_address(node));
         }

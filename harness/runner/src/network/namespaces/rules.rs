@@ -96,8 +96,8 @@ pub(crate) fn table(nodes: &[NodeId]) -> String {
         let own = address(node);
         script += &Path(end, PathEndpoint::Clients).script("input", &format!("ip saddr {own}"));
         // The router also emits duplicates of packets between nodes, but those keep the original source address.
-        let of_clients = format!("ip saddr {} ip daddr {own}", router_address(node));
-        script += &Path(PathEndpoint::Clients, end).script("output", &of_clients);
+        let from_clients = format!("ip saddr {} ip daddr {own}", router_address(node));
+        script += &Path(PathEndpoint::Clients, end).script("output", &from_clients);
         for &peer in nodes.iter().filter(|peer| **peer != node) {
             script += &Path(end, PathEndpoint::Node(peer))
                 .script("forward", &format!("ip saddr {own} ip daddr {}", address(peer)));
@@ -108,7 +108,7 @@ pub(crate) fn table(nodes: &[NodeId]) -> String {
 
 /// Returns a script that creates a filter's table, which initially passes all packets. The script fails if the table
 /// already exists.
-pub(crate) fn table_of_node(
+pub(crate) fn filter_table(
     node: NodeId,
     addresses: &BTreeMap<NodeId, Ipv4Addr>,
     spared_ports: &[u16],

@@ -32,14 +32,14 @@ pub(super) fn flow(packet: &[u8]) -> Option<Flow> {
 }
 
 /// Builds a RST for the segment's receiver. It is valid only if this segment is the next one that the receiver expects.
-pub(super) fn reset_of_receiver(packet: &[u8]) -> Option<Vec<u8>> {
+pub(super) fn reset_for_receiver(packet: &[u8]) -> Option<Vec<u8>> {
     let sequence = &tcp_header(packet)?[4..8];
     reset(flow(packet)?, sequence)
 }
 
 /// Builds a RST for the segment's sender. It is valid only if the sender has received no data since sending the
 /// segment.
-pub(super) fn reset_of_sender(packet: &[u8]) -> Option<Vec<u8>> {
+pub(super) fn reset_for_sender(packet: &[u8]) -> Option<Vec<u8>> {
     let acknowledgement = &tcp_header(packet)?[8..12];
     let (mut addresses, mut ports) = flow(packet)?;
     addresses.rotate_left(4);
@@ -108,7 +108,7 @@ mod tests {
     fn a_sender_is_reset_from_the_other_end_with_the_number_that_it_expects() {
         let mut segment = packet(DATA_FLAGS);
         segment[28..32].copy_from_slice(&[9, 8, 7, 6]);
-        let reset = reset_of_sender(&segment).unwrap();
+        let reset = reset_for_sender(&segment).unwrap();
         assert_eq!(reset[12..28], [10, 0, 0, 2, 10, 0, 0, 1, 0, 2, 0, 1, 9, 8, 7, 6]);
     }
 

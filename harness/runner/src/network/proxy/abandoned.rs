@@ -9,8 +9,8 @@ use tokio::io::{AsyncWriteExt, copy, sink};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::link::{Link, Rules, end};
-use super::pump::Ending;
+use super::link::{Link, Rules, prepare_close};
+use super::pump::CloseReason;
 use super::socket::set_dropping;
 use super::traffic::ports;
 
@@ -37,10 +37,10 @@ pub(super) async fn deliver_late(
         let Ok(count) = from.try_read_buf(&mut queued) else { break };
         has_closed = count == 0;
     }
-    end(link, Ending::Abandoned, &[&from]);
+    prepare_close(link, CloseReason::Abandoned, &[&from]);
     drop(from);
     // The sender may be in the middle of a request, and a graceful close would make that request look complete.
-    end(link, Ending::Broken, &[&to]);
+    prepare_close(link, CloseReason::Broken, &[&to]);
     if queued.is_empty() {
         return;
     }

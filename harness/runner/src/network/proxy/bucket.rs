@@ -11,14 +11,14 @@ const BURST_TIME: Duration = Duration::from_millis(10);
 pub(crate) struct Bucket {
     rate: u64,
     tokens: f64,
-    filled: Instant,
+    refilled_at: Instant,
 }
 
 impl Bucket {
     /// Creates a bucket with a `rate` in bytes per second, which must be at least 1. The bucket starts full if `jam` is
     /// zero; otherwise, it has no tokens until `jam` has elapsed.
     pub fn new(rate: u64, jam: Duration, now: Instant) -> Self {
-        let mut bucket = Self { rate, tokens: 0.0, filled: now };
+        let mut bucket = Self { rate, tokens: 0.0, refilled_at: now };
         // Model a jam as a token debt that takes exactly `jam` to repay.
         bucket.tokens = if jam.is_zero() { bucket.burst() } else { -(rate as f64) * jam.as_secs_f64() };
         bucket
@@ -30,9 +30,9 @@ impl Bucket {
 
     /// Refills the bucket and returns how many bytes may be written now.
     pub fn available(&mut self, now: Instant) -> usize {
-        let elapsed = now.saturating_duration_since(self.filled).as_secs_f64();
+        let elapsed = now.saturating_duration_since(self.refilled_at).as_secs_f64();
         self.tokens = (self.tokens + elapsed * self.rate as f64).min(self.burst());
-        self.filled = now;
+        self.refilled_at = now;
         // The cast saturates, so a negative balance becomes 0.
         self.tokens as usize
     }
@@ -47,7 +47,7 @@ impl Bucket {
         // Waking at half a burst leaves headroom, so a late timer does not waste tokens.
         let target = (wanted as f64).min(self.burst() / 2.0).max(1.0);
         let missing = (target - self.tokens).max(0.0);
-        self.filled + Duration::from_secs_f64(missing / self.rate as f64)
+        self.refilled_at + Duration::from_secs_f64(missing / self.rate as f64)
     }
 
     fn burst(&self) -> f64 {

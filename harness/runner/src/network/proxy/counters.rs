@@ -87,9 +87,9 @@ pub(crate) struct Counters {
 }
 
 impl Counters {
-    /// Combines these request counters with the response counters in `answers`.
-    pub fn read(&self, answers: &Self) -> LinkCounters {
-        let (_, returned_bytes) = answers.delivered.read();
+    /// Combines these request counters with the response counters in `responses`.
+    pub fn read(&self, responses: &Self) -> LinkCounters {
+        let (_, returned_bytes) = responses.delivered.read();
         let (delivered_messages, delivered_bytes) = self.delivered.read();
         let (dropped_messages, dropped_bytes) = self.dropped.read();
         let (duplicated_messages, duplicated_bytes) = self.duplicated.read();

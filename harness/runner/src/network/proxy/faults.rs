@@ -60,7 +60,7 @@ impl ProxyNetwork {
     }
 
     /// Whether nodes respond on the request's connection. Those bytes belong to the reverse link.
-    fn has_answers(&self) -> bool {
+    fn has_responses(&self) -> bool {
         self.wiring.transport == Transport::Streams
     }
 
@@ -68,7 +68,7 @@ impl ProxyNetwork {
     /// its responses to that node, and `connections_accepted` includes the connections that carry them.
     fn sent(&self, link: Link) -> LinkCounters {
         let reverse =
-            if self.has_answers() { self.counters(link.reversed()) } else { LinkCounters::default() };
+            if self.has_responses() { self.counters(link.reversed()) } else { LinkCounters::default() };
         let mut counters = self.counters(link);
         counters.returned_bytes = reverse.returned_bytes;
         counters.connections_accepted += reverse.connections_accepted;
@@ -76,9 +76,9 @@ impl ProxyNetwork {
     }
 
     fn begin_change(&self, fault: u64, links: &[Link], change: LinkChange) -> Result<Outcome, ProxyError> {
-        let affects_answers = self.has_answers() && applies_to_streams(change);
+        let affects_responses = self.has_responses() && applies_to_streams(change);
         let exists =
-            |link: &Link| self.has_proxy(*link) || affects_answers && self.has_proxy(link.reversed());
+            |link: &Link| self.has_proxy(*link) || affects_responses && self.has_proxy(link.reversed());
         let links: Vec<Link> = links.iter().copied().filter(exists).collect();
         let read_counters = || links.iter().map(|link| (*link, self.sent(*link))).collect();
 
@@ -118,7 +118,7 @@ impl ProxyNetwork {
             // Only the system's own TCP connections can be abandoned. With other transports, messages just arrive late.
             _ if !self.has_proxy(link) || self.wiring.transport == Transport::Datagrams => Ok(()),
             LinkChange::Cut(CutMode::Discard) => self.proxies.reset_connections(link.from, link.to),
-            LinkChange::Cut(CutMode::Abandon) if self.has_answers() => {
+            LinkChange::Cut(CutMode::Abandon) if self.has_responses() => {
                 self.proxies.abandon_connections(link.from, link.to)
             }
             _ => Ok(()),
@@ -132,12 +132,12 @@ impl ProxyNetwork {
                 continue;
             }
             let requests = self.current_rule(proxied, changes);
-            let answers = if self.has_answers() {
+            let responses = if self.has_responses() {
                 self.current_rule(proxied.reversed(), changes)
             } else {
                 Rule { mode: requests.mode, ..Rule::pass() }
             };
-            self.proxies.set_rules(proxied.from, proxied.to, requests, answers)?;
+            self.proxies.set_rules(proxied.from, proxied.to, requests, responses)?;
         }
         Ok(())
     }
@@ -283,46 +283,47 @@ fn rule(state: &LinkState) -> Rule {
 /// dropped a message, and so on. The result is unknown if there was too little traffic to tell.
 fn evaluate(change: LinkChange, transport: Transport, measurements: &[Measurement]) -> Outcome {
     // A counter's increase during the fault, summed over all links.
-    let grown = |counter: fn(&LinkCounters) -> u64| -> u64 {
+    let increase = |counter: fn(&LinkCounters) -> u64| -> u64 {
         measurements
             .iter()
             .map(|Measurement { before, after, .. }| counter(after).saturating_sub(counter(before)))
             .sum()
     };
-    let delivered = grown(|counters| counters.delivered_messages);
-    let offered = grown(|counters| counters.offered_messages);
+    let delivered = increase(|counters| counters.delivered_messages);
+    let offered = increase(|counters| counters.offered_messages);
     let is_unused = |measurement: &Measurement| measurement.after.connections_accepted == 0;
 
     let (name, effective) = match change {
         // Messages that were delayed before the cut still arrive.
         LinkChange::Cut(_) if transport == Transport::Datagrams => {
-            ("cut", (delivered == 0 || grown(|counters| counters.dropped_messages) > 0).then_some(true))
+            ("cut", (delivered == 0 || increase(|counters| counters.dropped_messages) > 0).then_some(true))
         }
         // The nodes may be bypassing the proxies.
         LinkChange::Cut(_) if transport == Transport::Streams && measurements.iter().all(is_unused) => {
             ("cut", None)
         }
         LinkChange::Cut(_) => {
-            ("cut", Some(grown(|counters| counters.delivered_bytes + counters.returned_bytes) == 0))
+            ("cut", Some(increase(|counters| counters.delivered_bytes + counters.returned_bytes) == 0))
         }
-        LinkChange::Loss(_) => ("lost", affected(grown(|counters| counters.dropped_messages), offered)),
+        LinkChange::Loss(_) => ("lost", affected(increase(|counters| counters.dropped_messages), offered)),
         LinkChange::Duplicate(_) => {
-            ("doubled", affected(grown(|counters| counters.duplicated_messages), offered))
+            ("doubled", affected(increase(|counters| counters.duplicated_messages), offered))
         }
         LinkChange::Reorder(_) => {
-            ("overtaken", affected(grown(|counters| counters.reordered_messages), offered))
+            ("overtaken", affected(increase(|counters| counters.reordered_messages), offered))
         }
         LinkChange::Replay(_) => {
-            ("replayed", affected(grown(|counters| counters.duplicated_messages), offered))
+            ("replayed", affected(increase(|counters| counters.duplicated_messages), offered))
         }
         // A rare message type may not have been sent during the fault.
         LinkChange::Hold(_) => (
             "held",
             measurements.iter().any(|measurement| measurement.after.held_messages > 0).then_some(true),
         ),
-        LinkChange::Delay { .. } | LinkChange::Bandwidth(_) | LinkChange::Jam { .. } => {
-            ("shaped", affected(grown(|counters| counters.offered_bytes + counters.returned_bytes), offered))
-        }
+        LinkChange::Delay { .. } | LinkChange::Bandwidth(_) | LinkChange::Jam { .. } => (
+            "shaped",
+            affected(increase(|counters| counters.offered_bytes + counters.returned_bytes), offered),
+        ),
     };
 
     let per_link = measurements.iter().map(|Measurement { link, before, after }| {
@@ -345,7 +346,7 @@ fn evaluate(change: LinkChange, transport: Transport, measurements: &[Measuremen
 mod tests {
     use super::*;
 
-    fn seen(before: u64, after: u64) -> Vec<Measurement> {
+    fn measurements(before: u64, after: u64) -> Vec<Measurement> {
         let counters = |delivered_messages| LinkCounters {
             delivered_messages,
             delivered_bytes: delivered_messages,
@@ -358,39 +359,39 @@ mod tests {
     #[test]
     fn a_cut_that_delivers_a_message_is_not_effective() {
         let cut = LinkChange::Cut(CutMode::Drop);
-        assert_eq!(evaluate(cut, Transport::Lines, &seen(7, 7)).effective, Some(true));
-        assert_eq!(evaluate(cut, Transport::Lines, &seen(7, 8)).effective, Some(false));
+        assert_eq!(evaluate(cut, Transport::Lines, &measurements(7, 7)).effective, Some(true));
+        assert_eq!(evaluate(cut, Transport::Lines, &measurements(7, 8)).effective, Some(false));
     }
 
     #[test]
     fn a_cut_of_links_that_no_node_ever_used_is_no_evidence() {
         let cut = LinkChange::Cut(CutMode::Drop);
-        let mut seen = seen(0, 0);
-        assert_eq!(evaluate(cut, Transport::Streams, &seen).effective, None);
-        seen[0].after.connections_accepted = 1;
-        assert_eq!(evaluate(cut, Transport::Streams, &seen).effective, Some(true));
+        let mut measurements = measurements(0, 0);
+        assert_eq!(evaluate(cut, Transport::Streams, &measurements).effective, None);
+        measurements[0].after.connections_accepted = 1;
+        assert_eq!(evaluate(cut, Transport::Streams, &measurements).effective, Some(true));
     }
 
     #[test]
     fn answers_are_evidence_of_a_delay() {
         let delay = LinkChange::Delay { delay_ms: 100, jitter_ms: 0 };
-        let mut seen = seen(0, 0);
-        assert_eq!(evaluate(delay, Transport::Streams, &seen).effective, None);
-        seen[0].after.returned_bytes = 1;
-        assert_eq!(evaluate(delay, Transport::Streams, &seen).effective, Some(true));
+        let mut measurements = measurements(0, 0);
+        assert_eq!(evaluate(delay, Transport::Streams, &measurements).effective, None);
+        measurements[0].after.returned_bytes = 1;
+        assert_eq!(evaluate(delay, Transport::Streams, &measurements).effective, Some(true));
     }
 
     #[test]
     fn a_type_that_did_not_appear_is_no_evidence() {
-        let mut seen = seen(7, 800);
-        assert_eq!(evaluate(LinkChange::Hold(3), Transport::Lines, &seen).effective, None);
-        seen[0].after.held_messages = 1;
-        assert_eq!(evaluate(LinkChange::Hold(3), Transport::Lines, &seen).effective, Some(true));
+        let mut measurements = measurements(7, 800);
+        assert_eq!(evaluate(LinkChange::Hold(3), Transport::Lines, &measurements).effective, None);
+        measurements[0].after.held_messages = 1;
+        assert_eq!(evaluate(LinkChange::Hold(3), Transport::Lines, &measurements).effective, Some(true));
     }
 
     #[test]
     fn without_traffic_the_effect_of_a_loss_is_unknown() {
-        assert_eq!(evaluate(LinkChange::Loss(0.5), Transport::Lines, &seen(7, 7)).effective, None);
+        assert_eq!(evaluate(LinkChange::Loss(0.5), Transport::Lines, &measurements(7, 7)).effective, None);
         assert_eq!(affected(0, 1000), Some(false));
         assert_eq!(affected(3, 10), Some(true));
     }

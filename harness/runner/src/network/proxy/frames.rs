@@ -37,7 +37,7 @@ pub(crate) fn count_messages(bytes: &[u8]) -> u64 {
 
 /// A message that is held back so that the next one can overtake it.
 #[derive(Debug)]
-struct Postponed {
+struct PostponedMessage {
     bytes: Vec<u8>,
     release_at: Instant,
 }
@@ -73,7 +73,7 @@ pub(crate) struct Frames {
     partial: Vec<u8>,
     /// Whether the data forwarded so far ends in the middle of a message.
     is_inside_message: bool,
-    postponed: Option<Postponed>,
+    postponed: Option<PostponedMessage>,
     /// Messages held until the rule is lifted.
     held: Vec<Vec<u8>>,
     types: MessageTypes,
@@ -131,7 +131,7 @@ impl Frames {
         // Reorder by postponing this message and queueing it behind the next one.
         if self.postponed.is_none() && shaper.happens(shaper.rule.reorder) {
             let release_at = shaper.now + REORDER_TIMEOUT;
-            self.postponed = Some(Postponed { bytes: message, release_at });
+            self.postponed = Some(PostponedMessage { bytes: message, release_at });
             return;
         }
 

@@ -14,7 +14,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use crate::network::proxy::link::Rules;
-use crate::network::proxy::pump::Ending;
+use crate::network::proxy::pump::CloseReason;
 use crate::network::proxy::socket::{idle_time, set_dropping};
 
 /// How long a socket must carry no data to be considered idle. This is also the minimum TCP keepalive time.
@@ -43,7 +43,7 @@ impl Endpoint {
     }
 
     /// Drops the node's segments whenever the link is cut and the socket is idle. Fails when the network is dropped.
-    pub async fn follow_cuts(&self, mut rules: Rules) -> Result<Infallible, Ending> {
+    pub async fn follow_cuts(&self, mut rules: Rules) -> Result<Infallible, CloseReason> {
         // The socket may have inherited this setting from its listener.
         set_dropping(&self.stream, false);
         loop {

@@ -24,7 +24,7 @@ use crate::network::proxy::frames::count_messages;
 use crate::network::proxy::half_open::Survivor;
 use crate::network::proxy::keepalive::Endpoint;
 use crate::network::proxy::listener::Listener;
-use crate::network::proxy::pump::{self, Ending};
+use crate::network::proxy::pump::{self, CloseReason};
 use crate::network::proxy::traffic::{Ports, TrafficLog};
 use crate::network::proxy::upstream::Upstream;
 use crate::network::proxy::{LinkCounters, Mode, Rule};
@@ -46,11 +46,11 @@ pub(crate) struct Link {
     /// Traffic from `from` to `to`.
     pub requests: Direction,
     /// Traffic that `to` sends back on the same connections.
-    pub answers: Direction,
+    pub responses: Direction,
     /// Notifies open connections when either node loses power.
     pub power_losses: watch::Sender<NodeId>,
-    /// Tells open connections to terminate with the given ending.
-    pub resets: watch::Sender<Ending>,
+    /// Tells open connections to close for the given reason.
+    pub resets: watch::Sender<CloseReason>,
 }
 
 impl Link {
@@ -58,8 +58,8 @@ impl Link {
     pub fn new(from: NodeId, to: NodeId, origin: Arc<Upstream>, upstream: Arc<Upstream>, seed: u64) -> Self {
         let stream = u64::from(from.number()) << 16 | u64::from(to.number());
         let requests = Direction::new(seed, stream);
-        let answers = Direction::new(seed, 1 << 32 | stream);
-        answers.is_stream.store(true, Relaxed);
+        let responses = Direction::new(seed, 1 << 32 | stream);
+        responses.is_stream.store(true, Relaxed);
         Self {
             from,
             to,
@@ -67,9 +67,9 @@ impl Link {
             upstream,
             reached: watch::Sender::new(()),
             requests,
-            answers,
+            responses,
             power_losses: watch::Sender::new(from),
-            resets: watch::Sender::new(Ending::Rejected),
+            resets: watch::Sender::new(CloseReason::Rejected),
         }
     }
 
@@ -80,7 +80,7 @@ impl Link {
 
     /// Returns a snapshot of the traffic counters.
     pub fn counters(&self) -> LinkCounters {
-        self.requests.counters.read(&self.answers.counters)
+        self.requests.counters.read(&self.responses.counters)
     }
 }
 
@@ -178,25 +178,25 @@ impl Direction {
 #[derive(Clone)]
 pub(crate) struct Rules {
     pub requests: watch::Receiver<Rule>,
-    pub answers: watch::Receiver<Rule>,
+    pub responses: watch::Receiver<Rule>,
 }
 
 impl Rules {
     /// Whether at least one direction drops its traffic.
     fn is_blocked(&self) -> bool {
-        self.requests.borrow().mode == Mode::Drop || self.answers.borrow().mode == Mode::Drop
+        self.requests.borrow().mode == Mode::Drop || self.responses.borrow().mode == Mode::Drop
     }
 
     /// Waits until [`Self::is_blocked`] equals `is_blocked`. Fails if the network was dropped.
-    pub async fn wait_until_blocked(&mut self, is_blocked: bool) -> Result<(), Ending> {
+    pub async fn wait_until_blocked(&mut self, is_blocked: bool) -> Result<(), CloseReason> {
         loop {
-            self.requests.has_changed().map_err(|_| Ending::Shutdown)?;
+            self.requests.has_changed().map_err(|_| CloseReason::Shutdown)?;
             if self.is_blocked() == is_blocked {
                 return Ok(());
             }
             tokio::select! {
                 _ = self.requests.changed() => {}
-                _ = self.answers.changed() => {}
+                _ = self.responses.changed() => {}
             }
         }
     }
@@ -224,16 +224,16 @@ pub(crate) async fn serve(link: Arc<Link>, listener: Arc<Listener>, mut rules: R
 }
 
 /// A guard that counts a connection as open until it is dropped.
-struct Open<'a>(&'a Counters);
+struct OpenConnection<'a>(&'a Counters);
 
-impl<'a> Open<'a> {
+impl<'a> OpenConnection<'a> {
     fn new(counters: &'a Counters) -> Self {
         counters.open.fetch_add(1, Relaxed);
         Self(counters)
     }
 }
 
-impl Drop for Open<'_> {
+impl Drop for OpenConnection<'_> {
     fn drop(&mut self) {
         self.0.open.fetch_sub(1, Relaxed);
     }
@@ -241,12 +241,12 @@ impl Drop for Open<'_> {
 
 /// Handles an accepted connection until it ends.
 async fn handle(link: Arc<Link>, from: TcpStream, mut rules: Rules) {
-    let _open = Open::new(&link.requests.counters);
+    let _open = OpenConnection::new(&link.requests.counters);
     // Best effort: the connection works without `TCP_NODELAY`.
     let _ = from.set_nodelay(true);
-    let to = match reach(&link, &mut rules.requests).await {
+    let to = match connect_when_allowed(&link, &mut rules.requests).await {
         Ok(to) => to,
-        Err(ending) => return end(&link, ending, &[&from]),
+        Err(reason) => return prepare_close(&link, reason, &[&from]),
     };
     let _ = to.set_nodelay(true);
     link.reached.send_replace(());
@@ -255,26 +255,26 @@ async fn handle(link: Arc<Link>, from: TcpStream, mut rules: Rules) {
     let to = Endpoint::new(to);
     let mut resets = link.resets.subscribe();
     let mut undelivered = Vec::new();
-    let ending = tokio::select! {
+    let reason = tokio::select! {
         // Handle resets, and stop dropping segments after a heal, before forwarding any more data.
         biased;
-        ending = next_reset(&mut resets) => ending,
-        Err(ending) = from.follow_cuts(rules.clone()), if link.carries_streams() => ending,
-        Err(ending) = to.follow_cuts(rules.clone()), if link.carries_streams() => ending,
-        ending = relay(&link, rules.clone(), &from, &to, &mut undelivered) => ending,
+        reason = next_reset(&mut resets) => reason,
+        Err(reason) = from.follow_cuts(rules.clone()), if link.carries_streams() => reason,
+        Err(reason) = to.follow_cuts(rules.clone()), if link.carries_streams() => reason,
+        reason = relay(&link, rules.clone(), &from, &to, &mut undelivered) => reason,
     };
     // Nothing arrives late after a power loss: the sender's unsent data died with it, and a rebooted receiver no longer
     // knows the connection.
-    if ending == Ending::Abandoned && !from.is_half_open() && !to.is_half_open() {
+    if reason == CloseReason::Abandoned && !from.is_half_open() && !to.is_half_open() {
         return abandoned::deliver_late(&link, rules, from.stream, to.stream, undelivered).await;
     }
-    end(&link, ending, &[&from.stream, &to.stream]);
+    prepare_close(&link, reason, &[&from.stream, &to.stream]);
 }
 
-async fn next_reset(resets: &mut watch::Receiver<Ending>) -> Ending {
+async fn next_reset(resets: &mut watch::Receiver<CloseReason>) -> CloseReason {
     match resets.changed().await {
         Ok(()) => *resets.borrow(),
-        Err(_) => Ending::Shutdown,
+        Err(_) => CloseReason::Shutdown,
     }
 }
 
@@ -285,27 +285,27 @@ async fn forward(
     from: &Endpoint,
     to: &Endpoint,
     undelivered: &mut Vec<u8>,
-) -> Ending {
-    let mut lost_answers = Vec::new();
+) -> CloseReason {
+    let mut lost_responses = Vec::new();
     let mut requests =
         pin!(pump::forward(&link.requests, rules.requests, &from.stream, &to.stream, undelivered));
-    let mut answers =
-        pin!(pump::forward(&link.answers, rules.answers, &to.stream, &from.stream, &mut lost_answers));
-    let (ending, source, sink, other_direction) = tokio::select! {
-        ending = &mut requests => (ending, from, to, answers),
-        ending = &mut answers => (ending, to, from, requests),
+    let mut responses =
+        pin!(pump::forward(&link.responses, rules.responses, &to.stream, &from.stream, &mut lost_responses));
+    let (reason, source, sink, other_direction) = tokio::select! {
+        reason = &mut requests => (reason, from, to, responses),
+        reason = &mut responses => (reason, to, from, requests),
     };
-    if ending != Ending::Closed || source.is_half_open() || sink.is_half_open() {
-        return ending;
+    if reason != CloseReason::Closed || source.is_half_open() || sink.is_half_open() {
+        return reason;
     }
 
     // If this fails, the other direction will see the error.
     let _ = SockRef::from(&sink.stream).shutdown(Shutdown::Write);
     tokio::select! {
         biased;
-        ending = other_direction => ending,
+        reason = other_direction => reason,
         // A node that has closed both directions responds to further data with a reset.
-        _ = source.stream.ready(Interest::ERROR) => Ending::Broken,
+        _ = source.stream.ready(Interest::ERROR) => CloseReason::Broken,
     }
 }
 
@@ -316,13 +316,13 @@ async fn relay(
     from: &Endpoint,
     to: &Endpoint,
     undelivered: &mut Vec<u8>,
-) -> Ending {
+) -> CloseReason {
     let mut power_losses = link.power_losses.subscribe();
     let mut forwarding = pin!(forward(link, rules.clone(), from, to, undelivered));
     tokio::select! {
         biased;
         _ = power_losses.changed() => {}
-        ending = &mut forwarding => return ending,
+        reason = &mut forwarding => return reason,
     }
 
     let endpoint = if *power_losses.borrow() == link.from { to } else { from };
@@ -331,53 +331,56 @@ async fn relay(
     if rules.is_blocked() {
         // Data held by a cut models the sender's unsent buffer, so it is lost. A shutdown is detected below.
         let _ = rules.wait_until_blocked(false).await;
-    } else if let ending @ (Ending::Rejected | Ending::Shutdown) = forwarding.await {
-        return ending;
+    } else if let reason @ (CloseReason::Rejected | CloseReason::Shutdown) = forwarding.await {
+        return reason;
     }
     tokio::select! {
         biased;
-        rejected = rules.requests.wait_for(|rule| rule.mode == Mode::Reject) => rejected.map_or(Ending::Shutdown, |_| Ending::Rejected),
-        () = survivor.wait_for_segment() => Ending::Broken,
+        rejected = rules.requests.wait_for(|rule| rule.mode == Mode::Reject) => rejected.map_or(CloseReason::Shutdown, |_| CloseReason::Rejected),
+        () = survivor.wait_for_segment() => CloseReason::Broken,
     }
 }
 
 /// Connects to the receiver as soon as the rule allows it. A rule change other than a reject does not cancel the
 /// attempt, because the receiver may already have accepted the connection.
-async fn reach(link: &Link, rules: &mut watch::Receiver<Rule>) -> Result<TcpStream, Ending> {
+async fn connect_when_allowed(
+    link: &Link,
+    rules: &mut watch::Receiver<Rule>,
+) -> Result<TcpStream, CloseReason> {
     rules
         .wait_for(|rule| rule.mode != Mode::Drop || rule.accepts_connections)
         .await
-        .map_err(|_| Ending::Shutdown)?;
+        .map_err(|_| CloseReason::Shutdown)?;
     tokio::select! {
         // Check the rule first, so that a rejecting link never attempts to connect.
         biased;
         rejected = rules.wait_for(|rule| rule.mode == Mode::Reject) => {
-            Err(rejected.map_or(Ending::Shutdown, |_| Ending::Rejected))
+            Err(rejected.map_or(CloseReason::Shutdown, |_| CloseReason::Rejected))
         }
         to = connect(link) => to,
     }
 }
 
-async fn connect(link: &Link) -> Result<TcpStream, Ending> {
-    let Some(address) = link.upstream.address() else { return Err(Ending::Unreachable) };
+async fn connect(link: &Link) -> Result<TcpStream, CloseReason> {
+    let Some(address) = link.upstream.address() else { return Err(CloseReason::Unreachable) };
     TcpStream::connect(address).await.map_err(|error| {
         tracing::debug!(from = %link.from, to = %link.to, %address, %error, "receiver not reachable");
         link.upstream.refresh();
-        Ending::Unreachable
+        CloseReason::Unreachable
     })
 }
 
-/// Counts the ending and, unless it is graceful, configures the streams to send a reset when they are dropped.
-pub(super) fn end(link: &Link, ending: Ending, streams: &[&TcpStream]) {
-    match ending {
-        Ending::Rejected | Ending::Abandoned => {
+/// Counts the close and, unless it is graceful, configures the streams to send a reset when they are dropped.
+pub(super) fn prepare_close(link: &Link, reason: CloseReason, streams: &[&TcpStream]) {
+    match reason {
+        CloseReason::Rejected | CloseReason::Abandoned => {
             link.requests.counters.rejected.fetch_add(1, Relaxed);
         }
-        Ending::Unreachable => {
+        CloseReason::Unreachable => {
             link.requests.counters.unreachable.fetch_add(1, Relaxed);
         }
-        Ending::Broken => {}
-        Ending::Closed | Ending::Shutdown => return,
+        CloseReason::Broken => {}
+        CloseReason::Closed | CloseReason::Shutdown => return,
     }
 
     // With a linger time of zero, closing a socket sends RST instead of FIN.

@@ -15,7 +15,7 @@ use tokio::time::timeout;
 
 use crate::network::proxy::link::{self, Link, Rules, Tap};
 use crate::network::proxy::listener::Listener;
-use crate::network::proxy::pump::Ending;
+use crate::network::proxy::pump::CloseReason;
 use crate::network::proxy::traffic::TrafficLog;
 use crate::network::proxy::upstream::Upstream;
 use crate::network::proxy::{LinkCounters, Mode, ProxyError, Rule};
@@ -37,15 +37,17 @@ struct Entry {
     /// The rule for requests. Dropping this sender stops the link's tasks.
     rules: watch::Sender<Rule>,
     /// The rule for responses.
-    answer_rules: watch::Sender<Rule>,
+    response_rules: watch::Sender<Rule>,
 }
 
 impl Entry {
     /// Applies rules that have already been validated.
-    fn apply(&self, requests: Rule, answers: Rule) -> Result<(), ProxyError> {
+    fn apply(&self, requests: Rule, responses: Rule) -> Result<(), ProxyError> {
         let Link { from, to, .. } = *self.link;
-        let directions =
-            [(&self.link.requests, &self.rules, requests), (&self.link.answers, &self.answer_rules, answers)];
+        let directions = [
+            (&self.link.requests, &self.rules, requests),
+            (&self.link.responses, &self.response_rules, responses),
+        ];
         for (direction, sender, new_rule) in directions {
             if sender.borrow().bandwidth.is_none() {
                 direction.reset_bucket();
@@ -62,7 +64,7 @@ impl Entry {
             mode => mode,
         };
         let mode = match for_handshake(requests) {
-            Mode::Pass => for_handshake(answers),
+            Mode::Pass => for_handshake(responses),
             mode => mode,
         };
         self.listener.set_mode(mode).map_err(|source| ProxyError::Listen { from, to, source })
@@ -111,13 +113,13 @@ impl Proxies {
                 let origin = Arc::clone(&network.upstreams[&from]);
                 let link = Arc::new(Link::new(from, to, origin, Arc::clone(upstream), seed));
                 let (rules, requests) = watch::channel(Rule::pass());
-                let (answer_rules, answers) = watch::channel(Rule::pass());
+                let (response_rules, responses) = watch::channel(Rule::pass());
                 runtime.spawn(link::serve(
                     Arc::clone(&link),
                     Arc::clone(&listener),
-                    Rules { requests, answers },
+                    Rules { requests, responses },
                 ));
-                network.links.insert((from, to), Entry { link, listener, rules, answer_rules });
+                network.links.insert((from, to), Entry { link, listener, rules, response_rules });
             }
         }
         Ok(network)
@@ -149,7 +151,7 @@ impl Proxies {
         let log = |from, to| TrafficLog { from: node_at(from), to: node_at(to), capture: capture.clone() };
         for (&(from, to), entry) in &self.links {
             entry.link.requests.log.get_or_init(|| log(from, to));
-            entry.link.answers.log.get_or_init(|| log(to, from));
+            entry.link.responses.log.get_or_init(|| log(to, from));
         }
     }
 
@@ -182,26 +184,26 @@ impl Proxies {
     }
 
     /// Like [`set_rule`](Proxies::set_rule), but with a separate rule for the responses that `to` sends on the
-    /// link's connections. Only the `mode`, `delay`, `jitter`, `bandwidth` and `jam` fields of `answers` apply,
+    /// link's connections. Only the `mode`, `delay`, `jitter`, `bandwidth` and `jam` fields of `responses` apply,
     /// because they are safe for any protocol.
     ///
     /// # Errors
     /// Fails if there is no such link or a rule is invalid. The old rules then remain in effect. Also fails if
     /// the link's port cannot be reopened.
-    pub fn set_rules(&self, from: NodeId, to: NodeId, rule: Rule, answers: Rule) -> Result<(), ProxyError> {
+    pub fn set_rules(&self, from: NodeId, to: NodeId, rule: Rule, responses: Rule) -> Result<(), ProxyError> {
         let entry = self.entry(from, to)?;
-        let Rule { accepts_connections, delay, jitter, bandwidth, jam, .. } = answers;
-        let mode = match (rule.mode, answers.mode) {
+        let Rule { accepts_connections, delay, jitter, bandwidth, jam, .. } = responses;
+        let mode = match (rule.mode, responses.mode) {
             (Mode::Reject, _) => Mode::Reject,
             // A firewall reports a rejected response only to its sender, so `from` observes silence.
             (_, Mode::Reject) => Mode::Drop,
             (_, mode) => mode,
         };
-        let answers = Rule { mode, accepts_connections, delay, jitter, bandwidth, jam, ..Rule::pass() };
-        for checked in [rule, answers] {
+        let responses = Rule { mode, accepts_connections, delay, jitter, bandwidth, jam, ..Rule::pass() };
+        for checked in [rule, responses] {
             checked.check().map_err(|source| ProxyError::Rule { from, to, source })?;
         }
-        entry.apply(rule, answers)
+        entry.apply(rule, responses)
     }
 
     /// Announces that a node is about to lose power. Its peers will not see its current connections close; instead,
@@ -219,7 +221,7 @@ impl Proxies {
     /// # Errors
     /// Fails if there is no such link.
     pub fn reset_connections(&self, from: NodeId, to: NodeId) -> Result<(), ProxyError> {
-        self.entry(from, to)?.link.resets.send_replace(Ending::Rejected);
+        self.entry(from, to)?.link.resets.send_replace(CloseReason::Rejected);
         Ok(())
     }
 
@@ -230,7 +232,7 @@ impl Proxies {
     /// # Errors
     /// Fails if there is no such link.
     pub fn abandon_connections(&self, from: NodeId, to: NodeId) -> Result<(), ProxyError> {
-        self.entry(from, to)?.link.resets.send_replace(Ending::Abandoned);
+        self.entry(from, to)?.link.resets.send_replace(CloseReason::Abandoned);
         Ok(())
     }
 
@@ -239,7 +241,7 @@ impl Proxies {
         let (events, receiver) = mpsc::unbounded_channel();
         for (&(from, to), entry) in &self.links {
             entry.link.requests.tap.get_or_init(|| Tap { from, to, events: events.clone() });
-            entry.link.answers.tap.get_or_init(|| Tap { from: to, to: from, events: events.clone() });
+            entry.link.responses.tap.get_or_init(|| Tap { from: to, to: from, events: events.clone() });
         }
         receiver
     }

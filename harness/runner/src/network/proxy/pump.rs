@@ -26,7 +26,7 @@ const LIMITED_QUEUE_BYTES: usize = 256 * 1024;
 
 /// Why a connection ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Ending {
+pub(crate) enum CloseReason {
     /// The sender closed the connection gracefully, and all its data was delivered.
     Closed,
     /// One side reset the connection, so the other side is reset too.
@@ -61,7 +61,7 @@ impl Wait {
         rules: &mut watch::Receiver<Rule>,
         source: &TcpStream,
         sink: &TcpStream,
-    ) -> Result<(), Ending> {
+    ) -> Result<(), CloseReason> {
         let due = async {
             match self.until {
                 Some(time) => tokio::time::sleep_until(time.into()).await,
@@ -70,7 +70,7 @@ impl Wait {
         };
         // Socket errors can be ignored here, because the next read or write returns them again.
         tokio::select! {
-            changed = rules.changed() => changed.map_err(|_| Ending::Shutdown),
+            changed = rules.changed() => changed.map_err(|_| CloseReason::Shutdown),
             _ = source.readable(), if self.readable => Ok(()),
             _ = sink.writable(), if self.writable => Ok(()),
             () = due => Ok(()),
@@ -83,8 +83,8 @@ async fn run(
     mut rules: watch::Receiver<Rule>,
     source: &TcpStream,
     sink: &TcpStream,
-    mut step: impl FnMut(&Rule) -> Result<Wait, Ending>,
-) -> Result<Infallible, Ending> {
+    mut step: impl FnMut(&Rule) -> Result<Wait, CloseReason>,
+) -> Result<Infallible, CloseReason> {
     loop {
         let wait = step(&rules.borrow_and_update())?;
         wait.pause(&mut rules, source, sink).await?;
@@ -99,7 +99,7 @@ pub(crate) async fn forward(
     from: &TcpStream,
     to: &TcpStream,
     undelivered: &mut Vec<u8>,
-) -> Ending {
+) -> CloseReason {
     let mut pump = Pump {
         direction,
         from,
@@ -112,8 +112,8 @@ pub(crate) async fn forward(
         source_ended: None,
         last_rule: Rule::pass(),
     };
-    let Err(ending) = run(rules, from, to, |rule| pump.step(rule)).await;
-    ending
+    let Err(reason) = run(rules, from, to, |rule| pump.step(rule)).await;
+    reason
 }
 
 struct Pump<'a> {
@@ -126,14 +126,14 @@ struct Pump<'a> {
     queue: Queue,
     frames: Frames,
     /// How the sender ended the connection, if it has. Queued bytes are still delivered first.
-    source_ended: Option<Ending>,
+    source_ended: Option<CloseReason>,
     /// The rule used in the previous step, for detecting changes.
     last_rule: Rule,
 }
 
 impl Pump<'_> {
     /// Reads and writes once, without blocking.
-    fn step(&mut self, rule: &Rule) -> Result<Wait, Ending> {
+    fn step(&mut self, rule: &Rule) -> Result<Wait, CloseReason> {
         let now = Instant::now();
         if self.last_rule != *rule {
             self.change_rule(rule, now);
@@ -143,7 +143,7 @@ impl Pump<'_> {
         match rule.mode {
             Mode::Pass => {}
             Mode::Drop => return Ok(Wait::default()),
-            Mode::Reject => return Err(Ending::Rejected),
+            Mode::Reject => return Err(CloseReason::Rejected),
         }
 
         let mut wait = Wait::default();
@@ -153,7 +153,7 @@ impl Pump<'_> {
 
         // Propagate the close only after all queued bytes have been delivered.
         match self.source_ended {
-            Some(ending) if self.queue.is_empty() => Err(ending),
+            Some(reason) if self.queue.is_empty() => Err(reason),
             _ => Ok(wait),
         }
     }
@@ -170,19 +170,19 @@ impl Pump<'_> {
     }
 
     /// Reads once from the sender, unless it has ended the connection or the queue is full.
-    fn read(&mut self, rule: &Rule, now: Instant, wait: &mut Wait) -> Result<(), Ending> {
+    fn read(&mut self, rule: &Rule, now: Instant, wait: &mut Wait) -> Result<(), CloseReason> {
         if self.source_ended.is_some() || !self.has_room(rule) {
             return Ok(());
         }
         match self.from.try_read(&mut self.buffer) {
-            Ok(0) => self.end_source(Ending::Closed, rule, now),
+            Ok(0) => self.end_source(CloseReason::Closed, rule, now),
             Ok(count) => {
                 wait.readable = true;
                 self.direction.note_offer(&self.buffer[..count]);
                 self.accept(count, rule, now)?;
             }
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => wait.readable = true,
-            Err(_) => self.end_source(Ending::Broken, rule, now),
+            Err(_) => self.end_source(CloseReason::Broken, rule, now),
         }
         Ok(())
     }
@@ -199,13 +199,13 @@ impl Pump<'_> {
         }
     }
 
-    fn end_source(&mut self, ending: Ending, rule: &Rule, now: Instant) {
-        self.source_ended = Some(ending);
+    fn end_source(&mut self, reason: CloseReason, rule: &Rule, now: Instant) {
+        self.source_ended = Some(reason);
         self.frames.flush(now + rule.delay, &mut self.queue);
     }
 
     /// Handles `count` newly read bytes: writes them immediately under a plain rule, and queues them otherwise.
-    fn accept(&mut self, count: usize, rule: &Rule, now: Instant) -> Result<(), Ending> {
+    fn accept(&mut self, count: usize, rule: &Rule, now: Instant) -> Result<(), CloseReason> {
         let bytes = &self.buffer[..count];
         let counters = &self.direction.counters;
         if rule.shapes_messages() {
@@ -243,7 +243,7 @@ impl Pump<'_> {
     }
 
     /// Writes the bytes that are due, up to one buffer per step so that rule changes are not held up.
-    fn write(&mut self, rule: &Rule, now: Instant, wait: &mut Wait) -> Result<(), Ending> {
+    fn write(&mut self, rule: &Rule, now: Instant, wait: &mut Wait) -> Result<(), CloseReason> {
         let mut budget = BUFFER_BYTES;
         while let Some(bytes) = self.queue.due_bytes(now) {
             let allowed = match rule.bandwidth {
@@ -307,13 +307,13 @@ impl Drop for Pump<'_> {
 }
 
 /// Writes as much as the socket accepts now, which may be nothing.
-fn write_some(sink: &TcpStream, bytes: &[u8]) -> Result<usize, Ending> {
+fn write_some(sink: &TcpStream, bytes: &[u8]) -> Result<usize, CloseReason> {
     if bytes.is_empty() {
         return Ok(0);
     }
     match sink.try_write(bytes) {
         Ok(count) => Ok(count),
         Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(0),
-        Err(_) => Err(Ending::Broken),
+        Err(_) => Err(CloseReason::Broken),
     }
 }

@@ -8,7 +8,7 @@ const MERGED_BYTES: usize = 64 * 1024;
 
 /// A run of bytes that share a due time.
 #[derive(Debug)]
-pub(crate) struct Piece {
+pub(crate) struct Chunk {
     queued: Instant,
     due: Instant,
     bytes: Vec<u8>,
@@ -19,13 +19,13 @@ pub(crate) struct Piece {
 /// Invariant: due times never decrease from front to back.
 #[derive(Debug, Default)]
 pub(crate) struct Queue {
-    pieces: VecDeque<Piece>,
+    chunks: VecDeque<Chunk>,
     bytes: usize,
 }
 
 impl Queue {
     pub fn is_empty(&self) -> bool {
-        self.pieces.is_empty()
+        self.chunks.is_empty()
     }
 
     /// Returns the number of queued bytes.
@@ -40,55 +40,55 @@ impl Queue {
         }
 
         // Preserve stream order, even if jitter gives later bytes an earlier due time.
-        let due = self.pieces.back().map_or(due, |last| last.due.max(due));
+        let due = self.chunks.back().map_or(due, |last| last.due.max(due));
         self.bytes += bytes.len();
 
-        if let Some(last) = self.pieces.back_mut()
+        if let Some(last) = self.chunks.back_mut()
             && last.due == due
             && last.bytes.len() + bytes.len() <= MERGED_BYTES
         {
             last.bytes.extend_from_slice(&bytes);
             return;
         }
-        self.pieces.push_back(Piece { queued: Instant::now(), due, bytes, written: 0 });
+        self.chunks.push_back(Chunk { queued: Instant::now(), due, bytes, written: 0 });
     }
 
     /// Returns the first chunk's due time.
     pub fn next_due(&self) -> Option<Instant> {
-        self.pieces.front().map(|piece| piece.due)
+        self.chunks.front().map(|chunk| chunk.due)
     }
 
     /// Returns the first chunk's unwritten bytes, if it is due.
     pub fn due_bytes(&self, now: Instant) -> Option<&[u8]> {
-        let front = self.pieces.front().filter(|piece| piece.due <= now)?;
+        let front = self.chunks.front().filter(|chunk| chunk.due <= now)?;
         Some(&front.bytes[front.written..])
     }
 
     /// Returns how long the first chunk has been queued.
     pub fn waited(&self, now: Instant) -> Duration {
-        self.pieces.front().map_or(Duration::ZERO, |piece| now.saturating_duration_since(piece.queued))
+        self.chunks.front().map_or(Duration::ZERO, |chunk| now.saturating_duration_since(chunk.queued))
     }
 
     /// Marks `count` bytes of the first chunk as written.
     pub fn advance(&mut self, count: usize) {
-        let Some(front) = self.pieces.front_mut() else { return };
+        let Some(front) = self.chunks.front_mut() else { return };
         front.written += count;
         self.bytes -= count;
         if front.written == front.bytes.len() {
-            self.pieces.pop_front();
+            self.chunks.pop_front();
         }
     }
 
     /// Caps all due times at `latest`, for when a new rule shortens the delay.
     pub fn limit_due(&mut self, latest: Instant) {
-        for piece in &mut self.pieces {
-            piece.due = piece.due.min(latest);
+        for chunk in &mut self.chunks {
+            chunk.due = chunk.due.min(latest);
         }
     }
 
     /// Iterates over all queued data.
     pub fn remaining(&self) -> impl Iterator<Item = &[u8]> {
-        self.pieces.iter().map(|piece| &piece.bytes[piece.written..])
+        self.chunks.iter().map(|chunk| &chunk.bytes[chunk.written..])
     }
 }
 

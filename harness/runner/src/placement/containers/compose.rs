@@ -4,12 +4,12 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use super::stderr::complaints;
+use super::stderr::error_excerpt;
 use crate::placement::installed_program;
 use crate::target::TargetError;
 
 /// The timeout for read-only commands, in seconds.
-const QUERY_LIMIT: &str = "120";
+const QUERY_TIMEOUT: &str = "120";
 
 /// The marker that `podman-compose` 1.0.3 prints before the merged document.
 const MERGED: &str = "** merged:";
@@ -151,12 +151,12 @@ fn merged_by_podman_compose(
 fn query(directory: &Path, words: &[impl AsRef<str>]) -> Result<String, TargetError> {
     let words = Vec::from_iter(words.iter().map(AsRef::as_ref));
     let mut command = Command::new("timeout");
-    command.args(["-s", "KILL", QUERY_LIMIT]).args(&words).current_dir(directory).stdin(Stdio::null());
+    command.args(["-s", "KILL", QUERY_TIMEOUT]).args(&words).current_dir(directory).stdin(Stdio::null());
     let output = command
         .output()
         .map_err(|error| TargetError::caused(format!("cannot run `{}`: {error}", words.join(" ")), error))?;
     if !output.status.success() {
-        let errors = complaints(&String::from_utf8_lossy(&output.stderr));
+        let errors = error_excerpt(&String::from_utf8_lossy(&output.stderr));
         return Err(TargetError::Command(format!("`{}` failed{errors}", words.join(" "))));
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())

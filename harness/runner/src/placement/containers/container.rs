@@ -22,10 +22,10 @@ use crate::placement::{
 use crate::target::TargetError;
 
 /// How long to wait for the engine to report that a killed container has exited.
-const END_LIMIT: Duration = Duration::from_secs(30);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long to wait for the remaining log output after a container exits.
-const LOG_LIMIT: Duration = Duration::from_secs(5);
+const LOG_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) struct Container {
     node: NodeId,
@@ -34,7 +34,7 @@ pub(super) struct Container {
     pub address: Ipv4Addr,
     pub port: Option<u16>,
     /// Whether the container is paused. The lock also serializes engine commands.
-    turn: tokio::sync::Mutex<bool>,
+    paused_lock: tokio::sync::Mutex<bool>,
     latest: Mutex<Option<Incarnation>>,
     /// Runs `logs --follow`, which copies the container's output to the node's log.
     follower: LocalPlacement,
@@ -47,24 +47,24 @@ struct Incarnation {
     /// Whether the controller killed or stopped this incarnation.
     asked: bool,
     /// `None` while running; then the exit status, or an error if the status could not be determined.
-    end: watch::Receiver<Option<Result<i32, String>>>,
+    exit_status: watch::Receiver<Option<Result<i32, String>>>,
     _waiter: JoinSet<()>,
 }
 
 impl Container {
     pub(super) fn new(
         node: NodeId,
-        of: &NodeService,
+        definition: &NodeService,
         project: &Project,
         engine: &Arc<Engine>,
     ) -> Result<Self, PlacementError> {
         Ok(Self {
             node,
-            service: of.service.clone(),
-            name: project.container(&of.service),
-            address: project.address(&of.service).unwrap_or(Ipv4Addr::UNSPECIFIED),
-            port: of.port,
-            turn: Default::default(),
+            service: definition.service.clone(),
+            name: project.container(&definition.service),
+            address: project.address(&definition.service).unwrap_or(Ipv4Addr::UNSPECIFIED),
+            port: definition.port,
+            paused_lock: Default::default(),
             latest: Mutex::default(),
             follower: LocalPlacement::new()?,
             engine: Arc::clone(engine),
@@ -109,7 +109,7 @@ impl Container {
     /// Starts the next incarnation. Compose has already started the first one, so that one is only adopted.
     pub(super) async fn start(&self, log_file: &Path) -> Result<StartEvidence, PlacementError> {
         let node = self.node;
-        let mut is_paused = self.turn.lock().await;
+        let mut is_paused = self.paused_lock.lock().await;
         if let Some(pid) = self.pid() {
             return Err(PlacementError::Running { node, pid });
         }
@@ -127,18 +127,18 @@ impl Container {
         let follow = Vec::from_iter(follow.iter().map(String::as_str));
         self.follower.start(node, &self.observer(&follow, log_file)).await?;
         let wait = self.observer(&["wait"], &log_file.with_file_name("engine.log"));
-        let (ended, end) = watch::channel(None);
+        let (exit_sender, exit_status) = watch::channel(None);
         let mut waiter = JoinSet::new();
-        waiter.spawn(async move { drop(ended.send_replace(Some(status(node, wait).await))) });
-        *lock(&self.latest) = Some(Incarnation { number, pid, asked: false, end, _waiter: waiter });
+        waiter.spawn(async move { drop(exit_sender.send_replace(Some(status(node, wait).await))) });
+        *lock(&self.latest) = Some(Incarnation { number, pid, asked: false, exit_status, _waiter: waiter });
         *is_paused = false;
         Ok(StartEvidence { node, pid, incarnation: number })
     }
 
     /// Stops the container gracefully if `grace` is set, and kills it otherwise.
     pub(super) async fn stop(&self, grace: Option<Duration>) -> Result<StopEvidence, PlacementError> {
-        let mut is_paused = self.turn.lock().await;
-        let begun = Instant::now();
+        let mut is_paused = self.paused_lock.lock().await;
+        let started_at = Instant::now();
         let pid = self.running_pid()?;
         if *is_paused && grace.is_some() {
             self.run(&["unpause"]).await?;
@@ -154,43 +154,49 @@ impl Container {
         };
         if let Err(error) = signalled {
             self.set_asked(false);
-            return Err(self.unless_ended(error).await);
+            return Err(self.unless_exited(error).await);
         }
         *is_paused = false;
-        let exit = self.wait_for_end().await.ok_or_else(|| {
-            self.failed(TargetError::Command(format!("it is still running after {END_LIMIT:?}")))
+        let exit = self.wait_for_exit().await.ok_or_else(|| {
+            self.failed(TargetError::Command(format!("it is still running after {EXIT_TIMEOUT:?}")))
         })?;
         let forced = exit.signal.as_deref() == Some(Signal::SIGKILL.as_str());
-        Ok(StopEvidence { node: self.node, pid, exit, forced, took_us: elapsed_us(begun) })
+        Ok(StopEvidence { node: self.node, pid, exit, forced, took_us: elapsed_us(started_at) })
     }
 
     /// Freezes or thaws the container's cgroup, unless it is already in the requested state.
     pub(super) async fn set_paused(&self, wanted: bool) -> Result<PauseEvidence, PlacementError> {
-        let mut is_paused = self.turn.lock().await;
-        let begun = Instant::now();
+        let mut is_paused = self.paused_lock.lock().await;
+        let started_at = Instant::now();
         let pid = self.running_pid()?;
         if *is_paused != wanted {
             let command = if wanted { "pause" } else { "unpause" };
             if let Err(error) = self.run(&[command]).await {
-                return Err(self.unless_ended(error).await);
+                return Err(self.unless_exited(error).await);
             }
             *is_paused = wanted;
             if self.state().await?.paused != wanted {
                 return Err(self
-                    .unless_ended(self.failed(TargetError::Command(format!("`{command}` had no effect"))))
+                    .unless_exited(self.failed(TargetError::Command(format!("`{command}` had no effect"))))
                     .await);
             }
         }
         let states = thread_states(pid);
         let state = if wanted { 'F' } else { states.first().copied().unwrap_or('S') };
-        Ok(PauseEvidence { node: self.node, pid, state, threads: states.len(), took_us: elapsed_us(begun) })
+        Ok(PauseEvidence {
+            node: self.node,
+            pid,
+            state,
+            threads: states.len(),
+            took_us: elapsed_us(started_at),
+        })
     }
 
     /// Replaces `error` with `NotRunning` if the command failed because the container had just exited.
-    async fn unless_ended(&self, error: PlacementError) -> PlacementError {
+    async fn unless_exited(&self, error: PlacementError) -> PlacementError {
         match self.state().await {
             Ok(state) if !state.is_alive() => {
-                PlacementError::NotRunning { node: self.node, exit: self.wait_for_end().await }
+                PlacementError::NotRunning { node: self.node, exit: self.wait_for_exit().await }
             }
             _ => error,
         }
@@ -202,17 +208,17 @@ impl Container {
         }
     }
 
-    async fn wait_for_end(&self) -> Option<Exit> {
-        let mut end = lock(&self.latest).as_ref()?.end.clone();
-        drop(timeout(END_LIMIT, end.wait_for(Option::is_some)).await);
+    async fn wait_for_exit(&self) -> Option<Exit> {
+        let mut exit_status = lock(&self.latest).as_ref()?.exit_status.clone();
+        drop(timeout(EXIT_TIMEOUT, exit_status.wait_for(Option::is_some)).await);
         self.exit()
     }
 
     /// If the container has exited, waits until all its output has reached the log.
     pub(super) async fn complete_log(&self) {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         while self.pid().is_none() && self.follower.pid(self.node).is_some() {
-            if begun.elapsed() > LOG_LIMIT {
+            if started_at.elapsed() > LOG_TIMEOUT {
                 // This fails only if the follower has just exited.
                 let _ = self.follower.kill(self.node).await;
                 return;
@@ -232,15 +238,15 @@ impl Container {
 
     pub(super) fn exit(&self) -> Option<Exit> {
         let latest = lock(&self.latest);
-        let Incarnation { asked, end, .. } = latest.as_ref()?;
-        let status = end.borrow().clone()?.ok()?;
+        let Incarnation { asked, exit_status, .. } = latest.as_ref()?;
+        let status = exit_status.borrow().clone()?.ok()?;
         Some(exit_of(status, *asked))
     }
 
     /// Returns an error if we can no longer tell whether the container is running.
     pub(super) fn failure(&self) -> Option<PlacementError> {
-        let end = lock(&self.latest).as_ref()?.end.borrow().clone();
-        end?.err().map(|why| self.failed(TargetError::Command(why)))
+        let exit_status = lock(&self.latest).as_ref()?.exit_status.borrow().clone();
+        exit_status?.err().map(|why| self.failed(TargetError::Command(why)))
     }
 }
 
@@ -267,9 +273,9 @@ mod tests {
 
     #[test]
     fn a_status_above_128_is_a_signal() {
-        let ends = [0, 1, 128, 139, 255].map(|status| exit_of(status, false).to_string());
+        let results = [0, 1, 128, 139, 255].map(|status| exit_of(status, false).to_string());
         assert_eq!(
-            ends,
+            results,
             [
                 "exited with status 0",
                 "exited with status 1",

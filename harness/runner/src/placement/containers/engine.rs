@@ -12,17 +12,17 @@ use tokio::task::spawn_blocking;
 
 use super::roles::Role;
 use super::startup::Startup;
-use super::stderr::complaints;
+use super::stderr::error_excerpt;
 use super::{Compose, Project};
 use crate::placement::PlacementError;
 use crate::placement::janitor::{self, Janitor, quoted};
 use crate::target::TargetError;
 
 /// The timeout for ordinary engine commands.
-const LIMIT: Duration = Duration::from_secs(120);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The timeout for Compose commands, which may have to pull and build images.
-const COMPOSE_LIMIT: Duration = Duration::from_secs(3600);
+const COMPOSE_TIMEOUT: Duration = Duration::from_secs(3600);
 
 /// The maximum number of log lines kept for a service that is not a node.
 const KEPT_LINES: &str = "10000";
@@ -89,7 +89,10 @@ impl Engine {
         let janitor = Janitor::start(project.settings.directory()).map_err(TargetError::other)?;
         let engine = Self { program: found.engine, project: project.name.clone(), compose, logs, janitor };
 
-        engine.janitor.set(&engine.removal(&file, &project.copies.directory)).map_err(TargetError::other)?;
+        engine
+            .janitor
+            .set(&engine.cleanup_script(&file, &project.copies.directory))
+            .map_err(TargetError::other)?;
         write_private(&file, &project.document.to_string()).map_err(|error| {
             TargetError::caused(
                 format!("cannot write a modified copy alongside the Compose file: {error}"),
@@ -110,7 +113,7 @@ impl Engine {
     async fn run_compose(&self, args: &[&str]) -> Result<Output, TargetError> {
         let mut words = self.compose.clone();
         words.extend(args.iter().map(|arg| (*arg).to_owned()));
-        self.output(&words, COMPOSE_LIMIT).await.map_err(TargetError::other)
+        self.output(&words, COMPOSE_TIMEOUT).await.map_err(TargetError::other)
     }
 
     /// Creates private copies of the writable bind mounts.
@@ -136,7 +139,7 @@ impl Engine {
                     why,
                 )
             };
-            let usage = self.demand(&["du", "-sk", &original]).await.map_err(refused)?;
+            let usage = self.run_checked(&["du", "-sk", &original]).await.map_err(refused)?;
             let kib: u64 = usage.split_whitespace().next().and_then(|kib| kib.parse().ok()).unwrap_or(0);
             if kib > MAX_COPY_KIB {
                 return Err(refused(TargetError::Config(format!(
@@ -145,7 +148,7 @@ impl Engine {
                     kib >> 20
                 ))));
             }
-            self.demand(&["cp", "-a", "--reflink=auto", &original, &copy.to_string_lossy()])
+            self.run_checked(&["cp", "-a", "--reflink=auto", &original, &copy.to_string_lossy()])
                 .await
                 .map_err(refused)?;
         }
@@ -169,7 +172,7 @@ impl Engine {
         let path = file.to_string_lossy();
         let container = project.container(service);
         let _ = self
-            .demand(&["sh", "-c", script, &path, self.program, "logs", "--tail", KEPT_LINES, &container])
+            .run_checked(&["sh", "-c", script, &path, self.program, "logs", "--tail", KEPT_LINES, &container])
             .await;
         file
     }
@@ -228,7 +231,7 @@ impl Engine {
     ///
     /// Services create files as root or as their own user, so the script falls back to deleting those from inside a
     /// container.
-    fn removal(&self, file: &Path, copies: &Path) -> String {
+    fn cleanup_script(&self, file: &Path, copies: &Path) -> String {
         let copies = quoted(&[copies.display().to_string()]);
         let engine = self.program;
         let project = &self.project;
@@ -286,13 +289,13 @@ exit 1"#
 
     /// Runs the engine with these arguments, and returns its output.
     pub(super) async fn run(&self, args: &[&str]) -> Result<String, TargetError> {
-        self.demand(&[&[self.program], args].concat()).await
+        self.run_checked(&[&[self.program], args].concat()).await
     }
 
     /// Runs a command and returns its stdout. Fails if the command does.
-    async fn demand(&self, words: &[&str]) -> Result<String, TargetError> {
+    async fn run_checked(&self, words: &[&str]) -> Result<String, TargetError> {
         let owned = Vec::from_iter(words.iter().map(|word| (*word).to_owned()));
-        match self.output(&owned, LIMIT).await {
+        match self.output(&owned, COMMAND_TIMEOUT).await {
             Ok(Output { is_success: true, text, .. }) => Ok(text),
             Ok(Output { stderr, .. }) => {
                 Err(TargetError::Command(format!("`{}` failed{stderr}", words.join(" "))))
@@ -305,7 +308,7 @@ exit 1"#
         let mut command = self.janitor.command(words, limit)?;
         let output = spawn_blocking(move || janitor::output(&mut command)).await??;
         let text = String::from_utf8_lossy(&output.stdout);
-        let stderr = complaints(&String::from_utf8_lossy(&output.stderr));
+        let stderr = error_excerpt(&String::from_utf8_lossy(&output.stderr));
         Ok(Output { is_success: output.status.success(), text: text.into_owned(), stderr })
     }
 }

@@ -7,7 +7,7 @@ use nix::ifaddrs::getifaddrs;
 use nix::sys::socket::SockaddrStorage;
 use serde_json::Value;
 
-use super::mounts::{Mount, PrivateCopies, has_read_only_option, has_way_out, is_special, list};
+use super::mounts::{Mount, PrivateCopies, has_escape_route, has_read_only_option, is_special, list};
 
 /// Capabilities that let a container modify the host.
 const HOST_CAPABILITIES: [&str; 7] =
@@ -27,7 +27,7 @@ const HOST_KEYS: [(&str, &str); 6] = [
 ];
 
 /// The project-level context needed to find a service's hazards.
-pub(super) struct Surroundings<'a> {
+pub(super) struct ProjectContext<'a> {
     /// The whole Compose file, including the top-level `volumes` and `networks`.
     pub document: &'a Value,
     /// The directory that contains the Compose file.
@@ -36,34 +36,34 @@ pub(super) struct Surroundings<'a> {
     pub copies: &'a PrivateCopies,
 }
 
-impl Surroundings<'_> {
+impl ProjectContext<'_> {
     /// Returns a one-line description of each hazard in a service, naming the key and a fix.
     pub(super) fn hazards(&self, name: &str, service: &Value) -> Vec<String> {
-        let mut found = shared_namespaces(service);
-        found.extend(privileges(service));
-        found.extend(self.networks(service));
-        found.extend(self.special_files(service));
-        found.extend(Mount::all(service).iter().filter_map(|mount| self.mount(mount)));
+        let mut hazards = shared_namespaces(service);
+        hazards.extend(privileges(service));
+        hazards.extend(self.networks(service));
+        hazards.extend(self.special_files(service));
+        hazards.extend(Mount::all(service).iter().filter_map(|mount| self.mount(mount)));
         for source in list(service, "volumes_from").iter().filter_map(Value::as_str) {
             if source.starts_with("container:") && !has_read_only_option(source) {
-                found.push(format!(
+                hazards.push(format!(
                     "can write to the volumes of {source} through `volumes_from`; remove that entry, or append `:ro`"
                 ));
             }
         }
-        found.into_iter().map(|hazard| format!("the {name} service {hazard}")).collect()
+        hazards.into_iter().map(|hazard| format!("the {name} service {hazard}")).collect()
     }
 
     fn networks(&self, service: &Value) -> Vec<String> {
-        let mut found = Vec::new();
+        let mut hazards = Vec::new();
         for network in external_networks(service, self.document) {
-            found.push(format!(
+            hazards.push(format!(
                 "joins the external network {network} through `networks`, so it can reach your own \
                  containers; remove `external` from that network"
             ));
         }
         if service["extra_hosts"].to_string().contains("host-gateway") {
-            found.push(
+            hazards.push(
                 "can reach servers on this machine through `extra_hosts`; remove the host-gateway entry"
                     .to_owned(),
             );
@@ -71,33 +71,33 @@ impl Surroundings<'_> {
         // `ports` may also mention host addresses, but is skipped because a run publishes no ports.
         let keys = ["command", "entrypoint", "environment", "extra_hosts", "healthcheck"];
         let keys = keys.map(|key| service[key].to_string()).join(" ");
-        if found.is_empty()
-            && let Some(name) = name_of_this_machine(&keys)
+        if hazards.is_empty()
+            && let Some(name) = find_host_reference(&keys)
         {
-            found.push(format!(
+            hazards.push(format!(
                 "refers to {name}, so it can reach servers on this machine; run them as services in \
                  the project instead"
             ));
         }
-        found
+        hazards
     }
 
     /// Checks secrets and configs, which are effectively read-only bind mounts.
     fn special_files(&self, service: &Value) -> Vec<String> {
-        let mut found = Vec::new();
+        let mut hazards = Vec::new();
         for key in ["secrets", "configs"] {
             for entry in list(service, key) {
                 let name = entry.as_str().or(entry["source"].as_str()).unwrap_or_default();
                 let Some(source) = self.document[key][name]["file"].as_str() else { continue };
                 let path = Mount { source, is_bind: true, is_read_only: true }.path(self.directory);
-                if is_special(&path) || has_way_out(&path) {
-                    found.push(format!(
+                if is_special(&path) || has_escape_route(&path) {
+                    hazards.push(format!(
                         "can use the sockets or devices at {source} through `{key}`; remove that entry"
                     ));
                 }
             }
         }
-        found
+        hazards
     }
 
     fn mount(&self, mount: &Mount<'_>) -> Option<String> {
@@ -110,7 +110,7 @@ impl Surroundings<'_> {
                 ));
             }
             let is_private = path.starts_with(&self.copies.directory);
-            if !is_private && mount.is_read_only && has_way_out(&path) {
+            if !is_private && mount.is_read_only && has_escape_route(&path) {
                 return Some(format!(
                     "can use a socket or a writable file system under {source} through `volumes`; \
                      mount only the files that it needs"
@@ -139,7 +139,7 @@ impl Surroundings<'_> {
 }
 
 /// Searches `text` for a hostname or IP address that refers to the host machine.
-fn name_of_this_machine(text: &str) -> Option<&str> {
+fn find_host_reference(text: &str) -> Option<&str> {
     if let Some(name) = HOST_NAMES.iter().find(|name| text.contains(*name)) {
         return Some(name);
     }
@@ -158,12 +158,12 @@ fn name_of_this_machine(text: &str) -> Option<&str> {
 
 /// Reports namespaces that a service shares with the host or with a container outside the project.
 fn shared_namespaces(service: &Value) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut hazards = Vec::new();
     if let Some(mode) = service["network_mode"].as_str()
         && mode != "none"
         && !mode.starts_with("service:")
     {
-        found.push(format!(
+        hazards.push(format!(
             "has `network_mode: {mode}`, so it can reach your own servers; remove that key, and address other services by name"
         ));
     }
@@ -171,14 +171,14 @@ fn shared_namespaces(service: &Value) -> Vec<String> {
         if let Some(mode) = service[key].as_str()
             && (mode == "host" || mode.starts_with("container:"))
         {
-            found.push(format!("has `{key}: {mode}`, so it can reach your own processes; remove that key"));
+            hazards.push(format!("has `{key}: {mode}`, so it can reach your own processes; remove that key"));
         }
     }
-    found
+    hazards
 }
 
 fn privileges(service: &Value) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut hazards = Vec::new();
     for (key, what) in HOST_KEYS {
         let is_set = match &service[key] {
             Value::Null => false,
@@ -186,24 +186,24 @@ fn privileges(service: &Value) -> Vec<String> {
             value => *value != false && *value != "false",
         };
         if is_set {
-            found.push(format!("has `{key}`, so it can use {what}; remove that key"));
+            hazards.push(format!("has `{key}`, so it can use {what}; remove that key"));
         }
     }
     for key in ["post_start", "pre_stop"] {
         if list(service, key).iter().any(|hook| hook["privileged"] == true) {
-            found.push(format!(
+            hazards.push(format!(
                 "has a privileged hook in `{key}`, so it can modify this machine; remove `privileged`"
             ));
         }
     }
     for capability in list(service, "cap_add").iter().filter_map(Value::as_str) {
         if HOST_CAPABILITIES.contains(&capability.to_uppercase().trim_start_matches("CAP_")) {
-            found.push(format!(
+            hazards.push(format!(
                 "has {capability} in `cap_add`, so it can modify this machine; remove that entry"
             ));
         }
     }
-    found
+    hazards
 }
 
 /// Returns the keys of a service's networks that exist outside the project.
@@ -241,7 +241,7 @@ mod tests {
             "networks": {"back": null, "outside": {"external": true}},
         });
         let copies = PrivateCopies { directory: "/copies".into(), originals: Vec::new() };
-        Surroundings { document: &document, directory: Path::new("/app"), copies: &copies }
+        ProjectContext { document: &document, directory: Path::new("/app"), copies: &copies }
             .hazards("db", service)
             .len()
     }

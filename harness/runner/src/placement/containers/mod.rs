@@ -186,11 +186,14 @@ impl Placement for Containers {
             // Check before stopping the nodes, because some services exit when the nodes do.
             let late_jobs = self.check_for_late_jobs().await;
             let others = self.others.stop_all(grace).await;
-            let ends = join_all(self.containers.values().map(|container| container.stop(Some(grace)))).await;
+            let results =
+                join_all(self.containers.values().map(|container| container.stop(Some(grace)))).await;
             join_all(self.containers.values().map(Container::complete_log)).await;
-            let ends = ends.into_iter().filter(|end| !matches!(end, Err(PlacementError::NotRunning { .. })));
+            let results = results
+                .into_iter()
+                .filter(|result| !matches!(result, Err(PlacementError::NotRunning { .. })));
             late_jobs?;
-            ends.chain(others?.into_iter().map(Ok)).collect()
+            results.chain(others?.into_iter().map(Ok)).collect()
         })
     }
 
@@ -223,8 +226,8 @@ impl Placement for Containers {
         })
     }
 
-    fn order(&self, node: NodeId, order: MachineRequest) -> BoxedFuture<'_, io::Result<MachineResponse>> {
-        self.others.order(node, order)
+    fn order(&self, node: NodeId, request: MachineRequest) -> BoxedFuture<'_, io::Result<MachineResponse>> {
+        self.others.order(node, request)
     }
 
     fn fetch<'a>(&'a self, node: NodeId, file: &'a Path) -> BoxedFuture<'a, io::Result<PathBuf>> {

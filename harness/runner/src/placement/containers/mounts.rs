@@ -93,7 +93,7 @@ pub(super) fn is_special(path: &Path) -> bool {
 
 /// Returns whether a container could modify the host despite mounting this directory read-only, either through a socket
 /// in it or through a writable nested mount, which `ro` does not cover.
-pub(super) fn has_way_out(directory: &Path) -> bool {
+pub(super) fn has_escape_route(directory: &Path) -> bool {
     let mounts = std::fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
     for line in mounts.lines() {
         if let [_, _, _, _, point, options, ..] = Vec::from_iter(line.split(' '))[..] {
@@ -233,9 +233,9 @@ mod tests {
     fn a_socket_deep_in_a_directory_is_a_way_out() {
         let directory = tempfile::tempdir().unwrap();
         std::fs::create_dir(directory.path().join("db")).unwrap();
-        assert!(!has_way_out(directory.path()));
+        assert!(!has_escape_route(directory.path()));
         let _server = std::os::unix::net::UnixListener::bind(directory.path().join("db/server")).unwrap();
-        assert!(has_way_out(directory.path()));
+        assert!(has_escape_route(directory.path()));
     }
 
     #[test]

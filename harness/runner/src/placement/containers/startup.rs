@@ -16,10 +16,10 @@ use crate::placement::loopback::has_public_listener;
 use crate::target::TargetError;
 
 /// The overall timeout for starting all services and finishing all jobs.
-const START_LIMIT: Duration = Duration::from_secs(600);
+const START_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A possible job is assumed to be a worker if it is still running this long after the last service started.
-const POSSIBLE_JOB_LIMIT: Duration = Duration::from_secs(60);
+const POSSIBLE_JOB_TIMEOUT: Duration = Duration::from_secs(60);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
@@ -31,12 +31,12 @@ pub(super) struct Startup<'a> {
     engine: &'a Engine,
     project: &'a Project,
     started: BTreeSet<&'a str>,
-    begun: Instant,
+    started_at: Instant,
 }
 
 impl<'a> Startup<'a> {
     pub(super) fn new(engine: &'a Engine, project: &'a Project) -> Self {
-        Self { engine, project, started: BTreeSet::new(), begun: Instant::now() }
+        Self { engine, project, started: BTreeSet::new(), started_at: Instant::now() }
     }
 
     /// Starts all services and waits for all jobs to finish. Errors name the service that failed.
@@ -49,7 +49,7 @@ impl<'a> Startup<'a> {
             }
             while !self.has_completed(name).await? {
                 if service.role == Role::PossibleJob
-                    && (last_start.elapsed() > POSSIBLE_JOB_LIMIT
+                    && (last_start.elapsed() > POSSIBLE_JOB_TIMEOUT
                         || has_public_listener(self.state(name).await?.pid))
                 {
                     break;
@@ -174,8 +174,8 @@ impl<'a> Startup<'a> {
     /// Sleeps for one poll interval, or fails with `obstacle` if startup has timed out. Also restarts nodes that have
     /// exited, because their restart policy was removed and the watchdog is not running yet.
     async fn wait(&self, obstacle: &str) -> Result<(), TargetError> {
-        if self.begun.elapsed() > START_LIMIT {
-            return Err(TargetError::Unavailable(format!("{obstacle} after {} s", START_LIMIT.as_secs())));
+        if self.started_at.elapsed() > START_TIMEOUT {
+            return Err(TargetError::Unavailable(format!("{obstacle} after {} s", START_TIMEOUT.as_secs())));
         }
         sleep(POLL_INTERVAL).await;
         for &name in &self.started {

@@ -5,7 +5,7 @@ const SHOWN_LINES: usize = 5;
 
 /// Returns the last error lines, or simply the last lines if none is an error. Skips noise from `podman-compose`: its
 /// echoed commands, which may contain secrets, and a spurious error for each volume that it is about to create.
-pub(super) fn complaints(errors: &str) -> String {
+pub(super) fn error_excerpt(errors: &str) -> String {
     let is_command = |line: &&str| {
         line.starts_with("podman ") || line.starts_with("['podman'") || line.contains("no such volume")
     };
@@ -25,7 +25,7 @@ mod tests {
     #[test]
     fn the_commands_of_compose_are_never_shown() {
         let errors = "using podman\npodman create -e PASSWORD=secret db\nexit code: 125\n";
-        assert_eq!(complaints(errors), "\n    using podman\n    exit code: 125");
-        assert_eq!(complaints(&format!("{errors}Error: no image\n")), "\n    Error: no image");
+        assert_eq!(error_excerpt(errors), "\n    using podman\n    exit code: 125");
+        assert_eq!(error_excerpt(&format!("{errors}Error: no image\n")), "\n    Error: no image");
     }
 }

@@ -23,7 +23,9 @@ use tokio::time::timeout;
 
 use super::LEASE;
 use super::mirror::Tails;
-use super::protocol::{AgentResponse, Call, Chunk, Hello, HostDirectory, Process, Refusal, Request, Welcome};
+use super::protocol::{
+    AgentError, AgentResponse, Call, Chunk, Hello, HostDirectory, ProcessStatus, Request, Welcome,
+};
 use crate::lock;
 use crate::network::filter::{Filter, FilterProcess};
 use crate::placement::{LocalPlacement, Placement, allow_many_files};
@@ -38,59 +40,59 @@ pub fn serve(directory: &Path, output: File) -> io::Result<()> {
     let runtime = ordalia_host::runtime()?;
     [directory.uploads(), directory.node()].iter().try_for_each(fs::create_dir)?;
     allow_many_files();
-    let (calls, answers) = connect(output)?;
+    let (calls, responses) = connect(output)?;
     let agent = Agent {
         tails: Mutex::new(Tails::new(directory.node())),
         directory,
         local: LocalPlacement::new().map_err(io::Error::other)?,
-        tenant: OnceLock::new(),
-        door: Mutex::default(),
+        claim: OnceLock::new(),
+        first_port: Mutex::default(),
         filter: OnceLock::new(),
-        answers,
+        responses,
     };
-    runtime.block_on(Arc::new(agent).obey(calls))
+    runtime.block_on(Arc::new(agent).run(calls))
 }
 
 /// Does I/O on dedicated threads, so that a stalled connection cannot prevent the agent from exiting.
 fn connect(mut output: File) -> io::Result<(UnboundedReceiver<Call>, UnboundedSender<AgentResponse>)> {
-    let (called, calls) = unbounded_channel();
-    let (answers, mut answered) = unbounded_channel();
+    let (call_sender, calls) = unbounded_channel();
+    let (responses, mut response_receiver) = unbounded_channel();
     thread::Builder::new().spawn(move || {
         let mut calls = io::stdin().lines().map_while(|line| serde_json::from_str(&line.ok()?).ok());
-        calls.try_for_each(|call| called.send(call)).is_ok()
+        calls.try_for_each(|call| call_sender.send(call)).is_ok()
     })?;
     thread::Builder::new().spawn(move || {
-        while let Some(answer) = answered.blocking_recv() {
-            output.write_all((serde_json::to_string(&answer)? + "\n").as_bytes())?;
+        while let Some(response) = response_receiver.blocking_recv() {
+            output.write_all((serde_json::to_string(&response)? + "\n").as_bytes())?;
         }
         io::Result::Ok(())
     })?;
-    Ok((calls, answers))
+    Ok((calls, responses))
 }
 
 struct Agent {
     directory: HostDirectory,
     local: LocalPlacement,
     /// The node that this agent runs, and a socket that locks the host against other agents.
-    tenant: OnceLock<(NodeId, UnixDatagram)>,
+    claim: OnceLock<(NodeId, UnixDatagram)>,
     /// Listens on the node's first port until the controller has proved that it can connect.
-    door: Mutex<Option<TcpListener>>,
+    first_port: Mutex<Option<TcpListener>>,
     filter: OnceLock<FilterProcess>,
     tails: Mutex<Tails>,
-    answers: UnboundedSender<AgentResponse>,
+    responses: UnboundedSender<AgentResponse>,
 }
 
 impl Agent {
-    async fn obey(self: Arc<Self>, mut calls: UnboundedReceiver<Call>) -> io::Result<()> {
+    async fn run(self: Arc<Self>, mut calls: UnboundedReceiver<Call>) -> io::Result<()> {
         let mut tasks = JoinSet::new();
-        let mut under_way = BTreeMap::new();
+        let mut in_flight = BTreeMap::new();
         let outcome = loop {
             match timeout(LEASE, calls.recv()).await {
                 Ok(Some(Call::Ask(id, request))) => {
-                    under_way.insert(id, tasks.spawn(Arc::clone(&self).answer(id, *request)));
+                    in_flight.insert(id, tasks.spawn(Arc::clone(&self).respond(id, *request)));
                 }
                 Ok(Some(Call::Cancel(id))) => {
-                    if let Some(task) = under_way.get(&id) {
+                    if let Some(task) = in_flight.get(&id) {
                         task.abort();
                     }
                 }
@@ -98,34 +100,34 @@ impl Agent {
                 Err(_) => break Err(io::Error::other("the lease has expired")),
             }
             while tasks.try_join_next().is_some() {}
-            under_way.retain(|_, task| !task.is_finished());
+            in_flight.retain(|_, task| !task.is_finished());
         };
         tasks.shutdown().await;
         outcome
     }
 
-    async fn answer(self: Arc<Self>, id: u64, request: Request) {
+    async fn respond(self: Arc<Self>, id: u64, request: Request) {
         let mut chunks = Vec::new();
-        let result = self.carry_out(request, &mut chunks).await;
-        let process = |(node, _): &(NodeId, _)| Process {
+        let result = self.execute(request, &mut chunks).await;
+        let process = |(node, _): &(NodeId, _)| ProcessStatus {
             pid: self.local.pid(*node),
             exit: self.local.try_exit(*node),
         };
-        let process = self.tenant.get().map(process).unwrap_or_default();
+        let process = self.claim.get().map(process).unwrap_or_default();
         // If the output is broken, the input will close too and end the main loop.
-        let _ = self.answers.send(AgentResponse { id, result, process, chunks });
+        let _ = self.responses.send(AgentResponse { id, result, process, chunks });
     }
 
-    async fn carry_out(&self, request: Request, chunks: &mut Vec<Chunk>) -> Result<Value, Refusal> {
+    async fn execute(&self, request: Request, chunks: &mut Vec<Chunk>) -> Result<Value, AgentError> {
         let local = &self.local;
         let node = || {
-            self.tenant
+            self.claim
                 .get()
                 .map(|(node, _)| *node)
-                .ok_or_else(|| Refusal::Failed("it has no node".to_owned()))
+                .ok_or_else(|| AgentError::Failed("it has no node".to_owned()))
         };
         match request {
-            Request::Hello(hello) => value(self.welcome(&hello).map_err(Refusal::Unusable)?),
+            Request::Hello(hello) => value(self.claim_host(&hello).map_err(AgentError::Unusable)?),
             Request::Reached => value(self.is_reached().await?),
             Request::Upload { name, mode, bytes } => {
                 value(append(&self.directory.uploads().join(name), mode, &bytes.0)?)
@@ -140,16 +142,17 @@ impl Agent {
             Request::Pause => value(local.pause(node()?).await?),
             Request::Resume => value(local.resume(node()?).await?),
             Request::Listens(address) => value(local.has_running_listener(node()?, address).await),
-            Request::Order(order) => value(local.order(node()?, order).await?),
-            Request::Filter(request) => value(self.filter()?.ask(request).await?),
+            Request::Order(request) => value(local.order(node()?, request).await?),
+            Request::Filter(request) => value(self.filter()?.call(request).await?),
             Request::Tail => value(lock(&self.tails).read(chunks)?),
         }
     }
 
     async fn is_reached(&self) -> io::Result<bool> {
-        let door = lock(&self.door).take().ok_or(io::ErrorKind::NotConnected)?;
-        let door = door.set_nonblocking(true).and_then(|()| tokio::net::TcpListener::from_std(door))?;
-        let Ok(accepted) = timeout(LEASE / 5, door.accept()).await else { return Ok(false) };
+        let first_port = lock(&self.first_port).take().ok_or(io::ErrorKind::NotConnected)?;
+        let first_port =
+            first_port.set_nonblocking(true).and_then(|()| tokio::net::TcpListener::from_std(first_port))?;
+        let Ok(accepted) = timeout(LEASE / 5, first_port.accept()).await else { return Ok(false) };
         // Close with a reset, because a connection in TIME_WAIT could prevent the node from binding its port.
         SockRef::from(&accepted?.0).set_linger(Some(Duration::ZERO)).map(|()| true)
     }
@@ -163,11 +166,11 @@ impl Agent {
 
     /// Claims the host for a node. Only one agent may run per host, because concurrent runs would suffer each other's
     /// faults.
-    fn welcome(&self, &Hello { node, address, port }: &Hello) -> Result<Welcome, String> {
+    fn claim_host(&self, &Hello { node, address, port }: &Hello) -> Result<Welcome, String> {
         let connection = std::env::var("SSH_CONNECTION").unwrap_or_default();
-        let mut own_end = connection.split(' ').skip(2);
-        let accepted = own_end.next().unwrap_or_default();
-        let ssh_port = own_end.next().and_then(|port| port.parse().ok());
+        let mut server_side = connection.split(' ').skip(2);
+        let accepted = server_side.next().unwrap_or_default();
+        let ssh_port = server_side.next().and_then(|port| port.parse().ok());
         let ssh_port = ssh_port.ok_or(
             "SSH_CONNECTION is not set on the host, so a partition could cut the ssh connection \
                  itself",
@@ -175,11 +178,11 @@ impl Agent {
         let address = address.or(accepted.parse::<Ipv4Addr>().ok()).ok_or_else(|| {
             format!("its address {accepted} is not IPv4; specify an IPv4 address with HOST=ADDRESS")
         })?;
-        let mut door = lock(&self.door);
+        let mut first_port = lock(&self.first_port);
         let taken = "it is already running a node from this or another run; each node requires its own host";
         let lock =
             SocketAddr::from_abstract_name("ordalia-agent").and_then(|name| UnixDatagram::bind_addr(&name));
-        self.tenant.set((node, lock.map_err(|_| taken)?)).map_err(|_| taken)?;
+        self.claim.set((node, lock.map_err(|_| taken)?)).map_err(|_| taken)?;
         for port in (port..=port.saturating_add(2)).rev() {
             // If the port is taken, the test could talk to an unrelated server and modify its data.
             let listener = TcpListener::bind((address, port)).map_err(|error| {
@@ -188,14 +191,14 @@ impl Agent {
                      port, or set `port` in the target file"
                 )
             })?;
-            *door = Some(listener);
+            *first_port = Some(listener);
         }
         Ok(Welcome { address, ssh_port, directory: self.directory.clone() })
     }
 }
 
-fn value(result: impl Serialize) -> Result<Value, Refusal> {
-    serde_json::to_value(result).map_err(|error| Refusal::Failed(error.to_string()))
+fn value(result: impl Serialize) -> Result<Value, AgentError> {
+    serde_json::to_value(result).map_err(|error| AgentError::Failed(error.to_string()))
 }
 
 fn append(path: &Path, mode: u32, bytes: &[u8]) -> io::Result<()> {

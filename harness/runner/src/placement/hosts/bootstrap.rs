@@ -25,7 +25,7 @@ const COPIED: &str = "ordalia-copied ";
 const TIMED_OUT: &str = "124";
 
 /// The error message for an interrupted upload.
-const CUT: &str = "the connection dropped or stalled while copying Ordalia to the host; check the network and try \
+const UPLOAD_INTERRUPTED: &str = "the connection dropped or stalled while copying Ordalia to the host; check the network and try \
      again";
 
 /// Returns the running executable, zero-padded to a whole number of blocks. The kernel ignores the padding.
@@ -88,7 +88,7 @@ pub(super) async fn send(
             Ok(Ok(())) => {}
             // `ssh` has exited. If the script failed first, its output says why.
             Ok(Err(_)) => break,
-            Err(_) => return Err(TargetError::Unavailable(CUT.to_owned())),
+            Err(_) => return Err(TargetError::Unavailable(UPLOAD_INTERRUPTED.to_owned())),
         }
     }
 
@@ -96,7 +96,7 @@ pub(super) async fn send(
     let status = timeout(4 * LEASE, line_after(COPIED, output)).await.ok().flatten();
     match status.as_deref() {
         Some("0") => Ok(()),
-        None | Some(TIMED_OUT) => Err(TargetError::Unavailable(CUT.to_owned())),
+        None | Some(TIMED_OUT) => Err(TargetError::Unavailable(UPLOAD_INTERRUPTED.to_owned())),
         Some(_) => Err(TargetError::Unavailable(
             "cannot copy Ordalia to the host; make sure that its $TMPDIR (default /var/tmp) has \
                  enough free space"
@@ -106,10 +106,10 @@ pub(super) async fn send(
 }
 
 /// Skips to the next line that begins with `prefix` and returns the rest of it, or `None` at EOF.
-async fn line_after(start: &str, output: &mut BufReader<Receiver>) -> Option<String> {
+async fn line_after(prefix: &str, output: &mut BufReader<Receiver>) -> Option<String> {
     let mut lines = output.split(b'\n');
     loop {
-        if let Some(rest) = lines.next_segment().await.ok()??.strip_prefix(start.as_bytes()) {
+        if let Some(rest) = lines.next_segment().await.ok()??.strip_prefix(prefix.as_bytes()) {
             return Some(String::from_utf8_lossy(rest).into_owned());
         }
     }
@@ -168,7 +168,7 @@ mod tests {
     }
 
     /// Uploads two blocks to the script, with `commands` prepended to its shell command line.
-    async fn sent_after(commands: &str) -> Result<(), TargetError> {
+    async fn upload_after(commands: &str) -> Result<(), TargetError> {
         let directory = tempfile::tempdir().unwrap();
         let (mut input, stdin) = tokio::net::unix::pipe::pipe().unwrap();
         let (stdout, output) = tokio::net::unix::pipe::pipe().unwrap();
@@ -189,10 +189,10 @@ mod tests {
 
     #[tokio::test]
     async fn a_cut_during_the_copy_is_not_taken_for_a_full_disk() {
-        sent_after("").await.unwrap();
-        assert_eq!(sent_after("head -c 1000 |").await.unwrap_err().to_string(), CUT);
+        upload_after("").await.unwrap();
+        assert_eq!(upload_after("head -c 1000 |").await.unwrap_err().to_string(), UPLOAD_INTERRUPTED);
         assert!(
-            sent_after("trap '' XFSZ; ulimit -f 1;")
+            upload_after("trap '' XFSZ; ulimit -f 1;")
                 .await
                 .unwrap_err()
                 .to_string()

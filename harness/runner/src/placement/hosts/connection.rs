@@ -18,7 +18,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::mirror::Mirror;
-use super::protocol::{AgentResponse, Call, Process, Refusal, Request};
+use super::protocol::{AgentError, AgentResponse, Call, ProcessStatus, Request};
 use super::{LEASE, bootstrap};
 use crate::lock;
 use crate::network::filter::{self, Filter};
@@ -26,7 +26,7 @@ use crate::placement::{LocalPlacement, Placement, PlacementError, log_tail};
 use crate::target::{BoxedFuture, TargetError};
 
 /// The interval between log polls, which also renew the lease and refresh the node's state.
-const PERIOD: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The maximum number of requests per log catch-up. A node may write faster than the link can carry.
 const MAX_TAILS: usize = 64;
@@ -48,14 +48,14 @@ struct Shared {
     next_id: AtomicU64,
     /// Outgoing messages. Sending `None` closes the agent's stdin.
     calls: UnboundedSender<Option<Call>>,
-    waiting: Mutex<BTreeMap<u64, oneshot::Sender<Result<Value, Refusal>>>>,
-    process: Mutex<Process>,
-    end: watch::Sender<Option<End>>,
+    pending: Mutex<BTreeMap<u64, oneshot::Sender<Result<Value, AgentError>>>>,
+    process: Mutex<ProcessStatus>,
+    disconnect: watch::Sender<Option<DisconnectReason>>,
 }
 
 /// Why no more responses will arrive.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum End {
+enum DisconnectReason {
     /// The agent exited before its first response.
     NotStarted,
     Closed,
@@ -71,7 +71,7 @@ impl Connection {
         records: &Path,
         program: &[u8],
     ) -> Result<Self, PlacementError> {
-        let (calls, called) = unbounded_channel();
+        let (calls, call_receiver) = unbounded_channel();
         let ssh = LocalPlacement::new()?;
         let shared = Arc::new(Shared {
             node,
@@ -79,25 +79,25 @@ impl Connection {
             records: records.to_owned(),
             next_id: AtomicU64::new(0),
             calls,
-            waiting: Mutex::default(),
+            pending: Mutex::default(),
             process: Mutex::default(),
-            end: watch::Sender::new(None),
+            disconnect: watch::Sender::new(None),
         });
         let (_, pipes) = ssh.start(node, &bootstrap::ssh(destination, records, program.len())).await?;
         let (mut input, output) =
             pipes.ok_or(PlacementError::Controller(io::ErrorKind::BrokenPipe.into()))?;
         let mut output = BufReader::new(output);
         if let Err(why) = bootstrap::send(&mut input, &mut output, program).await {
-            let why = TargetError::caused(format!("{why}{}", shared.last_words()), why);
+            let why = TargetError::caused(format!("{why}{}", shared.ssh_log_tail()), why);
             return Err(PlacementError::Unusable { place: shared.place(), why });
         }
         let mut tasks = JoinSet::new();
-        tasks.spawn(write(input, called));
+        tasks.spawn(write(input, call_receiver));
         tasks.spawn(Arc::clone(&shared).read(output));
-        let beating = Arc::clone(&shared);
+        let poller = Arc::clone(&shared);
         tasks.spawn(async move {
-            while beating.call::<bool>(Request::Tail).await.is_ok() {
-                sleep(PERIOD).await;
+            while poller.call::<bool>(Request::Tail).await.is_ok() {
+                sleep(POLL_INTERVAL).await;
             }
         });
         Ok(Self { shared, _tasks: tasks, _ssh: ssh })
@@ -117,7 +117,7 @@ impl Connection {
     }
 
     /// Returns the node's state as of the last response.
-    pub(super) fn process(&self) -> Process {
+    pub(super) fn process(&self) -> ProcessStatus {
         lock(&self.shared.process).clone()
     }
 
@@ -139,15 +139,18 @@ impl Connection {
 
     /// Returns an error if the connection to the host has been lost.
     pub(super) fn failure(&self) -> Option<PlacementError> {
-        self.shared.end.borrow().is_some().then(|| self.shared.lost())
+        self.shared.disconnect.borrow().is_some().then(|| self.shared.lost())
     }
 
     /// Shuts down the agent and waits for it to clean up. Succeeds if the connection was already lost.
     pub(super) async fn close(&self) -> Result<(), PlacementError> {
-        let mut end = self.shared.end.subscribe();
-        let was_open = end.borrow().is_none();
+        let mut disconnect = self.shared.disconnect.subscribe();
+        let was_open = disconnect.borrow().is_none();
         let _ = self.shared.calls.send(None);
-        let is_clean = end.wait_for(Option::is_some).await.is_ok_and(|end| *end == Some(End::Closed));
+        let is_clean = disconnect
+            .wait_for(Option::is_some)
+            .await
+            .is_ok_and(|disconnect| *disconnect == Some(DisconnectReason::Closed));
         if is_clean || !was_open { Ok(()) } else { Err(self.shared.lost()) }
     }
 }
@@ -162,15 +165,15 @@ async fn write(mut input: Sender, mut calls: UnboundedReceiver<Option<Call>>) {
 }
 
 /// Unregisters a request on drop. If it is an `Exec` that is still running, also tells the agent to cancel it.
-struct Waiting<'a> {
+struct PendingRequest<'a> {
     shared: &'a Shared,
     id: u64,
     is_command: bool,
 }
 
-impl Drop for Waiting<'_> {
+impl Drop for PendingRequest<'_> {
     fn drop(&mut self) {
-        if lock(&self.shared.waiting).remove(&self.id).is_some() && self.is_command {
+        if lock(&self.shared.pending).remove(&self.id).is_some() && self.is_command {
             let _ = self.shared.calls.send(Some(Call::Cancel(self.id)));
         }
     }
@@ -183,29 +186,29 @@ impl Shared {
 
     async fn call<T: DeserializeOwned>(&self, request: Request) -> Result<T, PlacementError> {
         let id = self.next_id.fetch_add(1, Relaxed);
-        let (answer, answered) = oneshot::channel();
-        let mut end = self.end.subscribe();
+        let (reply, response) = oneshot::channel();
+        let mut disconnect = self.disconnect.subscribe();
         let is_command = matches!(request, Request::Exec(_));
-        lock(&self.waiting).insert(id, answer);
-        let _waiting = Waiting { shared: self, id, is_command };
+        lock(&self.pending).insert(id, reply);
+        let _pending = PendingRequest { shared: self, id, is_command };
         // If the writer task has exited, the reader will exit too and wake us below.
         let _ = self.calls.send(Some(Call::Ask(id, Box::new(request))));
         let result = tokio::select! {
             biased;
-            Ok(result) = answered => result,
-            _ = end.wait_for(Option::is_some) => Err(Refusal::Failed(String::new())),
+            Ok(result) = response => result,
+            _ = disconnect.wait_for(Option::is_some) => Err(AgentError::Failed(String::new())),
         };
         let place = self.place();
         match result.and_then(|value| {
-            serde_json::from_value(value).map_err(|error| Refusal::Failed(error.to_string()))
+            serde_json::from_value(value).map_err(|error| AgentError::Failed(error.to_string()))
         }) {
             Ok(value) => Ok(value),
-            Err(Refusal::NotRunning(exit)) => Err(PlacementError::NotRunning { node: self.node, exit }),
-            Err(Refusal::Unusable(why)) => {
+            Err(AgentError::NotRunning(exit)) => Err(PlacementError::NotRunning { node: self.node, exit }),
+            Err(AgentError::Unusable(why)) => {
                 Err(PlacementError::Unusable { place, why: TargetError::Unavailable(why) })
             }
-            Err(Refusal::Failed(_)) if self.end.borrow().is_some() => Err(self.lost()),
-            Err(Refusal::Failed(why)) => {
+            Err(AgentError::Failed(_)) if self.disconnect.borrow().is_some() => Err(self.lost()),
+            Err(AgentError::Failed(why)) => {
                 Err(PlacementError::Failed { place, why: TargetError::Command(why) })
             }
         }
@@ -214,23 +217,23 @@ impl Shared {
     async fn read(self: Arc<Self>, output: BufReader<Receiver>) {
         let mut lines = output.lines();
         let mut mirror = Mirror::new(self.records.clone());
-        let mut at_end = End::NotStarted;
-        let end = loop {
+        let mut reason_at_eof = DisconnectReason::NotStarted;
+        let disconnect = loop {
             // Allow extra time for the first response, because the agent may still be starting.
-            let limit = if at_end == End::NotStarted { 4 * LEASE } else { LEASE };
+            let limit = if reason_at_eof == DisconnectReason::NotStarted { 4 * LEASE } else { LEASE };
             match timeout(limit, lines.next_line()).await {
-                Ok(Ok(Some(line))) => match self.take(&line, &mut mirror) {
-                    Ok(()) => at_end = End::Closed,
-                    Err(error) => break End::Broken(error.to_string()),
+                Ok(Ok(Some(line))) => match self.handle_response(&line, &mut mirror) {
+                    Ok(()) => reason_at_eof = DisconnectReason::Closed,
+                    Err(error) => break DisconnectReason::Broken(error.to_string()),
                 },
-                Ok(_) => break at_end,
-                Err(_) => break End::Silent,
+                Ok(_) => break reason_at_eof,
+                Err(_) => break DisconnectReason::Silent,
             }
         };
-        self.end.send_replace(Some(end));
+        self.disconnect.send_replace(Some(disconnect));
     }
 
-    fn take(&self, line: &str, mirror: &mut Mirror) -> io::Result<()> {
+    fn handle_response(&self, line: &str, mirror: &mut Mirror) -> io::Result<()> {
         let AgentResponse { id, result, process, chunks } = serde_json::from_str(line)?;
         let before = std::mem::replace(&mut *lock(&self.process), process.clone());
         if process.pid.is_some() && process.pid != before.pid {
@@ -239,7 +242,7 @@ impl Shared {
         for chunk in &chunks {
             mirror.write(chunk)?;
         }
-        if let Some(caller) = lock(&self.waiting).remove(&id) {
+        if let Some(caller) = lock(&self.pending).remove(&id) {
             let _ = caller.send(result);
         }
         Ok(())
@@ -247,40 +250,40 @@ impl Shared {
 
     fn lost(&self) -> PlacementError {
         let place = self.place();
-        let last_words = self.last_words();
-        let why = match self.end.borrow().clone() {
-            Some(End::NotStarted) => {
+        let ssh_log_tail = self.ssh_log_tail();
+        let why = match self.disconnect.borrow().clone() {
+            Some(DisconnectReason::NotStarted) => {
                 let remedy = "it requires a C library at least as new as this machine's, and a $TMPDIR or \
                      /var/tmp mounted without `noexec`";
                 return PlacementError::Unusable {
                     place,
                     why: TargetError::Unavailable(format!(
-                        "Ordalia cannot run on the host; {remedy}{last_words}"
+                        "Ordalia cannot run on the host; {remedy}{ssh_log_tail}"
                     )),
                 };
             }
-            Some(End::Silent) => format!("no response for {LEASE:?}"),
-            Some(End::Broken(why)) => format!("invalid response: {why}"),
+            Some(DisconnectReason::Silent) => format!("no response for {LEASE:?}"),
+            Some(DisconnectReason::Broken(why)) => format!("invalid response: {why}"),
             _ => "the connection was closed".to_owned(),
         };
         PlacementError::Failed {
             place,
             why: TargetError::Unavailable(format!(
                 "{why}; the agent on the host will stop the node and heal all faults \
-                 automatically{last_words}"
+                 automatically{ssh_log_tail}"
             )),
         }
     }
 
     /// Returns the tail of `ssh.log`, with each line preceded by a newline.
-    fn last_words(&self) -> String {
+    fn ssh_log_tail(&self) -> String {
         let lines = log_tail(&self.records.join("ssh.log"), SHOWN_LINES).unwrap_or_default();
         lines.iter().map(|line| format!("\n    {}", line.trim_end())).collect()
     }
 }
 
 impl Filter for Weak<Connection> {
-    fn ask(&self, request: filter::Request) -> BoxedFuture<'_, io::Result<filter::Reply>> {
+    fn call(&self, request: filter::Request) -> BoxedFuture<'_, io::Result<filter::Reply>> {
         Box::pin(async move {
             let connection = self.upgrade().ok_or(io::ErrorKind::NotConnected)?;
             // Unwrap the error, because `FilterNetwork` adds the host's name itself.

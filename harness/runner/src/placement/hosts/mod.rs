@@ -261,9 +261,12 @@ impl Placement for Hosts {
 
     fn stop_all(&self, grace: Duration) -> BoxedFuture<'_, Result<Vec<StopEvidence>, PlacementError>> {
         Box::pin(async move {
-            let ends = join_all(self.hosts.keys().map(|node| self.stop(*node, grace))).await;
+            let results = join_all(self.hosts.keys().map(|node| self.stop(*node, grace))).await;
             try_join_all(self.hosts.values().map(|host| host.connection.catch_up())).await?;
-            ends.into_iter().filter(|end| !matches!(end, Err(PlacementError::NotRunning { .. }))).collect()
+            results
+                .into_iter()
+                .filter(|result| !matches!(result, Err(PlacementError::NotRunning { .. })))
+                .collect()
         })
     }
 
@@ -289,8 +292,8 @@ impl Placement for Hosts {
         Box::pin(async move { self.call(node, Request::Listens(address)).await.unwrap_or(false) })
     }
 
-    fn order(&self, node: NodeId, order: MachineRequest) -> BoxedFuture<'_, io::Result<MachineResponse>> {
-        Box::pin(async move { self.call(node, Request::Order(order)).await.map_err(io::Error::other) })
+    fn order(&self, node: NodeId, request: MachineRequest) -> BoxedFuture<'_, io::Result<MachineResponse>> {
+        Box::pin(async move { self.call(node, Request::Order(request)).await.map_err(io::Error::other) })
     }
 
     fn fetch<'a>(&'a self, node: NodeId, file: &'a Path) -> BoxedFuture<'a, io::Result<PathBuf>> {

@@ -94,14 +94,14 @@ pub(super) struct AgentResponse {
     /// The ID of the request that this responds to.
     pub id: u64,
     /// The type of the value depends on the request.
-    pub result: Result<Value, Refusal>,
+    pub result: Result<Value, AgentError>,
     /// The node's state when the response was sent.
-    pub process: Process,
+    pub process: ProcessStatus,
     pub chunks: Vec<Chunk>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct Process {
+pub(super) struct ProcessStatus {
     pub pid: Option<i32>,
     pub exit: Option<Exit>,
 }
@@ -118,13 +118,13 @@ pub(crate) struct Chunk {
 
 /// A serializable summary of a [`PlacementError`].
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Refusal {
+pub(super) enum AgentError {
     NotRunning(Option<Exit>),
     Unusable(String),
     Failed(String),
 }
 
-impl From<PlacementError> for Refusal {
+impl From<PlacementError> for AgentError {
     fn from(error: PlacementError) -> Self {
         match error {
             PlacementError::NotRunning { exit, .. } => Self::NotRunning(exit),
@@ -140,7 +140,7 @@ impl From<PlacementError> for Refusal {
     }
 }
 
-impl From<std::io::Error> for Refusal {
+impl From<std::io::Error> for AgentError {
     fn from(error: std::io::Error) -> Self {
         Self::Failed(error.to_string())
     }

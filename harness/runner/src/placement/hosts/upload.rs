@@ -20,8 +20,8 @@ pub struct Upload {
 }
 
 pub(super) async fn send(connection: &Connection, uploads: &[Upload]) -> Result<(), PlacementError> {
-    let mut rest = uploads.to_vec();
-    while let Some(upload) = rest.pop() {
+    let mut pending = uploads.to_vec();
+    while let Some(upload) = pending.pop() {
         let unreadable = |error: io::Error| {
             connection.unusable(TargetError::caused(
                 format!("cannot upload {}: {error}", upload.source.display()),
@@ -30,7 +30,7 @@ pub(super) async fn send(connection: &Connection, uploads: &[Upload]) -> Result<
         };
         let metadata = fs::metadata(&upload.source).map_err(unreadable)?;
         if metadata.is_dir() {
-            rest.extend(upload.entries().map_err(unreadable)?);
+            pending.extend(upload.entries().map_err(unreadable)?);
         } else if metadata.is_file() {
             let file = File::open(&upload.source).map_err(unreadable)?;
             let mode = metadata.permissions().mode();
@@ -49,7 +49,8 @@ pub(super) async fn send(connection: &Connection, uploads: &[Upload]) -> Result<
 
 impl Upload {
     fn entries(&self) -> io::Result<Vec<Self>> {
-        let of = |entry: fs::DirEntry| Self { name: self.name.join(entry.file_name()), source: entry.path() };
-        fs::read_dir(&self.source)?.map(|entry| entry.map(of)).collect()
+        let to_upload =
+            |entry: fs::DirEntry| Self { name: self.name.join(entry.file_name()), source: entry.path() };
+        fs::read_dir(&self.source)?.map(|entry| entry.map(to_upload)).collect()
     }
 }

@@ -15,7 +15,7 @@ use crate::network::Network;
 use crate::target::BoxedFuture;
 
 /// A [`Network`] that cuts and heals links by running user-supplied commands.
-pub(super) struct CommandedLinks {
+pub(super) struct CommandNetwork {
     shell: Arc<Shell>,
     /// The lock also serializes the commands.
     cuts: Mutex<Cuts>,
@@ -29,7 +29,7 @@ struct Cuts {
     ever: BTreeSet<Link>,
 }
 
-impl CommandedLinks {
+impl CommandNetwork {
     pub(super) fn new(shell: Arc<Shell>) -> Self {
         Self { shell, cuts: Mutex::default() }
     }
@@ -61,9 +61,9 @@ impl CommandedLinks {
         cuts.ever.extend(links);
         // Run the commands sequentially, because tools such as iptables do not allow concurrent invocations.
         for &link in links {
-            if !lock(&self.shell.undone).cut.contains(&link) {
-                self.shell.note(|undone| undone.cut.insert(link))?;
-                self.shell.demand(link.to, &self.commands(link)?.cut).await?;
+            if !lock(&self.shell.active).cut.contains(&link) {
+                self.shell.note(|active| active.cut.insert(link))?;
+                self.shell.run_checked(link.to, &self.commands(link)?.cut).await?;
             }
         }
         if let Some(link) = self.passing(links).await?.first() {
@@ -80,18 +80,18 @@ impl CommandedLinks {
 
     /// Heals the links that no active fault is cutting. Tries all of them before returning the first error.
     async fn heal_unused(&self, cuts: &Cuts) -> io::Result<()> {
-        let mut links = lock(&self.shell.undone).cut.clone();
+        let mut links = lock(&self.shell.active).cut.clone();
         let mut healed = Ok(());
         links.retain(|link| !cuts.current.values().any(|links| links.contains(link)));
         for link in links {
-            let done = self.shell.demand(link.to, &self.commands(link)?.heal).await;
-            healed = healed.and(done.and_then(|()| self.shell.note(|undone| undone.cut.remove(&link))));
+            let done = self.shell.run_checked(link.to, &self.commands(link)?.heal).await;
+            healed = healed.and(done.and_then(|()| self.shell.note(|active| active.cut.remove(&link))));
         }
         healed
     }
 }
 
-impl Network for CommandedLinks {
+impl Network for CommandNetwork {
     fn prepare<'a>(&'a self, kinds: &'a [FaultKind]) -> BoxedFuture<'a, io::Result<()>> {
         Box::pin(async move {
             if !kinds.iter().any(|kind| kind.is_of_links()) {
@@ -99,7 +99,8 @@ impl Network for CommandedLinks {
             }
             let links = self.shell.plan.links.iter();
             let tests =
-                join_all(links.map(|(link, commands)| self.shell.demand(link.to, &commands.reaches))).await;
+                join_all(links.map(|(link, commands)| self.shell.run_checked(link.to, &commands.reaches)))
+                    .await;
             let before =
                 |error| io::Error::other(format!("`reaches` must succeed before any cut, but {error}"));
             tests.into_iter().collect::<io::Result<()>>().map_err(before)

@@ -18,7 +18,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use futures_util::future::{join_all, try_join_all};
-use links::CommandedLinks;
+use links::CommandNetwork;
 use ordalia_nemesis::Link;
 use ordalia_node::NodeId;
 use tokio::net::TcpStream;
@@ -36,7 +36,7 @@ use crate::network::Network;
 use crate::target::{BoxedFuture, Ports, TargetError};
 
 /// The timeout for each command. A `start` command that exceeds it is abandoned rather than killed.
-const LIMIT: Duration = Duration::from_secs(120);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The timeout for probing a node's port.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -80,15 +80,15 @@ pub struct LinkCommands {
 pub(super) struct RunningSystem {
     shell: Arc<Shell>,
     /// How long to wait for a node's port to open or close.
-    patience: Duration,
+    port_timeout: Duration,
     /// Each node's incarnation number. The lock also serializes that node's commands.
-    turns: BTreeMap<NodeId, tokio::sync::Mutex<u32>>,
+    incarnations: BTreeMap<NodeId, tokio::sync::Mutex<u32>>,
     /// Nodes that their `start` command has successfully restarted at least once.
-    have_returned: Mutex<BTreeSet<NodeId>>,
+    restarted: Mutex<BTreeSet<NodeId>>,
     /// For each stopped node, the other nodes that were accepting connections before it was stopped.
     bystanders: Mutex<BTreeMap<NodeId, Vec<NodeId>>>,
     /// The first sign that a user-supplied command is misbehaving, which aborts the run.
-    doubt: OnceLock<String>,
+    command_error: OnceLock<String>,
     commands: LocalPlacement,
 }
 
@@ -96,18 +96,18 @@ pub(super) struct RunningSystem {
 struct Shell {
     plan: ExistingClusterPlan,
     records: BTreeMap<NodeId, PathBuf>,
-    undone: Mutex<Undone>,
+    active: Mutex<ActiveFaults>,
     janitor: Janitor,
 }
 
 /// The faults that the janitor would have to undo if the controller died now.
 #[derive(Default)]
-struct Undone {
+struct ActiveFaults {
     stopped: BTreeSet<NodeId>,
     cut: BTreeSet<Link>,
 }
 
-impl Undone {
+impl ActiveFaults {
     fn is_empty(&self) -> bool {
         self.stopped.is_empty() && self.cut.is_empty()
     }
@@ -119,17 +119,18 @@ impl Shell {
     }
 
     fn is_stopped(&self, node: NodeId) -> bool {
-        lock(&self.undone).stopped.contains(&node)
+        lock(&self.active).stopped.contains(&node)
     }
 
     /// Updates the active faults and the cleanup script. Call this before injecting a fault and after healing it.
-    fn note(&self, change: impl FnOnce(&mut Undone) -> bool) -> io::Result<()> {
-        let mut undone = lock(&self.undone);
-        change(&mut undone);
-        let heals = undone.cut.iter().filter_map(|link| Some(&self.plan.links.get(link)?.heal));
+    fn note(&self, change: impl FnOnce(&mut ActiveFaults) -> bool) -> io::Result<()> {
+        let mut active = lock(&self.active);
+        change(&mut active);
+        let heals = active.cut.iter().filter_map(|link| Some(&self.plan.links.get(link)?.heal));
         let starts =
-            undone.stopped.iter().filter_map(|node| Some(&self.node(*node).ok()?.stop_and_start.as_ref()?.1));
-        let heals = heals.map(|words| format!("timeout {} {} || status=1\n", LIMIT.as_secs(), quoted(words)));
+            active.stopped.iter().filter_map(|node| Some(&self.node(*node).ok()?.stop_and_start.as_ref()?.1));
+        let heals = heals
+            .map(|words| format!("timeout {} {} || status=1\n", COMMAND_TIMEOUT.as_secs(), quoted(words)));
         // A `start` command may stay in the foreground, so run it in the background and report the cleanup as
         // unconfirmed.
         let starts = starts.map(|words| format!("setsid {} & status=1\n", quoted(words)));
@@ -139,12 +140,12 @@ impl Shell {
     /// Runs a command, appending its output to the node's `commands.log`. Returns whether it exited with status 0.
     async fn succeeds(&self, node: NodeId, words: &[String]) -> io::Result<bool> {
         let output = log::open(&self.log(node), 1)?;
-        let mut command = self.janitor.command(words, LIMIT)?;
+        let mut command = self.janitor.command(words, COMMAND_TIMEOUT)?;
         command.current_dir(&self.plan.directory).stdout(output.try_clone()?).stderr(output);
         Ok(spawn_blocking(move || command.status()).await??.success())
     }
 
-    async fn demand(&self, node: NodeId, words: &[String]) -> io::Result<()> {
+    async fn run_checked(&self, node: NodeId, words: &[String]) -> io::Result<()> {
         match self.succeeds(node, words).await? {
             true => Ok(()),
             false => Err(self.failure(node, words)),
@@ -181,7 +182,7 @@ impl RunningSystem {
     pub(super) async fn adopt(
         plan: &ExistingClusterPlan,
         records: &BTreeMap<NodeId, PathBuf>,
-        patience: Duration,
+        port_timeout: Duration,
     ) -> Result<Self, PlacementError> {
         let check = async |ExistingNode { name, address, .. }: &ExistingNode| {
             let why = |error| {
@@ -202,23 +203,23 @@ impl RunningSystem {
             shell: Arc::new(Shell {
                 plan: plan.clone(),
                 records: records.clone(),
-                undone: Mutex::default(),
+                active: Mutex::default(),
                 janitor,
             }),
-            patience,
-            turns: records.keys().map(|node| (*node, Default::default())).collect(),
-            have_returned: Mutex::default(),
+            port_timeout,
+            incarnations: records.keys().map(|node| (*node, Default::default())).collect(),
+            restarted: Mutex::default(),
             bystanders: Mutex::default(),
-            doubt: OnceLock::new(),
+            command_error: OnceLock::new(),
             commands: LocalPlacement::new()?,
         })
     }
 
     /// Waits until a port is open or closed, according to `is_open`. Returns false on timeout.
-    async fn becomes(&self, address: SocketAddr, is_open: bool) -> bool {
-        let begun = Instant::now();
+    async fn wait_for_port(&self, address: SocketAddr, is_open: bool) -> bool {
+        let started_at = Instant::now();
         while connect(address).await.is_ok() != is_open {
-            if begun.elapsed() > self.patience {
+            if started_at.elapsed() > self.port_timeout {
                 return false;
             }
             sleep(Duration::from_millis(50)).await;
@@ -227,13 +228,13 @@ impl RunningSystem {
     }
 
     /// Runs a node's `start` command, and returns whether its port opened.
-    async fn bring_back(&self, node: NodeId, address: SocketAddr, start: &[String]) -> io::Result<bool> {
+    async fn restart(&self, node: NodeId, address: SocketAddr, start: &[String]) -> io::Result<bool> {
         let mut command = self.shell.launch(node, start)?;
-        let begun = Instant::now();
+        let started_at = Instant::now();
         while connect(address).await.is_err() {
             match command.try_wait()? {
-                Some(status) if status.success() => return Ok(self.becomes(address, true).await),
-                None if begun.elapsed() < LIMIT => sleep(Duration::from_millis(50)).await,
+                Some(status) if status.success() => return Ok(self.wait_for_port(address, true).await),
+                None if started_at.elapsed() < COMMAND_TIMEOUT => sleep(Duration::from_millis(50)).await,
                 _ => return Err(self.shell.failure(node, start)),
             }
         }
@@ -243,9 +244,9 @@ impl RunningSystem {
     /// Returns the nodes that accept connections and have not been stopped by a fault.
     async fn serving(&self) -> Vec<NodeId> {
         let addresses = self.shell.plan.nodes.iter().map(|node| connect(node.address));
-        let tried = self.turns.keys().zip(join_all(addresses).await);
-        tried
-            .filter(|(node, tried)| tried.is_ok() && !self.shell.is_stopped(**node))
+        let attempts = self.incarnations.keys().zip(join_all(addresses).await);
+        attempts
+            .filter(|(node, attempt)| attempt.is_ok() && !self.shell.is_stopped(**node))
             .map(|(node, _)| *node)
             .collect()
     }
@@ -256,10 +257,10 @@ impl RunningSystem {
         let serving = self.serving().await;
         for node in before.into_iter().filter(|node| !serving.contains(node) && !self.shell.is_stopped(*node))
         {
-            self.doubt.get_or_init(|| {
+            self.command_error.get_or_init(|| {
                 format!("after `{}`, {node} also stopped accepting connections", quoted(stop))
             });
-            self.shell.note(|undone| undone.stopped.insert(node))?;
+            self.shell.note(|active| active.stopped.insert(node))?;
         }
         Ok(())
     }
@@ -269,13 +270,13 @@ impl RunningSystem {
     /// ports while it lacks a quorum.
     async fn check_bystanders_again(&self, node: NodeId, stop: &[String]) -> io::Result<()> {
         let bystanders = lock(&self.bystanders).remove(&node).unwrap_or_default();
-        let is_whole = || lock(&self.shell.undone).is_empty();
-        if !is_whole() {
+        let is_fault_free = || lock(&self.shell.active).is_empty();
+        if !is_fault_free() {
             return Ok(());
         }
         let addresses = bystanders.iter().filter_map(|node| Some(self.shell.node(*node).ok()?.address));
-        let are_open = join_all(addresses.map(|address| self.becomes(address, true))).await;
-        match are_open.contains(&false) && is_whole() {
+        let are_open = join_all(addresses.map(|address| self.wait_for_port(address, true))).await;
+        match are_open.contains(&false) && is_fault_free() {
             true => self.check_bystanders(bystanders, stop).await,
             false => Ok(()),
         }
@@ -284,21 +285,21 @@ impl RunningSystem {
     async fn start_node(&self, node: NodeId, log_file: &Path) -> Result<StartEvidence, PlacementError> {
         let ExistingNode { name, address, stop_and_start } = self.shell.node(node)?;
         let failed = |error: io::Error| PlacementError::Failed { place: name.clone(), why: error.into() };
-        let mut starts = self.turns[&node].lock().await;
+        let mut starts = self.incarnations[&node].lock().await;
         if let Some((stop, start)) = stop_and_start
             && self.shell.is_stopped(node)
         {
-            if self.bring_back(node, *address, start).await.map_err(failed)? {
-                lock(&self.have_returned).insert(node);
-            } else if !lock(&self.have_returned).contains(&node) {
-                self.doubt.get_or_init(|| {
+            if self.restart(node, *address, start).await.map_err(failed)? {
+                lock(&self.restarted).insert(node);
+            } else if !lock(&self.restarted).contains(&node) {
+                self.command_error.get_or_init(|| {
                     format!(
                         "`{}` never brought {node} back up, so the command may be incorrect",
                         quoted(start)
                     )
                 });
             }
-            self.shell.note(|undone| undone.stopped.remove(&node)).map_err(failed)?;
+            self.shell.note(|active| active.stopped.remove(&node)).map_err(failed)?;
             self.check_bystanders_again(node, stop).await.map_err(failed)?;
         }
         *starts += 1;
@@ -312,22 +313,26 @@ impl RunningSystem {
         let (stop, _) = stop_and_start
             .as_ref()
             .ok_or_else(|| failed(TargetError::Config("no `stop` command is defined".to_owned())))?;
-        let _turn = self.turns[&node].lock().await;
-        let begun = Instant::now();
+        let _guard = self.incarnations[&node].lock().await;
+        let started_at = Instant::now();
         let serving = self.serving().await;
         if !serving.contains(&node) {
             return Err(PlacementError::NotRunning { node, exit: Some(stopped()) });
         }
-        self.shell.note(|undone| undone.stopped.insert(node)).map_err(|error| failed(error.into()))?;
-        self.shell.demand(node, stop).await.map_err(|error| failed(error.into()))?;
-        let is_closed = self.becomes(*address, false).await;
+        self.shell.note(|active| active.stopped.insert(node)).map_err(|error| failed(error.into()))?;
+        self.shell.run_checked(node, stop).await.map_err(|error| failed(error.into()))?;
+        let is_closed = self.wait_for_port(*address, false).await;
         let others = serving.iter().copied().filter(|other| *other != node);
         lock(&self.bystanders).insert(node, others.collect());
         self.check_bystanders(serving, stop).await.map_err(|error| failed(error.into()))?;
         match is_closed {
-            true => {
-                Ok(StopEvidence { node, pid: 0, exit: stopped(), forced: false, took_us: elapsed_us(begun) })
-            }
+            true => Ok(StopEvidence {
+                node,
+                pid: 0,
+                exit: stopped(),
+                forced: false,
+                took_us: elapsed_us(started_at),
+            }),
             false => Err(failed(TargetError::Command(format!(
                 "it still accepts connections after `{}`",
                 quoted(stop)
@@ -346,7 +351,7 @@ impl Placement for RunningSystem {
     }
 
     fn network(&self, _: &BTreeMap<NodeId, SocketAddr>, _: u64) -> Option<Arc<dyn Network>> {
-        Some(Arc::new(CommandedLinks::new(Arc::clone(&self.shell))))
+        Some(Arc::new(CommandNetwork::new(Arc::clone(&self.shell))))
     }
 
     fn start<'a>(
@@ -392,8 +397,8 @@ impl Placement for RunningSystem {
             let why = "the faults could not be healed cleanly; check whether any node is still stopped or \
                  any link is still cut"
                 .to_owned();
-            let is_undone = spawn_blocking(move || shell.janitor.finish()).await.unwrap_or(false);
-            if is_undone {
+            let is_healed = spawn_blocking(move || shell.janitor.finish()).await.unwrap_or(false);
+            if is_healed {
                 Ok(())
             } else {
                 Err(PlacementError::Failed { place: "[running]".to_owned(), why: TargetError::Command(why) })
@@ -402,7 +407,7 @@ impl Placement for RunningSystem {
     }
 
     fn failure(&self) -> Option<PlacementError> {
-        let why = self.doubt.get()?.clone();
+        let why = self.command_error.get()?.clone();
         Some(PlacementError::Unusable { place: "[running]".to_owned(), why: TargetError::Command(why) })
     }
 

@@ -8,7 +8,9 @@ use ordalia_node::NodeId;
 use ordalia_runner::placement::{Exit, LaunchSpec, Placement, PlacementError};
 
 use crate::placement::support;
-use crate::placement::support::{Cluster, eventually, is_stopped, numbers_in_log, one, runs, script};
+use crate::placement::support::{
+    Cluster, eventually, is_running, is_stopped, numbers_in_log, script, single_node,
+};
 
 fn by_signal(signal: &str, asked: bool) -> Exit {
     Exit { code: None, signal: Some(signal.to_owned()), asked }
@@ -17,10 +19,10 @@ fn by_signal(signal: &str, asked: bool) -> Exit {
 #[tokio::test]
 async fn a_kill_reaps_the_process_and_returns_evidence() {
     let root = tempfile::tempdir().unwrap();
-    let (cluster, node) = one(root.path(), "exec sleep 1000");
+    let (cluster, node) = single_node(root.path(), "exec sleep 1000");
     let started = cluster.start(node).await.unwrap();
     assert_eq!((started.pid, started.incarnation), (cluster.pid(node).unwrap(), 1));
-    assert!(cluster.is_alive(node) && runs(started.pid));
+    assert!(cluster.is_alive(node) && is_running(started.pid));
     let evidence = cluster.kill(node).await.unwrap();
     assert_eq!((evidence.pid, evidence.exit.clone()), (started.pid, by_signal("SIGKILL", true)));
     assert!(evidence.forced);
@@ -52,8 +54,8 @@ async fn no_process_truncates_the_assertions_of_another() {
     let text = r#"file=$ANTITHESIS_SDK_LOCAL_OUTPUT
         for who in parent child; do printf $who > "$file"; while [ -e "$file" ]; do sleep 0.01; done; done"#;
     // Like a node and its client, the two programs have separate placements but share a directory.
-    let (first, node) = one(root.path(), text);
-    let (second, _) = one(root.path(), text);
+    let (first, node) = single_node(root.path(), text);
+    let (second, _) = single_node(root.path(), text);
     for cluster in [&first, &second] {
         cluster.start(node).await.unwrap();
         cluster.exit(node);
@@ -66,10 +68,10 @@ async fn a_kill_ends_all_descendants() {
     let root = tempfile::tempdir().unwrap();
     // Start a nested shell with a child, and an orphaned daemon outside the process group.
     let text = "sh -c 'echo $$; sleep 1000 & echo $!; wait' & echo $!; (setsid sleep 1000 & echo $!); wait";
-    let (cluster, node) = one(root.path(), text);
+    let (cluster, node) = single_node(root.path(), text);
     cluster.start(node).await.unwrap();
     let descendants = numbers_in_log(&cluster, node, 4);
-    assert!(descendants.iter().all(|pid| runs(*pid)));
+    assert!(descendants.iter().all(|pid| is_running(*pid)));
     cluster.kill(node).await.unwrap();
     for pid in descendants {
         assert!(
@@ -82,11 +84,12 @@ async fn a_kill_ends_all_descendants() {
 #[tokio::test]
 async fn if_a_node_ends_by_itself_its_descendants_are_killed() {
     let root = tempfile::tempdir().unwrap();
-    let (cluster, node) = one(root.path(), "sleep 1000 & echo $!; setsid sleep 1000 & echo $!; exit 3");
+    let (cluster, node) =
+        single_node(root.path(), "sleep 1000 & echo $!; setsid sleep 1000 & echo $!; exit 3");
     cluster.start(node).await.unwrap();
     let exit = cluster.exit(node);
     assert_eq!(exit, Exit { code: Some(3), signal: None, asked: false });
-    assert!(!numbers_in_log(&cluster, node, 2).into_iter().any(runs));
+    assert!(!numbers_in_log(&cluster, node, 2).into_iter().any(is_running));
     let error = cluster.pause(node).await.unwrap_err();
     assert_eq!(error.to_string(), "n1: expected it to be running, but it exited with status 3");
 }
@@ -94,7 +97,7 @@ async fn if_a_node_ends_by_itself_its_descendants_are_killed() {
 #[tokio::test]
 async fn a_signal_from_another_process_is_distinguished_from_a_kill() {
     let root = tempfile::tempdir().unwrap();
-    let (cluster, node) = one(root.path(), "kill -SEGV $$");
+    let (cluster, node) = single_node(root.path(), "kill -SEGV $$");
     cluster.start(node).await.unwrap();
     assert_eq!(cluster.exit(node), by_signal("SIGSEGV", false));
 }
@@ -102,7 +105,7 @@ async fn a_signal_from_another_process_is_distinguished_from_a_kill() {
 #[tokio::test]
 async fn pause_and_resume_are_visible_in_proc() {
     let root = tempfile::tempdir().unwrap();
-    let (cluster, node) = one(root.path(), "exec sleep 1000");
+    let (cluster, node) = single_node(root.path(), "exec sleep 1000");
     cluster.start(node).await.unwrap();
     let paused = cluster.pause(node).await.unwrap();
     assert_eq!((paused.state, paused.threads), ('T', 1));
@@ -119,7 +122,7 @@ async fn a_pause_reaches_a_daemon() {
     let root = tempfile::tempdir().unwrap();
     // Once both PIDs are logged, the daemon has its own session and its parent has exited.
     let (cluster, node) =
-        one(root.path(), "(setsid sh -c 'echo $$; exec sleep 1000' &); echo $$; exec sleep 1000");
+        single_node(root.path(), "(setsid sh -c 'echo $$; exec sleep 1000' &); echo $$; exec sleep 1000");
     cluster.start(node).await.unwrap();
     let processes = numbers_in_log(&cluster, node, 2);
     cluster.pause(node).await.unwrap();
@@ -131,7 +134,7 @@ async fn a_pause_reaches_a_daemon() {
 #[tokio::test]
 async fn a_program_that_forks_continuously_can_be_paused() {
     let root = tempfile::tempdir().unwrap();
-    let (cluster, node) = one(root.path(), "echo 1; while :; do /bin/true; done");
+    let (cluster, node) = single_node(root.path(), "echo 1; while :; do /bin/true; done");
     cluster.start(node).await.unwrap();
     numbers_in_log(&cluster, node, 1);
     for _ in 0..50 {
@@ -146,7 +149,7 @@ async fn a_restart_keeps_data_and_log() {
     let data = root.path().join("nodes/n1/data");
     let count =
         format!("echo x >> {0}/starts; wc -l < {0}/starts; printf half >&2; exec sleep 1000", data.display());
-    let (cluster, node) = one(root.path(), &count);
+    let (cluster, node) = single_node(root.path(), &count);
     cluster.start(node).await.unwrap();
     eventually("the first incarnation wrote its log", || cluster.log_tail(node, 9) == ["1", "half"]);
     cluster.kill(node).await.unwrap();
@@ -179,7 +182,7 @@ async fn a_launch_can_be_amended_and_sent_as_json() {
 #[tokio::test]
 async fn a_kill_during_a_start_reaches_the_new_process() {
     let root = tempfile::tempdir().unwrap();
-    let (cluster, node) = one(root.path(), "exec sleep 1000");
+    let (cluster, node) = single_node(root.path(), "exec sleep 1000");
     let (started, killed) = tokio::join!(cluster.start(node), cluster.kill(node));
     assert_eq!(started.unwrap().pid, killed.unwrap().pid);
 }
@@ -187,7 +190,8 @@ async fn a_kill_during_a_start_reaches_the_new_process() {
 #[tokio::test]
 async fn a_termination_sends_sigterm_first() {
     let root = tempfile::tempdir().unwrap();
-    let (cluster, node) = one(root.path(), "trap 'exit 7' TERM; echo 1; while :; do sleep 0.01; done");
+    let (cluster, node) =
+        single_node(root.path(), "trap 'exit 7' TERM; echo 1; while :; do sleep 0.01; done");
     cluster.start(node).await.unwrap();
     numbers_in_log(&cluster, node, 1);
     // A paused process must be able to handle the signal.
@@ -199,7 +203,7 @@ async fn a_termination_sends_sigterm_first() {
 #[tokio::test]
 async fn a_node_that_ignores_sigterm_is_killed() {
     let root = tempfile::tempdir().unwrap();
-    let (cluster, node) = one(root.path(), "trap '' TERM; echo 1; while :; do sleep 1000; done");
+    let (cluster, node) = single_node(root.path(), "trap '' TERM; echo 1; while :; do sleep 1000; done");
     cluster.start(node).await.unwrap();
     numbers_in_log(&cluster, node, 1);
     let evidence = cluster.stop_all(Duration::from_millis(1)).await.unwrap().remove(0);
@@ -217,13 +221,13 @@ async fn stop_all_returns_evidence_for_running_nodes_only() {
     let nodes: Vec<_> = stopped.iter().map(|evidence| evidence.node.number()).collect();
     assert_eq!(nodes, [1, 3]);
     assert!(stopped.iter().all(|evidence| evidence.exit == by_signal("SIGTERM", true)));
-    assert!(started.iter().all(|evidence| !runs(evidence.pid)));
+    assert!(started.iter().all(|evidence| !is_running(evidence.pid)));
 }
 
 #[tokio::test]
 async fn dropping_the_cluster_kills_and_reaps_all_processes() {
     let root = tempfile::tempdir().unwrap();
-    let (cluster, node) = one(root.path(), "trap '' TERM; sleep 1000 & echo $!; wait");
+    let (cluster, node) = single_node(root.path(), "trap '' TERM; sleep 1000 & echo $!; wait");
     let pid = cluster.start(node).await.unwrap().pid;
     let child = numbers_in_log(&cluster, node, 1)[0];
     cluster.pause(node).await.unwrap();

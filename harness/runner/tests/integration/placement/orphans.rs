@@ -13,7 +13,7 @@ use ordalia_runner::placement::{LaunchSpec, Placement};
 use ordalia_tiers::{needs, second_tier};
 
 use crate::placement::support::{
-    Cluster, DEADLINE, eventually, is_stopped, numbers_in_log, one, runs, script,
+    Cluster, DEADLINE, eventually, is_running, is_stopped, numbers_in_log, script, single_node,
 };
 
 /// Passes the root directory to this test binary when it runs as the controller.
@@ -60,12 +60,12 @@ fn all_processes_end_within_two_seconds_after_the_controller_is_killed() {
     let mut lines = BufReader::new(controller.stdout.take().unwrap()).lines().map(Result::unwrap);
     let pids = lines.find_map(|line| line.split_once("pids ").map(|(_, pids)| pids.to_owned())).unwrap();
     let pids: Vec<i32> = pids.split(' ').map(|pid| pid.parse().unwrap()).collect();
-    assert!(pids.len() == 6 && pids.iter().all(|pid| runs(*pid)), "{pids:?}");
+    assert!(pids.len() == 6 && pids.iter().all(|pid| is_running(*pid)), "{pids:?}");
 
     controller.kill().unwrap();
     controller.wait().unwrap();
     let killed = Instant::now();
-    eventually("all processes are gone", || !pids.iter().any(|pid| runs(*pid)));
+    eventually("all processes are gone", || !pids.iter().any(|pid| is_running(*pid)));
     assert!(killed.elapsed() < Duration::from_secs(2), "took {:?}", killed.elapsed());
 }
 
@@ -124,7 +124,7 @@ fn no_process_survives_if_the_controller_and_its_guards_are_killed_together() {
         }
     }
     controller.wait().unwrap();
-    eventually("no program runs", || !all.iter().any(|pid| runs(*pid) && has_name(*pid, "sleep")));
+    eventually("no program runs", || !all.iter().any(|pid| is_running(*pid) && has_name(*pid, "sleep")));
 }
 
 #[needs("namespaces")]
@@ -175,12 +175,12 @@ async fn a_listener_that_a_pause_has_missed_is_seen_in_the_network_of_its_node()
     let listens =
         "import socket, time; s = socket.create_server(('', 0)); print(s.getsockname()[1]); time.sleep(1000)";
     let (outsider, _) =
-        one(&root.path().join("outsider"), &format!("exec unshare -Urn python3 -ISuc \"{listens}\""));
+        single_node(&root.path().join("outsider"), &format!("exec unshare -Urn python3 -ISuc \"{listens}\""));
     let server = outsider.start(node).await.unwrap().pid;
     let port = numbers_in_log(&outsider, node, 1)[0] as u16;
     let joins =
         format!("exec nsenter -t {server} -U -n --preserve-credentials sh -c 'echo 1; exec sleep 1000'");
-    let (cluster, _) = one(root.path(), &joins);
+    let (cluster, _) = single_node(root.path(), &joins);
     cluster.start(node).await.unwrap();
     numbers_in_log(&cluster, node, 1);
     cluster.pause(node).await.unwrap();
@@ -196,7 +196,7 @@ fn a_node_survives_the_end_of_the_calling_thread() {
     let path = root.path().to_owned();
     let starter = std::thread::spawn(move || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        let (cluster, node) = one(&path, "exec sleep 1000");
+        let (cluster, node) = single_node(&path, "exec sleep 1000");
         runtime.block_on(cluster.start(node)).unwrap();
         (cluster, node, nix::unistd::gettid())
     });

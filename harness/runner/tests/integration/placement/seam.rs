@@ -20,7 +20,7 @@ use ordalia_runner::{NoopObserver, run_test};
 use tokio::sync::watch;
 
 use crate::placement::support::script;
-use crate::restarts::{Idle, Slow, settings};
+use crate::restarts::{IdleWorkload, SlowTarget, settings};
 
 const NODE: NodeId = NodeId::new(1);
 
@@ -28,16 +28,16 @@ type Calls = Arc<Mutex<Vec<String>>>;
 
 /// Imitates a remote machine and records its calls. Each launch spec is round-tripped through JSON and wrapped in a
 /// script that writes to the log.
-struct Remote(LocalPlacement, Calls);
+struct RemotePlacement(LocalPlacement, Calls);
 
-impl Remote {
+impl RemotePlacement {
     fn called(&self, call: &str) -> &LocalPlacement {
         self.1.lock().unwrap().push(call.to_owned());
         &self.0
     }
 }
 
-impl Placement for Remote {
+impl Placement for RemotePlacement {
     fn reserve_address(&mut self, node: NodeId, ports: Ports, nodes: usize) -> io::Result<SocketAddr> {
         self.called("address");
         self.0.reserve_address(node, ports, nodes)
@@ -101,9 +101,9 @@ impl Placement for Remote {
     }
 }
 
-struct Elsewhere(Slow, Calls);
+struct RemoteTarget(SlowTarget, Calls);
 
-impl Target for Elsewhere {
+impl Target for RemoteTarget {
     fn info(&self) -> TargetInfo {
         self.0.info()
     }
@@ -125,7 +125,7 @@ impl Target for Elsewhere {
     }
 
     fn placement(&self) -> Result<Box<dyn Placement>, PlacementError> {
-        Ok(Box::new(Remote(LocalPlacement::new()?, Arc::clone(&self.1))))
+        Ok(Box::new(RemotePlacement(LocalPlacement::new()?, Arc::clone(&self.1))))
     }
 }
 
@@ -134,9 +134,9 @@ async fn a_run_reaches_its_nodes_through_the_placement_with_amended_launches() {
     let results = tempfile::tempdir().unwrap();
     let kill = TimedFault::new(50, 50, Kill { targets: Targets::Nodes(vec![NODE]) });
     let settings = settings(results.path(), Schedule::new(1, None, vec![kill]));
-    let target = Elsewhere(Slow { directory: results.path().to_owned() }, Calls::default());
+    let target = RemoteTarget(SlowTarget { directory: results.path().to_owned() }, Calls::default());
     let (_sender, interrupt) = watch::channel(false);
-    let run = run_test(&target, &Idle, &settings, &NoopObserver, interrupt).await.unwrap();
+    let run = run_test(&target, &IdleWorkload, &settings, &NoopObserver, interrupt).await.unwrap();
 
     assert_eq!(*target.1.lock().unwrap(), ["address", "start", "kill", "start", "resume", "stop"]);
     let log = fs::read_to_string(run.node(NODE).path().join("log")).unwrap();
@@ -147,7 +147,7 @@ async fn a_run_reaches_its_nodes_through_the_placement_with_amended_launches() {
 #[tokio::test]
 async fn a_command_gives_its_output_and_its_errors_are_fetched() {
     let root = tempfile::tempdir().unwrap();
-    let placement: &dyn Placement = &Remote(LocalPlacement::new().unwrap(), Calls::default());
+    let placement: &dyn Placement = &RemotePlacement(LocalPlacement::new().unwrap(), Calls::default());
     let command = script(root.path(), NODE, "cat; echo out; echo error >&2; exit 3");
     let (exit, output) = placement.exec(NODE, command.clone()).await.unwrap();
     assert_eq!((exit.code, output.as_str()), (Some(3), "out\n"));

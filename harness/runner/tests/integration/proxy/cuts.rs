@@ -94,11 +94,11 @@ async fn a_cut_takes_effect_before_set_rule_returns() {
     for _ in 0..20 {
         net.until("the flood flows", |c| c.delivered_messages > last + 100).await;
         net.set(Rule::drop());
-        let at_once = net.counters();
+        let after_cut = net.counters();
         net.wait_a_while().await;
-        assert_eq!(at_once, net.counters());
+        assert_eq!(after_cut, net.counters());
         net.assert_balance();
-        last = at_once.delivered_messages;
+        last = after_cut.delivered_messages;
         net.network.heal();
     }
     flood.abort();
@@ -269,10 +269,10 @@ async fn there_is_a_link_for_each_ordered_pair_of_nodes() {
     let network = Proxies::start(&nodes, 1).unwrap();
     let links: Vec<String> = network.links().iter().map(|(from, to)| format!("{from}{to}")).collect();
     assert_eq!(links, ["n1n2", "n1n3", "n2n1", "n2n3", "n3n1", "n3n2"]);
-    let stranger = NodeId::new(4);
+    let unknown = NodeId::new(4);
     assert!(matches!(network.address(FROM, FROM), Err(ProxyError::UnknownLink { .. })));
-    assert!(matches!(network.counters(FROM, stranger), Err(ProxyError::UnknownLink { .. })));
-    let nowhere = network.set_upstream(stranger, "127.0.0.1:1".parse().unwrap());
+    assert!(matches!(network.counters(FROM, unknown), Err(ProxyError::UnknownLink { .. })));
+    let nowhere = network.set_upstream(unknown, "127.0.0.1:1".parse().unwrap());
     assert_eq!(nowhere.unwrap_err().to_string(), "there is no node n4 in this network");
     let wrong = network.set_rule(FROM, TO, Rule { loss: 2.0, ..Rule::pass() }).unwrap_err();
     let expected =

@@ -40,9 +40,9 @@ async fn answers_have_a_delay_of_their_own() {
     assert_eq!(net.counters().returned_bytes, 0);
 
     net.set(Rule::pass());
-    let mut answer = [0; 6];
-    timeout(DEADLINE, connection.sender.read_exact(&mut answer)).await.unwrap().unwrap();
-    assert_eq!(&answer, b"answer");
+    let mut response = [0; 6];
+    timeout(DEADLINE, connection.sender.read_exact(&mut response)).await.unwrap().unwrap();
+    assert_eq!(&response, b"answer");
 }
 
 #[tokio::test]
@@ -174,14 +174,14 @@ async fn bandwidth_is_never_exceeded() {
     let net = test_network().await;
     let mut connection = net.connect().await;
     net.set(Rule { bandwidth: Some(1_000_000), ..Rule::pass() });
-    let begun = Instant::now();
+    let started_at = Instant::now();
     let text = "x".repeat(99) + "\n";
     connection.send(&text.repeat(2000)).await;
     drop(connection.sender);
     let mut received = Vec::new();
     timeout(DEADLINE, connection.receiver.read_to_end(&mut received)).await.unwrap().unwrap();
     // The first 10 ms of data is sent immediately as a burst.
-    assert!(begun.elapsed() >= Duration::from_millis(190), "{:?}", begun.elapsed());
+    assert!(started_at.elapsed() >= Duration::from_millis(190), "{:?}", started_at.elapsed());
     assert_eq!(received, text.repeat(2000).into_bytes());
     net.until("all is counted", |c| c.held_bytes == 0).await;
     net.assert_balance();
@@ -191,13 +191,13 @@ async fn bandwidth_is_never_exceeded() {
 async fn connections_share_the_bandwidth_of_their_link() {
     let net = test_network().await;
     net.set(Rule { bandwidth: Some(1_000_000), ..Rule::pass() });
-    let begun = Instant::now();
+    let started_at = Instant::now();
     let one = net.connect().await;
     let two = net.connect().await;
     // About 49 KB each.
     let (one, two) = tokio::join!(one.numbers(10_000), two.numbers(10_000));
     assert_eq!(one, two);
-    assert!(begun.elapsed() >= Duration::from_millis(85), "{:?}", begun.elapsed());
+    assert!(started_at.elapsed() >= Duration::from_millis(85), "{:?}", started_at.elapsed());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -12,7 +12,7 @@ use ordalia_node::NodeId;
 use ordalia_store::plan::unknown;
 use serde_json::{Map, Value, json};
 
-use super::hazards::{Surroundings, external_networks, is_external};
+use super::hazards::{ProjectContext, external_networks, is_external};
 use super::mounts::{Mount, PrivateCopies};
 use super::roles::{self, Condition, Restart, Role};
 use super::subnet::Subnet;
@@ -108,11 +108,11 @@ impl Project {
             settings.directory(),
             temporary.join(format!(".{name}")),
         );
-        let surroundings = Surroundings { document, directory: settings.directory(), copies: &copies };
+        let context = ProjectContext { document, directory: settings.directory(), copies: &copies };
         let mut hazards = Vec::new();
         let mut keeps_data = false;
         for (name, service) in &definitions {
-            hazards.extend(surroundings.hazards(name, service));
+            hazards.extend(context.hazards(name, service));
             keeps_data |= Mount::all(service).iter().any(|mount| outlasts_run(mount, document));
         }
 
@@ -235,8 +235,8 @@ impl Project {
     /// Renames locally built images, because building would otherwise move the user's tags. The new names are stable
     /// across runs, so images do not accumulate.
     fn rename_built_images(&self, services: &mut Map<String, Value>) {
-        let own_name = |of: &str| {
-            let digest = crc32fast::hash(format!("{}:{of}", self.settings.file.display()).as_bytes());
+        let own_name = |original: &str| {
+            let digest = crc32fast::hash(format!("{}:{original}", self.settings.file.display()).as_bytes());
             Value::from(format!("localhost/ordalia-{digest:08x}"))
         };
         let mut built = BTreeSet::new();
@@ -310,7 +310,7 @@ fn check_node(
             None => unknown("service", name, definitions.keys().map(String::as_str)),
         }));
     };
-    if let Some(inner) = node.port.and_then(|port| behind_published(service, port)) {
+    if let Some(inner) = node.port.and_then(|port| container_port_for(service, port)) {
         return Err(TargetError::Config(format!(
             "expected the {name} service's container port, {inner}, found its published port"
         )));
@@ -325,7 +325,7 @@ fn check_node(
 }
 
 /// If `port` is a published port but not a container port, returns the container port that it maps to.
-fn behind_published(service: &Value, port: u16) -> Option<u16> {
+fn container_port_for(service: &Value, port: u16) -> Option<u16> {
     let pair = |text: &str| {
         let mut ports = text.rsplit(':').map(|part| part.split('/').next()?.parse::<u16>().ok());
         Some((ports.next()??, ports.next().flatten()))

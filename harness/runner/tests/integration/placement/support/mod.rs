@@ -76,7 +76,7 @@ pub fn script(root: &Path, node: NodeId, text: &str) -> LaunchSpec {
 }
 
 /// Returns a single-node cluster that runs a shell script.
-pub fn one(root: &Path, text: &str) -> (Cluster, NodeId) {
+pub fn single_node(root: &Path, text: &str) -> (Cluster, NodeId) {
     let node = NodeId::new(1);
     (Cluster::new(BTreeMap::from([(node, script(root, node, text))])), node)
 }
@@ -84,15 +84,15 @@ pub fn one(root: &Path, text: &str) -> (Cluster, NodeId) {
 /// Waits until a condition is true.
 #[track_caller]
 pub fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
-    let begun = Instant::now();
+    let started_at = Instant::now();
     while !condition() {
-        assert!(begun.elapsed() < DEADLINE, "{what}: not within {DEADLINE:?}");
+        assert!(started_at.elapsed() < DEADLINE, "{what}: not within {DEADLINE:?}");
         std::thread::sleep(Duration::from_millis(1));
     }
 }
 
 /// Whether a process exists and is not a zombie.
-pub fn runs(pid: i32) -> bool {
+pub fn is_running(pid: i32) -> bool {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     stat.rsplit_once(") ").is_some_and(|(_, rest)| !rest.starts_with(['Z', 'X']))
 }

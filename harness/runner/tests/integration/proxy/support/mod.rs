@@ -95,9 +95,9 @@ impl TestNetwork {
 
     /// Waits until the counters meet a condition.
     pub async fn until(&self, what: &str, condition: impl Fn(&LinkCounters) -> bool) {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         while !condition(&self.counters()) {
-            assert!(begun.elapsed() < DEADLINE, "{what}: {:?}", self.counters());
+            assert!(started_at.elapsed() < DEADLINE, "{what}: {:?}", self.counters());
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     }
