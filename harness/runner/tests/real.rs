@@ -167,16 +167,10 @@ fn main() -> ExitCode {
     }
     ordalia_tiers::run_tests(&[
         ("node_events_are_merged_into_the_history", node_events_are_merged_into_the_history),
-        (
-            "a_panic_at_the_start_is_reported_and_the_run_is_kept",
-            a_panic_at_the_start_is_reported_and_the_run_is_kept,
-        ),
-        (
-            "a_controller_panic_stops_the_nodes_and_keeps_the_history",
-            a_controller_panic_stops_the_nodes_and_keeps_the_history,
-        ),
+        ("startup_panic_is_reported_and_the_run_is_kept", startup_panic_is_reported_and_the_run_is_kept),
+        ("mute::unresponsive_cluster_is_detected", mute::unresponsive_cluster_is_detected),
+        ("a_controller_panic_stops_the_nodes_and_keeps_the_history", a_controller_panic_stops_the_nodes_and_keeps_the_history),
         ("a_background_panic_aborts_the_test", a_background_panic_aborts_the_test),
-        ("mute::a_cluster_that_answers_no_client_is_found", mute::a_cluster_that_answers_no_client_is_found),
     ])
 }
 
@@ -259,7 +253,7 @@ fn node_events_are_merged_into_the_history() {
 }
 
 /// A sensor panics in a cluster of five nodes, because it expects four.
-fn a_panic_at_the_start_is_reported_and_the_run_is_kept() {
+fn startup_panic_is_reported_and_the_run_is_kept() {
     let results = tempfile::tempdir().unwrap();
     let settings = TestSettings { schedule: Schedule::empty(5), ..settings(results.path()) };
     let error = try_run(&sensors(), &Writes { last: 0 }, &settings).unwrap_err();
@@ -358,7 +352,7 @@ fn check_node_events(directory: &RunDirectory) {
     let posts = of("post");
     for node in ["n3", "n4"] {
         let mut succeeded = posts.iter().filter(|op| is_at(op, node) && op.outcome == Outcome::Ok);
-        assert!(succeeded.clone().count() > 10, "posts of {node} are answered");
+        assert!(succeeded.clone().count() > 10, "posts of {node} succeed");
         // The service takes 10 ms, and the invocation is recorded before the call is sent.
         assert!(succeeded.all(|op| op.invoked_ns == 0 || op.latency_ns() >= Some(10_000_000)));
     }
@@ -376,7 +370,7 @@ fn check_node_events(directory: &RunDirectory) {
         "only the first group serves clients"
     );
     assert!(of("write").len() > 50);
-    let info: NodeEventsInfo = read_json(&directory.node_events_json(), "acts").unwrap();
+    let info: NodeEventsInfo = read_json(&directory.node_events_json(), "node events").unwrap();
     assert!(info.merged.is_some_and(|merged| merged.events > 100 && merged.torn == 0), "{info:?}");
     let links: Vec<LinkTotals> = read_json(&directory.links(), "links").unwrap();
     let between_sensors = links.iter().filter(|link| link.from.as_str() > "n2" && link.to.as_str() > "n2");

@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_client_gets_a_reset_instead_of_the_response_to_a_delivered_request() {
+    async fn reset_before_response_discards_the_response() {
         let (proxies, mut client, mut server) = connected().await;
         send(&mut client, &mut server).await;
         proxies.begin(1, &[NODE], Some(ConnectionResets::BeforeResponse));
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_cut_counts_only_if_clients_have_used_the_proxy_since_the_last_fault() {
+    async fn cut_is_effective_only_with_new_client_traffic() {
         let (proxies, mut client, mut server) = connected().await;
         send(&mut client, &mut server).await;
         let effects = [1, 2].map(|fault| {

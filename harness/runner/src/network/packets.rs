@@ -235,7 +235,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cut_counts_only_if_packets_came_and_none_passed() {
+    fn cut_is_effective_only_if_it_saw_packets_and_passed_none() {
         let before = vec![PacketCounters { passed: 5, dropped: 1 }];
         let paths = vec![Path(PathEndpoint::Clients, PathEndpoint::Clients)];
         let cut = ActiveFault { paths, change: LinkChange::Cut(CutMode::Drop), before, shaped_before: 0 };

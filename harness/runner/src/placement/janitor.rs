@@ -111,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_script_runs_after_the_commands_that_are_under_way() {
+    fn latest_script_runs_after_pending_commands_finish() {
         let directory = tempfile::tempdir().unwrap();
         let janitor = Janitor::start(directory.path()).unwrap();
         janitor.set("echo first >> log").unwrap();
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_does_not_print_to_pipes_that_could_break() {
+    fn command_output_does_not_use_pipes() {
         let script = "[ -p /dev/stdout ] || echo out; [ -p /dev/stderr ] || echo err >&2";
         let printed = output(Command::new("sh").args(["-c", script])).unwrap();
         assert_eq!(printed.stdout, b"out\n");

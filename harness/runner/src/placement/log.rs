@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_message_of_a_panic_is_not_pushed_out_by_its_backtrace() {
+    fn tail_omits_backtrace_frames() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("log");
         let frames: String = (0..99)
@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn the_tail_has_only_complete_lines() {
+    fn tail_never_starts_mid_line() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("log");
         fs::write(&path, "a\nb\nc\nhalf").unwrap();
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_life_starts_on_a_line_of_its_own() {
+    fn restart_marker_starts_on_a_new_line() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("deep/log");
         write!(open(&path, 1).unwrap(), "half").unwrap();

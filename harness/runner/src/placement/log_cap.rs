@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn start_restart_and_end_are_kept_and_offsets_lead_to_the_same_lines() {
+    fn capped_copy_keeps_head_restarts_and_tail() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("log");
         let mut log = File::create(&path).unwrap();

@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_socket_of_ipv6_is_found_by_its_mapped_address() {
+    fn ipv6_socket_is_found_by_its_ipv4_mapped_address() {
         let ip = if cfg!(target_endian = "little") { "FFFF00000100007F" } else { "0000FFFF7F000001" };
         let table = format!("header\n0: 0000000000000000{ip}:0050 0:0 0A 0:0 0:0 0 0 0 4711");
         let address = SocketAddr::new(Ipv4Addr::LOCALHOST.to_ipv6_mapped().into(), 80);

@@ -246,7 +246,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_is_withdrawn_only_by_whoever_has_written_it_last() {
+    fn withdraw_removes_a_file_only_if_its_contents_match() {
         let directory = tempfile::tempdir().unwrap();
         let file = || directory.path().join("order.json");
         let exists_after = |request: MachineRequest| {

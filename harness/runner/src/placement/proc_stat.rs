@@ -62,19 +62,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_state_is_found_after_a_name_with_parentheses() {
+    fn parse_state_handles_parentheses_in_the_name() {
         assert_eq!(parse_state("7 (a) S (b) T 1 7 7 0"), Some('T'));
         assert_eq!(parse_state(""), None);
     }
 
     #[test]
-    fn a_process_that_looks_at_itself_is_busy() {
+    fn current_process_is_busy() {
         assert!(is_busy(i32::try_from(std::process::id()).unwrap()));
         assert!(!is_busy(0));
     }
 
     #[test]
-    fn states_are_read_for_existing_processes_only() {
+    fn nonexistent_process_has_no_thread_states() {
         assert!(!thread_states(i32::try_from(std::process::id()).unwrap()).is_empty());
         assert_eq!(thread_states(0), Vec::<char>::new());
     }

@@ -226,7 +226,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_secret_that_is_written_in_pieces_never_reaches_the_copy() {
+    fn secret_split_across_writes_is_redacted() {
         let [staging, run] = [(); 2].map(|()| tempfile::tempdir().unwrap());
         let mut copier = LogCopier::new(staging.path(), run.path(), &Redactor::new(["hunter2"]));
         let copy = || fs::read_to_string(run.path().join("log")).unwrap();

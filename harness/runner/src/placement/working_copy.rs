@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn the_original_of_another_test_is_left_alone() {
+    fn directory_in_use_by_another_test_is_rejected() {
         let (_parent, data) = directory_with_a_file();
         let _first = WorkingCopy::create(&data).unwrap();
         assert!(WorkingCopy::create(&data).unwrap_err().to_string().contains("belongs to another test"));
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_that_links_to_other_data_is_rejected() {
+    fn symlink_out_of_the_directory_is_rejected() {
         let (parent, data) = directory_with_a_file();
         std::os::unix::fs::symlink(&parent, data.join("wal")).unwrap();
         assert!(WorkingCopy::create(&data).unwrap_err().to_string().contains("wal links to a path outside"));

@@ -121,7 +121,7 @@ pub fn settings(results: &Path, schedule: Schedule) -> TestSettings {
 }
 
 #[tokio::test]
-async fn a_node_that_is_killed_again_during_its_start_is_no_error() {
+async fn killing_a_node_during_its_restart_succeeds() {
     let results = tempfile::tempdir().unwrap();
     let kill = |at_ms, for_ms| {
         let targets = Targets::Nodes(vec![NodeId::new(1)]);

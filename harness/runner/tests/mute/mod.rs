@@ -76,7 +76,7 @@ impl Target for PeerlessTarget {
 }
 
 /// Idle links must be reported as healed, and the lack of responses must be detected despite short timeouts.
-pub fn a_cluster_that_answers_no_client_is_found() {
+pub fn unresponsive_cluster_is_detected() {
     let results = tempfile::tempdir().unwrap();
     let target = PeerlessTarget(BuiltInTarget {
         own_transport: None,

@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn discarded_data_takes_its_connection_with_it() {
+    fn discard_resets_both_ends_and_drops_the_data() {
         assert_eq!(actions(&mut restored_after(CutMode::Discard), NOW), ["reset 1", "reset 2", "drop"]);
     }
 

@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_packet_is_found_among_padded_attributes_and_other_messages_are_none() {
+    fn parse_accepts_only_complete_packet_messages() {
         let attributes: [(i32, &[u8]); 3] = [
             (libc::NFQA_PACKET_HDR, &[0, 0, 1, 2, 8, 0, 2]),
             (libc::NFQA_MARK, &[0; 4]),

@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn a_truncated_segment_has_a_new_checksum() {
+    fn truncation_updates_the_checksum() {
         let sum: u16 = 0x0a01 + 0x0a02 + 6 + 23 + 1 + 2 + 0x5018 + 0x0102 + 0x0300;
         let short = truncated(&packet(DATA_FLAGS), 3).unwrap();
         assert_eq!(short[40..], [1, 2, 3]);
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sender_is_reset_from_the_other_end_with_the_number_that_it_expects() {
+    fn sender_reset_swaps_endpoints_and_uses_the_ack_number() {
         let mut segment = packet(DATA_FLAGS);
         segment[28..32].copy_from_slice(&[9, 8, 7, 6]);
         let reset = reset_for_sender(&segment).unwrap();
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn a_segment_that_closes_the_connection_stays_whole() {
+    fn fin_segment_is_not_truncated() {
         assert_eq!(truncated(&packet(0x19), 3), None);
     }
 }

@@ -152,14 +152,14 @@ mod tests {
     }
 
     #[test]
-    fn a_segment_between_nodes_is_captured_with_its_sequence_number() {
+    fn peer_segment_is_captured_with_its_sequence_number() {
         let transfer = segment([10, 77, 1, 2], b"vote").unwrap();
         assert_eq!(transfer.flow(), (Some(NodeId::new(1)), Some(NodeId::new(2)), (1000, 80)));
         assert_eq!((transfer.framing, transfer.payload), (Framing::Segment(7), b"vote".to_vec()));
     }
 
     #[test]
-    fn a_segment_of_a_client_is_not_captured() {
+    fn client_segment_is_not_captured() {
         assert_eq!(segment([10, 77, 2, 1], b"read"), None);
     }
 }

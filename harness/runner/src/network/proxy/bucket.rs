@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_rate_is_kept() {
+    fn throughput_matches_the_rate() {
         let start = Instant::now();
         let mut bucket = Bucket::new(100_000, Duration::ZERO, start);
         let mut now = start;
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn a_jammed_bucket_is_empty_at_first() {
+    fn jammed_bucket_starts_empty() {
         let start = Instant::now();
         let mut bucket = Bucket::new(1000, Duration::from_secs(2), start);
         assert_eq!(bucket.available(start + Duration::from_secs(1)), 0);

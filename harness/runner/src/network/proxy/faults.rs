@@ -364,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_of_links_that_no_node_ever_used_is_no_evidence() {
+    fn cut_of_unused_links_is_inconclusive() {
         let cut = LinkChange::Cut(CutMode::Drop);
         let mut measurements = measurements(0, 0);
         assert_eq!(evaluate(cut, Transport::Streams, &measurements).effective, None);
@@ -373,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_are_evidence_of_a_delay() {
+    fn delayed_responses_make_a_delay_effective() {
         let delay = LinkChange::Delay { delay_ms: 100, jitter_ms: 0 };
         let mut measurements = measurements(0, 0);
         assert_eq!(evaluate(delay, Transport::Streams, &measurements).effective, None);
@@ -382,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn a_type_that_did_not_appear_is_no_evidence() {
+    fn hold_is_inconclusive_until_a_message_is_held() {
         let mut measurements = measurements(7, 800);
         assert_eq!(evaluate(LinkChange::Hold(3), Transport::Lines, &measurements).effective, None);
         measurements[0].after.held_messages = 1;
@@ -390,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn without_traffic_the_effect_of_a_loss_is_unknown() {
+    fn loss_without_traffic_is_inconclusive() {
         assert_eq!(evaluate(LinkChange::Loss(0.5), Transport::Lines, &measurements(7, 7)).effective, None);
         assert_eq!(affected(0, 1000), Some(false));
         assert_eq!(affected(3, 10), Some(true));

@@ -239,28 +239,28 @@ mod tests {
     }
 
     #[test]
-    fn complete_messages_are_dropped_for_any_chunks() {
+    fn loss_drops_whole_messages_across_read_boundaries() {
         let chunks: [(&[u8], Rule); 4] =
             [(b"a\nbb", keep_all()), (b"b", keep_all()), (b"b\nc\nd", drop_all()), (b"d\ne\n", keep_all())];
         assert_eq!(split(&mut Frames::default(), &chunks), b"a\ndd\ne\n");
     }
 
     #[test]
-    fn a_message_whose_beginning_was_forwarded_is_not_dropped() {
+    fn partly_forwarded_message_is_not_dropped() {
         let mut frames = Frames::default();
         frames.passed(b"x\nbegin");
         assert_eq!(split(&mut frames, &[(b"ni", drop_all()), (b"ng\nlost\n", drop_all())]), b"ning\n");
     }
 
     #[test]
-    fn a_message_that_is_too_long_is_forwarded() {
+    fn oversized_message_is_forwarded() {
         let long = vec![b'x'; MAX_MESSAGE + 1];
         let passed = split(&mut Frames::default(), &[(&long, drop_all()), (b"y\nlost\n", drop_all())]);
         assert_eq!((passed.len(), &passed[MAX_MESSAGE + 1..]), (MAX_MESSAGE + 3, &b"y\n"[..]));
     }
 
     #[test]
-    fn pairs_of_messages_are_swapped_at_probability_one() {
+    fn certain_reordering_swaps_every_pair() {
         let rule = Rule { reorder: 1.0, ..Rule::pass() };
         assert_eq!(split(&mut Frames::default(), &[(b"1\n2\n3\n4\n", rule)]), b"2\n1\n4\n3\n");
     }
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn one_type_is_held_until_it_is_released() {
+    fn selected_message_type_is_held_until_released() {
         let rule = Rule { held_types: 0b10, ..Rule::pass() };
         let line = |kind: &str| format!("{{\"src\":\"n1\",\"body\":{{\"type\":\"{kind}\"}}}}\n");
         let lines = |kinds: &[&str]| kinds.iter().map(|kind| line(kind)).collect::<String>().into_bytes();
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_messages_are_replayed() {
+    fn only_the_earliest_messages_are_replayed() {
         let rule = Rule { replay: 1.0, ..Rule::pass() };
         let mut frames = Frames::default();
         let text = "0\n1\n2\n3\n4\n5\n6\n7\n8\n9\n".repeat(2);

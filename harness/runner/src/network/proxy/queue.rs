@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pieces_keep_their_order_for_any_due_times() {
+    fn chunks_stay_in_order_regardless_of_due_time() {
         let now = Instant::now();
         let soon = now + Duration::from_secs(1);
         let later = now + Duration::from_secs(2);
@@ -112,7 +112,7 @@ mod tests {
         queue.advance(1);
         assert_eq!((queue.due_bytes(soon), queue.bytes()), (Some(&b"b"[..]), 3));
         queue.advance(1);
-        assert_eq!(queue.due_bytes(soon), None, "the last piece is not due before the one in front of it");
+        assert_eq!(queue.due_bytes(soon), None, "the last chunk is not due before the one in front of it");
         queue.limit_due(now);
         assert_eq!(queue.due_bytes(now), Some(&b"cd"[..]));
         queue.advance(2);

@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_transfer_has_its_time_in_the_proxy() {
+    fn transfer_records_time_spent_in_the_proxy() {
         let log = TrafficLog { from: None, to: None, capture: TrafficCapture::default() };
         log.add(b"vote\n", (1, 2), Duration::from_millis(3), false);
         let captured = log.capture.take();

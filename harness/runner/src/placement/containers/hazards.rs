@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn a_way_to_the_users_servers_is_a_hazard() {
+    fn access_to_host_services_is_a_hazard() {
         for service in [
             json!({"network_mode": "host"}),
             json!({"network_mode": "container:mine"}),
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_privilege_over_the_machine_is_a_hazard() {
+    fn host_privileges_are_a_hazard() {
         for service in [
             json!({"privileged": true}),
             json!({"cap_add": ["cap_sys_time"]}),
@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mount_that_is_not_private_is_a_hazard() {
+    fn shared_mounts_are_a_hazard() {
         for mount in [
             "shared:/data",
             "bound:/data",
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn private_and_read_only_resources_are_no_hazard() {
+    fn private_and_read_only_resources_are_safe() {
         let service = json!({
             "network_mode": "service:web",
             "privileged": false,

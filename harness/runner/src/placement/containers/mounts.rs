@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn each_spelling_of_a_writable_bind_mount_gets_a_copy() {
+    fn writable_bind_mounts_are_redirected_in_every_syntax() {
         for mount in ["./data:/data", ".hidden:/data", "../data:/data", "/srv/data:/data", "~/data:/data"] {
             assert_eq!(redirected(&json!([mount])), json!(["/copies/0:/data"]), "{mount}");
         }
@@ -224,13 +224,13 @@ mod tests {
     }
 
     #[test]
-    fn volumes_and_read_only_mounts_stay() {
+    fn volumes_and_read_only_mounts_are_not_redirected() {
         let mounts = json!(["own:/data", "/cache", "/cache:rw", "./conf:/conf:ro,z", {"type": "tmpfs", "target": "/tmp"}]);
         assert_eq!(redirected(&mounts), mounts);
     }
 
     #[test]
-    fn a_socket_deep_in_a_directory_is_a_way_out() {
+    fn nested_socket_is_an_escape_route() {
         let directory = tempfile::tempdir().unwrap();
         std::fs::create_dir(directory.path().join("db")).unwrap();
         assert!(!has_escape_route(directory.path()));
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn a_symbolic_link_is_followed_to_the_data() {
+    fn mount_path_resolves_symlinks() {
         let directory = tempfile::tempdir().unwrap();
         let base = directory.path().canonicalize().unwrap();
         std::fs::create_dir(base.join("real")).unwrap();

@@ -23,7 +23,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_commands_of_compose_are_never_shown() {
+    fn excerpt_omits_compose_commands() {
         let errors = "using podman\npodman create -e PASSWORD=secret db\nexit code: 125\n";
         assert_eq!(error_excerpt(errors), "\n    using podman\n    exit code: 125");
         assert_eq!(error_excerpt(&format!("{errors}Error: no image\n")), "\n    Error: no image");

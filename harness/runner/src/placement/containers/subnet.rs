@@ -111,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn routes_are_read_without_the_default_one() {
+    fn default_route_is_ignored() {
         let hex = |octets: [u8; 4]| format!("{:08X}", u32::from_ne_bytes(octets));
         let row = |to, mask| format!("eth0\t{}\t0\t1\t0\t0\t0\t{}\n", hex(to), hex(mask));
         let table = row([0; 4], [0; 4]) + &row([10, 1, 0, 0], [255, 255, 0, 0]);

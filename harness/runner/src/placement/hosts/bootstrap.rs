@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_whole_program_is_started_and_nothing_is_left() {
+    fn script_runs_only_a_complete_binary_and_cleans_up() {
         let mut program = b"#!/bin/sh\necho started as $1; exec cat\n".to_vec();
         program.resize(2 * BLOCK, b'#');
         let (output, left) = run(&[&program[..], b"its input"].concat());
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn no_further_block_is_read_after_the_end_of_the_input() {
+    fn script_stops_reading_at_eof() {
         let directory = tempfile::tempdir().unwrap();
         let mut shell = Command::new("sh");
         shell.args(["-xc", &script(5 * BLOCK)]).env("TMPDIR", directory.path()).stdin(Stdio::null());
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_cut_during_the_copy_is_not_taken_for_a_full_disk() {
+    async fn interrupted_upload_is_distinguished_from_a_full_disk() {
         upload_after("").await.unwrap();
         assert_eq!(upload_after("head -c 1000 |").await.unwrap_err().to_string(), UPLOAD_INTERRUPTED);
         assert!(

@@ -128,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_log_elsewhere_is_copied_from_the_start_of_the_run_and_over_a_truncation() {
+    fn mirror_skips_old_content_and_survives_truncation() {
         let [host, elsewhere, run] = [(); 3].map(|()| tempfile::tempdir().unwrap());
         let mut tails = Tails::new(host.path().to_owned());
         let mut mirror = Mirror::new(run.path().to_owned());
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_cannot_write_outside_of_the_directory_of_its_node() {
+    fn mirror_rejects_path_traversal() {
         let chunk = Chunk { name: "../history.jsonl".to_owned(), offset: 0, bytes: Bytes(Vec::new()) };
         assert!(
             Mirror::new(tempfile::tempdir().unwrap().path().join("n1"))

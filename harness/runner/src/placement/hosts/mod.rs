@@ -311,7 +311,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_host_may_name_the_address_of_its_node() {
+    fn host_entry_may_include_an_address() {
         assert_eq!(split("me@db1=10.0.0.7"), ("me@db1", Some(Ipv4Addr::new(10, 0, 0, 7))));
         assert_eq!(split("db1"), ("db1", None));
     }

@@ -48,7 +48,7 @@ fn assertion_files(spec: &LaunchSpec) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn no_process_truncates_the_assertions_of_another() {
+async fn processes_do_not_truncate_each_others_assertions() {
     let root = tempfile::tempdir().unwrap();
     // Each step truncates the file, as the Go SDK does at startup, and waits for it to be renamed.
     let text = r#"file=$ANTITHESIS_SDK_LOCAL_OUTPUT
@@ -64,7 +64,7 @@ async fn no_process_truncates_the_assertions_of_another() {
 }
 
 #[tokio::test]
-async fn a_kill_ends_all_descendants() {
+async fn kill_terminates_all_descendants() {
     let root = tempfile::tempdir().unwrap();
     // Start a nested shell with a child, and an orphaned daemon outside the process group.
     let text = "sh -c 'echo $$; sleep 1000 & echo $!; wait' & echo $!; (setsid sleep 1000 & echo $!); wait";
@@ -82,7 +82,7 @@ async fn a_kill_ends_all_descendants() {
 }
 
 #[tokio::test]
-async fn if_a_node_ends_by_itself_its_descendants_are_killed() {
+async fn descendants_are_killed_when_a_node_exits() {
     let root = tempfile::tempdir().unwrap();
     let (cluster, node) =
         single_node(root.path(), "sleep 1000 & echo $!; setsid sleep 1000 & echo $!; exit 3");
@@ -95,7 +95,7 @@ async fn if_a_node_ends_by_itself_its_descendants_are_killed() {
 }
 
 #[tokio::test]
-async fn a_signal_from_another_process_is_distinguished_from_a_kill() {
+async fn crash_is_distinguished_from_a_requested_kill() {
     let root = tempfile::tempdir().unwrap();
     let (cluster, node) = single_node(root.path(), "kill -SEGV $$");
     cluster.start(node).await.unwrap();
@@ -118,7 +118,7 @@ async fn pause_and_resume_are_visible_in_proc() {
 }
 
 #[tokio::test]
-async fn a_pause_reaches_a_daemon() {
+async fn pause_stops_daemons() {
     let root = tempfile::tempdir().unwrap();
     // Once both PIDs are logged, the daemon has its own session and its parent has exited.
     let (cluster, node) =
@@ -164,7 +164,7 @@ async fn a_restart_keeps_data_and_log() {
 }
 
 #[tokio::test]
-async fn a_launch_can_be_amended_and_sent_as_json() {
+async fn wrapped_launch_spec_round_trips_through_json() {
     let root = tempfile::tempdir().unwrap();
     let node = NodeId::new(1);
     let mut spec = script(root.path(), node, "echo $WRAPPED $ADDED; exec sleep 1000");
@@ -180,7 +180,7 @@ async fn a_launch_can_be_amended_and_sent_as_json() {
 }
 
 #[tokio::test]
-async fn a_kill_during_a_start_reaches_the_new_process() {
+async fn kill_during_startup_reaches_the_new_process() {
     let root = tempfile::tempdir().unwrap();
     let (cluster, node) = single_node(root.path(), "exec sleep 1000");
     let (started, killed) = tokio::join!(cluster.start(node), cluster.kill(node));
@@ -188,7 +188,7 @@ async fn a_kill_during_a_start_reaches_the_new_process() {
 }
 
 #[tokio::test]
-async fn a_termination_sends_sigterm_first() {
+async fn graceful_stop_sends_sigterm_first() {
     let root = tempfile::tempdir().unwrap();
     let (cluster, node) =
         single_node(root.path(), "trap 'exit 7' TERM; echo 1; while :; do sleep 0.01; done");
@@ -237,7 +237,7 @@ async fn dropping_the_cluster_kills_and_reaps_all_processes() {
 }
 
 #[tokio::test]
-async fn errors_name_the_node_and_the_expectation() {
+async fn errors_name_the_node_and_the_cause() {
     let root = tempfile::tempdir().unwrap();
     let node = NodeId::new(1);
     let good = script(root.path(), node, "exec sleep 1000");

@@ -49,7 +49,7 @@ fn controller() {
 
 #[second_tier]
 #[test]
-fn all_processes_end_within_two_seconds_after_the_controller_is_killed() {
+fn all_processes_exit_promptly_when_the_controller_is_killed() {
     let root = tempfile::tempdir().unwrap();
     let mut controller = Command::new(std::env::current_exe().unwrap())
         .args(["--exact", "placement::orphans::controller", "--ignored", "--nocapture"])
@@ -129,7 +129,7 @@ fn no_process_survives_if_the_controller_and_its_guards_are_killed_together() {
 
 #[needs("namespaces")]
 #[tokio::test]
-async fn in_a_pid_namespace_faults_have_their_evidence_and_ids_differ() {
+async fn nodes_in_pid_namespaces_have_distinct_pids_and_can_be_signalled() {
     let root = tempfile::tempdir().unwrap();
     let [n1, n2] = [1, 2].map(NodeId::new);
     let mut cluster = Cluster::new([n1, n2].map(|node| isolated(root.path(), node)).into());
@@ -152,7 +152,7 @@ async fn in_a_pid_namespace_faults_have_their_evidence_and_ids_differ() {
 
 #[needs("namespaces")]
 #[tokio::test]
-async fn in_a_pid_namespace_a_pause_reaches_a_daemon() {
+async fn pause_stops_daemons_in_a_pid_namespace() {
     let root = tempfile::tempdir().unwrap();
     let node = NodeId::new(1);
     let cluster = Cluster::new([isolated(root.path(), node)].into());
@@ -168,7 +168,7 @@ async fn in_a_pid_namespace_a_pause_reaches_a_daemon() {
 
 #[needs("namespaces nsenter python3")]
 #[tokio::test]
-async fn a_listener_that_a_pause_has_missed_is_seen_in_the_network_of_its_node() {
+async fn unpaused_listener_in_the_nodes_network_namespace_is_detected() {
     let root = tempfile::tempdir().unwrap();
     let node = NodeId::new(1);
     // This server runs in its own network namespace, which the node under test then joins.
@@ -191,7 +191,7 @@ async fn a_listener_that_a_pause_has_missed_is_seen_in_the_network_of_its_node()
 }
 
 #[test]
-fn a_node_survives_the_end_of_the_calling_thread() {
+fn node_outlives_the_thread_that_started_it() {
     let root = tempfile::tempdir().unwrap();
     let path = root.path().to_owned();
     let starter = std::thread::spawn(move || {

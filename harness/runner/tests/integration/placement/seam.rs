@@ -130,7 +130,7 @@ impl Target for RemoteTarget {
 }
 
 #[tokio::test]
-async fn a_run_reaches_its_nodes_through_the_placement_with_amended_launches() {
+async fn run_uses_the_custom_placement_with_amended_launch_specs() {
     let results = tempfile::tempdir().unwrap();
     let kill = TimedFault::new(50, 50, Kill { targets: Targets::Nodes(vec![NODE]) });
     let settings = settings(results.path(), Schedule::new(1, None, vec![kill]));
@@ -145,7 +145,7 @@ async fn a_run_reaches_its_nodes_through_the_placement_with_amended_launches() {
 }
 
 #[tokio::test]
-async fn a_command_gives_its_output_and_its_errors_are_fetched() {
+async fn exec_returns_stdout_and_logs_stderr() {
     let root = tempfile::tempdir().unwrap();
     let placement: &dyn Placement = &RemotePlacement(LocalPlacement::new().unwrap(), Calls::default());
     let command = script(root.path(), NODE, "cat; echo out; echo error >&2; exit 3");

@@ -146,7 +146,7 @@ async fn a_rule_applies_to_one_direction_only() {
 }
 
 #[tokio::test]
-async fn if_one_side_closes_or_resets_the_other_side_sees_the_same() {
+async fn closes_and_resets_propagate_to_the_other_side() {
     let net = test_network().await;
     let mut connection = net.connect().await;
     connection.send("last words\n").await;
@@ -190,7 +190,7 @@ async fn delayed_data_is_delivered_after_the_sender_has_closed() {
 }
 
 #[tokio::test]
-async fn data_that_is_lost_with_its_connection_is_counted() {
+async fn data_discarded_by_a_reset_is_counted() {
     let net = test_network().await;
     let mut connection = net.connect().await;
     net.set(Rule { delay: FOREVER, ..Rule::pass() });
@@ -218,7 +218,7 @@ async fn a_connection_to_an_unreachable_receiver_is_reset() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_rule_that_changes_during_connecting_does_not_cause_a_second_connection() {
+async fn rule_change_while_connecting_does_not_reconnect() {
     let net = test_network().await;
     for turn in 1..=200 {
         let mut sender = net.dial().await;
@@ -239,7 +239,7 @@ async fn a_rule_that_changes_during_connecting_does_not_cause_a_second_connectio
 }
 
 #[tokio::test]
-async fn a_receiver_may_change_its_address() {
+async fn upstream_address_can_be_changed() {
     let net = test_network().await;
     let elsewhere = TcpListener::bind("127.0.0.1:0").await.unwrap();
     net.network.set_upstream(TO, elsewhere.local_addr().unwrap()).unwrap();
@@ -287,7 +287,7 @@ async fn there_is_a_link_for_each_ordered_pair_of_nodes() {
 }
 
 #[test]
-fn a_network_needs_a_runtime() {
+fn start_fails_outside_a_runtime() {
     assert!(matches!(Proxies::start(&[FROM, TO], 1), Err(ProxyError::NoRuntime)));
 }
 
@@ -298,7 +298,7 @@ async fn is_passable_checks_an_idle_link() {
     assert!(net.network.is_passable(FROM, TO, DEADLINE).await.unwrap());
     assert_eq!(net.accept().await.read_line(&mut String::new()).await.unwrap(), 0, "there is no data");
     net.set(Rule::drop());
-    assert!(!net.network.is_passable(FROM, TO, soon).await.unwrap(), "a blocked link does not answer");
+    assert!(!net.network.is_passable(FROM, TO, soon).await.unwrap(), "a blocked link does not respond");
     net.set(Rule::reject());
     assert!(!net.network.is_passable(FROM, TO, DEADLINE).await.unwrap());
     net.network.heal();
@@ -351,7 +351,7 @@ async fn a_stalled_link_opens_connections_but_holds_their_data() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_requests_of_an_abandoned_connection_arrive_although_its_sender_was_reset() {
+async fn abandoned_requests_arrive_after_the_sender_is_reset() {
     let net = test_network().await;
     let mut old = net.connect().await;
     net.set(Rule { delay: FOREVER, ..Rule::pass() });
@@ -368,7 +368,7 @@ async fn the_requests_of_an_abandoned_connection_arrive_although_its_sender_was_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_requests_of_an_abandoned_connection_wait_while_the_link_is_cut() {
+async fn abandoned_requests_are_held_while_the_link_is_cut() {
     let mut net = test_network().await;
     let mut old = net.connect().await;
     net.set(Rule { delay: FOREVER, ..Rule::pass() });

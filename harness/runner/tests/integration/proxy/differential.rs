@@ -155,7 +155,7 @@ fn enable_keepalive(stream: &TcpStream) {
 
 #[needs("namespaces ip nft")]
 #[test]
-fn a_client_receives_after_its_half_close() {
+fn client_can_receive_after_half_close() {
     on_both_networks(async |pair| {
         let (client, server) = pair.connect().await;
         exchange(client, server).await;
@@ -164,7 +164,7 @@ fn a_client_receives_after_its_half_close() {
 
 #[needs("namespaces ip nft")]
 #[test]
-fn a_server_receives_after_its_half_close() {
+fn server_can_receive_after_half_close() {
     on_both_networks(async |pair| {
         let (client, server) = pair.connect().await;
         exchange(server, client).await;
@@ -312,7 +312,7 @@ fn a_rejecting_link_resets_a_sender() {
 
 #[needs("namespaces ip nft")]
 #[test]
-fn keepalive_detects_a_cut_and_then_the_abandoned_connection() {
+fn keepalive_detects_a_cut_and_the_resulting_half_open_connection() {
     on_both_networks(async |pair| {
         let (mut client, mut server) = pair.connect().await;
         pair.cut(&[FORWARD], CutMode::Drop).await;

@@ -22,7 +22,7 @@ async fn network() -> Box<dyn Network> {
 }
 
 #[tokio::test]
-async fn an_unused_link_to_a_node_without_a_port_is_not_broken() {
+async fn unused_link_is_not_reported_as_broken() {
     let proxies = Proxies::start_where(&[FROM, TO], 1, |from, _| from == FROM).unwrap();
     let network = ProxyNetwork::new(proxies, Wiring::default());
     network.heal().await;
@@ -30,7 +30,7 @@ async fn an_unused_link_to_a_node_without_a_port_is_not_broken() {
 }
 
 #[tokio::test]
-async fn a_link_is_broken_until_the_last_of_its_cuts_ends() {
+async fn link_stays_broken_until_all_its_cuts_end() {
     let network = network().await;
     network.heal().await;
     for fault in [1, 2] {
@@ -46,7 +46,7 @@ async fn a_link_is_broken_until_the_last_of_its_cuts_ends() {
 }
 
 #[tokio::test]
-async fn a_heal_opens_a_link_whose_fault_has_not_ended() {
+async fn heal_restores_a_link_with_an_active_fault() {
     let network = network().await;
     network.change_links(1, &[LINK], CUT).await;
     network.heal().await;

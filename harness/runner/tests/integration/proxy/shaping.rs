@@ -9,7 +9,7 @@ use tokio::time::timeout;
 use crate::proxy::support::{DEADLINE, FOREVER, FROM, TO, test_network, test_network_with_seed};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_delay_is_a_minimum_and_ends_with_its_rule() {
+async fn messages_are_delayed_according_to_the_current_rule() {
     let net = test_network().await;
     let mut connection = net.connect().await;
     let delay = Duration::from_millis(30);
@@ -28,7 +28,7 @@ async fn a_delay_is_a_minimum_and_ends_with_its_rule() {
 }
 
 #[tokio::test]
-async fn answers_have_a_delay_of_their_own() {
+async fn responses_are_delayed_independently() {
     let mut net = test_network().await;
     let mut connection = net.connect().await;
     net.network.set_rules(FROM, TO, Rule::pass(), Rule { delay: FOREVER, ..Rule::pass() }).unwrap();
@@ -46,7 +46,7 @@ async fn answers_have_a_delay_of_their_own() {
 }
 
 #[tokio::test]
-async fn jitter_keeps_the_order_of_messages() {
+async fn jitter_preserves_message_order() {
     let net = test_network().await;
     let mut connection = net.connect().await;
     net.set(Rule { jitter: Duration::from_millis(2), ..Rule::pass() });
@@ -63,7 +63,7 @@ async fn jitter_keeps_the_order_of_messages() {
 }
 
 #[tokio::test]
-async fn complete_messages_are_lost_depending_on_the_seed() {
+async fn message_loss_is_determined_by_the_seed() {
     let mut arrived = Vec::new();
     for seed in [7, 7, 8] {
         let net = test_network_with_seed(seed).await;
@@ -80,11 +80,11 @@ async fn complete_messages_are_lost_depending_on_the_seed() {
 }
 
 #[tokio::test]
-async fn loss_applies_only_to_messages_that_begin_and_end_under_its_rule() {
+async fn loss_spares_messages_that_span_a_rule_change() {
     let net = test_network().await;
     let mut connection = net.connect().await;
     connection.send("half a me").await;
-    net.until("the beginning went on", |c| c.delivered_bytes == 9).await;
+    net.until("the first half is forwarded", |c| c.delivered_bytes == 9).await;
     net.set(Rule { loss: 1.0, ..Rule::pass() });
     connection.send("ssage\nlost\nhalf a loss").await;
     net.until("one is lost", |c| c.dropped_messages == 1 && c.held_bytes == 11).await;
@@ -95,7 +95,7 @@ async fn loss_applies_only_to_messages_that_begin_and_end_under_its_rule() {
 }
 
 #[tokio::test]
-async fn some_messages_arrive_twice() {
+async fn duplication_delivers_some_messages_twice() {
     let net = test_network().await;
     net.set(Rule { duplicate: 0.5, ..Rule::pass() });
     let mut numbers = net.connect().await.numbers(1000).await;
@@ -109,7 +109,7 @@ async fn some_messages_arrive_twice() {
 }
 
 #[tokio::test]
-async fn some_messages_are_reordered_and_none_is_lost() {
+async fn reordering_loses_no_messages() {
     let net = test_network().await;
     net.set(Rule { reorder: 0.3, ..Rule::pass() });
     let mut numbers = net.connect().await.numbers(1000).await;
@@ -121,7 +121,7 @@ async fn some_messages_are_reordered_and_none_is_lost() {
 }
 
 #[tokio::test]
-async fn one_type_of_message_is_held_while_its_rule_is_in_force() {
+async fn selected_message_type_is_held_until_the_rule_is_lifted() {
     let net = test_network().await;
     let mut connection = net.connect().await;
     net.set(Rule { held_types: 1, ..Rule::pass() });
@@ -134,7 +134,7 @@ async fn one_type_of_message_is_held_while_its_rule_is_in_force() {
 }
 
 #[tokio::test]
-async fn a_replayed_message_arrives_again_at_the_end_of_the_rule() {
+async fn messages_are_replayed_when_the_rule_is_lifted() {
     let net = test_network().await;
     let mut connection = net.connect().await;
     net.set(Rule { replay: 1.0, ..Rule::pass() });
@@ -147,7 +147,7 @@ async fn a_replayed_message_arrives_again_at_the_end_of_the_rule() {
 }
 
 #[tokio::test]
-async fn a_jammed_link_carries_nothing_at_first() {
+async fn jammed_link_initially_delivers_nothing() {
     let net = test_network().await;
     let mut connection = net.connect().await;
     for _ in 0..2 {
@@ -160,7 +160,7 @@ async fn a_jammed_link_carries_nothing_at_first() {
 }
 
 #[tokio::test]
-async fn a_message_without_successor_is_not_reordered() {
+async fn lone_message_is_not_reordered() {
     let net = test_network().await;
     let mut connection = net.connect().await;
     net.set(Rule { reorder: 1.0, ..Rule::pass() });
@@ -201,7 +201,7 @@ async fn connections_share_the_bandwidth_of_their_link() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn memory_is_limited_without_losing_data() {
+async fn queue_is_bounded_without_losing_data() {
     const TOTAL: usize = 20 << 20;
     const BOUND: u64 = (8 << 20) + (64 << 10);
     let mut net = test_network().await;

@@ -16,7 +16,7 @@ fn aliases_of(project: &Project, service: &str) -> Vec<String> {
 }
 
 #[test]
-fn nothing_of_the_users_own_containers_is_shared() {
+fn project_is_isolated_from_the_users_containers() {
     let db =
         json!({"container_name": "mine", "ports": ["1:1"], "restart": "always", "volumes": ["data:/data"]});
     let services = json!({"db": db, "tool": {"profiles": ["a"]}});
@@ -31,7 +31,7 @@ fn nothing_of_the_users_own_containers_is_shared() {
 }
 
 #[test]
-fn a_writable_bind_mount_is_copied_and_needs_no_consent() {
+fn writable_bind_mount_is_copied_and_is_not_a_hazard() {
     let project = project(&json!({"services": {"db": {"volumes": ["./data:/data"]}}})).unwrap();
     assert_eq!(project.copies.originals, [Path::new("/app/data")]);
     assert!(project.hazards.is_empty(), "{:?}", project.hazards);
@@ -61,7 +61,7 @@ fn fixed_addresses_are_kept() {
 }
 
 #[test]
-fn data_from_before_the_run_is_noticed() {
+fn mounts_with_preexisting_data_are_detected() {
     let keeps = |mount: &str| {
         let volumes = json!({"own": null, "shared": {"external": true}});
         project(&json!({"services": {"db": {"volumes": [mount]}}, "volumes": volumes})).unwrap().keeps_data
@@ -71,7 +71,7 @@ fn data_from_before_the_run_is_noticed() {
 }
 
 #[test]
-fn a_node_must_be_one_container_with_a_network_of_its_own() {
+fn invalid_node_services_are_rejected() {
     for (services, expected) in [
         (json!({"bd": {}}), "service"),
         (json!({"db": {"network_mode": "host"}}), "network_mode"),
@@ -89,7 +89,7 @@ fn a_node_must_be_one_container_with_a_network_of_its_own() {
 }
 
 #[test]
-fn replicas_share_the_name_of_their_service() {
+fn replicas_share_their_service_name_as_an_alias() {
     let services =
         json!({"db": {"deploy": {"replicas": "2"}}, "web": {"depends_on": ["db"]}, "off": {"scale": 0}});
     let project = Project::new(settings(&["db-1", "db-2"]), &json!({ "services": services })).unwrap();
@@ -131,14 +131,14 @@ fn with_role(project: &Project, role: Role) -> Vec<&str> {
 }
 
 #[test]
-fn jobs_are_guessed_from_their_keys() {
+fn jobs_are_inferred_from_service_definitions() {
     let project = project(&with_jobs()).unwrap();
     assert_eq!(with_role(&project, Role::Job), ["format"]);
     assert_eq!(with_role(&project, Role::PossibleJob), ["schema", "seed"]);
 }
 
 #[test]
-fn listed_jobs_replace_the_guess() {
+fn explicit_job_list_disables_guessing() {
     let with = |job: &str| {
         Project::new(ProjectSettings { jobs: Some(vec![job.to_owned()]), ..settings(&["db"]) }, &with_jobs())
     };
