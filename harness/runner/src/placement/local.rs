@@ -23,7 +23,7 @@ use tokio::sync::RwLock;
 use crate::lock;
 use crate::placement::assertion_files::AssertionFiles;
 use crate::placement::loopback::has_running_listener;
-use crate::placement::order::NodeSupervisor;
+use crate::placement::machine_request::NodeSupervisor;
 use crate::placement::process::NodeProcess;
 use crate::placement::spawner::Spawner;
 use crate::placement::working_copy::WorkingCopy;

@@ -46,7 +46,7 @@ mod local;
 mod log;
 mod log_cap;
 mod loopback;
-mod order;
+mod machine_request;
 mod pid_namespace;
 mod port;
 mod port_block;
@@ -83,8 +83,8 @@ pub use log_cap::{LogGaps, copy_log, is_capped};
 pub use loopback::{ListenerLookup, installed_program, own_address};
 pub(crate) use proc_stat::SHELLS;
 
+pub use machine_request::{MachineRequest, MachineResponse};
 use ordalia_node::NodeId;
-pub use order::{MachineRequest, MachineResponse};
 pub use port::{PortReservation, allow_many_files, reserve_port};
 pub use port_block::PortBlock;
 

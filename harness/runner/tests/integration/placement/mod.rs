@@ -1,7 +1,7 @@
 //! Tests for the `placement` module.
 
+mod custom;
 mod lifecycle;
 mod orphans;
 mod ports;
-mod seam;
 mod support;
