@@ -65,6 +65,7 @@ pub(super) fn claim_processor() -> Option<UnixListener> {
 }
 
 /// Creates the namespaces, and returns in their process 1. The calling process only waits for that process.
+#[expect(unsafe_code, reason = "a fork: see the SAFETY comment")]
 pub(super) fn enter(settings: &Settings) -> Result<(), Failure> {
     let inside = |id: u32| if id == 0 { NOBODY } else { id };
     let user = unistd::geteuid().as_raw();
@@ -83,7 +84,8 @@ pub(super) fn enter(settings: &Settings) -> Result<(), Failure> {
 
     // Each of the two processes dies with its parent. If the controller has died before, its closed pipe ends the engine.
     prctl::set_pdeathsig(Signal::SIGKILL).map_err(Failure::internal("tie its lifetime to the controller"))?;
-    if let ForkResult::Parent { child } = sys::fork().map_err(Failure::internal("fork"))? {
+    // SAFETY: `unshare` fails with `CLONE_NEWUSER` in a multi-threaded process, and no thread has started since.
+    if let ForkResult::Parent { child } = unsafe { sys::fork() }.map_err(Failure::internal("fork"))? {
         let (_, status) =
             sys::wait(Some(child.as_raw()), 0).map_err(Failure::internal("wait for its child"))?;
         process::exit(exit_status(status));
@@ -222,8 +224,10 @@ pub(super) fn check_space() -> Result<(), Failure> {
 }
 
 /// Forks the first guest, and returns its id. It stops itself with SIGSTOP before it installs its filter.
+#[expect(unsafe_code, reason = "a fork: see the SAFETY comment")]
 pub(super) fn start_first_guest(settings: &Settings) -> Result<i32, Failure> {
-    match sys::fork().map_err(Failure::internal("fork"))? {
+    // SAFETY: this is the single-threaded child of the fork in `enter`, and the tracer never starts a thread.
+    match unsafe { sys::fork() }.map_err(Failure::internal("fork"))? {
         ForkResult::Parent { child } => Ok(child.as_raw()),
         ForkResult::Child => {
             let Err(error) = become_guest(settings);

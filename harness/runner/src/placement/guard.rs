@@ -75,9 +75,13 @@ pub(crate) fn install(command: &mut Command, pid_pipe: PipeWriter, with_namespac
             ForkResult::Parent { child } => {
                 SpawnedPids { node: child, init: namespace.as_ref().map(|namespace| namespace.init) }
                     .write(&pid_pipe)?;
-                match &namespace {
-                    Some(namespace) => _ = close_files_except(&namespace.lifeline),
-                    None => close_files(0),
+                // SAFETY: this forked child goes straight to `watch`, which uses no inherited descriptor, never closes
+                // the lifeline, and leaves through `_exit` without running destructors.
+                unsafe {
+                    match &namespace {
+                        Some(namespace) => _ = close_files_except(&namespace.lifeline),
+                        None => close_files(0),
+                    }
                 }
                 watch(child, controller)
             }
@@ -128,17 +132,27 @@ fn watch(node: Pid, controller: Pid) -> ! {
     unsafe { libc::_exit(0) }
 }
 
-/// Closes all files of the controller but one, and returns its new descriptor.
-pub(crate) fn close_files_except(kept: impl AsFd) -> BorrowedFd<'static> {
+/// Moves `kept` to stdin, closes every other descriptor, and returns the new one.
+///
+/// # Safety
+/// The requirements of [`close_files`] apply to all descriptors, including `kept`. The caller must also never close
+/// stdin, because the result borrows it for the rest of the process's life.
+pub(crate) unsafe fn close_files_except(kept: impl AsFd) -> BorrowedFd<'static> {
     let _ = unistd::dup2_stdin(kept);
-    close_files(1);
-    // SAFETY: the standard input stays open until the process ends.
-    unsafe { BorrowedFd::borrow_raw(0) }
+    // SAFETY: the caller no longer uses the closed descriptors, and keeps stdin open.
+    unsafe {
+        close_files(1);
+        BorrowedFd::borrow_raw(0)
+    }
 }
 
-/// Closes the files of the controller from this descriptor on. An open pipe, lock or socket would not end with it.
-fn close_files(first: i32) {
-    // SAFETY: this process uses none of the files that were open before the fork.
+/// Closes all descriptors from `first` upwards, so that the controller's pipes, locks and sockets do not outlive it.
+///
+/// # Safety
+/// Nothing may use or drop a value that owns one of these descriptors afterwards. In practice, the caller must be a
+/// forked child that leaves through `_exit`.
+unsafe fn close_files(first: i32) {
+    // SAFETY: the caller guarantees that these descriptors are never used again.
     unsafe {
         if libc::syscall(libc::SYS_close_range, first, libc::c_uint::MAX, 0) != 0 {
             for file in first..MAX_FILES {

@@ -78,7 +78,9 @@ fn run_init(mut guard_socket: UnixStream, guard: Pid) -> ! {
     // SAFETY: this installs no handler. It lets the kernel reap the orphans that this process adopts.
     let _ = unsafe { signal(Signal::SIGCHLD, SigHandler::SigIgn) };
     if prepare(guard).and_then(|()| guard_socket.write_all(&[0])).is_ok() {
-        let _ = unistd::read(close_files_except(&guard_socket), &mut [0]);
+        // SAFETY: this forked child only reads from the result, and then calls `_exit` without running destructors.
+        let lifeline = unsafe { close_files_except(&guard_socket) };
+        let _ = unistd::read(lifeline, &mut [0]);
     }
     // SAFETY: `_exit` terminates immediately, without running the exit handlers inherited from the controller.
     unsafe { libc::_exit(0) }

@@ -26,9 +26,12 @@ unsafe fn call(number: c_long, arguments: [c_ulong; 5]) -> Result<c_long, Errno>
     Errno::result(unsafe { libc::syscall(number, a, b, c, d, e) })
 }
 
-/// Forks the process of the engine, which never has a second thread.
-pub(super) fn fork() -> Result<ForkResult, Errno> {
-    // SAFETY: without other threads, no lock is held in the child.
+/// Forks the engine's process.
+///
+/// # Safety
+/// The process must be single-threaded. Otherwise, the child could inherit a lock that another thread was holding.
+pub(super) unsafe fn fork() -> Result<ForkResult, Errno> {
+    // SAFETY: the caller guarantees that there are no other threads, so the child may run any code.
     unsafe { nix::unistd::fork() }
 }
 
