@@ -82,3 +82,8 @@ jobs:
       - run: cargo publish --workspace --locked
         env:
           CARGO_REGISTRY_TOKEN: ${{ secrets.CARGO_REGISTRY_TOKEN }}
+      # This crate is outside the workspace, and depends on the crates that were just published.
+      - run: cp ../../Cargo.lock . && cargo publish
+        working-directory: harness/turmoil
+        env:
+          CARGO_REGISTRY_TOKEN: ${{ secrets.CARGO_REGISTRY_TOKEN }}
