@@ -42,7 +42,7 @@ pub fn doctor(catalog: &Catalog) -> Outcome {
         ("--network userns", of(Injector::PacketFilter), runtime()?.block_on(doctor::namespaces())),
         ("userns packet queue", of(Injector::PacketQueue), runtime()?.block_on(doctor::packet_queue())),
         (
-            "--engine=deterministic",
+            "--engine deterministic",
             "all faults for local nodes".to_owned(),
             ordalia::deterministic::probe().map_err(|failure| failure.to_string().into()),
         ),

@@ -24,6 +24,7 @@ mod gate;
 mod grpc;
 mod impostors;
 mod isolation;
+mod kernel_features;
 mod limits;
 mod live;
 mod locks;
