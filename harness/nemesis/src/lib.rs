@@ -44,6 +44,7 @@ pub use generate::presets::Preset;
 pub use generate::selection::{FaultSelection, FaultSelectionError};
 pub use generate::{GuaranteedFaults, RequiredLoadTime, generate, generate_for, needed_ms};
 pub use injection::absences::RemovedMembers;
+pub use injection::evidence::process::{Exit, PauseEvidence, StartEvidence, StopEvidence};
 pub use injection::injector::Injector;
 pub use injection::link_state::{LinkState, compose};
 pub use injection::outcome::Outcome;

@@ -37,7 +37,6 @@
 mod assertion_files;
 mod containers;
 mod error;
-mod evidence;
 mod guard;
 mod hosts;
 mod janitor;
@@ -72,7 +71,6 @@ pub use containers::{
     Compose, EngineChoice, NodeService, Project, ProjectSettings, ResolvedProject, image_id, replica_names,
 };
 pub use error::PlacementError;
-pub use evidence::{Exit, PauseEvidence, StartEvidence, StopEvidence};
 pub(crate) use hosts::split as split_host;
 pub use hosts::{HostDirectory, HostsPlan, LEASE, Upload, serve_agent};
 pub use launch_spec::{LaunchHook, LaunchSpec, Pipes};
@@ -81,6 +79,7 @@ pub use log::RESTART_MARK;
 pub(crate) use log::{SHOWN_LINES, tail as log_tail};
 pub use log_cap::{LogGaps, copy_log, is_capped};
 pub use loopback::{ListenerLookup, installed_program, own_address};
+pub use ordalia_nemesis::{Exit, PauseEvidence, StartEvidence, StopEvidence};
 pub(crate) use proc_stat::SHELLS;
 
 pub use machine_request::{MachineRequest, MachineResponse};

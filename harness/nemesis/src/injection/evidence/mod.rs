@@ -1,0 +1,3 @@
+//! The evidence that injectors record about a fault.
+
+pub(crate) mod process;
