@@ -154,7 +154,11 @@ class PopsWhatWasPushed(ordalia.Checker):
     def check(self, history):
         print("This does not disturb the protocol.")
         pushed = {op.value for op in history if op.f == "push" and op.outcome != "fail"}
-        return [ordalia.Finding("made-up", f"{op.result} was not pushed", [op]) for op in history if self.observes(op) and op.result not in pushed]
+        return [
+            ordalia.Finding("made-up", f"{op.result} was not pushed", [op])
+            for op in history
+            if self.observes(op) and op.result not in pushed
+        ]
 
 
 def test_a_checker_passes_only_if_it_has_observed_something(tmp_path):

@@ -63,7 +63,9 @@ def test_the_history_is_kept_if_the_model_raises_and_is_judged_once_that_is_fixe
     run = (tmp_path / "latest").resolve()
     assert not (run / "verdict.json").exists()
     model.repaired.touch()
-    report = lambda *flags, **where: subprocess.run([_program.find(), "results", "report", run, *flags], stdin=subprocess.DEVNULL, **where).returncode
+    report = lambda *flags, **where: (
+        subprocess.run([_program.find(), "results", "report", run, *flags], stdin=subprocess.DEVNULL, **where).returncode
+    )
     # From another directory it counts as the run of a stranger, whose programs need consent.
     assert (report(cwd="/"), report("--yes", cwd="/")) == (254, 0)
     assert json.loads((run / "verdict.json").read_text())["valid"] is True

@@ -46,7 +46,7 @@ def test_the_files_of_the_repository_fit(kind, keys):
         ("target", 'client.protocol = "http"\ndefaults.time-limt = "1s"'),
         ("target", 'client.protocol = "http"\nfaults = ["kil"]'),
         ("campaign", 'matrix.mode = ["simulated"]'),
-        ("campaign", 'defaults.nodes = [3, 5]'),
+        ("campaign", "defaults.nodes = [3, 5]"),
         ("campaign", 'slurm.image = "ordalia"'),
     ],
 )

@@ -30,7 +30,7 @@ class _Unknown:
 
     # `str(op.result) == …` and `isinstance(op.result, int)` would otherwise say no, and the operation could never take effect.
     __str__ = __format__ = _refuse
-    __class__ = property(_refuse)  # type: ignore[assignment]
+    __class__ = property(_refuse)
 
 
 UNKNOWN: Any = _Unknown()

@@ -21,6 +21,7 @@ class Call:
 class Recorder:
     """Records operations from any number of threads or tasks, for use with `ordalia.check`.
 
+    Example:
         with recorder.record("get", key="a") as call:
             call.result = store.get("a")
     """

@@ -96,7 +96,9 @@ class Result:
         return operations
 
     def __bool__(self) -> NoReturn:
-        raise TypeError("cannot use a Result as a bool, because it may be valid, invalid or unknown; call assert_valid() or check `verdict`")
+        raise TypeError(
+            "cannot use a Result as a bool, because it may be valid, invalid or unknown; call assert_valid() or check `verdict`"
+        )
 
     def __repr__(self) -> str:
         return self.summary

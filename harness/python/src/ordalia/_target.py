@@ -92,7 +92,9 @@ class Parts:
     def write_target(self, keys: dict[str, Any]) -> Path:
         """Writes a target file with these keys, and with the parts in place of its own client and workload."""
         if isinstance(self.roles["model"], str) or "model" in self.own and "workload" not in self.own:
-            raise OrdaliaError("built-in workloads provide their own model; pass either a custom workload and a custom model, or only a workload name")
+            raise OrdaliaError(
+                "built-in workloads provide their own model; pass either a custom workload and a custom model, or only a workload name"
+            )
         keys = {"name": self.name} | {key: value for key, value in keys.items() if key not in ("requests", "errors", "workload")}
         kept = {key: value for key, value in keys.get("client", {}).items() if key == "followers_refuse"}
         keys["client"] = {**kept, "protocol": "exec", "command": [*self.command("client"), "{id}", "{client}"]}

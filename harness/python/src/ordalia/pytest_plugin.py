@@ -70,4 +70,4 @@ def _test_argument(request: pytest.FixtureRequest) -> str:
     """The argument that selects this test, in the directory in which pytest was started. Its id is relative to the rootdir."""
     file = os.path.relpath(request.path, request.config.invocation_params.dir)
     _, separator, names = request.node.nodeid.partition("::")
-    return file + separator + names
+    return f"{file}{separator}{names}"
