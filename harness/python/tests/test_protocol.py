@@ -25,11 +25,11 @@ def test_the_lines_in_the_description_of_the_protocol_fit():
 def test_the_answers_of_a_model_fit():
     operations = [{"f": "read", "value": None, "result": result, "outcome": "ok"} for result in (None, 1)]
     request = json.dumps({"type": "step", "states": ["None"], "operations": operations, "steps": [[0, 0], [0, 1]]})
-    said = subprocess.check_output([sys.executable, HARNESS / "examples/models/cas_register.py"], input=request + "\n", text=True)
-    answers = [json.loads(line) for line in said.splitlines()]
-    assert answers[1]["results"] == [[True, "None"], False]
-    for answer in answers:
-        jsonschema.validate(answer, SCHEMA)
+    output = subprocess.check_output([sys.executable, HARNESS / "examples/models/cas_register.py"], input=request + "\n", text=True)
+    responses = [json.loads(line) for line in output.splitlines()]
+    assert responses[1]["results"] == [[True, "None"], False]
+    for response in responses:
+        jsonschema.validate(response, SCHEMA)
 
 
 class Unique(ordalia.Checker):

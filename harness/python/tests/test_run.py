@@ -125,9 +125,9 @@ def test_fault_settings_replace_the_default_schedule():
 def test_target_check_sends_each_kind_of_operation_of_a_script(tmp_path):
     parts = _target.Parts("digits", tmp_path, **TEST | dict(workload=Digits), checkers=[])
     file = parts.write_target(_target.describe(server("counts"), Path(__file__)))
-    said = _program.call(["target", "check", str(file), "-n", "1", "-c", "2", "--client-timeout", "2s"])
-    assert said.returncode == 0, said.stdout
-    assert "workload sent: add, add-digit, get" in said.stdout and "is ready again" in said.stdout
+    completed = _program.call(["target", "check", str(file), "-n", "1", "-c", "2", "--client-timeout", "2s"])
+    assert completed.returncode == 0, completed.stdout
+    assert "workload sent: add, add-digit, get" in completed.stdout and "is ready again" in completed.stdout
 
 
 def raises_later(rng, client):

@@ -17,14 +17,14 @@ UNKNOWN = {"outcome": "info", "result": None, "error": "timeout"}
 def started(workload, seed=7):
     """A function that resumes the script of a client, and returns its step."""
     load = _load.Load(workload)
-    assert load.answer({"type": "start", "seed": seed, "clients": 2, "nodes": 1, "keys": None})["scripts"]
+    assert load.handle({"type": "start", "seed": seed, "clients": 2, "nodes": 1, "keys": None})["scripts"]
 
     def resume(client, completion=None):
         request = {"type": "resume", "client": client, "completion": completion}
-        answer = load.answer(request)
-        for line in (request, answer):
+        response = load.handle(request)
+        for line in (request, response):
             jsonschema.validate(line, SCHEMA)
-        return answer.get("operation", answer)
+        return response.get("operation", response)
 
     return resume
 

@@ -70,8 +70,8 @@ def run(
     file = parts.write_target(_target.with_settings(_target.describe(node, caller), flags))
     flags = {"seed": seed, "results": os.path.abspath(results), **flags, "plain": True, "json": True}
     built_in = ["--workload", workload] if isinstance(workload, str) else []
-    said = _program.call(["run", str(file), *built_in, *_program.flags(flags)])
-    return Result.of_run(said.stdout)
+    completed = _program.call(["run", str(file), *built_in, *_program.flags(flags)])
+    return Result.of_run(completed.stdout)
 
 
 def verify(run: Result | Path, **flags: Any) -> Verification:
@@ -86,12 +86,12 @@ def verify(run: Result | Path, **flags: Any) -> Verification:
     """
     from . import _program
 
-    _program.demand_outer_process()
+    _program.require_outer_process()
     directory = run.directory if isinstance(run, Result) else run
     if directory is None:
         raise OrdaliaError("expected the result of `run`, because a checked history cannot be run again")
-    said = _program.call(["verify", os.fspath(directory), "--json", *_program.flags(flags)])
-    return Verification(json.loads(said.stdout))
+    completed = _program.call(["verify", os.fspath(directory), "--json", *_program.flags(flags)])
+    return Verification(json.loads(completed.stdout))
 
 
 def check(
@@ -135,5 +135,5 @@ def check(
                     stored["key"] = _values.encode(event["key"], keeps_order=False)
                 lines.write(json.dumps(stored, allow_nan=False) + "\n")
     report = os.path.join(directory, "report.html")
-    said = _program.call(["check", file, "--json", "--html", report, *parts.check_flags(), *_program.flags(flags)])
-    return Result.of_check(said.stdout, file, report)
+    completed = _program.call(["check", file, "--json", "--html", report, *parts.check_flags(), *_program.flags(flags)])
+    return Result.of_check(completed.stdout, file, report)

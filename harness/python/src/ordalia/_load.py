@@ -40,14 +40,14 @@ class Load:
         self.operations: Iterator[Op] = iter(())
         self.scripts: list[Script] = []
 
-    def answer(self, request: Message) -> Message:
+    def handle(self, request: Message) -> Message:
         match request["type"]:
             case "start":
                 return self.start(request)
             case "next":
                 return {"type": "next_ok", "operations": _all_fields(itertools.islice(self.operations, request["count"]))}
             case "resume":
-                return self.scripts[request["client"]].answer(request.get("completion"))
+                return self.scripts[request["client"]].handle(request.get("completion"))
             case "final":
                 ops = self.workload.final(request["keys"]) if isinstance(self.workload, Workload) else ()
                 return {"type": "final_ok", "operations": _all_fields(ops)}
@@ -78,7 +78,7 @@ class Script:
         self.client = client
         self.running: Generator[Any, Outcome | None, Any] | None = None
 
-    def answer(self, completion: Message | None) -> Message:
+    def handle(self, completion: Message | None) -> Message:
         """The next step, after an operation that has ended in this way."""
         outcome = None
         if completion is not None:

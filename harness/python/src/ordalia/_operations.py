@@ -7,15 +7,15 @@ from typing import Any, NamedTuple, NoReturn
 class _Unknown:
     """The result of an indeterminate operation. The model's step is rerun for every outcome of every comparison."""
 
-    answers: list[bool] = []
-    """What the comparisons of the present attempt say, in order. Further ones say "equal"."""
-    asked = 0
+    outcomes: list[bool] = []
+    """The outcomes of the comparisons in the current attempt, in order. Any further comparison is true."""
+    comparisons = 0
 
     def __eq__(self, other: object) -> bool:
-        if self.asked == len(self.answers):
-            self.answers = [*self.answers, True]
-        self.asked += 1
-        return self.answers[self.asked - 1]
+        if self.comparisons == len(self.outcomes):
+            self.outcomes = [*self.outcomes, True]
+        self.comparisons += 1
+        return self.outcomes[self.comparisons - 1]
 
     def __ne__(self, other: object) -> bool:
         return not self == other

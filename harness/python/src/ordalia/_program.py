@@ -37,10 +37,10 @@ def find() -> str:
 
 def call(arguments: list[str]) -> subprocess.CompletedProcess[str]:
     """Runs a command that has a verdict."""
-    said = _run_while_alive([find(), *arguments])
-    if said.returncode not in VERDICTS:
-        raise OrdaliaError(said.stderr.strip() or f"`ordalia` exited with status {said.returncode}", said.returncode)
-    return said
+    completed = _run_while_alive([find(), *arguments])
+    if completed.returncode not in VERDICTS:
+        raise OrdaliaError(completed.stderr.strip() or f"`ordalia` exited with status {completed.returncode}", completed.returncode)
+    return completed
 
 
 def _run_while_alive(command: list[str]) -> subprocess.CompletedProcess[str]:
@@ -100,7 +100,7 @@ def file_name(text: str) -> str:
     return re.sub(r"[^A-Za-z0-9_]+", "-", text).strip("-_")[:80] or "test"
 
 
-def demand_outer_process() -> None:
+def require_outer_process() -> None:
     """A process that serves a client or a model imports its file. If that began the test again, it would never end."""
     if _handover.is_serving:
         raise OrdaliaError('every client and model process imports this file; guard the test with `if __name__ == "__main__":`')

@@ -81,18 +81,18 @@ class Result:
         from . import _program
 
         lines = _program.call(["history", "convert", str(self.history), "-", "--to", "jsonl"]).stdout.splitlines()
-        operations, open_ones = [], {}
+        operations, pending = [], {}
         for event in map(_values.decode, lines):
             if not isinstance(process := event["process"], int):
                 continue
             if event["type"] == "invoke":
                 operation = {name: event.get(name) for name in ("process", "f", "key", "value", "result", "outcome", "error", "node")}
-                open_ones[process] = operation | {"outcome": "info", "invoked_ns": event["time"], "completed_ns": None}
-                operations.append(open_ones[process])
+                pending[process] = operation | {"outcome": "info", "invoked_ns": event["time"], "completed_ns": None}
+                operations.append(pending[process])
             else:
                 result = event.get("value") if event["type"] == "ok" else None
                 completed_ns = None if event["type"] == "info" else event["time"]
-                open_ones.pop(process).update(outcome=event["type"], result=result, error=event.get("error"), completed_ns=completed_ns)
+                pending.pop(process).update(outcome=event["type"], result=result, error=event.get("error"), completed_ns=completed_ns)
         return operations
 
     def __bool__(self) -> NoReturn:

@@ -35,14 +35,14 @@ def serve(part: Any, arguments: Sequence[str] | None = None) -> None:
     file. Clients read the `{id} {client}` arguments from the command line. You do not need to call this when using
     `run` or `check`.
     """
-    requests, answers = protect_output()
+    requests, output = protect_output()
     faulthandler.register(signal.SIGQUIT, all_threads=False)
-    ready, answer = _server(part() if isinstance(part, type) else part, sys.argv[1:] if arguments is None else arguments)
+    ready, handle = _server(part() if isinstance(part, type) else part, sys.argv[1:] if arguments is None else arguments)
     encode = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
-    replies = (answer(_values.decode(line)) for line in requests)
-    for message in itertools.chain([{"type": "ready", "version": VERSION, **ready}], replies):
-        answers.write(encode(message) + "\n")
-        answers.flush()
+    responses = (handle(_values.decode(line)) for line in requests)
+    for message in itertools.chain([{"type": "ready", "version": VERSION, **ready}], responses):
+        output.write(encode(message) + "\n")
+        output.flush()
 
 
 @functools.cache
@@ -60,16 +60,16 @@ def _server(part: Any, arguments: Sequence[str]) -> Server:
         case Client():
             name, address = arguments
             host, port = address.rsplit(":", 1)
-            return {}, _Session(part, Node(name, host.strip("[]"), int(port))).answer
+            return {}, _Session(part, Node(name, host.strip("[]"), int(port))).handle
         case Model():
             return _model(part)
         case Checker():
             eventual = part.eventual if isinstance(part.eventual, bool) else names(part, "eventual")
-            return {"about": _promise(part), "eventual": eventual}, functools.partial(_check, part)
+            return {"about": _guarantee(part), "eventual": eventual}, functools.partial(_check, part)
         case _ if isinstance(part, Workload) or callable(part):
             from ._load import Load  # Not at the top, because each client imports this module.
 
-            return {}, Load(part).answer
+            return {}, Load(part).handle
     raise TypeError(f"expected a Client, a Workload, a generator function, a Model or a Checker, found {part!r}")
 
 
@@ -84,10 +84,10 @@ def _model(model: Model) -> Server:
     # A search makes millions of small objects, and most states stay.
     gc.set_threshold(100_000)
     ready = {name: names(model, name) for name in ("reads", "refusals", "needs")}
-    return {"init": steps.name(model.init()), **ready}, steps.answer
+    return {"init": steps.name(model.init()), **ready}, steps.handle
 
 
-def _promise(checker: Checker) -> str | None:
+def _guarantee(checker: Checker) -> str | None:
     """The first paragraph of the docstring of a checker's class or of its nearest base, in the form of a clause."""
     bases = type(checker).__mro__
     docstrings = [base.__doc__ for base in bases[: bases.index(Checker)] if base.__doc__]
@@ -127,9 +127,9 @@ class _Session:
 
     def __init__(self, client: Client, node: Node) -> None:
         self.client, self.node, self.is_open = client, node, False
-        self.shown: set[type] = set()
+        self.reported_errors: set[type] = set()
 
-    def answer(self, request: Message) -> Message:
+    def handle(self, request: Message) -> Message:
         op = _operation(request)
         try:
             if not self.is_open:
@@ -142,19 +142,19 @@ class _Session:
 
     def fail(self, error: Exception) -> Message:
         code = UNAVAILABLE if isinstance(error, DefiniteError) or not self.is_open else CRASH
-        if not isinstance(error, (DefiniteError, IndefiniteError)) and type(error) not in self.shown:
-            self.shown.add(type(error))
+        if not isinstance(error, (DefiniteError, IndefiniteError)) and type(error) not in self.reported_errors:
+            self.reported_errors.add(type(error))
             sys.excepthook(type(error), error, error.__traceback__)
-        answer = {"type": "error", "code": code, "text": f"{type(error).__name__}: {str(error) or _source(error)}"}
+        response = {"type": "error", "code": code, "text": f"{type(error).__name__}: {str(error) or _source(error)}"}
         if cause := self.cause(error):
-            answer["cause"] = cause
+            response["cause"] = cause
         if self.is_open:
             self.is_open = False
             try:
                 self.client.close()
             except Exception:
                 pass  # The connection is broken already.
-        return answer
+        return response
 
     def cause(self, error: Exception) -> str | None:
         """What an exception says about the node. None if the client has raised it to report an outcome."""
@@ -191,7 +191,7 @@ def _success(kind: str, result: Any) -> Message:
         try:
             json.dumps(result, allow_nan=False)
         except (TypeError, ValueError) as error:
-            # No answer has this type, so the run ends, and nothing is held against the system.
+            # The protocol has no such response type, so the run ends without blaming the system.
             return {"type": "mistake", "text": f"Client.invoke must return a JSON-serializable value: {error}"}
         return {"type": "invoke_ok", "result": _values.encode(result)}
     if kind == "cas" and not isinstance(result, bool):

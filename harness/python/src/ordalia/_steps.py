@@ -36,11 +36,11 @@ class Steps:
         if type(state).__eq__ is object.__eq__ and not isinstance(state, enum.Enum):  # type: ignore[comparison-overlap]
             raise TypeError(f"the state {name} has no __eq__; use a tuple, a dict or a dataclass")
         if known is not state and known != state:
-            self.demand_unchanged([name])
+            self.require_unchanged([name])
             raise TypeError(f"two unequal states have the same repr, {name}; distinct states must have distinct reprs")
         return name
 
-    def demand_unchanged(self, names: list[str]) -> None:
+    def require_unchanged(self, names: list[str]) -> None:
         for name in names:
             if (now := repr(self.states[name])) != name:
                 raise self.changed(f"the state from {name} to {now}")
@@ -66,20 +66,20 @@ class Steps:
         return is_legal, effects[0] if effects else state
 
     def states_by_comparison(self, state: Any, op: Operation) -> Iterator[Any]:
-        """The state after each legal step, for all answers to the comparisons with the unknown result."""
-        UNKNOWN.answers = []
+        """The state after each legal step, for every combination of outcomes of the comparisons with the unknown result."""
+        UNKNOWN.outcomes = []
         for _ in range(MAX_ATTEMPTS):
-            UNKNOWN.asked = 0
+            UNKNOWN.comparisons = 0
             is_legal, after = _checked(self.model.step(state, op))
-            answers = UNKNOWN.answers[: UNKNOWN.asked]
+            outcomes = UNKNOWN.outcomes[: UNKNOWN.comparisons]
             if is_legal:
                 yield after
             # The last comparison that said "equal" says the opposite next time.
-            while answers and not answers[-1]:
-                answers.pop()
-            if not answers:
+            while outcomes and not outcomes[-1]:
+                outcomes.pop()
+            if not outcomes:
                 return
-            UNKNOWN.answers = [*answers[:-1], False]
+            UNKNOWN.outcomes = [*outcomes[:-1], False]
         raise _depends_on_result([])
 
     def states_by_identity(self, state: Any, op: Operation) -> Iterator[Any]:
@@ -98,7 +98,7 @@ class Steps:
             if is_legal:
                 yield after
 
-    def answer(self, request: dict[str, Any]) -> dict[str, Any]:
+    def handle(self, request: dict[str, Any]) -> dict[str, Any]:
         names, step, name_of = request["states"], self.model.step, self.name
         states = [self.states[name] for name in names]
         ops = [Operation(fields) for fields in request["operations"]]
@@ -117,7 +117,7 @@ class Steps:
                 continue
             results.append(is_legal and (True, names[at] if after is state else name_of(after)))
         # No result is sent before this, so no verdict can rest on a state that was changed.
-        self.demand_unchanged([name for name, state in zip(names, states) if type(state) not in IMMUTABLE])
+        self.require_unchanged([name for name, state in zip(names, states) if type(state) not in IMMUTABLE])
         for op in crashed:
             op.result = None
         if before != _contents(request["operations"]):
@@ -132,10 +132,10 @@ def _depends_on_result(effects: list[Any]) -> Exception:
     )
 
 
-def _checked(answer: Any) -> tuple[bool, Any]:
-    if type(answer) is not tuple or len(answer) != 2 or type(answer[0]) is not bool:
-        raise TypeError(f"step must return a (bool, state) tuple, but returned {answer!r}")
-    return answer
+def _checked(returned: Any) -> tuple[bool, Any]:
+    if type(returned) is not tuple or len(returned) != 2 or type(returned[0]) is not bool:
+        raise TypeError(f"step must return a (bool, state) tuple, but returned {returned!r}")
+    return returned
 
 
 def _contents(operations: list[dict[str, Any]]) -> bytes | None:

@@ -67,7 +67,7 @@ class Parts:
     """The parts of a test that are Python objects, stored for the processes that serve them."""
 
     def __init__(self, name: str, results: str | os.PathLike[str], checkers: Sequence[Any], **roles: Any) -> None:
-        _program.demand_outer_process()
+        _program.require_outer_process()
         self.name, self.roles = name, roles
         self.checkers = {_checker_name(checker): _checked("checker", checker, Checker) for checker in checkers}
         if len(self.checkers) < len(checkers):
