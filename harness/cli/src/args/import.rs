@@ -49,6 +49,23 @@ enum Format {
     Cobra,
 }
 
+impl Format {
+    /// Returns `None` if the format is to be detected.
+    fn explicit(self) -> Option<ordalia_history::Format> {
+        match self {
+            Self::Auto => None,
+            Self::Jsonl => Some(ordalia_history::Format::Jsonl),
+            Self::Edn => Some(ordalia_history::Format::Edn),
+            Self::Porcupine => Some(ordalia_history::Format::Porcupine),
+            Self::Jepsen => Some(ordalia_history::Format::Jepsen),
+            Self::Csv => Some(ordalia_history::Format::Csv),
+            Self::Plume => Some(ordalia_history::Format::Plume),
+            Self::Dbcop => Some(ordalia_history::Format::Dbcop),
+            Self::Cobra => Some(ordalia_history::Format::Cobra),
+        }
+    }
+}
+
 fn pair(text: &str) -> Result<(String, String), String> {
     let pair = text.split_once('=').filter(|(left, right)| !left.is_empty() && !right.is_empty());
     pair.map(|(left, right)| (left.to_owned(), right.to_owned()))
@@ -64,11 +81,8 @@ fn field(text: &str) -> Result<(String, String), String> {
 impl ImportArgs {
     /// The settings of the reader.
     pub fn import(&self) -> ImportOptions {
-        use ordalia_history::Format::{Cobra, Csv, Dbcop, Edn, Jepsen, Jsonl, Plume, Porcupine};
         ImportOptions {
-            format: (self.format as usize)
-                .checked_sub(1)
-                .map(|at| [Jsonl, Edn, Porcupine, Jepsen, Csv, Plume, Dbcop, Cobra][at]),
+            format: self.format.explicit(),
             keys: if self.plain_keys { KeyEncoding::Plain } else { KeyEncoding::Tagged },
             fields: self.fields.clone(),
             ignored: self.ignored.clone(),
