@@ -8,7 +8,7 @@ use std::time::Duration;
 use ordalia_generator::FinalReadRound;
 use ordalia_history::verdict::text::many;
 use ordalia_history::{FaultPhase, Value, nanos};
-use ordalia_nemesis::{FaultKind, FaultRecord, Link};
+use ordalia_nemesis::{Evidence, FaultKind, FaultRecord, Link};
 use ordalia_node::{NodeGroup, NodeId};
 
 use crate::{Driver, Engine};
@@ -204,7 +204,7 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
             effects: if phase == FaultPhase::Start { kind.effects().to_vec() } else { Vec::new() },
             resolved: Value::Null,
             effective: None,
-            evidence: Value::Null,
+            evidence: Evidence::default(),
             error: None,
         };
         self.engine.record(record.event())

@@ -173,7 +173,7 @@ mod tests {
         let label = "kill n1".into();
         let effective = None;
         let error = None;
-        let evidence = serde_json::Value::Null;
+        let evidence = ordalia_nemesis::Evidence::default();
         FaultRecord {
             time,
             fault: 4,

@@ -146,7 +146,7 @@ fn scope_of_missed_writes(percent: u64) -> RequirementScope {
             let Some(start_ns) = records.next().map(|record| record.time) else { continue };
             for record in records {
                 record.time = start_ns + timed.for_ms * percent * 10_000;
-                record.evidence = serde_json::Value::Null;
+                record.evidence = ordalia_nemesis::Evidence::default();
             }
         }
     }

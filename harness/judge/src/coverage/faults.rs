@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use ordalia_history::verdict::text::duration;
 use ordalia_history::{FaultEffect, FaultPhase, FaultWindow};
-use ordalia_nemesis::{FaultRecord, HealTrigger, Injection, RecoveryWaitOutcome, RequestedFault, TimedFault};
+use ordalia_nemesis::{FaultRecord, Injection, RequestedFault, TimedFault};
 use ordalia_node::NodeId;
 use serde::Deserialize;
 
@@ -155,7 +155,7 @@ impl<'a> FaultEvidence<'a> {
         timed.origin.as_ref()?;
         for record in self.records.get(&id).into_iter().flatten() {
             if let Some(until) = &timed.until
-                && record.evidence[HealTrigger::FIRED] == false
+                && record.evidence.trigger_fired() == Some(false)
             {
                 return Some(explain_missed_event(effective, &until.trigger));
             }
@@ -172,7 +172,7 @@ impl<'a> FaultEvidence<'a> {
     fn was_ended_by(&self, timed: &TimedFault, trigger: &str) -> bool {
         let mut records = self.records.get(&timed.id).into_iter().flatten();
         timed.until.as_ref().is_some_and(|until| until.trigger == trigger)
-            && records.any(|record| record.evidence[HealTrigger::FIRED] == true)
+            && records.any(|record| record.evidence.trigger_fired() == Some(true))
     }
 
     /// Records the number of rounds that a trigger has ended.
@@ -205,9 +205,11 @@ impl<'a> FaultEvidence<'a> {
 
     /// Whether a fault timed out waiting for the cluster to recover from the previous one.
     pub fn lacked_recovery(&self, id: u64) -> bool {
-        self.records.get(&id).into_iter().flatten().any(|record| {
-            RecoveryWaitOutcome::deserialize(&record.evidence).is_ok_and(|waited| !waited.has_recovered)
-        })
+        self.records
+            .get(&id)
+            .into_iter()
+            .flatten()
+            .any(|record| record.evidence.recovery_wait().is_some_and(|waited| !waited.has_recovered))
     }
 
     /// Says why a fault had no effect, and what to change.
@@ -238,15 +240,15 @@ impl<'a> FaultEvidence<'a> {
     /// The number of transient disk errors after which one of their nodes had to recover from its files.
     pub fn restarted_disk_errors(&self) -> u64 {
         let is_restarted = |error: &&Effective<'_>| {
-            let records = self.records.get(&error.timed.id).into_iter().flatten();
-            let mut entries = records.filter_map(|record| record.evidence.as_array()).flatten();
+            let mut records = self.records.get(&error.timed.id).into_iter().flatten();
             let ends_node = |later: &Effective<'_>| {
                 later.window.start_ns > error.window.start_ns
                     && later.window.has(FaultEffect::EndsProcess)
                     && !later.window.has(FaultEffect::DisturbsDisk)
                     && later.window.nodes.iter().any(|node| error.window.nodes.contains(node))
             };
-            entries.any(|entry| entry["restarted"] == true) || self.effective.iter().any(ends_node)
+            records.any(|record| record.evidence.has_restart_after_disk_error())
+                || self.effective.iter().any(ends_node)
         };
         self.counted().filter(|fault| is_transient_disk_error(fault.timed)).filter(is_restarted).count()
             as u64

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ordalia_history::FaultEffect;
 use ordalia_history::verdict::{Judgement, Verdict, VerdictCriteria};
-use ordalia_nemesis::{CrashPointHit, FaultKind, Outage, PossibleLeader};
+use ordalia_nemesis::{FaultKind, Outage, PossibleLeader};
 use ordalia_store::record::{RunInfo, StateHash};
 
 use super::attempts::{advise_on_miss, unresolved_misses};
@@ -64,7 +64,7 @@ pub(crate) fn measure(
         let losses = faults.effective.iter().filter(|fault| fault.window.has(FaultEffect::LosesUnsyncedData));
         coverage.writes_at_risk =
             losses.take(MAX_LISTED).map(|fault| writes.at_risk(&fault.window).len() as u64).collect();
-        let reached = run.faults.iter().flat_map(|record| CrashPointHit::all(&record.evidence));
+        let reached = run.faults.iter().flat_map(|record| record.evidence.crash_points());
         coverage.crash_points = reached.filter_map(|reached| reached.point).collect();
         let preload =
             run.info.plan.preload.filter(|preload| preload.0 > 0 && run.info.preload_error.is_none());

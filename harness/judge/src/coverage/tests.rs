@@ -3,11 +3,11 @@ mod attempts;
 use std::time::Duration;
 
 use ordalia_history::verdict::{Budget, Checker, History, HistoryView, VerdictCriteria};
-use ordalia_history::{Event, EventType, FaultPhase, Process, Value};
+use ordalia_history::{Event, EventType, FaultPhase, Process};
 use ordalia_nemesis::{
-    CutMode, FaultKind, FaultRecord, FaultRequest, HealTrigger, Kill, Partition, PartitionShape, Pause,
-    PowerLoss, RequestedFault, Role, Roles, Schedule, Targets, TimedFault, UnsyncedDataLoss, Upgrade,
-    Version, WaitCondition, both_ways,
+    CutMode, Evidence, EvidenceItem, FaultKind, FaultRecord, FaultRequest, HealTrigger, Kill, Partition,
+    PartitionShape, Pause, PowerLoss, RequestedFault, Role, Roles, Schedule, Targets, TimedFault,
+    UnsyncedDataLoss, Upgrade, Version, WaitCondition, both_ways,
 };
 use ordalia_node::{NodeGroup, NodeId, Status};
 use ordalia_store::plan::FailoverExpectation;
@@ -44,7 +44,7 @@ struct Run {
     changes_s: Vec<u64>,
     /// The numbers of the faults that have no effect.
     missed: Vec<u64>,
-    heal_evidence: Value,
+    heal_evidence: Evidence,
     /// The workload's requirements, other than an observed write.
     operations: Vec<CoverageEntry>,
 }
@@ -67,7 +67,7 @@ impl Run {
             failed_writes: Vec::new(),
             changes_s: Vec::new(),
             missed: Vec::new(),
-            heal_evidence: Value::Null,
+            heal_evidence: Evidence::default(),
             operations: Vec::new(),
         }
     }
@@ -118,7 +118,7 @@ impl Run {
                 effects: timed.fault.kind().effects().to_vec(),
                 resolved: serde_json::to_value(timed.fault.resolve(&roles, &NodeId::all(3))).unwrap(),
                 effective: (!self.missed.contains(&timed.id)).then_some(true),
-                evidence: Value::Null,
+                evidence: Evidence::default(),
                 error: None,
             };
             let evidence = self.heal_evidence.clone();
@@ -282,8 +282,9 @@ fn the_triggers_mix_needs_a_fault_that_a_trigger_started() {
 #[test]
 fn the_summary_names_a_crash_point_that_was_reached() {
     let mut run = Run::new(vec![kill(10, 1, node(1))], &[(1, 1)]);
-    run.heal_evidence =
+    let hits =
         serde_json::json!([{"node": "n1", "point": "after unlink(log)"}, {"node": "n2", "point": null}]);
+    run.heal_evidence = serde_json::from_value(hits).unwrap();
     assert!(run.coverage().tested().contains(&"a crash after unlink(log)".to_owned()));
 }
 
@@ -400,7 +401,7 @@ fn a_script_that_removes_the_new_leader_at_once_requires_no_failover() {
         let second =
             TimedFault { wait: Some(WaitCondition::EarlierFaults), ..kill(40 + pause_s, 1, node(2)) };
         let mut run = Run::new(vec![first, second], &[(1, 1)]).into_script();
-        run.heal_evidence = serde_json::json!({ HealTrigger::FIRED: true });
+        run.heal_evidence = EvidenceItem::HealTrigger { trigger_fired: true, trigger_node: None }.into();
         run.unmet()
     };
     assert_eq!(unmet_after(0), NONE);
@@ -417,7 +418,7 @@ fn a_script_that_names_a_node_requires_a_failover_only_if_that_node_leads() {
 #[test]
 fn a_step_that_times_out_is_named_with_its_line() {
     let mut run = Run::new(vec![kill(10, 1, node(2))], &[(1, 1)]).into_script();
-    run.heal_evidence = serde_json::json!({ HealTrigger::FIRED: false });
+    run.heal_evidence = EvidenceItem::HealTrigger { trigger_fired: false, trigger_node: None }.into();
     run.schedule.faults[0].until = Some(HealTrigger::at(NodeId::new(2), "elected"));
     let advice = run.advice();
     assert!(advice.contains("faults.toml:3") && advice.contains("waiting for elected"), "{advice}");

@@ -1,13 +1,10 @@
 //! What a power loss has discarded, according to the evidence in its records.
 
-use std::collections::BTreeMap;
-use std::ops::Range;
 use std::path::Path;
 
 use ordalia_history::verdict::text::{count, many, shorten};
-use ordalia_nemesis::FaultRecord;
+use ordalia_nemesis::{FaultRecord, LostData};
 use ordalia_node::NodeId;
-use serde::Deserialize;
 
 /// The number of files, and of directory entries, that a description names.
 const MAX_NAMED: usize = 2;
@@ -15,35 +12,18 @@ const MAX_NAMED: usize = 2;
 const MAX_PATH: usize = 60;
 
 /// The loss of one node.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug)]
 pub struct PowerLoss {
     /// The node that lost power.
     pub node: NodeId,
-    pub(super) lost: Discarded,
-}
-
-/// The fields of the supervisor's report.
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(default)]
-pub(super) struct Discarded {
-    pub bytes: u64,
-    /// The number of creations, renames and removals that were undone.
-    pub names: u64,
-    /// The number of writes of which only the beginning was kept.
-    torn: u64,
-    /// The number of bytes that the most affected files have lost.
-    largest: BTreeMap<String, u64>,
-    /// The offsets of their unsynced writes.
-    ranges: BTreeMap<String, Range<u64>>,
-    /// The kind of change, such as `creation`, for some of the `names`.
-    entries: BTreeMap<String, String>,
+    pub(super) lost: LostData,
 }
 
 impl PowerLoss {
     /// Reads the losses of all nodes from the evidence in some records.
     pub fn all<'r>(records: impl IntoIterator<Item = &'r FaultRecord>) -> Vec<Self> {
-        let entries = records.into_iter().filter_map(|record| record.evidence.as_array()).flatten();
-        entries.filter_map(|entry| Self::deserialize(entry).ok()).collect()
+        let losses = records.into_iter().flat_map(|record| record.evidence.data_losses());
+        losses.map(|(node, lost)| Self { node, lost: lost.clone() }).collect()
     }
 
     /// Whether changes to directories were undone. Some file systems would have kept them.
@@ -53,7 +33,7 @@ impl PowerLoss {
 
     /// Names the data and the directory entries that were lost, each with the sync that was missing. Empty if nothing was lost.
     pub fn describe(&self) -> Vec<String> {
-        let Discarded { names, largest, ranges, entries, .. } = &self.lost;
+        let LostData { names, largest, ranges, entries, .. } = &self.lost;
         let mut files = Vec::from_iter(largest);
         files.sort_by_key(|(_, bytes)| std::cmp::Reverse(**bytes));
 
@@ -87,12 +67,13 @@ pub(crate) fn torn_writes(records: &[FaultRecord]) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use serde::Deserialize;
     use serde_json::{Value, json};
 
     use super::*;
 
     fn describe(lost: &Value) -> Vec<String> {
-        PowerLoss::deserialize(json!({"node": "n1", "lost": lost})).unwrap().describe()
+        PowerLoss { node: NodeId::new(1), lost: LostData::deserialize(lost).unwrap() }.describe()
     }
 
     #[test]

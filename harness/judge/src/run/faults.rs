@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use ordalia_history::FaultPhase;
 use ordalia_history::verdict::details::Details;
 use ordalia_history::verdict::{Judgement, TestVerdict, Verdict};
-use ordalia_nemesis::{FaultKind, HealTrigger, Schedule};
+use ordalia_nemesis::{FaultKind, Schedule};
 use ordalia_store::record::{FaultRecord, RunInfo};
 use serde::{Deserialize, Serialize};
 
@@ -67,14 +67,13 @@ fn spared(schedule: &Schedule, records: &[FaultRecord]) -> BTreeSet<String> {
     let mut has_run_command = false;
     for record in records {
         has_run_command |= customs.contains(&record.fault);
-        for node_evidence in record.evidence.as_array().into_iter().flatten() {
-            let lost = &node_evidence["lost"];
-            if has_run_command && lost.is_object() {
+        for (_, lost) in record.evidence.data_losses() {
+            if has_run_command {
                 spared.insert("data that a node wrote before a custom fault's command ran on it".to_owned());
             }
-            for change in lost["kept"].as_array().into_iter().flatten() {
+            for change in &lost.kept {
                 if spared.len() < MAX_SPARED {
-                    spared.extend(change.as_str().map(str::to_owned));
+                    spared.insert(change.clone());
                 }
             }
         }
@@ -91,7 +90,7 @@ fn never_fired(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]) -> 
 
     let begun = records.iter().filter(|record| record.phase == FaultPhase::Start);
     let begun = BTreeSet::from_iter(begun.map(|record| record.fault));
-    let ended = records.iter().filter(|record| record.evidence[HealTrigger::FIRED] == true);
+    let ended = records.iter().filter(|record| record.evidence.trigger_fired() == Some(true));
     let ended = BTreeSet::from_iter(ended.map(|record| record.fault));
 
     let mut awaited = BTreeSet::new();
@@ -117,7 +116,7 @@ fn never_fired(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]) -> 
 
 #[cfg(test)]
 mod tests {
-    use ordalia_nemesis::{Kill, Targets, TimedFault};
+    use ordalia_nemesis::{Evidence, EvidenceItem, Kill, LostData, Targets, TimedFault};
     use ordalia_node::NodeId;
     use ordalia_store::record::HealInfo;
     use serde_json::Value;
@@ -138,16 +137,18 @@ mod tests {
             effects: Vec::new(),
             resolved: Value::Null,
             effective,
-            evidence: Value::Null,
+            evidence: Evidence::default(),
             error: None,
         }
     }
 
     #[test]
     fn what_a_power_loss_has_spared_is_named() {
-        let loss = |kept: &[&str]| FaultRecord {
-            evidence: serde_json::json!([{"lost": {"kept": kept}}]),
-            ..record(1, Some(true))
+        let loss = |kept: &[&str]| {
+            let kept = kept.iter().map(ToString::to_string).collect();
+            let lost = Box::new(LostData { kept, ..LostData::default() });
+            let evidence = EvidenceItem::DataLoss { node: NodeId::new(1), lost }.into();
+            FaultRecord { evidence, ..record(1, Some(true)) }
         };
         let fault =
             r#"{"id":0,"at_ms":1,"for_ms":1,"kind":"custom","name":"compact","targets":{"nodes":["n1"]}}"#;

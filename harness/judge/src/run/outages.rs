@@ -7,9 +7,7 @@ use ordalia_history::verdict::text::{many, one_line, shorten};
 use ordalia_history::verdict::wording::{at, describe, span};
 use ordalia_history::verdict::{Interval, Judgement, Message, OperationSource, message, only_reads};
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome};
-use ordalia_nemesis::RecoveryWaitOutcome;
 use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION, Programs};
-use serde::Deserialize;
 
 use super::probe::ERROR_LENGTH;
 use super::recorded::Replayed;
@@ -25,7 +23,7 @@ pub(super) fn judge_outages(run: &Replayed<'_>, judgement: &mut Judgement) {
     }
     let limit_ns = run.info.liveness_ms().saturating_mul(1_000_000);
     for record in run.faults {
-        let Ok(wait) = RecoveryWaitOutcome::deserialize(&record.evidence) else { continue };
+        let Some(wait) = record.evidence.recovery_wait() else { continue };
         if wait.has_recovered {
             continue;
         }

@@ -1,15 +1,16 @@
 //! What an injector reports after injecting or healing a fault.
 
 use ordalia_node::NodeId;
-use serde_json::{Value, json};
+
+use crate::{AffectedNodes, Evidence, EvidenceItem};
 
 /// The result of injecting or healing a fault. By default, the effect is unknown.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Outcome {
     /// Whether the fault took effect, if that is known.
     pub effective: Option<bool>,
-    /// The evidence for `effective`, or null.
-    pub evidence: Value,
+    /// The evidence for `effective`.
+    pub evidence: Evidence,
     /// What went wrong, for the user.
     pub error: Option<String>,
 }
@@ -17,13 +18,18 @@ pub struct Outcome {
 impl Outcome {
     /// Creates the outcome for an injector that failed.
     pub fn failed(error: &(impl ToString + ?Sized)) -> Self {
-        Self { effective: Some(false), evidence: Value::Null, error: Some(error.to_string()) }
+        Self { effective: Some(false), evidence: Evidence::default(), error: Some(error.to_string()) }
+    }
+
+    /// Creates an outcome with evidence. If the evidence does not show that the fault took effect, the effect is unknown.
+    pub fn observed(is_effective: bool, item: EvidenceItem) -> Self {
+        Self { effective: is_effective.then_some(true), evidence: item.into(), error: None }
     }
 
     /// Creates the outcome for a fault that affected the nodes in `hit`; `what` labels them in the evidence.
     /// If `hit` is empty, the effect is unknown, because another fault may already have killed the nodes.
-    pub fn on(hit: &[NodeId], what: &str) -> Self {
-        Self { effective: (!hit.is_empty()).then_some(true), evidence: json!({ what: hit }), error: None }
+    pub fn on(hit: &[NodeId], what: fn(Vec<NodeId>) -> AffectedNodes) -> Self {
+        Self::observed(!hit.is_empty(), EvidenceItem::Nodes(what(hit.to_vec())))
     }
 
     /// Combines several partial outcomes. The result is a failure if any part failed, and is otherwise
@@ -32,13 +38,8 @@ impl Outcome {
         let effective = parts.iter().filter_map(|part| part.effective).min();
         let errors: Vec<&str> = parts.iter().filter_map(|part| part.error.as_deref()).collect();
         let error = (!errors.is_empty()).then(|| errors.join("; "));
-        let evidence = parts.into_iter().flat_map(|part| match part.evidence {
-            Value::Null => Vec::new(),
-            Value::Array(of_several) => of_several,
-            of_one => vec![of_one],
-        });
-        let evidence: Vec<Value> = evidence.collect();
-        Self { effective, evidence: if evidence.is_empty() { Value::Null } else { evidence.into() }, error }
+        let evidence = Evidence::concat(parts.into_iter().map(|part| part.evidence));
+        Self { effective, evidence, error }
     }
 }
 

@@ -10,7 +10,6 @@
 use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use crate::fault::definition::{Definition, KindInfo, weighted};
 use crate::fault::label::targets_label;
@@ -70,11 +69,6 @@ pub struct CrashPointHit {
 }
 
 impl CrashPointHit {
-    /// Returns true if a record's evidence shows that no node reached its crash point.
-    pub fn has_missed(evidence: &Value) -> bool {
-        Self::all(evidence).map(|reached| reached.point.is_some()).max() == Some(false)
-    }
-
     /// Returns the `point` and `after` values that target this crash point by its file operation, or `None`
     /// if it is adjacent only to frequent operations.
     pub fn aim(&self) -> Option<(CrashPoint, u64)> {
@@ -92,11 +86,6 @@ impl CrashPointHit {
             }
         }
         None
-    }
-
-    /// Reads the entries of this type from the evidence of a record.
-    pub fn all(evidence: &Value) -> impl Iterator<Item = Self> {
-        evidence.as_array().into_iter().flatten().filter_map(|entry| Self::deserialize(entry).ok())
     }
 }
 

@@ -2,12 +2,12 @@
 
 use ordalia_history::FaultPhase;
 use ordalia_node::NodeId;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::{Input, NemesisAction, PollingConfig, Step, WakeReason, concerns};
 use crate::{
-    ClusterView, FaultRecord, HealTrigger, Injection, Leader, Link, Outcome, RecoveryWaitOutcome, Roles,
-    TimedFault,
+    ClusterView, EvidenceItem, FaultRecord, HealTrigger, Injection, Leader, Link, Outcome,
+    RecoveryWaitOutcome, Roles, TimedFault,
 };
 
 /// A fault, and how far it has come.
@@ -417,10 +417,9 @@ impl Moment<'_> {
 
     /// Ends a fault that has waited for a trigger, and records whether the trigger fired.
     fn end_awaited(&self, in_force: InForce) -> Transition {
-        let evidence = match in_force.ended_by {
-            Some(node) => json!({ HealTrigger::FIRED: true, HealTrigger::FIRED_AT: node }),
-            None => json!({ HealTrigger::FIRED: false }),
-        };
+        let trigger_node = in_force.ended_by;
+        let evidence =
+            EvidenceItem::HealTrigger { trigger_fired: trigger_node.is_some(), trigger_node }.into();
         let (state, record, next) = self.end(in_force);
         (state, record.map(|record| FaultRecord { evidence, ..record }), next)
     }
@@ -479,7 +478,7 @@ impl Moment<'_> {
 
     fn first_record(&self, phase: FaultPhase, label: &str) -> FaultRecord {
         let effects = self.timed.fault.effects().to_vec();
-        let evidence = serde_json::to_value(self.waited).unwrap_or_default();
+        let evidence = self.waited.map(|wait| EvidenceItem::RecoveryWait(wait).into()).unwrap_or_default();
         FaultRecord { effects, evidence, ..self.record(phase, label, Outcome::default()) }
     }
 

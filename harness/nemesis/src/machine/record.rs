@@ -7,7 +7,7 @@ use ordalia_history::{
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::Injection;
+use crate::{Evidence, Injection};
 
 /// One phase of a fault: a line of `faults.jsonl`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -33,8 +33,8 @@ pub struct FaultRecord {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effective: Option<bool>,
     /// The evidence for `effective`, such as exit signals, or counters before and after.
-    #[serde(default, skip_serializing_if = "Value::is_null")]
-    pub evidence: Value,
+    #[serde(default, skip_serializing_if = "Evidence::is_empty")]
+    pub evidence: Evidence,
     /// Why the fault could not be injected or healed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,

@@ -173,7 +173,7 @@ mod tests {
         let records =
             starts(vec![kill(500, 100, Some(WaitCondition::Recovery { limit_ms: 2_000 }))], u32::MAX.into());
         assert_eq!(times_ms(&records), [2_500]);
-        assert_eq!(records[0].evidence["has_recovered"], false);
+        assert!(!records[0].evidence.recovery_wait().unwrap().has_recovered);
     }
 
     #[test]

@@ -2,7 +2,7 @@ use ordalia_history::FaultEffect;
 use ordalia_node::Status;
 
 use super::*;
-use crate::{HealTrigger, Kill, Pause, RestartAll, Role, Targets};
+use crate::{AffectedNodes, HealTrigger, Kill, Pause, RestartAll, Role, Targets};
 
 const MS: u64 = 1_000_000;
 
@@ -52,7 +52,7 @@ impl Driver {
             "{now_ms} {what}{}",
             nodes.iter().map(|node| format!(" {node}")).collect::<String>()
         ));
-        self.tell(now_ms, Input::Done(Outcome::on(nodes, what)));
+        self.tell(now_ms, Input::Done(Outcome::on(nodes, AffectedNodes::Killed)));
     }
 
     /// Rings all alarms up to this time, in order.
@@ -174,7 +174,7 @@ fn a_fault_that_ends_in_turn_has_the_evidence_of_all_parts() {
     let mut driver = Driver::new(restart_all());
     assert_eq!(driver.run_until(999).log, ["100 begin n1 n2 n3", "130 end n1", "160 end n2", "190 end n3"]);
     assert_eq!(driver.phases(), ["100 Start", "100 Started", "190 Heal", "190 Healed"]);
-    assert_eq!(driver.records[3].evidence.as_array().unwrap().len(), 3);
+    assert_eq!(driver.records[3].evidence.items().len(), 3);
 }
 
 #[test]
@@ -219,7 +219,7 @@ fn a_fault_ends_when_its_node_leads_again() {
     let mut driver = Driver::new(pause_until(HealTrigger::at(NodeId::new(2), TimedFault::NEW_LEADER)));
     driver.set(2, "leader", 1).run_until(125).set(3, "leader", 2).run_until(145).set(2, "leader", 3);
     assert_eq!(driver.run_until(999).log, ["100 begin n1", "150 end n1"]);
-    assert_eq!(driver.records[2].evidence[HealTrigger::FIRED], true);
+    assert_eq!(driver.records[2].evidence.trigger_fired(), Some(true));
 }
 
 #[test]
@@ -239,7 +239,7 @@ fn a_fault_ends_at_its_time_if_its_trigger_does_not_fire() {
     for trigger in [TimedFault::NEW_LEADER, "append", "election"] {
         let mut driver = Driver::new(pause_until(HealTrigger::at(NodeId::new(2), trigger)));
         assert_eq!(driver.set(2, "leader", 1).run_until(999).log, ["100 begin n1", "190 end n1"]);
-        assert_eq!(driver.records[2].evidence[HealTrigger::FIRED], false);
+        assert_eq!(driver.records[2].evidence.trigger_fired(), Some(false));
         assert!(!driver.nemesis.is_listening());
     }
 }

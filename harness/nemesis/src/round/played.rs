@@ -9,7 +9,7 @@ use serde::Deserialize;
 use super::{Round, Series};
 use crate::fault::clause::named;
 use crate::fault::label::{links_label, sides};
-use crate::{CutMode, FaultRecord, HealTrigger, Injection, Link, LinkChange, Schedule, TimedFault};
+use crate::{CutMode, FaultRecord, Injection, Link, LinkChange, Schedule, TimedFault};
 
 /// A round that has begun.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -116,7 +116,7 @@ fn connected(cut: &[Link]) -> String {
 fn ending(partition: &TimedFault, heal: Option<&FaultRecord>) -> String {
     let Some(heal) = heal else { return "until the run ended".to_owned() };
     let Some(until) = &partition.until else { return format!("for {} ms", partition.for_ms) };
-    let Ok(node) = NodeId::deserialize(&heal.evidence[HealTrigger::FIRED_AT]) else {
+    let Some(node) = heal.evidence.trigger_node() else {
         return match until.trigger.as_str() {
             TimedFault::NEW_LEADER => "(no new leader was elected)".to_owned(),
             TimedFault::ACKNOWLEDGED if until.count == 1 => "(no write was acknowledged)".to_owned(),

@@ -39,12 +39,6 @@ fn is_once(count: &u64) -> bool {
 }
 
 impl HealTrigger {
-    /// The field of the evidence in the record [`Heal`](ordalia_history::FaultPhase::Heal) that says whether the trigger fired.
-    pub const FIRED: &str = "trigger_fired";
-
-    /// The field of the same evidence that names the node that fired the trigger.
-    pub const FIRED_AT: &str = "trigger_node";
-
     /// Heals the fault as soon as any node fires `trigger`.
     pub fn new(trigger: &str) -> Self {
         Self { trigger: trigger.to_owned(), node: None, delay_ms: 0, count: 1 }

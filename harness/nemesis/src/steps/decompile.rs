@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::{ScriptStep, StepStart, plain_mode};
 use crate::fault::links::both_ways;
 use crate::{
-    Fault, FaultRecord, HealTrigger, Link, PartitionShape, Role, RoundPart, Schedule, Targets, TimedFault,
+    Fault, FaultRecord, Link, PartitionShape, Role, RoundPart, Schedule, Targets, TimedFault,
     UnsyncedDataLoss, WaitCondition,
 };
 
@@ -80,7 +80,7 @@ fn length_without_event(timed: &TimedFault, records: &[FaultRecord]) -> Option<u
     let record = |phase| records.iter().find(|record| record.fault == timed.id && record.phase == phase);
     let start = record(FaultPhase::Start)?;
     let heal = record(FaultPhase::Heal)?;
-    let has_missed = timed.round.is_some() && heal.evidence[HealTrigger::FIRED] == false;
+    let has_missed = timed.round.is_some() && heal.evidence.trigger_fired() == Some(false);
     has_missed.then(|| heal.time.saturating_sub(start.time).div_ceil(1_000_000).max(1))
 }
 

@@ -7,7 +7,7 @@ use ordalia_history::verdict::OperationSource;
 use ordalia_history::verdict::only_reads;
 use ordalia_history::verdict::text::duration;
 use ordalia_history::{FaultPhase, Outcome, Process, nanos};
-use ordalia_nemesis::{FaultRecord, HealTrigger, Injection, RecoveryWaitOutcome, Schedule, TimedFault};
+use ordalia_nemesis::{FaultRecord, Injection, Schedule, TimedFault};
 use ordalia_node::{NodeGroup, NodeId};
 use ordalia_store::plan::{FailoverExpectation, HelpSection, PreloadSize, SETTINGS, Setting, TestPlan, span};
 use ordalia_store::record::{RunDirectory, RunInfo, StoredHistory, read_fault_records, read_json};
@@ -144,7 +144,7 @@ fn from_faults(
         };
         if let Some(until) = &timed.until {
             let length_ns = heal.time.saturating_sub(start.time);
-            if heal.evidence[HealTrigger::FIRED] != true {
+            if heal.evidence.trigger_fired() != Some(true) {
                 measured.missed_failover = Some(describe_missed_failover(&start.label, length_ns));
             } else if until.trigger == TimedFault::SERVED {
                 let outage_ns = interruption_ns(history, start, heal.time, info).unwrap_or(length_ns);
@@ -159,7 +159,7 @@ fn from_faults(
 
         // The next fault has waited for the recovery. After the last one, the end of the load has.
         let next = records.iter().find(|record| record.fault == timed.id + 1);
-        let waited = next.and_then(|next| RecoveryWaitOutcome::deserialize(&next.evidence).ok());
+        let waited = next.and_then(|next| next.evidence.recovery_wait());
         let last_wait_end_ns = info.load_duration_ms().saturating_sub(GAP_MS).saturating_mul(NANOS_PER_MS);
         let recovered_ns = waited.map_or(last_wait_end_ns, |waited| waited.waited_until_ns);
         recovery_ns = recovery_ns.max(Some(recovered_ns.saturating_sub(heal.time)));
@@ -395,14 +395,14 @@ mod tests {
         let mut timed = Vec::new();
         let mut records = Vec::new();
         for (id, &(seconds, has_fired)) in (0_u64..).zip(faults) {
-            let until = HealTrigger::new(TimedFault::NEW_LEADER);
+            let until = ordalia_nemesis::HealTrigger::new(TimedFault::NEW_LEADER);
             timed.push(TimedFault::new(id, 1, ordalia_nemesis::Fault::kill(NodeId::new(1))).until(until));
             for (phase, offset) in
                 [(FaultPhase::Start, 0), (FaultPhase::Heal, seconds), (FaultPhase::Healed, seconds)]
             {
                 let record = serde_json::json!({
                     "time": (100 * id + offset) * 1_000 * NANOS_PER_MS, "fault": id, "kind": "kill", "phase": phase,
-                    "label": "kill n1", "evidence": {HealTrigger::FIRED: has_fired},
+                    "label": "kill n1", "evidence": {"trigger_fired": has_fired},
                 });
                 records.push(serde_json::from_value(record).unwrap());
             }

@@ -10,7 +10,7 @@ use ordalia_campaign::shard::checksum;
 use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_history::FaultPhase;
 use ordalia_history::verdict::Interval;
-use ordalia_nemesis::{ClusterView, CrashPointHit, PlayedRound, Schedule};
+use ordalia_nemesis::{ClusterView, PlayedRound, Schedule};
 use ordalia_store::plan::{Concurrency, Engine, TestPlan};
 use ordalia_store::record::{
     ConfinedPath, DiskFull, Journal, RecordError, ReproductionCounts, RunDirectory, StatusSample,
@@ -328,7 +328,7 @@ pub(super) fn failing(
     let leader_at =
         |ns| leaders.iter().rfind(|(time, _)| *time <= ns).or(leaders.first()).map(|(_, leader)| *leader);
     let records = read_fault_records(&run.faults())?;
-    let missed = records.iter().filter(|record| CrashPointHit::has_missed(&record.evidence));
+    let missed = records.iter().filter(|record| record.evidence.has_missed_crash_point());
     let missed = Vec::from_iter(missed.map(|record| record.fault));
     let starts =
         records.iter().filter(|record| record.phase == FaultPhase::Start && !missed.contains(&record.fault));
@@ -338,7 +338,7 @@ pub(super) fn failing(
     begun.sort();
     let mut points = Vec::new();
     for record in &records {
-        points.extend(CrashPointHit::all(&record.evidence).map(|reached| (record.fault as usize, reached)));
+        points.extend(record.evidence.crash_points().map(|reached| (record.fault as usize, reached)));
     }
     let played =
         Vec::from_iter(schedule.series().iter().map(|series| schedule.played_rounds(series, &records)));

@@ -68,7 +68,7 @@ impl<'a> Explanation<'a> {
             return Vec::new();
         }
         let records = self.loaded.faults.iter().filter(|record| record.fault == fault.fault);
-        records.flat_map(|record| CrashPointHit::all(&record.evidence)).collect()
+        records.flat_map(|record| record.evidence.crash_points()).collect()
     }
 
     fn all_faults(&self) -> SuspectFaults<'a> {

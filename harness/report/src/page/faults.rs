@@ -109,7 +109,7 @@ fn effect(records: &[&FaultRecord]) -> Markup {
 
 /// Errors, and the evidence, folded.
 fn evidence(records: &[&FaultRecord]) -> Markup {
-    let shown: Vec<&&FaultRecord> = records.iter().filter(|record| !record.evidence.is_null()).collect();
+    let shown: Vec<&&FaultRecord> = records.iter().filter(|record| !record.evidence.is_empty()).collect();
     html! {
         @for record in records {
             @if let Some(error) = &record.error { p.no { (error) } }
@@ -118,7 +118,7 @@ fn evidence(records: &[&FaultRecord]) -> Markup {
             details {
                 summary { "show" }
                 @for record in &shown {
-                    div.evidence { b { (phase(record)) } (fields(&record.evidence)) }
+                    div.evidence { b { (phase(record)) } (fields(&record.evidence.to_json())) }
                 }
             }
         }

@@ -9,7 +9,7 @@ use serde_json::json;
 use super::supervised::{confirmed, order_all};
 use crate::placement::{self, LaunchHook};
 use crate::world::World;
-use ordalia_nemesis::Outcome;
+use ordalia_nemesis::{AffectedNodes, Outcome};
 
 /// Returns a launch hook that tells each node where to find its directive file.
 pub(super) fn launch_hook(world: &World<'_>) -> LaunchHook {
@@ -38,9 +38,5 @@ pub(super) async fn end(world: &World<'_>, nodes: &[NodeId], directive: Byzantin
     }
     let confirmed =
         confirmed(world, nodes, |node| file(world, node).with_extension(directive.fault.to_string())).await;
-    Outcome {
-        effective: (!confirmed.is_empty()).then_some(true),
-        evidence: json!({ "byzantine": confirmed }),
-        error: None,
-    }
+    Outcome::on(&confirmed, AffectedNodes::Byzantine)
 }

@@ -7,7 +7,7 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use ordalia_history::nanos;
-use ordalia_nemesis::{FaultRecord, HealTrigger, Schedule};
+use ordalia_nemesis::{FaultRecord, Schedule};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
@@ -37,7 +37,7 @@ impl Calibration {
 
     pub(super) fn note(&self, record: &FaultRecord) {
         self.begun.set(record.fault + 1);
-        if record.evidence[HealTrigger::FIRED] == false {
+        if record.evidence.trigger_fired() == Some(false) {
             self.has_missed_failover.set(true);
         }
     }

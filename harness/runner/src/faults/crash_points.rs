@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use ordalia_nemesis::{CrashPoint, CrashPointHit, Outcome, UnsyncedDataLoss};
+use ordalia_nemesis::{CrashPoint, CrashPointHit, EvidenceItem, Outcome, UnsyncedDataLoss};
 use ordalia_node::NodeId;
 use ordalia_supervisor::{CrashCountdown, CrashPointFilter, Operation, SyscallFault};
 use tokio::time::sleep;
@@ -127,7 +127,8 @@ impl<'a> CrashPoints<'a> {
             Some(_) => supervised::kill_silently(&processes, fault, &[node]).await,
             None => processes.kill(fault, &[node]).await,
         };
-        let mut outcomes = vec![supervised::shown(node, true, reached), without_proof(killed)];
+        let crashed = Outcome::observed(true, EvidenceItem::CrashPoint(reached.clone()));
+        let mut outcomes = vec![crashed, without_proof(killed)];
         if let Some(loses) = loses {
             let names = supervised::loses_names(None, &self.world.info.data);
             outcomes.push(
@@ -165,7 +166,10 @@ impl<'a> CrashPoints<'a> {
         outcomes.extend(armed.outcomes);
         for &node in &armed.waiting {
             outcomes.extend(supervised::order(self.world, node, MachineRequest::End(fault)).await.err());
-            outcomes.push(supervised::shown(node, false, &CrashPointHit { node, point: None }));
+            outcomes.push(Outcome::observed(
+                false,
+                EvidenceItem::CrashPoint(CrashPointHit { node, point: None }),
+            ));
         }
         let crashed = nodes.iter().filter(|node| !armed.waiting.contains(node));
         for ready in join_all(crashed.map(|node| self.world.wait_ready(*node))).await {

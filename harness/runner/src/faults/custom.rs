@@ -12,14 +12,12 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use ordalia_history::verdict::text::shorten;
-use ordalia_nemesis::Outcome;
+use ordalia_nemesis::{EvidenceItem, Outcome};
 use ordalia_node::NodeId;
-use serde_json::json;
 use tokio::time::sleep;
 
 use super::processes::{Processes, superseded};
 use super::retry::RetryTimer;
-use super::supervised::shown;
 use crate::lock;
 use crate::placement::MachineRequest;
 use crate::target::{CustomFaultEffect, CustomFaults, FaultProbeResult, TargetError};
@@ -211,7 +209,8 @@ impl FaultInstance<'_> {
                 Ok(after) if after.passes && after != before && (started.is_ok() || !before.passes) => {
                     let before = shorten(&before.response, MAX_QUOTED_CHARS);
                     let after = shorten(&after.response, MAX_QUOTED_CHARS);
-                    return Ok(shown(self.node, true, &json!({"before": before, "after": after})));
+                    let proof = EvidenceItem::CustomStarted { node: self.node, before, after };
+                    return Ok(Outcome::observed(true, proof));
                 }
                 _ if started.is_ok() && begun.elapsed() < limit => sleep(PERIOD).await,
                 after => {
@@ -240,7 +239,7 @@ impl FaultInstance<'_> {
 
     async fn stop(&self, mut retry_timer: RetryTimer<'_>) -> Result<Outcome, TargetError> {
         retry_timer.retry(async |_| self.try_to_stop().await).await?;
-        Ok(shown(self.node, false, &json!({"stopped": true})))
+        Ok(Outcome::observed(false, EvidenceItem::CustomStopped { node: self.node, stopped: true }))
     }
 
     /// A node restart may already have ended the fault, causing the command to fail. Only the proof matters,
@@ -278,6 +277,7 @@ impl FaultInstance<'_> {
         // The command may fail because the node has exited.
         let _ = self.run_stop().await;
         let restarted = processes.restart_now(fault, &[node]).await;
-        Outcome::gather(vec![shown(node, exit.is_some(), &json!({ "exit": exit })), restarted])
+        let exited = Outcome::observed(exit.is_some(), EvidenceItem::CustomExit { node, exit });
+        Outcome::gather(vec![exited, restarted])
     }
 }

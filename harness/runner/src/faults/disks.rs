@@ -13,13 +13,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use ordalia_nemesis::{DiskFault, Outcome};
+use ordalia_nemesis::{DamageSite, DiskFault, EvidenceItem, Outcome};
 use ordalia_node::NodeId;
 use ordalia_supervisor::{Damage, DataLossMode, SinceError, SyscallFault, TransientError};
-use serde_json::json;
 
-use super::processes::{Processes, without_proof};
-use super::supervised::{self, order, order_all, shown};
+use super::evidence;
+use super::processes::{Processes, superseded, without_proof};
+use super::supervised::{self, order, order_all};
 use crate::placement::{MachineRequest, MachineResponse};
 use crate::world::World;
 
@@ -110,7 +110,7 @@ async fn end_errors(processes: &Processes<'_>, fault: u64, nodes: &[NodeId]) -> 
         let lose =
             MachineRequest::LosePower { loss: DataLossMode::OfFailedSyncs, directories: false, seed: 0 };
         outcomes.push(match order(world, node, lose).await {
-            Ok(MachineResponse::Lost(lost)) => shown(node, false, &json!({ "lost": lost })),
+            Ok(MachineResponse::Lost(lost)) => Outcome::observed(false, evidence::data_loss(node, lost)),
             other => other.err().unwrap_or_default(),
         });
     }
@@ -133,14 +133,13 @@ async fn end_transient(
         other => return other.err().unwrap_or_default(),
     };
     let Some(SinceError { elapsed_ms, syncs }) = effect.since_error else {
-        return shown(node, false, &effect);
+        return Outcome::observed(false, evidence::syscalls(node, &effect, None));
     };
     let has_recovered = world.placement.pid(node).is_some()
         && syncs >= SYNCS_AFTER_RECOVERY
         && has_served(node, Duration::from_millis(elapsed_ms));
 
-    let mut outcome = shown(node, true, &effect);
-    outcome.evidence["restarted"] = json!(!has_recovered);
+    let outcome = Outcome::observed(true, evidence::syscalls(node, &effect, Some(!has_recovered)));
     if has_recovered {
         world.allow_late_exit(node);
         return outcome;
@@ -178,7 +177,7 @@ async fn damage_one(
     what: DiskFault,
 ) -> Result<Outcome, Outcome> {
     if world.placement.pid(node).is_some() {
-        return Ok(shown(node, false, &json!({"left_alone": "its kill did not complete"})));
+        return Ok(superseded(node, "its kill did not complete"));
     }
     let files = world.info.data.damaged_files.clone();
     let spared = world.launches[&node].files.keys();
@@ -203,8 +202,7 @@ async fn damage_one(
         return Ok(Outcome { error: Some(why), ..Outcome::default() });
     };
     world.damages.add(node);
-    let damaged = file.map_or(json!({}), |file| json!({"file": file, "offset": offset}));
-    Ok(shown(node, true, &json!({ "damaged": damaged })))
+    Ok(Outcome::observed(true, EvidenceItem::Damage { node, damaged: DamageSite { file, offset } }))
 }
 
 /// Starts nodes with corrupt data. A node may legitimately reject the data, which is then repaired.
@@ -217,7 +215,9 @@ async fn start_damaged(processes: &Processes<'_>, fault: u64, nodes: &[NodeId]) 
         }
         let killed = processes.kill(fault, &[node]).await;
         let repaired = match world.damages.repair(world.placement.as_ref(), node).await {
-            Ok(is_repaired) => shown(node, false, &json!({"refused": true, "repaired": is_repaired})),
+            Ok(repaired) => {
+                Outcome::observed(false, EvidenceItem::DamageDetected { node, refused: true, repaired })
+            }
             Err(error) => Outcome::failed(&format!("{node}: {error}")),
         };
         let started = processes.restart(fault, &[node]).await;

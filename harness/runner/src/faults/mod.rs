@@ -9,6 +9,7 @@ mod crash_points;
 mod custom;
 pub(crate) mod data;
 mod disks;
+mod evidence;
 pub(crate) mod first_start;
 mod host;
 mod membership;
@@ -36,8 +37,8 @@ use membership::Membership;
 use ordalia_history::nanos;
 use ordalia_host::HostFault;
 use ordalia_nemesis::{
-    ClusterView, Fault, FaultHandle, FaultStartTime, Injection, Input, Link, Listener, Nemesis,
-    NemesisAction, Outcome, PollingConfig, Role, Schedule, Step, TimedFault, Upgrade, WakeReason,
+    AffectedNodes, ClusterView, Fault, FaultHandle, FaultStartTime, Injection, Input, Link, Listener,
+    Nemesis, NemesisAction, Outcome, PollingConfig, Role, Schedule, Step, TimedFault, Upgrade, WakeReason,
 };
 use ordalia_node::NodeId;
 use ordalia_node::byzantine::ByzantineDirective;
@@ -590,7 +591,10 @@ impl<'a> FaultInjector<'a> {
         self.hosts.end(self.world, fault, nodes).await?;
         sleep(POLL_INTERVAL).await;
         let hit = self.hosts.end(self.world, fault, nodes).await?;
-        Ok(Outcome::gather(vec![Outcome::on(&hit, "killed"), self.processes.restart_now(fault, &hit).await]))
+        Ok(Outcome::gather(vec![
+            Outcome::on(&hit, AffectedNodes::Killed),
+            self.processes.restart_now(fault, &hit).await,
+        ]))
     }
 
     async fn end(&self, fault: u64, injection: &Injection) -> Outcome {
@@ -630,7 +634,7 @@ impl<'a> FaultInjector<'a> {
                 Outcome::gather(supervised::end(self.world, fault, nodes).await)
             }
             Injection::Clock { nodes, .. } => match self.hosts.end(self.world, fault, nodes).await {
-                Ok(hit) => Outcome::on(&hit, "clocks_changed"),
+                Ok(hit) => Outcome::on(&hit, AffectedNodes::ClocksChanged),
                 Err(failure) => failure,
             },
             Injection::Crash { nodes, .. } if self.world.is_external() => {

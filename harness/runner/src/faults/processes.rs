@@ -6,15 +6,13 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use ordalia_history::verdict::text::many;
 use ordalia_node::NodeId;
-use serde::Serialize;
-use serde_json::json;
 use tokio::time::timeout;
 
 use crate::placement::{PlacementError, StopEvidence};
 use crate::target::BoxedFuture;
 use crate::world::World;
 use crate::world::holds::Hold;
-use ordalia_nemesis::Outcome;
+use ordalia_nemesis::{EvidenceItem, Outcome};
 
 /// How long to wait for a restarted node while the same fault still keeps some of its peers down.
 const WAIT_WITHOUT_PEERS: Duration = Duration::from_secs(5);
@@ -54,7 +52,7 @@ impl<'a> Processes<'a> {
         self.world.note_death(node).await;
         let stopped = signal.await.inspect(|_| self.world.stopped.begin(node));
         self.world.refresh_port(node);
-        done(node, stopped)
+        done(node, stopped.map(EvidenceItem::Stop))
     }
 
     /// Starts the nodes that no other fault keeps down, and waits until they respond.
@@ -128,7 +126,7 @@ impl<'a> Processes<'a> {
         if self.world.holds.is_down(node) {
             return ended(node, "killed", responses, superseded(node, "kept down by another fault"));
         }
-        ended(node, "killed", responses, done(node, self.world.start_node(node).await))
+        ended(node, "killed", responses, done(node, self.world.start_node(node).await.map(EvidenceItem::Start)))
     }
 
     /// Restarts the nodes, first killing any that are still running.
@@ -149,7 +147,7 @@ impl<'a> Processes<'a> {
                 return superseded(*node, "already paused by another fault");
             }
             let paused = self.world.placement.pause(*node).await;
-            done(*node, paused.inspect(|_| self.world.stopped.begin(*node)))
+            done(*node, paused.inspect(|_| self.world.stopped.begin(*node)).map(EvidenceItem::Pause))
         });
         Outcome::gather(join_all(pauses).await)
     }
@@ -164,7 +162,7 @@ impl<'a> Processes<'a> {
             match self.world.placement.resume(*node).await {
                 // The process exited on its own.
                 Err(PlacementError::NotRunning { .. }) => superseded(*node, "is down"),
-                outcome => ended(*node, "paused", responses, done(*node, outcome)),
+                outcome => ended(*node, "paused", responses, done(*node, outcome.map(EvidenceItem::Pause))),
             }
         });
         Outcome::gather(join_all(resumes).await)
@@ -188,7 +186,7 @@ fn remove_holder(holders: &mut BTreeSet<u64>, fault: u64) -> bool {
 
 /// Returns the outcome for a node that was skipped because of another fault. This fault's effect is unknown.
 pub(super) fn superseded(node: NodeId, why: &str) -> Outcome {
-    Outcome { effective: None, evidence: json!({"node": node, "left_alone": why}), error: None }
+    Outcome::observed(false, EvidenceItem::Skipped { node, left_alone: why.to_owned() })
 }
 
 /// Adapts the outcome of a kill that is only one step of a larger fault. A successful kill does not prove that the
@@ -210,19 +208,15 @@ fn ended(node: NodeId, state: &str, answers: u64, effect: Outcome) -> Outcome {
     );
     Outcome {
         effective: Some(false),
-        evidence: json!({"node": node, "answered": answers}),
+        evidence: EvidenceItem::Responded { node, answered: answers }.into(),
         error: Some(error),
     }
 }
 
 /// Converts the result of a process operation into an outcome.
-fn done(node: NodeId, outcome: Result<impl Serialize, PlacementError>) -> Outcome {
+fn done(node: NodeId, outcome: Result<EvidenceItem, PlacementError>) -> Outcome {
     match outcome {
-        Ok(evidence) => Outcome {
-            effective: Some(true),
-            evidence: serde_json::to_value(evidence).unwrap_or_default(),
-            error: None,
-        },
+        Ok(evidence) => Outcome::observed(true, evidence),
         // The process had already exited, so the fault does not apply. The exit is judged separately.
         Err(error @ PlacementError::NotRunning { .. }) => {
             Outcome { error: Some(error.to_string()), ..superseded(node, "is down") }

@@ -8,11 +8,10 @@ use ordalia_history::FaultEffect;
 use ordalia_nemesis::{Fault, Outcome, Schedule, UnsyncedDataLoss};
 use ordalia_node::NodeId;
 use ordalia_supervisor::{DataLossMode, InterceptOptions, PowerLossReport, SyscallFault};
-use serde::Serialize;
-use serde_json::json;
 use tokio::time::sleep;
 
-use super::processes::Processes;
+use super::evidence;
+use super::processes::{Processes, superseded};
 use crate::placement::{MachineRequest, MachineResponse};
 use crate::target::DataFaultPolicy;
 use crate::world::{POLL_INTERVAL, World};
@@ -97,13 +96,6 @@ pub(super) async fn confirmed(
     has.map(|(node, _)| *node).collect()
 }
 
-/// The outcome for one node, with the fields of its evidence.
-pub(super) fn shown(node: NodeId, is_effective: bool, evidence: &impl Serialize) -> Outcome {
-    let mut evidence = json!(evidence);
-    evidence["node"] = json!(node);
-    Outcome { effective: is_effective.then_some(true), evidence, error: None }
-}
-
 /// Starts injecting a system call fault into the nodes.
 pub(super) async fn begin(
     world: &World<'_>,
@@ -139,7 +131,9 @@ pub(super) async fn hit(world: &World<'_>, fault: u64, nodes: &[NodeId]) -> Vec<
 /// Ends a system call fault. It took effect on a node if it affected at least one call.
 pub(super) async fn end(world: &World<'_>, fault: u64, nodes: &[NodeId]) -> Vec<Outcome> {
     let end = async |node: NodeId| match order(world, node, MachineRequest::End(fault)).await {
-        Ok(MachineResponse::Effect(effect)) => shown(node, effect.calls > 0, &effect),
+        Ok(MachineResponse::Effect(effect)) => {
+            Outcome::observed(effect.calls > 0, evidence::syscalls(node, &effect, None))
+        }
         other => other.err().unwrap_or_default(),
     };
     join_all(nodes.iter().map(|node| end(*node))).await
@@ -218,7 +212,7 @@ pub(super) async fn lose(
     (loses, directories): (UnsyncedDataLoss, bool),
 ) -> Result<Outcome, Outcome> {
     if world.placement.pid(node).is_some() {
-        return Ok(shown(node, false, &json!({"left_alone": "its kill did not complete"})));
+        return Ok(superseded(node, "its kill did not complete"));
     }
     let loss = match loses {
         UnsyncedDataLoss::Everything => DataLossMode::Everything,
@@ -233,7 +227,7 @@ pub(super) async fn lose(
     else {
         return Ok(Outcome::default());
     };
-    let outcome = shown(node, lost.writes_seen > 0, &json!({ "lost": lost }));
+    let outcome = Outcome::observed(lost.writes_seen > 0, evidence::data_loss(node, lost.clone()));
     Ok(match shortcoming(node, &lost) {
         Some(why) => Outcome { effective: Some(false), error: Some(why), ..outcome },
         None => outcome,

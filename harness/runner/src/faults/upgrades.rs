@@ -2,14 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use ordalia_nemesis::{Outcome, ShutdownMoment, Version};
+use ordalia_nemesis::{EvidenceItem, Outcome, ShutdownMoment, Version};
 use ordalia_node::NodeId;
-use serde_json::json;
 use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 
 use super::processes::{Processes, superseded, without_proof};
-use super::supervised::shown;
 use crate::RunError;
 use crate::placement::{LaunchSpec, MachineRequest, MachineResponse};
 use crate::target::{NodeEnvironment, TargetError};
@@ -100,7 +98,7 @@ impl Restarts {
 
 async fn restart_cleanly(processes: &Processes<'_>, fault: u64, node: NodeId) -> Outcome {
     let mut stopped = processes.stop(fault, node, GRACE).await;
-    if stopped.evidence["forced"] == true {
+    if matches!(stopped.evidence.items(), [EvidenceItem::Stop(stop)] if stop.forced) {
         stopped.effective = None;
         stopped.error =
             Some(format!("{node} did not exit within {GRACE:?} of SIGTERM, and was killed instead"));
@@ -156,14 +154,14 @@ async fn prove(
     if version == Version::New && world.placement.pid(node).is_some() {
         world.trust_new_version();
     }
-    let program = launch(world, node, version).program;
+    let program = launch(world, node, version).program.display().to_string();
     match before.zip(query_version(world, node).await) {
-        None => shown(node, true, &json!({"version": version, "program": program})),
+        None => Outcome::observed(true, EvidenceItem::ProgramChange { node, version, program }),
         Some((Ok(before), Ok(after))) if before == after => {
             Outcome::failed(&format!("{node} still reports version {after}"))
         }
         Some((Ok(before), Ok(after))) => {
-            shown(node, true, &json!({"version": version, "from": before, "to": after}))
+            Outcome::observed(true, EvidenceItem::VersionChange { node, version, from: before, to: after })
         }
         Some((Err(why), _) | (_, Err(why))) => {
             Outcome { error: Some(format!("cannot determine {node}'s version: {why}")), ..Outcome::default() }

@@ -8,9 +8,8 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use ordalia_nemesis::{ConnectionResets, Outcome};
+use ordalia_nemesis::{ConnectionResets, EvidenceItem, Outcome};
 use ordalia_node::NodeId;
-use serde_json::json;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
@@ -122,8 +121,8 @@ impl ClientProxies {
         }
 
         // A client library that discovers the nodes' real addresses bypasses the proxies, so require traffic.
-        let effective = (sent_bytes > 0 && (is_cut || resets > 0)).then_some(true);
-        Outcome { effective, evidence: json!({"sent_bytes": sent_bytes, "resets": resets}), error: None }
+        let is_effective = sent_bytes > 0 && (is_cut || resets > 0);
+        Outcome::observed(is_effective, EvidenceItem::ClientTraffic { sent_bytes, resets })
     }
 }
 

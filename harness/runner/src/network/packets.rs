@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, Outcome, compose};
+use ordalia_nemesis::{
+    CutMode, EvidenceItem, Link, LinkChange, LinkPacketCounts, LinkState, Outcome, compose,
+};
 use ordalia_node::NodeId;
-use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
 use crate::network::affected;
@@ -61,7 +62,7 @@ impl PacketFaults {
         faults.insert(fault, change.clone());
         apply(rules, &change.paths, &faults).await?;
         change.before = change.counters(rules).await?;
-        let evidence = json!({"links": change.paths.len(), "rule": change.change});
+        let evidence = EvidenceItem::LinkRule { links: change.paths.len(), rule: change.change }.into();
         faults.insert(fault, change);
         Ok(Outcome { evidence, ..Outcome::default() })
     }
@@ -103,8 +104,7 @@ impl PacketFaults {
         let shaped = change.shaped(rules).await?;
         if change.held_by(rules).is_some() {
             let held = shaped - change.shaped_before;
-            let evidence = json!({"packets_held": held});
-            return Ok(Outcome { effective: (held > 0).then_some(true), evidence, error: None });
+            return Ok(Outcome::observed(held > 0, EvidenceItem::HeldPackets { packets_held: held }));
         }
         Ok(change.evaluate(&after?, shaped))
     }
@@ -181,26 +181,31 @@ impl ActiveFault {
     fn evaluate(&self, after: &[PacketCounters], shaped: u64) -> Outcome {
         let mut all_passed = 0;
         let mut all_dropped = 0;
-        let mut links = Vec::<Value>::new();
+        let mut links = Vec::new();
         for ((path, before), after) in self.paths.iter().zip(&self.before).zip(after) {
             let passed = after.passed.saturating_sub(before.passed);
             let dropped = after.dropped.saturating_sub(before.dropped);
             all_passed += passed;
             all_dropped += dropped;
-            links.push(json!({"link": path.to_string(), "passed": passed, "dropped": dropped}));
+            links.push(LinkPacketCounts { link: path.to_string(), passed, dropped });
         }
-        let mut evidence =
-            json!({"packets_passed": all_passed, "packets_dropped": all_dropped, "links": links});
+        let mut packets_affected = None;
         let effective = match self.change {
             LinkChange::Cut(_) => (all_passed + all_dropped > 0).then_some(all_passed == 0),
             LinkChange::Loss(_) => affected(all_dropped, all_passed),
             _ => {
                 let shaped = shaped.saturating_sub(self.shaped_before);
-                evidence["packets_affected"] = shaped.into();
+                packets_affected = Some(shaped);
                 (shaped > 0).then_some(true)
             }
         };
-        Outcome { effective, evidence, error: None }
+        let traffic = EvidenceItem::PacketTraffic {
+            packets_passed: all_passed,
+            packets_dropped: all_dropped,
+            packets_affected,
+            links,
+        };
+        Outcome { effective, evidence: traffic.into(), error: None }
     }
 }
 

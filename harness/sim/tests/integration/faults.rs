@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use ordalia_history::verdict::{Budget, Verdict};
 use ordalia_nemesis::{
-    Clock, Crash, CutMode, Disk, DiskFault, Fault, FaultSelection, Hold, Kill, Link, Partition,
+    Clock, Crash, CutMode, Disk, DiskFault, EvidenceItem, Fault, FaultSelection, Hold, Kill, Link, Partition,
     PartitionShape, Pause, Replay, RestartAll, Role, Schedule, Targets, TimedFault, generate_for,
 };
 use ordalia_node::NodeId;
@@ -118,7 +118,8 @@ fn a_slow_disk_delays_writes() {
     );
     let healed = slow.faults.last().unwrap();
     assert_eq!(healed.effective, Some(true));
-    assert!(healed.evidence["writes_slowed"].as_u64() >= Some(15), "{}", healed.evidence);
+    let items = healed.evidence.items();
+    assert!(matches!(items, [EvidenceItem::SlowWrites { writes_slowed: 15.. }]), "{items:?}");
 }
 
 #[test]
@@ -161,7 +162,11 @@ fn messages_of_one_type_wait_until_the_end_of_the_fault() {
     assert!(late.len() == 1 && soon.len() == 1 && late != soon, "{late:?} {soon:?}");
     let healed = run.faults.last().unwrap();
     assert_eq!(healed.effective, Some(true));
-    assert_eq!(healed.evidence["held_types"].as_array().unwrap().len(), 1, "{}", healed.evidence);
+    let items = healed.evidence.items();
+    assert!(
+        matches!(items, [EvidenceItem::SimulatedTraffic { held_types, .. }] if held_types.len() == 1),
+        "{items:?}"
+    );
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Reading the records of the faults of a run.
 
-use ordalia_history::Value;
+use ordalia_nemesis::Evidence;
 
 use crate::record::reading::each_json_line_within_limit;
 use crate::record::{ConfinedPath, FaultRecord, RecordError};
@@ -19,7 +19,7 @@ pub fn read_fault_records(path: &ConfinedPath) -> Result<Vec<FaultRecord>, Recor
     let mut records = Vec::new();
     each_json_line_within_limit(path, "a fault record", |mut record: FaultRecord| {
         if records.len() >= MAX_WITH_EVIDENCE && record.effective != Some(false) {
-            record.evidence = Value::Null;
+            record.evidence = Evidence::default();
         }
         records.push(record);
     })?;

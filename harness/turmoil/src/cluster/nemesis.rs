@@ -1,15 +1,14 @@
 //! Carries out what the [`Nemesis`] decides: kills, power losses, cuts and delays.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia::history::nanos;
 use ordalia::node::NodeId;
 use ordalia_nemesis::{
-    FaultHandle, Injection, Input, LinkChange, Nemesis, NemesisAction, Outcome, PollingConfig, Schedule,
-    Step, WakeReason,
+    AffectedNodes, EvidenceItem, FaultHandle, Injection, Input, LinkChange, Nemesis, NemesisAction, Outcome,
+    PollingConfig, Schedule, Step, WakeReason,
 };
 use ordalia_sim::TraceEventKind;
-use serde_json::json;
 
 use super::log::TICK;
 use super::{Cluster, Result};
@@ -122,8 +121,11 @@ impl Cluster<'_> {
                 let Some(before) = self.faults.affected_before.get(&fault) else { return Outcome::default() };
                 let affected = self.network.affected(links).saturating_sub(*before);
                 self.network.change(links, fault, None);
-                let effective = (affected > 0 && !matches!(change, LinkChange::Cut(_))).then_some(true);
-                Outcome { effective, evidence: json!({ "messages_affected": affected }), error: None }
+                let traffic = EvidenceItem::SimulatedTraffic {
+                    messages_affected: affected,
+                    held_types: BTreeSet::new(),
+                };
+                Outcome::observed(affected > 0 && !matches!(change, LinkChange::Cut(_)), traffic)
             }
             _ => Outcome::default(),
         }
@@ -135,6 +137,6 @@ impl Cluster<'_> {
             self.hosts[node.index()].killed_by.insert(fault);
             self.stop(*node, loses_power, why)
         };
-        Outcome::on(&Vec::from_iter(nodes.iter().copied().filter(&mut stop)), "killed")
+        Outcome::on(&Vec::from_iter(nodes.iter().copied().filter(&mut stop)), AffectedNodes::Killed)
     }
 }

@@ -11,6 +11,7 @@ use ordalia_history::verdict::{AvailabilityGap, Judgement, TestVerdict, Verdict}
 use ordalia_history::{
     Event, EventType, FaultPhase, OpError, Operation, Outcome, Process, fault_event_value, pair,
 };
+use ordalia_nemesis::Evidence;
 use ordalia_node::{NodeId, Status};
 use ordalia_store::record::{
     FaultRecord, HealInfo, LinkTotals, NodeDeath, Phase, RunDirectory, RunInfo, StatusSample, TargetSettings,
@@ -343,6 +344,7 @@ fn recovery() -> Judgement {
 fn fault_records() -> Vec<FaultRecord> {
     let mut records = Vec::new();
     for (fault, (kind, label, from, to, resolved, evidence)) in faults().into_iter().enumerate() {
+        let evidence: Evidence = serde_json::from_value(evidence).unwrap();
         let record = |phase, at: u64| FaultRecord {
             time: at * MS,
             fault: fault as u64,
@@ -352,7 +354,7 @@ fn fault_records() -> Vec<FaultRecord> {
             effects: Vec::new(),
             resolved: resolved.clone(),
             effective: (phase == FaultPhase::Started).then_some(fault != 2),
-            evidence: if phase == FaultPhase::Started { evidence.clone() } else { Value::Null },
+            evidence: if phase == FaultPhase::Started { evidence.clone() } else { Evidence::default() },
             error: None,
         };
         records.extend([

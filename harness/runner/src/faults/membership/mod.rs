@@ -16,9 +16,8 @@ use commands::MembershipCommands;
 pub(super) use commands::check_members;
 use futures_util::future::select_ok;
 use ordalia_generator::Reply;
-use ordalia_nemesis::{Outcome, RemovedMembers};
+use ordalia_nemesis::{EvidenceItem, Outcome, RemovedMembers};
 use ordalia_node::{Body, NodeId, ReconfigureRequest};
-use serde_json::json;
 use tokio::sync::Notify;
 use tokio::time::sleep;
 
@@ -94,10 +93,11 @@ impl<'a> Membership<'a> {
         if state.complete < number {
             return state.stuck.as_ref().map(Outcome::failed);
         }
-        let left =
-            Vec::from_iter(state.left.get(&fault).into_iter().flatten().filter(|node| nodes.contains(node)));
-        let evidence = json!({"removed_and_added": left, "still_absent": state.absent});
-        Some(Outcome { effective: (!left.is_empty()).then_some(true), evidence, error: None })
+        let left = state.left.get(&fault).into_iter().flatten().copied();
+        let left = Vec::from_iter(left.filter(|node| nodes.contains(node)));
+        let is_effective = !left.is_empty();
+        let change = EvidenceItem::Membership { removed_and_added: left, still_absent: state.absent.clone() };
+        Some(Outcome::observed(is_effective, change))
     }
 
     /// Applies membership changes until the future is dropped. `is_disturbed` reports whether other faults are active.

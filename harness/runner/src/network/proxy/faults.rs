@@ -6,10 +6,11 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, Outcome, compose};
+use ordalia_nemesis::{
+    CutMode, EvidenceItem, Link, LinkChange, LinkMessageCounts, LinkState, Outcome, compose,
+};
 use ordalia_node::NodeId;
 use ordalia_store::record::LinkTotals;
-use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
 use crate::lock;
@@ -91,7 +92,7 @@ impl ProxyNetwork {
 
         // Take a new baseline, to exclude messages delivered before the rule took effect.
         changes.insert(fault, (change, read_counters()));
-        Ok(Outcome { evidence: json!({"links": links.len(), "rule": change}), ..Outcome::default() })
+        Ok(Outcome::observed(false, EvidenceItem::LinkRule { links: links.len(), rule: change }))
     }
 
     fn end_fault(&self, fault: u64) -> Result<Outcome, ProxyError> {
@@ -326,20 +327,17 @@ fn evaluate(change: LinkChange, transport: Transport, measurements: &[Measuremen
         ),
     };
 
-    let per_link = measurements.iter().map(|Measurement { link, before, after }| {
-        json!({
-            "link": link.to_string(),
-            "delivered_before": before.delivered_messages,
-            "delivered_after": after.delivered_messages,
-            "dropped": after.dropped_messages.saturating_sub(before.dropped_messages),
-            "duplicated": after.duplicated_messages.saturating_sub(before.duplicated_messages),
-            "reordered": after.reordered_messages.saturating_sub(before.reordered_messages),
-        })
+    let per_link = measurements.iter().map(|Measurement { link, before, after }| LinkMessageCounts {
+        link: link.to_string(),
+        delivered_before: before.delivered_messages,
+        delivered_after: after.delivered_messages,
+        dropped: after.dropped_messages.saturating_sub(before.dropped_messages),
+        duplicated: after.duplicated_messages.saturating_sub(before.duplicated_messages),
+        reordered: after.reordered_messages.saturating_sub(before.reordered_messages),
     });
-    let evidence = json!({
-        "kind": name, "delivered": delivered, "offered": offered, "links": Value::from_iter(per_link),
-    });
-    Outcome { effective, evidence, error: None }
+    let traffic =
+        EvidenceItem::ProxyTraffic { kind: name.to_owned(), delivered, offered, links: per_link.collect() };
+    Outcome { effective, evidence: traffic.into(), error: None }
 }
 
 #[cfg(test)]

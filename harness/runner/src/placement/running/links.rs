@@ -5,8 +5,7 @@ use std::io;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use ordalia_nemesis::{FaultKind, Link, LinkChange, Outcome};
-use serde_json::json;
+use ordalia_nemesis::{EvidenceItem, FaultKind, Link, LinkChange, Outcome};
 use tokio::sync::Mutex;
 
 use super::{LinkCommands, Shell, quoted};
@@ -74,8 +73,7 @@ impl CommandNetwork {
         // nothing.
         let is_shown = |link: &&Link| !self.shell.is_stopped(link.from) && !self.shell.is_stopped(link.to);
         let shown = Vec::from_iter(open.iter().filter(is_shown).map(Link::to_string));
-        let effective = (!shown.is_empty()).then_some(true);
-        Ok(Outcome { effective, evidence: json!({ "no_longer_reached": shown }), error: None })
+        Ok(Outcome::observed(!shown.is_empty(), EvidenceItem::CutLinks { no_longer_reached: shown }))
     }
 
     /// Heals the links that no active fault is cutting. Tries all of them before returning the first error.

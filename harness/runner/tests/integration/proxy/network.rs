@@ -1,6 +1,6 @@
 //! Tests the proxies through the [`Network`] trait, as the fault injectors use them.
 
-use ordalia_nemesis::{CutMode, Link, LinkChange};
+use ordalia_nemesis::{CutMode, EvidenceItem, Link, LinkChange};
 use ordalia_runner::network::proxy::Proxies;
 use ordalia_runner::network::{Network, ProxyNetwork};
 use ordalia_runner::target::Wiring;
@@ -35,7 +35,8 @@ async fn link_stays_broken_until_all_its_cuts_end() {
     network.heal().await;
     for fault in [1, 2] {
         let begun = network.change_links(fault, &[LINK, Link { from: TO, to: FROM }], CUT).await;
-        assert_eq!(begun.evidence["links"], 1, "the other link does not exist");
+        let expected = EvidenceItem::LinkRule { links: 1, rule: CUT };
+        assert_eq!(begun.evidence.items(), [expected], "the other link does not exist");
     }
     for fault in [1, 2] {
         assert_eq!(network.broken_links().await, [LINK]);

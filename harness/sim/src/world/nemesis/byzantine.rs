@@ -4,7 +4,7 @@ use ordalia_node::NodeId;
 use ordalia_node::byzantine::{ByzantineDirective, MessageCorruptor};
 
 use crate::world::World;
-use ordalia_nemesis::Outcome;
+use ordalia_nemesis::{AffectedNodes, Outcome};
 
 impl World<'_> {
     pub(super) fn begin_byzantine(&mut self, nodes: &[NodeId], order: ByzantineDirective) -> Outcome {
@@ -19,7 +19,7 @@ impl World<'_> {
         for id in nodes {
             self.remove_filter(*id, |order| order.fault == fault);
         }
-        Outcome::on(&self.injectors.byzantine.remove(&fault).unwrap_or_default(), "byzantine")
+        Outcome::on(&self.injectors.byzantine.remove(&fault).unwrap_or_default(), AffectedNodes::Byzantine)
     }
 
     fn remove_filter(&mut self, id: NodeId, is_meant: impl Fn(ByzantineDirective) -> bool) {

@@ -4,7 +4,7 @@
 use ordalia_node::NodeId;
 
 use crate::world::World;
-use ordalia_nemesis::Outcome;
+use ordalia_nemesis::{AffectedNodes, Outcome};
 
 impl World<'_> {
     pub(super) fn begin_drift(
@@ -24,7 +24,7 @@ impl World<'_> {
             // The fault has an effect only on a running process.
             hit.extend(self.nodes[id.index()].is_up().then_some(*id));
         }
-        Outcome::on(&hit, "clocks_changed")
+        Outcome::on(&hit, AffectedNodes::ClocksChanged)
     }
 
     pub(super) fn end_drift(&mut self, fault: u64, nodes: &[NodeId], jump_ms: i64) -> Outcome {

@@ -1,8 +1,7 @@
 //! Disk faults: disks are slow, full or damaged.
 
-use ordalia_nemesis::{DiskFault, Outcome, UnsupportedFaultError};
+use ordalia_nemesis::{AffectedNodes, DiskFault, EvidenceItem, Outcome, UnsupportedFaultError};
 use ordalia_node::NodeId;
-use serde_json::json;
 
 use crate::world::World;
 
@@ -21,7 +20,7 @@ impl World<'_> {
                 for id in &hit {
                     self.start(*id);
                 }
-                Outcome::on(&hit, "restarted")
+                Outcome::on(&hit, AffectedNodes::Restarted)
             }
             DiskFault::Full | DiskFault::WriteError | DiskFault::SyncError => {
                 for id in nodes {
@@ -35,7 +34,7 @@ impl World<'_> {
                     self.nodes[id.index()].disk.damage()
                 };
                 let hit: Vec<NodeId> = nodes.iter().copied().filter(|id| damage(id)).collect();
-                Outcome::on(&hit, "damaged")
+                Outcome::on(&hit, AffectedNodes::Damaged)
             }
             DiskFault::Truncate
             | DiskFault::Wipe
@@ -61,14 +60,13 @@ impl World<'_> {
                 for id in nodes {
                     self.nodes[id.index()].slow_ns.remove(&fault);
                 }
-                let effective = (slowed > 0).then_some(true);
-                Outcome { effective, evidence: json!({ "writes_slowed": slowed }), error: None }
+                Outcome::observed(slowed > 0, EvidenceItem::SlowWrites { writes_slowed: slowed })
             }
             DiskFault::Full | DiskFault::WriteError | DiskFault::SyncError => {
                 for id in nodes {
                     self.nodes[id.index()].full_by.retain(|by| *by != fault);
                 }
-                Outcome::on(&self.start_ended(fault, nodes), "ended_on_a_write")
+                Outcome::on(&self.start_ended(fault, nodes), AffectedNodes::EndedOnAWrite)
             }
             DiskFault::Flip => self.end_kill(fault, nodes),
             DiskFault::Truncate

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_nemesis::{Link, LinkChange, Outcome};
-use serde_json::json;
+use ordalia_nemesis::{EvidenceItem, Link, LinkChange, Outcome};
 
 use crate::world::World;
 
@@ -45,12 +44,8 @@ impl World<'_> {
             }
         }
         let is_cut = matches!(change, LinkChange::Cut(_));
-        let effective = (affected > 0 && !is_cut).then_some(true);
-        let mut evidence = json!({ "messages_affected": affected });
-        if !held.is_empty() {
-            evidence["held_types"] = json!(held);
-        }
-        Outcome { effective, evidence, error: None }
+        let traffic = EvidenceItem::SimulatedTraffic { messages_affected: affected, held_types: held };
+        Outcome::observed(affected > 0 && !is_cut, traffic)
     }
 
     /// The names of the type that appeared on each of these links as the n-th.

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use ordalia_history::nanos;
-use ordalia_nemesis::Outcome;
+use ordalia_nemesis::{AffectedNodes, Outcome};
 use ordalia_node::{Body, NodeId, ReconfigureRequest};
 
 use super::injectors::OpenChange;
@@ -34,7 +34,7 @@ impl World<'_> {
         let removed = administrator.removed.get(&fault).into_iter().flatten();
         let hit: Vec<NodeId> = removed.copied().filter(|node| nodes.contains(node)).collect();
         self.begin_reconfiguration();
-        Outcome::on(&hit, "removed")
+        Outcome::on(&hit, AffectedNodes::Removed)
     }
 
     /// The number of the last change, if the cluster has not confirmed it.

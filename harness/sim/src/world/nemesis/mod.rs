@@ -12,8 +12,7 @@ mod processes;
 pub(super) use injectors::Injectors;
 use ordalia_history::FaultEffect;
 use ordalia_nemesis::{
-    DiskFault, FaultHandle, FaultRecord, HealTrigger, Injection, Input, Link, NemesisAction, Outcome, Step,
-    TimedFault,
+    DiskFault, FaultHandle, FaultRecord, Injection, Input, Link, NemesisAction, Outcome, Step, TimedFault,
 };
 use ordalia_node::byzantine::ByzantineDirective;
 use ordalia_node::{Assertion, FaultTrigger, NodeId};
@@ -175,7 +174,7 @@ impl World<'_> {
         if schedule.seed.is_none()
             && let Some(timed) = schedule.faults.get(record.fault as usize)
             && let Some(until) = &timed.until
-            && let Some(has_fired) = record.evidence[HealTrigger::FIRED].as_bool()
+            && let Some(has_fired) = record.evidence.trigger_fired()
         {
             let point = format!("the trigger {} ended fault {}", until.trigger, record.fault);
             self.assertions.add(&point, Assertion::SOMETIMES.hit(has_fired));

@@ -3,13 +3,13 @@
 use ordalia_node::NodeId;
 
 use crate::world::World;
-use ordalia_nemesis::Outcome;
+use ordalia_nemesis::{AffectedNodes, Outcome};
 
 impl World<'_> {
     pub(super) fn begin_kill(&mut self, fault: u64, nodes: &[NodeId]) -> Outcome {
         let hit: Vec<NodeId> =
             nodes.iter().copied().filter(|node| self.kill_and_keep_down(*node, fault)).collect();
-        Outcome::on(&hit, "killed")
+        Outcome::on(&hit, AffectedNodes::Killed)
     }
 
     pub(super) fn end_kill(&mut self, fault: u64, nodes: &[NodeId]) -> Outcome {
@@ -21,7 +21,7 @@ impl World<'_> {
 
     pub(super) fn begin_pause(&mut self, fault: u64, nodes: &[NodeId]) -> Outcome {
         let hit: Vec<NodeId> = nodes.iter().copied().filter(|node| self.pause(*node, fault)).collect();
-        Outcome::on(&hit, "stopped")
+        Outcome::on(&hit, AffectedNodes::Stopped)
     }
 
     pub(super) fn end_pause(&mut self, fault: u64, nodes: &[NodeId]) -> Outcome {
@@ -40,7 +40,7 @@ impl World<'_> {
         for node in nodes {
             self.injectors.crashes.remove(&(*node, fault));
         }
-        Outcome::on(&self.start_ended(fault, nodes), "killed")
+        Outcome::on(&self.start_ended(fault, nodes), AffectedNodes::Killed)
     }
 
     /// A node is about to carry out an effect. Kills it if a fault strikes there.

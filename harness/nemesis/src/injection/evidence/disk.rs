@@ -1,0 +1,62 @@
+//! Evidence of what happened to a node's files.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+
+/// The unsynced data that one node lost. Paths are relative to the node's data directory.
+///
+/// The runner converts this from the supervisor's `PowerLossReport`, because the `supervisor` crate depends on no other.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LostData {
+    /// The number of written bytes that were lost.
+    pub bytes: u64,
+    /// The number of files that lost data.
+    pub files: u64,
+    /// The number of bytes lost by the most affected files, keyed by path.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub largest: BTreeMap<String, u64>,
+    /// The offsets that the unsynced writes spanned in each file of `largest`. Memory-mapped files have no entry.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub ranges: BTreeMap<String, Range<u64>>,
+    /// The number of writes that were only partly kept.
+    pub torn: u64,
+    /// The number of creations, renames and removals that were undone.
+    pub names: u64,
+    /// A noun such as `creation` for some of the changes in `names`, keyed by path.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub entries: BTreeMap<String, String>,
+    /// The number of writes observed after startup. Zero means that the node stores its data elsewhere.
+    pub writes_seen: u64,
+    /// Why a system call could not be inspected, and was therefore treated as syncing everything.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unseen: Option<String>,
+    /// Why each of these files may have kept unsynced data, keyed by path.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub unfollowed: BTreeMap<String, String>,
+    /// Unsynced changes that could not be undone, such as `the truncation of journal`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub kept: Vec<String>,
+}
+
+/// Where a node's data was damaged. Both fields are absent if the fault affected the whole data directory.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DamageSite {
+    /// The path of the damaged file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub file: Option<String>,
+    /// The offset of the flipped bit, or the file's new length, in bytes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub offset: Option<u64>,
+}
+
+/// A node's activity since a transient disk error.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ActivitySinceError {
+    /// The time since the error, in milliseconds.
+    pub elapsed_ms: u64,
+    /// The number of calls that made data durable.
+    pub syncs: u64,
+}

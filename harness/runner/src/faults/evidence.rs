@@ -1,0 +1,53 @@
+//! Converts the supervisor's reports to fault evidence. The patterns are exhaustive, so that a new field cannot be forgotten.
+
+use ordalia_nemesis::{ActivitySinceError, EvidenceItem, LostData};
+use ordalia_node::NodeId;
+use ordalia_supervisor::{EntryChange, PowerLossReport, SinceError, SyscallFaultEffect};
+
+/// `restarted` is present only after a transient disk error.
+pub(super) fn syscalls(node: NodeId, effect: &SyscallFaultEffect, restarted: Option<bool>) -> EvidenceItem {
+    // A crash point is recorded as a separate item.
+    let SyscallFaultEffect { calls, read_ms, ahead_ms, since_error, point: _ } = *effect;
+    let since_error =
+        since_error.map(|SinceError { elapsed_ms, syncs }| ActivitySinceError { elapsed_ms, syncs });
+    EvidenceItem::Syscalls { node, calls, read_ms, ahead_ms, since_error, restarted }
+}
+
+pub(super) fn data_loss(node: NodeId, report: PowerLossReport) -> EvidenceItem {
+    let PowerLossReport {
+        bytes,
+        files,
+        largest,
+        ranges,
+        torn,
+        names,
+        entries,
+        writes_seen,
+        unseen,
+        unfollowed,
+        kept,
+    } = report;
+    let lost = LostData {
+        bytes,
+        files: files as u64,
+        largest,
+        ranges,
+        torn: torn as u64,
+        names: names as u64,
+        entries: entries.into_iter().map(|(path, change)| (path, noun(change).to_owned())).collect(),
+        writes_seen,
+        unseen,
+        unfollowed,
+        kept,
+    };
+    EvidenceItem::DataLoss { node, lost: Box::new(lost) }
+}
+
+fn noun(change: EntryChange) -> &'static str {
+    match change {
+        EntryChange::Creation => "creation",
+        EntryChange::Replacement => "replacement",
+        EntryChange::Rename => "rename",
+        EntryChange::Removal => "removal",
+    }
+}
