@@ -255,7 +255,10 @@ mod tests {
             barrier.wait();
             last.fetch_add(1, SeqCst) + 1
         });
-        assert_eq!((judgement.valid, &judgement.details["operations"]), (Verdict::Valid, &Value::from(200)));
+        assert_eq!(
+            (judgement.valid, &serde_json::json!(judgement)["operations"]),
+            (Verdict::Valid, &Value::from(200))
+        );
     }
 
     #[test]

@@ -87,7 +87,7 @@ mod tests {
             serde_json::from_value(event).unwrap()
         });
         let history = History::new(events.collect()).unwrap();
-        let details = AtEachNode(SetFull::default()).check(&history, &Budget::default()).details;
+        let details = json!(AtEachNode(SetFull::default()).check(&history, &Budget::default()));
         assert_eq!((&details["lost_count"], &details["made_up_count"]), (&json!(2), &json!(1)));
         let elements = json!({"attempted": 3, "acknowledged": 3, "stable": 1, "never_read": 0, "reads": 3});
         assert_eq!(details["elements"], elements);

@@ -111,7 +111,8 @@ fn expect_violation(name: &str, words: &[&str], violate: impl Fn(&mut Vec<Event>
         assert_eq!(judgement.valid, Verdict::Invalid, "{seed} {name} {words:?}");
         let reasons = judgement.reasons().join("\n");
         assert!(words.iter().all(|word| reasons.contains(word)), "{seed} {name} {words:?}: {reasons}");
-        let findings = judgement.details["locations"].as_array().unwrap();
+        let stored = json!(judgement);
+        let findings = stored["locations"].as_array().unwrap();
         let fits = |finding: &Value| finding["sensor"].is_string() || finding["round"].is_u64();
         assert!(findings.iter().all(fits) && findings.iter().any(is_location), "{seed} {name}: {findings:?}");
     }

@@ -79,7 +79,7 @@ fn too_little_memory_gives_the_same_unknown_verdict_each_time() {
     );
     let advice = "try a higher memory limit, or rerun the test with fewer clients per key (26 operations were concurrent)";
     assert!(judgement.reasons()[0].ends_with(advice), "{:?}", judgement.reasons());
-    assert_eq!(judgement.details["unknown_keys"], json!(["a", "c"]));
+    assert_eq!(json!(judgement)["unknown_keys"], json!(["a", "c"]));
     assert_eq!(judgement, recorder.judged(Duration::MAX, 1 << 20));
 }
 
@@ -91,8 +91,8 @@ fn a_hard_key_neither_hides_one_that_fails_nor_keeps_the_check_waiting() {
     // No search of the first key would end within this budget.
     let judgement = recorder.judged(Duration::MAX, u64::MAX);
     assert_eq!((judgement.valid, judgement.reasons().len()), (Verdict::Invalid, 1));
-    assert_eq!(judgement.details["failing_keys"], json!(["b"]));
-    assert_eq!(judgement.details["unfinished_key_count"], 1);
+    assert_eq!(json!(judgement)["failing_keys"], json!(["b"]));
+    assert_eq!(json!(judgement)["unfinished_key_count"], 1);
 }
 
 #[test]
@@ -118,8 +118,8 @@ fn the_first_undecided_keys_are_named_and_the_others_counted() {
     let judgement = recorder.judged(Duration::ZERO, u64::MAX);
     assert_eq!(judgement.reasons().len(), 21);
     assert_eq!(judgement.reasons()[20], "5 more keys are undecided for the same reasons");
-    assert_eq!(judgement.details["unknown_key_count"], 25);
-    assert_eq!(judgement.details["unknown_keys"].as_array().map(Vec::len), Some(20));
+    assert_eq!(json!(judgement)["unknown_key_count"], 25);
+    assert_eq!(json!(judgement)["unknown_keys"].as_array().map(Vec::len), Some(20));
 }
 
 #[test]

@@ -77,7 +77,7 @@ fn compare<M: Model>(checker: &Linearizable<M>, operations: &[Operation], follow
     assert_eq!((judgement.valid, &judgement.findings), (expected.valid, &expected.findings));
     assert!(status.violation.is_none() || expected.valid == Verdict::Invalid, "{status:?}");
     for name in ["keys_checked", "keys_observed", "operations", "crashed", "failing_key_count"] {
-        assert_eq!(judgement.details.get(name), expected.details.get(name), "{name}");
+        assert_eq!(json!(judgement).get(name), json!(expected).get(name), "{name}");
     }
     let minimal = |files: &[EvidenceFile]| files.iter().find(|file| file.name == MINIMAL).cloned();
     assert_eq!(minimal(&followed.files), minimal(&files));
@@ -293,7 +293,7 @@ fn only_the_first_invalid_keys_are_read_again_and_all_are_listed() {
     let key = |key: u64| in_turn(key, 3 * key, [("write", 1), ("write", 2), ("read", 1 + key % 2)]);
     let operations: Vec<_> = (0..140).flat_map(key).collect();
     let followed = follow(&register(), &operations, 4, usize::MAX);
-    assert_eq!((followed.reread, &followed.judgement.details["failing_key_count"]), (50, &json!(70)));
+    assert_eq!((followed.reread, &json!(followed.judgement)["failing_key_count"]), (50, &json!(70)));
     compare(&register(), &operations, &followed);
 }
 

@@ -13,7 +13,6 @@ mod convert;
 mod corpus;
 mod coverage;
 mod damaged;
-mod details;
 mod deterministic;
 mod effects;
 mod elsewhere;

@@ -20,9 +20,8 @@ pub struct Judgement {
     pub valid: Verdict,
     /// The violations, and the reasons for an unknown verdict. It is empty if the verdict is valid.
     pub findings: Vec<Finding>,
-    /// The checker's named counts and measurements, for display. Code that depends on a detail should use
-    /// [`get`](Self::get).
-    pub details: Map<String, Value>,
+    /// The checker's named counts and measurements, which are private so that no code looks one up by name.
+    details: Map<String, Value>,
 }
 
 impl Judgement {
@@ -123,6 +122,11 @@ impl Judgement {
     /// deeply to be parsed again are truncated.
     pub fn detail(&mut self, name: &str, value: impl Serialize) {
         self.details.insert(name.to_owned(), serde_json::to_value(value).map_or(Value::Null, shallow));
+    }
+
+    /// Returns all details in order of name, for display. Code that depends on a detail must use [`get`](Self::get).
+    pub fn details(&self) -> impl Iterator<Item = (&str, &Value)> {
+        self.details.iter().map(|(name, value)| (name.as_str(), value))
     }
 
     /// Adds each field of `details`, replacing any existing detail with the same name.

@@ -215,6 +215,6 @@ mod tests {
     fn exceptions_of_the_connection_are_only_counted() {
         let judgement = judged(&["ok", CLIENT_CONNECTION, CLIENT_CONNECTION, CLIENT_CONNECTION]).unwrap();
         assert_eq!(judgement.valid, Verdict::Valid);
-        assert_eq!(judgement.details["exceptions"], json!({"ValueError": 3}));
+        assert_eq!(json!(judgement)["exceptions"], json!({"ValueError": 3}));
     }
 }

@@ -261,8 +261,8 @@ mod tests {
         let history = stored(&directory, 0);
         let budget = Budget::default();
         let (judgement, _) = check(&Notes { is_online: true, ..Notes::default() }, &history, &budget);
-        assert_eq!(judgement.details["told"], "+0 +2 -2 -0 +7 -7");
-        assert_eq!(judgement.details["reread"], json!([0, 1, 5, 6, 7]));
+        assert_eq!(json!(judgement)["told"], "+0 +2 -2 -0 +7 -7");
+        assert_eq!(json!(judgement)["reread"], json!([0, 1, 5, 6, 7]));
         assert!(history.in_memory().is_none());
         check(&Notes::default(), &history, &budget);
         assert!(history.in_memory().is_some());

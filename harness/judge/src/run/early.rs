@@ -83,7 +83,10 @@ mod tests {
         let stored = [("safe", invalid), ("stats", invalid), ("faults", unknown), ("run", Verdict::Valid)];
         let verdict = judged(true, &stored);
         assert_eq!(Vec::from_iter(verdict.checkers.keys()), ["run", "safe"]);
-        assert_eq!(verdict.checkers["run"].details["not_judged"], serde_json::json!(["faults", "stats"]));
+        assert_eq!(
+            serde_json::json!(verdict.checkers["run"])["not_judged"],
+            serde_json::json!(["faults", "stats"])
+        );
         assert_eq!((verdict.valid, judged(false, &stored).checkers.len()), (invalid, 4));
     }
 

@@ -68,11 +68,8 @@ pub(super) fn list(judgement: &Judgement) -> Markup {
     if judgement.get::<ordalia_judge::Coverage>().is_some() {
         return html! {};
     }
-    let details: Vec<(String, String)> = judgement
-        .details
-        .iter()
-        .filter_map(|(name, value)| Some((label(name), text(name, value)?)))
-        .collect();
+    let details: Vec<(String, String)> =
+        judgement.details().filter_map(|(name, value)| Some((label(name), text(name, value)?))).collect();
     html! {
         @if !details.is_empty() {
             dl.details { @for (name, value) in &details { div { dt { (name) } dd { (value) } } } }

@@ -7,7 +7,7 @@ use ordalia_sim::testing::regression;
 
 fn names_round_and_sensor(judgement: &Judgement) -> bool {
     let named = |finding: &Value| finding["round"].is_u64() && finding["sensor"].is_string();
-    judgement.details.get("locations").and_then(Value::as_array).is_some_and(|all| all.iter().any(named))
+    serde_json::json!(judgement)["locations"].as_array().is_some_and(|all| all.iter().any(named))
 }
 
 macro_rules! regressions {

@@ -64,7 +64,9 @@ mod tests {
         let judgement = |valid, details: Value| {
             let mut judgement = Judgement::new(valid);
             judgement.add(ordalia_history::verdict::Finding::new(valid, "early-pass", "round 99: n9 passed"));
-            judgement.details = details.as_object().cloned().unwrap_or_default();
+            for (name, value) in details.as_object().into_iter().flatten() {
+                judgement.detail(name, value);
+            }
             judgement
         };
         let broken = json!({"locations": [{"round": 3, "sensor": "n2"}, {"round": "x"}, 7, {"round": 5}]});

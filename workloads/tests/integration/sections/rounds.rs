@@ -118,7 +118,9 @@ fn only_violations_in_the_details_are_marked() {
     // The same reasons without details mark nothing.
     let mut silent = verdict();
     for judgement in silent.checkers.values_mut() {
-        judgement.details.clear();
+        let findings = std::mem::take(&mut judgement.findings);
+        *judgement = Judgement::new(judgement.valid);
+        judgement.findings = findings;
     }
     let (_, bare, _) = drawn(&synthetic::five(), Some(&silent));
     assert_eq!((count(&bare, "marked-round", "rect"), count(&bare, "marked", "rect")), (0, 0));
@@ -169,7 +171,7 @@ fn the_plot_of_two_hundred_sensors_stays_small() {
 fn the_detailed_plot_shows_the_violation() {
     let mut verdict = verdict();
     for judgement in verdict.checkers.values_mut() {
-        judgement.details = json!({"locations": [{"round": 33}]}).as_object().cloned().unwrap();
+        judgement.detail("locations", json!([{"round": 33}]));
     }
     let (page, whole, close) = drawn(&synthetic::many(6, 40, 500), Some(&verdict));
     assert_eq!(count(&whole, "marked-round", "rect"), 1);

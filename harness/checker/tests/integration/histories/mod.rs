@@ -117,7 +117,7 @@ pub fn assert_judged(directory: &str, checker: MakeChecker) {
             wrong.push(format!("{name}: {} {:#?}", judgement.valid, judgement.reasons()));
         }
         for (detail, value) in &golden.details {
-            let found = judgement.details.get(detail);
+            let found = judgement.details().find_map(|(name, found)| (name == detail).then_some(found));
             if found != Some(value) {
                 wrong.push(format!("{name}: {detail} is {}", found.unwrap_or(&Value::Null)));
             }

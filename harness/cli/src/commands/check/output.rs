@@ -256,14 +256,14 @@ mod tests {
 
     fn judgement(valid: Verdict, reasons: &[&str], details: Value) -> Judgement {
         let Value::Object(details) = details else { unreachable!("written as an object") };
-        Judgement {
-            findings: reasons
-                .iter()
-                .map(|reason| ordalia_history::verdict::Finding::new(valid, "", reason))
-                .collect(),
-            details,
-            ..Judgement::new(valid)
+        let mut judgement = Judgement::new(valid);
+        for reason in reasons {
+            judgement.add(ordalia_history::verdict::Finding::new(valid, "", reason));
         }
+        for (name, value) in details {
+            judgement.detail(&name, value);
+        }
+        judgement
     }
 
     #[test]

@@ -136,12 +136,12 @@ mod tests {
         assert_eq!(judgement.valid, Verdict::Invalid);
         assert_eq!(judgement.reasons().len(), MAX_DESCRIBED + 2);
         assert_eq!(judgement.reasons()[MAX_DESCRIBED], "4 more of kind `lost`");
-        assert_eq!(judgement.details["lost_count"], 9);
+        assert_eq!(json!(judgement)["lost_count"], 9);
         let mut late = FindingCollector::new(&[]);
         late.unknown("unread", || "nothing was read".to_owned());
         late.broken("torn", || "half was read".to_owned());
         assert_eq!(late.conclude().reasons(), ["half was read", "nothing was read"]);
-        assert_eq!(FindingCollector::new(&["made-up"]).conclude().details["made_up_count"], 0);
+        assert_eq!(json!(FindingCollector::new(&["made-up"]).conclude())["made_up_count"], 0);
     }
 
     #[test]
@@ -160,10 +160,10 @@ mod tests {
         for key in 0..1_000 {
             late(&mut many, json!({"key": key}));
         }
-        assert_eq!(findings.conclude().details["locations"], sentences);
-        assert_eq!(many.conclude().details["locations"].as_array().map(Vec::len), Some(LOCATIONS));
+        assert_eq!(json!(findings.conclude())["locations"], sentences);
+        assert_eq!(json!(many.conclude())["locations"].as_array().map(Vec::len), Some(LOCATIONS));
         let mut unknown = FindingCollector::new(&["late"]);
         unknown.unknown("unread", || "nothing was read".to_owned());
-        assert!(!unknown.conclude().details.contains_key("locations"));
+        assert!(json!(unknown.conclude()).get("locations").is_none());
     }
 }

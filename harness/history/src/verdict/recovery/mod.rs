@@ -288,8 +288,8 @@ mod tests {
             Event::new(0, time, Process::Nemesis, EventType::Info, "kill".into(), value)
         };
         let events = [(0, FaultPhase::Start), (healed_ns, FaultPhase::Healed)].map(event).into();
-        RecoveryTimeChecker::default().judge_source(&History { events, operations }).details["recoveries"][0]
-            .clone()
+        let judgement = RecoveryTimeChecker::default().judge_source(&History { events, operations });
+        serde_json::json!(judgement)["recoveries"][0].clone()
     }
 
     /// The recovery in milliseconds from a fault that ends at 1,000 ms. Each read has its start, its end and its outcome.

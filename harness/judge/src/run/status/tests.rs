@@ -54,6 +54,10 @@ fn follower(numbers: &[(u64, u64)]) -> Vec<Line> {
     (1..).zip(numbers).map(|(second, &(term, index))| (second, 1, Some(("follower", term, index)))).collect()
 }
 
+fn has_detail(judgement: &Judgement, name: &str) -> bool {
+    judgement.details().any(|(detail, _)| detail == name)
+}
+
 #[test]
 fn a_term_has_one_leader_even_at_different_times() {
     let leads = |second, node, term| (second, node, Some(("leader", term, 0)));
@@ -82,7 +86,7 @@ fn one_answer_during_a_change_of_the_term_may_be_torn() {
     for answers in [&old_role[..], &old_role[..2], &old_term[..]] {
         let judgement = beside_the_leader_of_term_3(answers);
         assert_eq!(judgement.valid, Verdict::Valid, "{answers:?}");
-        assert!(judgement.details.contains_key("doubtful_leader"), "{answers:?}");
+        assert!(has_detail(&judgement, "doubtful_leader"), "{answers:?}");
     }
 }
 
@@ -98,7 +102,7 @@ fn a_second_leader_is_found_if_it_repeats_its_claim_or_its_term_is_steady() {
 #[test]
 fn an_ordinary_change_of_the_leader_raises_no_doubt() {
     let judgement = beside_the_leader_of_term_3(&[("leader", 2), ("leader", 2), ("follower", 3)]);
-    assert!(!judgement.details.contains_key("doubtful_leader"));
+    assert!(!has_detail(&judgement, "doubtful_leader"));
 }
 
 #[test]
@@ -203,9 +207,7 @@ fn states_are_compared_only_at_equal_indexes() {
         let judgement = judged(&info, &[], &[]);
         (
             judgement.valid,
-            ["states_not_compared", "state_left_out"]
-                .into_iter()
-                .find(|gap| judgement.details.contains_key(*gap)),
+            ["states_not_compared", "state_left_out"].into_iter().find(|gap| has_detail(&judgement, gap)),
         )
     };
     assert_eq!(judged(&[(1, 7, "a"), (2, 6, "b"), (2, 7, "a")]), (Verdict::Valid, None));
