@@ -24,6 +24,8 @@
 //!
 //! This crate depends on no particular target, workload or fault, and does not run tests itself.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests use temporary files"))]
+
 mod catalog;
 mod cell;
 mod checkpoint;

@@ -30,6 +30,7 @@ impl SequentialSpec for Register {
     }
 }
 
+#[expect(clippy::disallowed_methods, reason = "an example may panic")]
 fn main() {
     let recorder = &Recorder::<Register>::default();
     let register = &AtomicU32::new(0);

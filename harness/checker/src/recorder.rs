@@ -237,6 +237,7 @@ mod tests {
     }
 
     /// Two threads take 100 tickets each. Both are inside every operation when they pass the barrier.
+    #[expect(clippy::disallowed_methods, reason = "a test may fail by panicking")]
     fn race(take: impl Fn(&AtomicU64, &Barrier) -> u64 + Sync) -> Judgement {
         let recorder = Recorder::<PendingRequests>::default();
         let last = AtomicU64::new(0);

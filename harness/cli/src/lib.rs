@@ -19,6 +19,8 @@
 //! Depend on this crate with `default-features = false`, since the default `targets` feature only adds the
 //! `ordalia` binary's built-in targets. Without it, the library does not refer to any target or workload.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests use temporary files"))]
+
 mod args;
 #[cfg(feature = "targets")]
 #[doc(hidden)]

@@ -4,6 +4,8 @@
 //! keeps running: a test's findings do not depend on anyone reading them. Control characters are escaped,
 //! because much of the text comes from nodes and files, which must not control the terminal.
 
+#![expect(clippy::disallowed_methods, reason = "this module owns standard output")]
+
 use std::fs::File;
 use std::io::{self, ErrorKind, IsTerminal, Write};
 use std::os::fd::AsFd;

@@ -37,6 +37,7 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
     outcome
 }
 
+#[expect(clippy::disallowed_methods, reason = "forwards the guest's output, and handles errors")]
 fn run(settings: &mut Settings) -> Result<ExitCode, Box<dyn Error>> {
     let mut command = Command::new(env::current_exe()?);
     command.arg("--serve");

@@ -146,6 +146,7 @@ pub(crate) enum Message {
 
 impl Message {
     /// Writes the message to standard output.
+    #[expect(clippy::disallowed_methods, reason = "standard output is a pipe to the controller")]
     pub fn send(&self) -> io::Result<()> {
         let mut line = serde_json::to_vec(self)?;
         line.push(b'\n');

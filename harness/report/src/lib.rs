@@ -16,6 +16,8 @@
 //! workload can add a [`Section`] built with [`drawing`], [`palette`] and [`format`](mod@format). Text from
 //! nodes and histories reaches the page only through maud, which escapes it.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests use temporary files"))]
+
 mod bands;
 mod campaign;
 mod claim;

@@ -12,6 +12,8 @@
 //! The runner writes these files, and reports, comparisons and the simulator also read or write them. None of
 //! those components should have to depend on another just for file names.
 
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests use temporary files"))]
+
 pub mod metrics;
 pub mod plan;
 pub mod record;

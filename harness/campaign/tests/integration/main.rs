@@ -1,6 +1,7 @@
 //! Tests of the order, interruption and resumption of campaigns, with a fake executor.
 
 #![allow(clippy::unwrap_used, reason = "a test may fail by panicking")]
+#![allow(clippy::disallowed_methods, reason = "tests use temporary files")]
 
 use std::collections::BTreeMap;
 use std::path::Path;

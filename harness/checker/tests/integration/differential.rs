@@ -74,6 +74,7 @@ fn judge<M: Model>(model: &M, history: &ObjectHistory<M>) -> (bool, u64) {
 }
 
 /// Random histories of a model. Histories without modified results must be legal.
+#[expect(clippy::print_stderr, reason = "the test runner captures this")]
 fn random<M: Model>(model: &M, make: Maker, rounds: u64, seed: u64) -> Tried {
     let mut tried = Tried::default();
     for round in 0..rounds {

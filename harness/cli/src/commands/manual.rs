@@ -39,6 +39,7 @@ pub fn completions(catalog: &Catalog, shell: Shell) -> Outcome {
 }
 
 /// Writes a page for each command, or prints the main page.
+#[expect(clippy::disallowed_methods, reason = "the user chose this path")]
 pub fn man(catalog: &Catalog, directory: Option<&Path>) -> Outcome {
     let parser = parser(catalog, None).map_err(Error::harness)?;
     match directory {

@@ -55,6 +55,7 @@ pub fn target(catalog: &Catalog, name: &str) -> Outcome {
 }
 
 /// Writes a new file. Returns false if the file exists.
+#[expect(clippy::disallowed_methods, reason = "the user chose this path")]
 fn create(path: &Path, text: &str) -> anyhow::Result<bool> {
     let written = File::create_new(path).and_then(|mut file| file.write_all(text.as_bytes()));
     match written {

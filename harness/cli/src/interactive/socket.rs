@@ -27,6 +27,7 @@ pub struct Socket(File);
 
 impl Socket {
     /// Opens the socket and serves requests on the current runtime.
+    #[expect(clippy::disallowed_methods, reason = "the user chose this path")]
     pub fn open(results: &Path, operator: Arc<Operator>) -> Result<Self, Error> {
         let name = || results.display().to_string();
         let directory = fs::create_dir_all(results).and_then(|()| File::open(results)).with_context(name)?;
@@ -69,6 +70,7 @@ async fn answer(mut stream: tokio::net::UnixStream, operator: Arc<Operator>) -> 
 }
 
 /// Sends an action to the cluster of this results directory, and returns its reply.
+#[expect(clippy::disallowed_methods, reason = "the user chose this path")]
 pub fn ask(results: &Path, action: &Action) -> Result<Reply, Error> {
     let stream =
         File::open(results).and_then(|directory| UnixStream::connect(path_in(&directory))).map_err(|_| {

@@ -134,6 +134,7 @@ fn bucket(name: &str, region: String, endpoint: Option<String>) -> Result<Bucket
 
 /// Creates a client that trusts the certificate authorities in a PEM file, or by default the ones that
 /// browsers trust.
+#[expect(clippy::disallowed_methods, reason = "the user chose this path")]
 fn agent(authorities: Option<String>) -> Result<Agent, String> {
     let roots = authorities.map_or(Ok(RootCerts::WebPki), |path| {
         let pem = std::fs::read(&path).map_err(|error| format!("AWS_CA_BUNDLE: {path}: {error}"))?;

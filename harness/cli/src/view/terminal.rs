@@ -24,6 +24,7 @@ impl Drop for TerminalGuard {
 }
 
 /// Takes over the terminal. `None` in a pipeline or in the background, where it belongs to another program.
+#[expect(clippy::disallowed_methods, reason = "writes nothing to standard output")]
 pub(super) fn take() -> Option<TerminalGuard> {
     static GUARDS: Once = Once::new();
     let is_ours =

@@ -1,9 +1,9 @@
 //! Trait methods and public items must not return string errors: callers cannot match on them, and they have no source.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use crate::support::{ROOT, sources};
+use crate::support::ROOT;
 
 const STRINGS: [&str; 5] = ["String", "&str", "&'static str", "Cow<'static, str>", "Cow<'_, str>"];
 
@@ -37,9 +37,10 @@ fn string_errors(text: &str) -> Vec<usize> {
     for (at, line) in lines.iter().enumerate() {
         let code = line.trim_start();
         let starts = |words: &[&str]| words.iter().any(|word| code.starts_with(word));
-        if starts(&["trait ", "pub trait ", "pub(crate) trait ", "pub(super) trait "])
-            || starts(&["impl"]) && code.contains(" for ")
-        {
+        let is_trait =
+            starts(&["trait ", "pub", "unsafe "]) && code.split(' ').take(4).any(|word| word == "trait");
+        let wraps_before_for = lines.get(at + 1).is_some_and(|next| next.trim_start().starts_with("for "));
+        if is_trait || starts(&["impl", "unsafe impl"]) && (code.contains(" for ") || wraps_before_for) {
             within = Some(indent(line));
         }
         if within == Some(indent(line)) && code.ends_with('}') {
@@ -69,18 +70,42 @@ fn private() -> Result<(), String> {}
 pub fn typed() -> io::Result<BTreeMap<String, String>> {}
 pub fn long(
     a: u8,
-) -> Result<(), &'static str> {}";
-    assert_eq!(string_errors(text), [2, 3, 7]);
+) -> Result<(), &'static str> {}
+pub(in crate::a) trait B {
+    fn b() -> Result<(), String>;
+}
+impl<T> B
+    for C<T>
+{
+    fn b() -> Result<(), String> {}
+}";
+    assert_eq!(string_errors(text), [2, 3, 7, 11, 16]);
+}
+
+/// Lists the Rust files under a directory, except for build output and integration tests. It does not ask Git, because a
+/// source archive has no repository.
+fn rust_files(directory: &Path) -> Vec<PathBuf> {
+    // Anywhere else, these are the names of ordinary modules.
+    let skipped: &[&str] = if directory.join("Cargo.toml").exists() { &["target", "tests"] } else { &[] };
+    let mut files = Vec::new();
+    for entry in fs::read_dir(directory).unwrap().map(Result::unwrap) {
+        let path = entry.path();
+        if entry.file_type().unwrap().is_dir() && !skipped.iter().any(|name| path.ends_with(name)) {
+            files.extend(rust_files(&path));
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            files.push(path);
+        }
+    }
+    files
 }
 
 #[test]
 fn no_trait_method_or_public_function_returns_a_string_error() {
-    let mut files = Vec::new();
-    for directory in ["harness", "harness/examples", "workloads", "targets"] {
-        sources(&Path::new(ROOT).join(directory), &mut files);
-    }
-    files.retain(|file| file.extension().is_some_and(|extension| extension == "rs"));
-    assert!(files.len() > 200, "{}", files.len());
+    let root = Path::new(ROOT);
+    let mut files = ["harness", "workloads", "targets"].map(|name| rust_files(&root.join(name))).concat();
+    // The benchmark's subjects stand for third-party systems.
+    files.retain(|file| !file.starts_with(root.join("harness/tools/blackbox")));
+    assert!(files.contains(&root.join("harness/runner/src/target/mod.rs")));
 
     let mut found = Vec::new();
     for file in &files {

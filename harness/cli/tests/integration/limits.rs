@@ -2,12 +2,11 @@
 //! panics.
 
 use std::fs::{self, File};
-use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
 use ordalia_tiers::second_tier;
 
-use crate::support::{latest, ordalia, ordalia_with, results, sources, status, stderr_of, without_tests};
+use crate::support::{latest, ordalia, ordalia_with, results, status, stderr_of};
 
 /// An invalid history: a read returns an old value.
 const STALE: &str = r#"{"index":0,"time":0,"process":0,"type":"invoke","f":"write","value":1}
@@ -131,35 +130,5 @@ fn too_few_files_are_no_wrong_usage() {
         let stderr = stderr_of(&output);
         assert_eq!(status(&output), 255, "{limit}: {stderr}");
         assert!(stderr.contains("Too many open files") && !stderr.contains("panicked"), "{limit}: {stderr}");
-    }
-}
-
-/// Code that panics if a stream is closed or a thread cannot be started. `streams.rs` and `thread::Builder` do not.
-const PANICKING: [&str; 5] = ["print!(", "println!(", "io::stdout()", "thread::spawn(", "scope.spawn("];
-
-#[test]
-fn no_code_prints_or_starts_threads_in_a_way_that_panics() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().unwrap();
-    let mut files = Vec::new();
-    for directory in ["harness", "targets", "workloads"] {
-        sources(&root.join(directory), &mut files);
-    }
-    files.retain(|file| {
-        file.extension().is_some_and(|end| end == "rs")
-            // The standard output of the engine is a pipe to its controller, whose errors it handles.
-            && !file.ends_with("deterministic/src/protocol.rs")
-            && !file.ends_with("deterministic/src/main.rs")
-            && !["cli/src/streams.rs", "view/terminal.rs", "view/screen.rs"]
-                .iter()
-                .any(|owner| file.ends_with(owner))
-    });
-    assert!(files.len() > 300, "{}", files.len());
-    for file in files {
-        let text = fs::read_to_string(&file).unwrap();
-        let lines = without_tests(&text).lines();
-        for (at, line) in lines.enumerate() {
-            let found = PANICKING.iter().find(|word| line.contains(**word));
-            assert_eq!(found, None, "{}:{}: {line}", file.display(), at + 1);
-        }
     }
 }

@@ -1,6 +1,7 @@
 //! The integration tests of this crate. They are one program, so that the crate is linked once.
 
 #![allow(clippy::unwrap_used, reason = "a test may fail by panicking")]
+#![allow(clippy::disallowed_methods, reason = "tests use temporary files")]
 
 mod algorithms;
 mod batch_options;
@@ -13,6 +14,7 @@ mod convert;
 mod corpus;
 mod coverage;
 mod damaged;
+mod dependencies;
 mod deterministic;
 mod effects;
 mod elsewhere;
@@ -27,7 +29,6 @@ mod kernel_features;
 mod limits;
 mod live;
 mod locks;
-mod names;
 mod own_system;
 mod ranges;
 mod real;

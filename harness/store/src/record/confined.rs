@@ -80,6 +80,7 @@ impl ConfinedPath {
     ///
     /// # Errors
     /// Fails if it cannot be opened, or if it is below the root and is a link, a pipe, a device or a directory.
+    #[expect(clippy::disallowed_methods, reason = "the root is trusted")]
     pub fn open(&self) -> io::Result<File> {
         match self.below.as_os_str().is_empty() {
             true => File::open(&self.root),
@@ -131,6 +132,7 @@ impl ConfinedPath {
     ///
     /// # Errors
     /// Fails if a directory cannot be created, or if a component under the root is not a directory.
+    #[expect(clippy::disallowed_methods, reason = "the root is trusted")]
     pub fn create_dir_all(&self) -> io::Result<()> {
         std::fs::create_dir_all(&self.root)?;
         let create = |parent: OwnedFd, name| match mkdirat(&parent, plain(name)?, Mode::from_raw_mode(0o777))

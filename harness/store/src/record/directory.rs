@@ -165,6 +165,10 @@ impl RunDirectory {
 ///
 /// # Errors
 /// Fails if the directory cannot be created.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the parent was just checked, and an existing entry is an error"
+)]
 pub fn create_directory(parent: &ConfinedPath, name: &str) -> Result<String, RecordError> {
     parent.create_dir_all().map_err(RecordError::at(parent))?;
     let mut free = name.to_owned();

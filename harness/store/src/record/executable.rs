@@ -29,6 +29,7 @@ pub fn binary_checksum() -> String {
 }
 
 /// Returns the CRC-32 of an executable's build ID. Only an executable without a build ID is read as a whole.
+#[expect(clippy::disallowed_methods, reason = "reads a program")]
 fn checksum(executable: &Path) -> Option<u32> {
     let identity = match build_id(executable) {
         Some(id) => id,
@@ -38,6 +39,7 @@ fn checksum(executable: &Path) -> Option<u32> {
 }
 
 /// Reads the hash that the linker has computed over an ELF executable (`ld --build-id`).
+#[expect(clippy::disallowed_methods, reason = "reads a program")]
 fn build_id(executable: &Path) -> Option<Vec<u8>> {
     let file = File::open(executable).ok()?;
     let mut elf = ElfStream::<NativeEndian, _>::open_stream(file).ok()?;

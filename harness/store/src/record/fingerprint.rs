@@ -134,6 +134,7 @@ impl Fingerprint {
     }
 }
 
+#[expect(clippy::disallowed_methods, reason = "reads a test's inputs")]
 fn file_checksum(path: &Path) -> io::Result<u32> {
     let mut file = BufReader::with_capacity(1 << 16, File::open(path)?);
     let mut hasher = crc32fast::Hasher::new();

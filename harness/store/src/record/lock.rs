@@ -31,6 +31,7 @@ impl DirectoryLock {
 
     /// Returns true if a process is currently recording to the directory. This reads the kernel's lock table,
     /// because trying to acquire the lock could make that process fail.
+    #[expect(clippy::disallowed_methods, reason = "reads a system file")]
     pub fn is_held(directory: &Path) -> bool {
         let Ok(lock) = ConfinedPath::new(directory).join("run.lock").open().and_then(|file| file.metadata())
         else {

@@ -62,12 +62,14 @@ fn key_file() -> Option<PathBuf> {
     Some(given.or_else(|| Some(env::home_dir()?.join(".local/state")))?.join("ordalia/seal.key"))
 }
 
+#[expect(clippy::disallowed_methods, reason = "the key is not stored with the results")]
 fn read_key(file: &Path) -> io::Result<Key> {
     let mut key = Key::default();
     File::open(file)?.read_exact(&mut key)?;
     Ok(key)
 }
 
+#[expect(clippy::disallowed_methods, reason = "the key is not stored with the results")]
 fn read_or_create_key(file: &Path) -> io::Result<Key> {
     if let (false, Some(directory)) = (file.exists(), file.parent()) {
         fs::create_dir_all(directory)?;

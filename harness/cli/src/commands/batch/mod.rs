@@ -51,6 +51,7 @@ impl Outputs {
 }
 
 /// Writes a file, and creates its directory first.
+#[expect(clippy::disallowed_methods, reason = "the user chose this path")]
 pub fn write_file(path: &Path, text: &str) -> anyhow::Result<()> {
     let parent = path.parent().map_or(Ok(()), std::fs::create_dir_all);
     parent

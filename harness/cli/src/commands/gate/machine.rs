@@ -6,6 +6,7 @@ use ordalia::sweep::processors;
 use ordalia_store::record::is_optimised;
 
 /// The number and model of the processors, and eight digits that identify this machine.
+#[expect(clippy::disallowed_methods, reason = "reads system files")]
 pub fn machine() -> String {
     let text = |path: &str| fs::read_to_string(path).unwrap_or_default();
     let model = model(&text("/proc/cpuinfo")).unwrap_or("processors").to_owned();

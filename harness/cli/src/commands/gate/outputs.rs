@@ -50,6 +50,7 @@ pub fn print(found: GateReport, outputs: &Outputs) -> anyhow::Result<()> {
     Ok(())
 }
 
+#[expect(clippy::disallowed_methods, reason = "the user chose this path")]
 fn append(path: &Path, text: &str) -> anyhow::Result<()> {
     let file = fs::OpenOptions::new().append(true).create(true).open(path);
     file.and_then(|mut file| file.write_all(text.as_bytes()))

@@ -92,6 +92,7 @@ impl Lab {
         assert_eq!(self.run("leftovers"), "");
     }
 
+    #[expect(clippy::print_stderr, reason = "the test runner captures this")]
     fn wait_until_clean(&mut self) {
         let mut previous = String::new();
         eventually("the end of the leftovers that are printed above", || {

@@ -119,37 +119,6 @@ pub fn processes_of(directory: &Path) -> Vec<u32> {
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).filter(names_directory).collect()
 }
 
-/// Finds the sources in a directory of this repository, without tests and the subjects of the black-box benchmark.
-pub fn sources(directory: &Path, found: &mut Vec<PathBuf>) {
-    for entry in fs::read_dir(directory).unwrap() {
-        let path = entry.unwrap().path();
-        let name = path.file_name().unwrap().to_str().unwrap();
-        if path.is_symlink() {
-            continue;
-        }
-        if path.is_dir() {
-            // A module may be called `target` too.
-            let is_build = name == "target" && directory.join("Cargo.toml").exists();
-            if !is_build && !["docs", "examples", "tests", "benches", "blackbox"].contains(&name) {
-                sources(&path, found);
-            }
-        } else if !["tests.rs", "fixtures.rs", "build.rs"].contains(&name) && !name.ends_with(".md") {
-            found.push(path);
-        }
-    }
-}
-
-/// A source file without the inline test modules at its end. Other items with `#[cfg(test)]` may be followed by ordinary code.
-pub fn without_tests(text: &str) -> &str {
-    for (position, attribute) in text.match_indices("\n#[cfg(test)]\n") {
-        let item = text[position + attribute.len()..].lines().next().unwrap_or_default();
-        if item.ends_with("tests {") {
-            return &text[..position];
-        }
-    }
-    text
-}
-
 /// A few targets and all workloads, for tests that call the library.
 pub fn catalog() -> Catalog {
     let targets = Catalog::default().target::<ordalia_raft_kv::RaftKv>();

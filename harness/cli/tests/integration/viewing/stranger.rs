@@ -7,7 +7,7 @@ use std::process::Command;
 
 use ordalia_tiers::{needs, second_tier};
 
-use crate::support::{ROOT, command_in, expect_in, json, results, sources, without_tests};
+use crate::support::{command_in, expect_in, json, results};
 use crate::viewing::{serve, start};
 
 const SECRET: &str = "top secret\n";
@@ -222,34 +222,4 @@ fn a_flooded_log_keeps_its_start_and_its_end() {
     );
     let mark: serde_json::Value = serde_json::from_str(marks.lines().last().unwrap()).unwrap();
     assert!(log[..mark["bytes"].as_u64().unwrap() as usize].contains("Ready to accept connections"));
-}
-
-#[second_tier]
-#[test]
-fn the_readers_of_stored_results_open_files_only_through_confined_paths() {
-    let mut all = Vec::new();
-    for directory in [
-        "harness/report",
-        "harness/store/src/metrics",
-        "harness/campaign/src",
-        "harness/cli/src/serve",
-        "workloads/src/sensors/rounds",
-    ] {
-        sources(&Path::new(ROOT).join(directory), &mut all);
-    }
-    for file in all.iter().filter(|file| file.extension().is_some_and(|end| end == "rs")) {
-        let text = fs::read_to_string(file).unwrap();
-        for line in without_tests(&text).lines() {
-            let opens = [
-                "fs::read",
-                "fs::write",
-                "fs::create",
-                "fs::copy",
-                "File::open",
-                "File::create",
-                "OpenOptions",
-            ];
-            assert!(!opens.iter().any(|call| line.contains(call)), "{}: {line}", file.display());
-        }
-    }
 }

@@ -191,6 +191,7 @@ async fn unpaused_listener_in_the_nodes_network_namespace_is_detected() {
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "a test may fail by panicking")]
 fn node_outlives_the_thread_that_started_it() {
     let root = tempfile::tempdir().unwrap();
     let path = root.path().to_owned();

@@ -61,6 +61,7 @@ impl Pair {
     }
 
     /// Creates a socket in the node's network namespace, if it has one.
+    #[expect(clippy::disallowed_methods, reason = "a test may fail by panicking")]
     fn socket(&self, node: NodeId) -> TcpSocket {
         let mut launch = LaunchSpec::default();
         self.network.amend(node, &mut launch);

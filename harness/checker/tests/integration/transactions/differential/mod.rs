@@ -75,6 +75,7 @@ fn prove(events: &[Event], level: Level) -> Option<Certificate> {
     certificate
 }
 
+#[expect(clippy::print_stderr, reason = "the test runner captures this")]
 fn exhaust(count: u32, keys: [u64; 2]) {
     let mut compared = 0_u64;
     histories::all(count, keys, &mut |txns| {

@@ -52,6 +52,7 @@ impl Scheduler for Slurm<'_> {
         format!("#!/bin/sh\n{options}{}", self.commands)
     }
 
+    #[expect(clippy::disallowed_methods, reason = "the user chose this path")]
     fn submit(&self, shards: &[u32]) -> anyhow::Result<String> {
         let logs = std::path::absolute(&self.job.logs)?;
         std::fs::create_dir_all(&logs).with_context(|| logs.display().to_string())?;
