@@ -50,7 +50,7 @@ def run(
         seed: The seed that determines the operations and faults. Defaults to a random seed.
         name: The name under which the test is stored in `results`. Defaults to the calling file's name.
         results: The directory in which runs are stored.
-        flags: Target file options and `ordalia run` flags, such as nodes=5, faults="kill,partition", time_limit="10s",
+        flags: Target file options and `ordalia run` flags or `--set` keys, such as nodes=5, faults="kill,partition", time_limit="10s",
             rate=200, concurrency=10 or client_timeout="500ms". `schedule` also accepts a list of `Fault` objects.
 
     Returns:
@@ -62,6 +62,8 @@ def run(
     """
     from . import _program, _target
 
+    if flags.keys() & {"seeds", "budget", "junit", "shard", "on"}:
+        raise OrdaliaError("`run` returns the result of one test; call it once per seed instead of requesting a batch")
     caller = _program.calling_file()
     name = _program.file_name(name or (caller.stem if caller else "test"))
     parts = _target.Parts(name, results, client=client, workload=workload, model=model, checkers=checkers)
@@ -70,7 +72,7 @@ def run(
     file = parts.write_target(_target.with_settings(_target.describe(node, caller), flags))
     flags = {"seed": seed, "results": os.path.abspath(results), **flags, "plain": True, "json": True}
     built_in = ["--workload", workload] if isinstance(workload, str) else []
-    completed = _program.call(["run", str(file), *built_in, *_program.flags(flags)])
+    completed = _program.call(["run", str(file), *built_in, *_target.run_flags(flags)])
     return Result.of_run(completed.stdout)
 
 

@@ -41,18 +41,16 @@ class Result:
 
     @classmethod
     def of_run(cls, output: str) -> Result:
-        """Builds a result from the output of `ordalia run --json`. With several seeds, that has one document for each run."""
+        """Builds a result from the output of `ordalia run --json`."""
         from pathlib import Path
 
-        last, rest = None, output.strip()
-        while rest.startswith("{"):
-            last, end = json.JSONDecoder().raw_decode(rest)
-            rest = rest[end:].lstrip()
-        if last is None:
-            raise OrdaliaError(f"`ordalia` did not record a run: {output}")
-        run = Path(last["directory"])
+        try:
+            verdict = json.loads(output)
+        except ValueError:
+            raise OrdaliaError(f"`ordalia` did not record a run: {output}") from None
+        run = Path(verdict["directory"])
         info = json.loads((run / "run.json").read_text(encoding="utf-8"))
-        result = cls(last, last["summary"].strip(), run / "history.jsonl", run / "report" / "index.html")
+        result = cls(verdict, verdict["summary"].strip(), run / "history.jsonl", run / "report" / "index.html")
         result.directory, result.seed = run, info["seed"]
         return result
 

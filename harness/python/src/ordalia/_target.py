@@ -29,6 +29,18 @@ def _settings(program: str) -> frozenset[str]:
     return frozenset(schema["properties"]["defaults"]["properties"]) - {"schedule"}
 
 
+def run_flags(flags: Mapping[str, Any]) -> list[str]:
+    """Converts keyword arguments to arguments of `ordalia run`. Settings use `--set`, because some have no flag."""
+    words = []
+    for name, value in flags.items():
+        flag = _program.flags({name: value})
+        key = name.replace("_", "-")
+        if flag and key in _settings(_program.find()):
+            flag = ["--set", f"{key}={'true' if value is True else flag[1]}"]
+        words += flag
+    return words
+
+
 def describe(node: Any, caller: Path | None) -> dict[str, Any]:
     """The keys of the target file that say how the nodes are started."""
     directory = caller.parent if caller else Path.cwd()
