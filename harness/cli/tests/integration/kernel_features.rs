@@ -14,7 +14,7 @@ fn is_supported(name: &str) -> bool {
     }
     assert!(std::env::var_os("ORDALIA_REQUIRE_REAL").is_none(), "{row}");
     // Unlike `eprintln!`, this is not captured by the test harness.
-    writeln!(io::stderr(), "skipped a test, because `ordalia doctor` reports: {row}").unwrap();
+    io::stderr().write_all(format!("skipped a test, because `ordalia doctor` reports: {row}\n").as_bytes()).unwrap();
     false
 }
 
@@ -31,10 +31,23 @@ fn a_power_loss_discards_only_unsynced_writes() {
     let directory = results();
     let here = directory.path();
     fs::write(here.join("start.sh"), start).unwrap();
-    fs::write(here.join("kv.toml"), "node.command = 'sh start.sh {listen} {data}'\nclient.protocol = 'maelstrom'").unwrap();
-    fs::write(here.join("loss.toml"), "[[step]]\nafter = '200ms'\nfault = 'power-loss:all'\nfor = '100ms'").unwrap();
+    fs::write(
+        here.join("kv.toml"),
+        "node.command = 'sh start.sh {listen} {data}'\nclient.protocol = 'maelstrom'",
+    )
+    .unwrap();
+    fs::write(
+        here.join("loss.toml"),
+        "[[step]]\nafter = '200ms'\nfault = 'power-loss:all'\nloses = 'everything'\nfor = '100ms'",
+    )
+    .unwrap();
 
-    expect_in(here, "run kv.toml -n 1 -w register -r 200 --schedule loss.toml --seed 1", 0, "acknowledged writes at risk");
+    expect_in(
+        here,
+        "run kv.toml -n 1 -w register -r 200 --schedule loss.toml --seed 1",
+        0,
+        "acknowledged writes at risk",
+    );
     let log = fs::read_to_string(latest(&here.join("results")).join("nodes/n1/log")).unwrap();
     assert!(!log.contains("survived"), "{log}");
 }
@@ -47,7 +60,12 @@ fn a_deterministic_replay_has_the_same_history() {
     let directory = results();
     let here = directory.path();
     let history = || fs::read_to_string(latest(&here.join("results")).join("history.jsonl")).unwrap();
-    expect_in(here, "run raft-kv -n 3 --faults none -t 1s -r 100 --seed 1 --engine deterministic", 0, "VALID");
+    expect_in(
+        here,
+        "run raft-kv -n 3 --faults none -t 1s -r 100 --seed 1 --engine deterministic",
+        0,
+        "VALID",
+    );
     let original = history();
     expect_in(here, "run --replay results/latest", 0, "reproduced exactly");
     assert_eq!(history(), original);
