@@ -1,7 +1,5 @@
 //! The message for an unknown name.
 
-use super::{Engine, Setting};
-
 /// The maximum length of a name for which a similar one is searched. The search takes quadratic time.
 const LONGEST_NAME: usize = 64;
 
@@ -20,22 +18,8 @@ const FORMER_NAMES: [(&str, &str); 11] = [
     ("spare", "min-age"),
 ];
 
-/// Returns what replaces a flag that no longer exists. `former` has no leading dashes.
-pub fn replacement_flag(former: &str) -> Option<String> {
-    if Engine::named(former).is_some() {
-        return Some(format!("--engine {former}"));
-    }
-    let current = current_name(former);
-    match Setting::find(current.unwrap_or(former)).map(|setting| setting.spec) {
-        Some(spec) if spec.is_advanced => {
-            Some(format!("--set {}={}", spec.name, spec.value_name.unwrap_or("true")))
-        }
-        _ => current.map(|name| format!("--{name}")),
-    }
-}
-
 /// Returns the current name of a flag or key that was renamed. Neither name has leading dashes.
-fn current_name(former: &str) -> Option<&'static str> {
+pub(super) fn current_name(former: &str) -> Option<&'static str> {
     let former = former.replace('_', "-");
     FORMER_NAMES.iter().find(|(name, _)| *name == former).map(|(_, current)| *current)
 }
@@ -80,19 +64,6 @@ mod tests {
         let far = unknown("fault", "fire", ["kill", "partition"]);
         assert_eq!(far, "unknown fault \"fire\"; known: kill, partition");
         assert!(unknown("bug of echo", "x", []).ends_with("none are available"));
-    }
-
-    #[test]
-    fn removed_flags_name_their_replacement() {
-        for (former, replacement) in [
-            ("deterministic", "--engine deterministic"),
-            ("sim", "--engine sim"),
-            ("write-once", "--set write-once=PERCENT"),
-            ("aimed-reads", "--set targeted-reads=true"),
-            ("repeat", "--replay"),
-        ] {
-            assert_eq!(replacement_flag(former).as_deref(), Some(replacement));
-        }
     }
 
     #[test]
