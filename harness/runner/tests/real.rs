@@ -169,7 +169,10 @@ fn main() -> ExitCode {
         ("node_events_are_merged_into_the_history", node_events_are_merged_into_the_history),
         ("startup_panic_is_reported_and_the_run_is_kept", startup_panic_is_reported_and_the_run_is_kept),
         ("mute::unresponsive_cluster_is_detected", mute::unresponsive_cluster_is_detected),
-        ("a_controller_panic_stops_the_nodes_and_keeps_the_history", a_controller_panic_stops_the_nodes_and_keeps_the_history),
+        (
+            "a_controller_panic_stops_the_nodes_and_keeps_the_history",
+            a_controller_panic_stops_the_nodes_and_keeps_the_history,
+        ),
         ("a_background_panic_aborts_the_test", a_background_panic_aborts_the_test),
     ])
 }
@@ -224,7 +227,7 @@ fn settings(results: &Path) -> TestSettings {
         results: results.to_owned(),
         command: "test".to_owned(),
         allows_hazards: false,
-        has_drawn_kinds: false,
+        has_sampled_kinds: false,
         lacks_failover: false,
         unsent_requests: Vec::new(),
         is_calibration: false,

@@ -79,11 +79,11 @@ async fn client_request(State((operator, node)): Node, headers: HeaderMap, body:
     let Some(op) = serde_json::from_slice(&body).ok().and_then(|body| operation(&body)) else {
         return refusal(StatusCode::BAD_REQUEST, FORMS);
     };
-    let order = match operator.order(node, op) {
-        Ok(order) => order,
+    let command = match operator.command(node, op) {
+        Ok(command) => command,
         Err(why) => return refusal(StatusCode::BAD_REQUEST, &why),
     };
-    let event = match operator.remote.ask(order).await {
+    let event = match operator.remote.ask(command).await {
         Ok(InteractiveResponse::Completed(event)) => event,
         Err(InteractiveError::Impossible(why)) => return refusal(StatusCode::BAD_REQUEST, &why),
         other => {

@@ -62,7 +62,7 @@ fn depth(value: &Value) -> usize {
 
 impl Operator {
     pub(crate) async fn act(&self, action: &Action) -> Result<Reply, String> {
-        let order = match action {
+        let command = match action {
             Action::Status => InteractiveCommand::Status,
             Action::Kill(who) => InteractiveCommand::Inject(Fault::kill(self.victim(&who.node).await?)),
             Action::Pause(who) => InteractiveCommand::Inject(Fault::pause(self.victim(&who.node).await?)),
@@ -89,11 +89,11 @@ impl Operator {
             Action::History | Action::Check => return self.file("history.jsonl").await,
             Action::Down => InteractiveCommand::End,
         };
-        self.ask(order).await
+        self.ask(command).await
     }
 
-    async fn ask(&self, order: InteractiveCommand) -> Result<Reply, String> {
-        Ok(match self.remote.ask(order).await.map_err(|error| error.to_string())? {
+    async fn ask(&self, command: InteractiveCommand) -> Result<Reply, String> {
+        Ok(match self.remote.ask(command).await.map_err(|error| error.to_string())? {
             InteractiveResponse::Text(text) => Reply::Text(text),
             InteractiveResponse::Completed(event) => Reply::Completed(event),
             InteractiveResponse::Inspected(inspection) => {
@@ -150,11 +150,11 @@ impl Operator {
                     .ok_or("no node is up and connected; use --node to send the request anyway")?
             }
         };
-        self.order(node, Op { f, key: Some(at.key.as_str().into()), value })
+        self.command(node, Op { f, key: Some(at.key.as_str().into()), value })
     }
 
     /// Creates the order for an operation. Refuses values that the target cannot return, or a correct store would look wrong.
-    pub(super) fn order(&self, node: NodeId, op: Op) -> Result<InteractiveCommand, String> {
+    pub(super) fn command(&self, node: NodeId, op: Op) -> Result<InteractiveCommand, String> {
         let value = if self.keeps_text { canonical(op.value) } else { op.value };
         if depth(&value) > MAX_DEPTH {
             return Err(format!("expected a value with at most {MAX_DEPTH} levels of nesting"));

@@ -30,7 +30,7 @@ const PLAIN_PERIOD: Duration = Duration::from_secs(2);
 pub struct View {
     board: Arc<Mutex<Board>>,
     screen: Option<Screen>,
-    orders: Mutex<Option<CommandReceiver>>,
+    commands: Mutex<Option<CommandReceiver>>,
     shows_live_check: bool,
     begun: Instant,
     printed: Mutex<Instant>,
@@ -44,7 +44,7 @@ impl View {
         Self {
             board,
             screen,
-            orders: Mutex::default(),
+            commands: Mutex::default(),
             shows_live_check: false,
             begun: Instant::now(),
             printed: Mutex::new(Instant::now()),
@@ -55,8 +55,8 @@ impl View {
     #[must_use]
     pub fn with_keys(self) -> Self {
         if self.screen.is_some() {
-            let (remote, orders) = CommandSender::new();
-            (lock(&self.board).remote, *lock(&self.orders)) = (Some(remote), Some(orders));
+            let (remote, commands) = CommandSender::new();
+            (lock(&self.board).remote, *lock(&self.commands)) = (Some(remote), Some(commands));
         }
         self
     }
@@ -138,7 +138,7 @@ impl Observer for View {
     }
 
     fn commands(&self) -> Option<CommandReceiver> {
-        lock(&self.orders).take()
+        lock(&self.commands).take()
     }
 }
 

@@ -65,7 +65,7 @@ fn show(board: &Mutex<Board>, is_over: &AtomicBool) -> io::Result<()> {
             (Some((KeyCode::Char(' '), _)), _) => is_frozen = !is_frozen,
             (Some((key, false)), Some(remote)) => {
                 is_frozen = false;
-                pending.extend(board.press(key).map(|order| remote.post(order)));
+                pending.extend(board.press(key).map(|command| remote.post(command)));
             }
             _ => {}
         }

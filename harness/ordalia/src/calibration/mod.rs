@@ -95,7 +95,7 @@ impl RealTest {
             matches!(catalog.startable_with(&plan.target, &plan.options), Ok(RunnableTarget::System(_)));
         let is_recorded = plan.schedule.as_deref().is_some_and(|path| !Script::is_script(path));
         // A seed may generate no faults, but the other tests in a search share its timing.
-        let has_faults = !self.settings().schedule.faults.is_empty() || self.settings().has_drawn_kinds;
+        let has_faults = !self.settings().schedule.faults.is_empty() || self.settings().has_sampled_kinds;
         let is_skipped = is_turned_off() || self.target().info().skips_calibration;
         is_external && has_faults && !is_recorded && !is_skipped && !self.declares_timing(catalog)
     }
@@ -326,7 +326,7 @@ impl RealTest {
             scope.claimed.retain(|kind| !kind.is_of_links());
         }
         let selection =
-            FaultSelection::parse_for(if settings.has_drawn_kinds { "all" } else { names }, &scope);
+            FaultSelection::parse_for(if settings.has_sampled_kinds { "all" } else { names }, &scope);
         Ok(RequestedFaults::from_selection(
             &selection.map_err(|error| wrong_faults(&error))?,
             &groups,

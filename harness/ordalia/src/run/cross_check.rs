@@ -119,7 +119,7 @@ impl Trials<'_> {
             let target = self.test.target();
             let nodes = settings.schedule.nodes;
             let cluster = Cluster::real(target, nodes, nodes, &settings.plan);
-            let generator = Generator { cluster: &cluster, is_sampled: settings.has_drawn_kinds };
+            let generator = Generator { cluster: &cluster, is_sampled: settings.has_sampled_kinds };
             settings.schedule = generator.generate(&settings.plan, seed)?;
         }
         Ok(settings)

@@ -61,7 +61,7 @@ impl RealTest {
         let (entry, resolved) = resolve(catalog, given)?;
         let seed = given.seeds.get(0).unwrap_or_default();
         let default_plan = entry.with_defaults(given.clone());
-        let has_drawn_kinds =
+        let has_sampled_kinds =
             given.randomize && default_plan.faults.is_none() && default_plan.schedule.is_none();
 
         // With `--randomize`, the seed chooses the settings that were not given. It may choose another workload or number of
@@ -84,7 +84,7 @@ impl RealTest {
         let mut plan = TestPlan { nodes: Some(nodes), ..plan.with_seed(seed) };
         choose_claim(catalog, target.as_ref(), &workload, &mut plan)?;
         let cluster = Cluster::real(target.as_ref(), nodes, entry.nodes(), &plan);
-        let generator = Generator { cluster: &cluster, is_sampled: has_drawn_kinds };
+        let generator = Generator { cluster: &cluster, is_sampled: has_sampled_kinds };
         let (plan, schedule) = generator.complete(plan, &default_plan, &workload, schedule)?;
 
         let command =
@@ -96,7 +96,7 @@ impl RealTest {
             results: results.to_owned(),
             command,
             allows_hazards: false,
-            has_drawn_kinds,
+            has_sampled_kinds,
             lacks_failover: lacks_failover(&entry, given, target.as_ref(), nodes),
             is_calibration: false,
             min_liveness: None,

@@ -64,7 +64,7 @@ impl SearchGoals {
     pub fn new(first: &RealTest, space: &TestSpace) -> Self {
         Self {
             goals: Goal::all(space),
-            chooses_faults: first.settings().has_drawn_kinds,
+            chooses_faults: first.settings().has_sampled_kinds,
             left_out: space.left_out.clone(),
             triggers: first.target().info().own_triggers,
         }

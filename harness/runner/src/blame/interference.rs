@@ -15,7 +15,7 @@ impl World<'_> {
         for &node in &self.nodes {
             // Errors are ignored: an unreachable machine aborts the run without a verdict anyway.
             if let Ok(MachineResponse::Interference(why)) =
-                self.placement.order(node, MachineRequest::AskInterference).await
+                self.placement.send_request(node, MachineRequest::AskInterference).await
             {
                 reasons.insert(node.to_string(), why);
             }

@@ -6,7 +6,7 @@ use ordalia_node::NodeId;
 use ordalia_node::byzantine::{ByzantineDirective, ORDER_FILE, ORDER_VARIABLE};
 use serde_json::json;
 
-use super::supervised::{confirmed, order_all};
+use super::supervised::{confirmed, send_to_all};
 use crate::placement::{self, LaunchHook};
 use crate::world::World;
 use ordalia_nemesis::{AffectedNodes, Outcome};
@@ -27,13 +27,13 @@ fn file(world: &World<'_>, node: NodeId) -> PathBuf {
 
 pub(super) async fn begin(world: &World<'_>, nodes: &[NodeId], directive: ByzantineDirective) -> Outcome {
     let write = |node| placement::MachineRequest::Write(file(world, node), json!(directive).to_string());
-    order_all(world, nodes, write).await.err().unwrap_or_default()
+    send_to_all(world, nodes, write).await.err().unwrap_or_default()
 }
 
 pub(super) async fn end(world: &World<'_>, nodes: &[NodeId], directive: ByzantineDirective) -> Outcome {
     let withdraw =
         |node| placement::MachineRequest::Withdraw(file(world, node), json!(directive).to_string());
-    if let Err(failure) = order_all(world, nodes, withdraw).await {
+    if let Err(failure) = send_to_all(world, nodes, withdraw).await {
         return failure;
     }
     let confirmed =

@@ -82,7 +82,7 @@ impl<'a> CrashPoints<'a> {
     async fn stopped(&self, fault: u64) -> Option<CrashPointHit> {
         for node in self.waiting(fault) {
             if let Ok(MachineResponse::Effect(effect)) =
-                self.world.placement.order(node, MachineRequest::Observe(fault)).await
+                self.world.placement.send_request(node, MachineRequest::Observe(fault)).await
                 && effect.point.is_some()
             {
                 return Some(CrashPointHit { node, point: effect.point });
@@ -137,7 +137,7 @@ impl<'a> CrashPoints<'a> {
                     .unwrap_or_else(|failure| failure),
             );
         }
-        outcomes.extend(supervised::order(self.world, node, MachineRequest::End(fault)).await.err());
+        outcomes.extend(supervised::send_request(self.world, node, MachineRequest::End(fault)).await.err());
         outcomes.push(processes.start(fault, node).await);
 
         if let Some(armed) = self.armed.borrow_mut().get_mut(&fault) {
@@ -165,7 +165,8 @@ impl<'a> CrashPoints<'a> {
         let armed = self.armed.borrow_mut().remove(&fault).unwrap_or_default();
         outcomes.extend(armed.outcomes);
         for &node in &armed.waiting {
-            outcomes.extend(supervised::order(self.world, node, MachineRequest::End(fault)).await.err());
+            outcomes
+                .extend(supervised::send_request(self.world, node, MachineRequest::End(fault)).await.err());
             outcomes.push(Outcome::observed(
                 false,
                 EvidenceItem::CrashPoint(CrashPointHit { node, point: None }),

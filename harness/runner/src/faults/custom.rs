@@ -158,7 +158,7 @@ impl FaultInstance<'_> {
     /// discard the files that the command created.
     async fn declare_durable(&self) -> Result<(), TargetError> {
         if self.world.is_supervised {
-            let declared = self.world.placement.order(self.node, MachineRequest::DeclareDurable).await;
+            let declared = self.world.placement.send_request(self.node, MachineRequest::DeclareDurable).await;
             declared.map_err(|error| {
                 TargetError::caused(format!("cannot reach its supervisor: {error}"), error)
             })?;

@@ -50,7 +50,7 @@ async fn resolve(world: &World<'_>, node: NodeId, mut foreign: Vec<PathBuf>) -> 
     }
     foreign.extend(world.directories[&node].ancestors().map(Path::to_owned));
     let data = world.launches[&node].data_directory.clone();
-    match world.placement.order(node, MachineRequest::CheckData { data, foreign }).await? {
+    match world.placement.send_request(node, MachineRequest::CheckData { data, foreign }).await? {
         MachineResponse::Path(data) => Ok(data),
         other => Err(io::Error::other(format!("expected a path, found {other:?}"))),
     }
@@ -72,7 +72,7 @@ pub(crate) async fn protect_existing(
     let directories = custom_directories(world);
     let mut has_data = false;
     for &(node, data) in &directories {
-        let response = world.placement.order(node, MachineRequest::HasData(data.to_owned())).await;
+        let response = world.placement.send_request(node, MachineRequest::HasData(data.to_owned())).await;
         has_data |= !matches!(response, Ok(MachineResponse::Holds(false)));
     }
     if !has_data {
@@ -110,7 +110,7 @@ fn is_at_risk(world: &World<'_>, schedule: &Schedule) -> bool {
 
 async fn use_working_copy(world: &World<'_>, node: NodeId) -> io::Result<()> {
     let data = resolve(world, node, Vec::new()).await?;
-    world.placement.order(node, MachineRequest::UseWorkingCopy(data)).await.map(drop)
+    world.placement.send_request(node, MachineRequest::UseWorkingCopy(data)).await.map(drop)
 }
 
 /// Returns the data directories outside the run directory, each with the first node that uses it.

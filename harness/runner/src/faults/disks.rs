@@ -19,7 +19,7 @@ use ordalia_supervisor::{Damage, DataLossMode, SinceError, SyscallFault, Transie
 
 use super::evidence;
 use super::processes::{Processes, superseded, without_proof};
-use super::supervised::{self, order, order_all};
+use super::supervised::{self, send_request, send_to_all};
 use crate::placement::{MachineRequest, MachineResponse};
 use crate::world::World;
 
@@ -109,7 +109,7 @@ async fn end_errors(processes: &Processes<'_>, fault: u64, nodes: &[NodeId]) -> 
     for node in killed.into_iter().filter(|node| world.placement.pid(*node).is_none()) {
         let lose =
             MachineRequest::LosePower { loss: DataLossMode::OfFailedSyncs, directories: false, seed: 0 };
-        outcomes.push(match order(world, node, lose).await {
+        outcomes.push(match send_request(world, node, lose).await {
             Ok(MachineResponse::Lost(lost)) => Outcome::observed(false, evidence::data_loss(node, lost)),
             other => other.err().unwrap_or_default(),
         });
@@ -128,7 +128,7 @@ async fn end_transient(
     has_served: HasServed<'_>,
 ) -> Outcome {
     let world = processes.world;
-    let effect = match order(world, node, MachineRequest::End(fault)).await {
+    let effect = match send_request(world, node, MachineRequest::End(fault)).await {
         Ok(MachineResponse::Effect(effect)) => effect,
         other => return other.err().unwrap_or_default(),
     };
@@ -157,7 +157,7 @@ async fn keep_copies(processes: &Processes<'_>, fault: u64, nodes: &[NodeId]) ->
     let world = processes.world;
     let killed = processes.kill(fault, nodes).await;
     let copied =
-        order_all(world, nodes, |node| MachineRequest::Copy(copy(world, node, fault, "older"))).await;
+        send_to_all(world, nodes, |node| MachineRequest::Copy(copy(world, node, fault, "older"))).await;
     let failures = copied.err().into_iter();
     Outcome::gather(failures.chain([without_proof(killed), processes.restart(fault, nodes).await]).collect())
 }
@@ -191,7 +191,7 @@ async fn damage_one(
     let backup = copy(world, node, fault, "before");
     let seed = world.seed_of(fault, node);
     let MachineResponse::Damaged { file, offset } =
-        order(world, node, MachineRequest::Damage { damage, backup, seed }).await?
+        send_request(world, node, MachineRequest::Damage { damage, backup, seed }).await?
     else {
         let why = match what {
             DiskFault::Rollback => {

@@ -83,8 +83,8 @@ pub(crate) async fn crash(
     };
     let is_wanted =
         schedule.faults.iter().any(chooses_point) && world.is_external() && world.info.site.is_here();
-    let order = world.target.layout().start_order(schedule.nodes).concat();
-    match order.first() {
+    let request = world.target.layout().start_order(schedule.nodes).concat();
+    match request.first() {
         Some(node) if is_wanted => FirstStart::new(world, *node, liveness)?.run().await,
         _ => Ok(FirstStartReport::default()),
     }
@@ -214,7 +214,7 @@ impl FirstStart {
     /// Kills the node and watches it restart.
     async fn restart(&self, placement: LocalPlacement, grace: Duration) -> Result<StartOutcome, SkipReason> {
         placement.kill(self.node).await?;
-        placement.order(self.node, MachineRequest::End(FAULT)).await?;
+        placement.send_request(self.node, MachineRequest::End(FAULT)).await?;
         let mut outcome = StartOutcome::Silent;
         for _ in 0..=self.retries {
             placement.start(self.node, &self.launch).await?;
@@ -236,7 +236,7 @@ impl FirstStart {
         // A new supervisor treats each new file operation as rare. This filter excludes sends, which a launcher may
         // make in large numbers.
         let stop = SyscallFault::Stop(CrashCountdown { points: CrashPointFilter::Rare, skip });
-        placement.order(self.node, MachineRequest::Disturb(FAULT, stop)).await?;
+        placement.send_request(self.node, MachineRequest::Disturb(FAULT, stop)).await?;
         placement.start(self.node, &self.launch).await?;
         Ok(placement)
     }
@@ -257,7 +257,7 @@ impl FirstStart {
                 return Ok(StartOutcome::Exited(exit));
             }
             if let MachineResponse::Effect(effect) =
-                placement.order(self.node, MachineRequest::Observe(FAULT)).await?
+                placement.send_request(self.node, MachineRequest::Observe(FAULT)).await?
                 && let Some(point) = effect.point
             {
                 return Ok(StartOutcome::Stopped(point));

@@ -9,7 +9,7 @@ use ordalia_nemesis::Outcome;
 use ordalia_node::NodeId;
 use serde_json::json;
 
-use super::supervised::{confirmed, order_all};
+use super::supervised::{confirmed, send_to_all};
 use crate::lock;
 use crate::placement::{LaunchHook, MachineRequest};
 use crate::world::World;
@@ -66,6 +66,6 @@ impl HostFaults {
             change(faults);
             MachineRequest::Write(file(world, node), json!(faults).to_string())
         };
-        order_all(world, nodes, write).await
+        send_to_all(world, nodes, write).await
     }
 }

@@ -53,7 +53,7 @@ pub(crate) use watchdog::watchdog;
 use crate::network::NO_CLIENT_PROXIES;
 use crate::placement::allow_many_files;
 use crate::recording::journal::Journal;
-use crate::world::events::TriggerEvent;
+use crate::world::trigger_events::TriggerEvent;
 use crate::world::{POLL_INTERVAL, World};
 use crate::{RunError, TestSettings, lock};
 

@@ -126,7 +126,12 @@ impl<'a> Processes<'a> {
         if self.world.holds.is_down(node) {
             return ended(node, "killed", responses, superseded(node, "kept down by another fault"));
         }
-        ended(node, "killed", responses, done(node, self.world.start_node(node).await.map(EvidenceItem::Start)))
+        ended(
+            node,
+            "killed",
+            responses,
+            done(node, self.world.start_node(node).await.map(EvidenceItem::Start)),
+        )
     }
 
     /// Restarts the nodes, first killing any that are still running.

@@ -63,21 +63,25 @@ pub(crate) fn keeps_names(schedule: &Schedule, data: &DataFaultPolicy) -> bool {
 }
 
 /// Sends a request to a node's machine. An error is converted into a failed fault outcome.
-pub(super) async fn order(
+pub(super) async fn send_request(
     world: &World<'_>,
     node: NodeId,
-    order: MachineRequest,
+    request: MachineRequest,
 ) -> Result<MachineResponse, Outcome> {
-    world.placement.order(node, order).await.map_err(|error| Outcome::failed(&format!("{node}: {error}")))
+    world
+        .placement
+        .send_request(node, request)
+        .await
+        .map_err(|error| Outcome::failed(&format!("{node}: {error}")))
 }
 
 /// Sends a request to each node's machine concurrently, and discards the responses.
-pub(super) async fn order_all(
+pub(super) async fn send_to_all(
     world: &World<'_>,
     nodes: &[NodeId],
     request_for: impl Fn(NodeId) -> MachineRequest,
 ) -> Result<(), Outcome> {
-    let responses = join_all(nodes.iter().map(|node| order(world, *node, request_for(*node)))).await;
+    let responses = join_all(nodes.iter().map(|node| send_request(world, *node, request_for(*node)))).await;
     responses.into_iter().try_for_each(|response| response.map(drop))
 }
 
@@ -88,7 +92,8 @@ pub(super) async fn confirmed(
     file: impl Fn(NodeId) -> PathBuf,
 ) -> Vec<NodeId> {
     let responses =
-        join_all(nodes.iter().map(|node| order(world, *node, MachineRequest::Exists(file(*node))))).await;
+        join_all(nodes.iter().map(|node| send_request(world, *node, MachineRequest::Exists(file(*node)))))
+            .await;
     let has = nodes
         .iter()
         .zip(responses)
@@ -103,7 +108,7 @@ pub(super) async fn begin(
     nodes: &[NodeId],
     disturbance: SyscallFault,
 ) -> Outcome {
-    order_all(world, nodes, |_| MachineRequest::Disturb(fault, disturbance)).await.err().unwrap_or_default()
+    send_to_all(world, nodes, |_| MachineRequest::Disturb(fault, disturbance)).await.err().unwrap_or_default()
 }
 
 /// Starts stalling the nodes' threads, for at most `longest` at a time.
@@ -114,7 +119,7 @@ pub(super) async fn begin_stalls(
     longest: Duration,
 ) -> Outcome {
     let stalls = |node| SyscallFault::Stalls { longest, seed: world.seed_of(fault, node) };
-    order_all(world, nodes, |node| MachineRequest::Disturb(fault, stalls(node)))
+    send_to_all(world, nodes, |node| MachineRequest::Disturb(fault, stalls(node)))
         .await
         .err()
         .unwrap_or_default()
@@ -123,14 +128,14 @@ pub(super) async fn begin_stalls(
 /// Returns the nodes on which the fault has affected at least one system call so far.
 pub(super) async fn hit(world: &World<'_>, fault: u64, nodes: &[NodeId]) -> Vec<NodeId> {
     let responses =
-        join_all(nodes.iter().map(|node| order(world, *node, MachineRequest::Observe(fault)))).await;
+        join_all(nodes.iter().map(|node| send_request(world, *node, MachineRequest::Observe(fault)))).await;
     let is_hit = |response: &Result<MachineResponse, Outcome>| matches!(response, Ok(MachineResponse::Effect(effect)) if effect.calls > 0);
     nodes.iter().zip(responses).filter(|(_, response)| is_hit(response)).map(|(node, _)| *node).collect()
 }
 
 /// Ends a system call fault. It took effect on a node if it affected at least one call.
 pub(super) async fn end(world: &World<'_>, fault: u64, nodes: &[NodeId]) -> Vec<Outcome> {
-    let end = async |node: NodeId| match order(world, node, MachineRequest::End(fault)).await {
+    let end = async |node: NodeId| match send_request(world, node, MachineRequest::End(fault)).await {
         Ok(MachineResponse::Effect(effect)) => {
             Outcome::observed(effect.calls > 0, evidence::syscalls(node, &effect, None))
         }
@@ -223,7 +228,7 @@ pub(super) async fn lose(
     };
     let seed = world.seed_of(fault, node);
     let MachineResponse::Lost(lost) =
-        order(world, node, MachineRequest::LosePower { loss, directories, seed }).await?
+        send_request(world, node, MachineRequest::LosePower { loss, directories, seed }).await?
     else {
         return Ok(Outcome::default());
     };

@@ -32,10 +32,10 @@ pub(super) async fn check(world: &World<'_>) -> Result<(), RunError> {
         if old == new {
             continue;
         }
-        let ask = async |order| {
+        let ask = async |request| {
             world
                 .placement
-                .order(node, order)
+                .send_request(node, request)
                 .await
                 .map_err(RunError::system("cannot read one of the program versions"))
         };

@@ -267,7 +267,11 @@ impl Placement for LocalPlacement {
         Box::pin(async move { process.is_some_and(|process| has_running_listener(process, address)) })
     }
 
-    fn order(&self, node: NodeId, request: MachineRequest) -> BoxedFuture<'_, io::Result<MachineResponse>> {
+    fn send_request(
+        &self,
+        node: NodeId,
+        request: MachineRequest,
+    ) -> BoxedFuture<'_, io::Result<MachineResponse>> {
         if let MachineRequest::UseWorkingCopy(data) = request {
             return Box::pin(self.use_working_copy(node, data));
         }

@@ -176,7 +176,11 @@ pub trait Placement: Send + Sync {
 
     /// Executes a request on a node's machine. The default implementation fails, so faults that depend on it
     /// have no effect.
-    fn order(&self, _node: NodeId, _request: MachineRequest) -> BoxedFuture<'_, io::Result<MachineResponse>> {
+    fn send_request(
+        &self,
+        _node: NodeId,
+        _request: MachineRequest,
+    ) -> BoxedFuture<'_, io::Result<MachineResponse>> {
         Box::pin(async { Err(io::Error::other("cannot access its files")) })
     }
 

@@ -2,12 +2,10 @@
 
 use std::sync::{Arc, Mutex};
 
-use ordalia_store::record::{Capture, CaptureLog, FileEvent, FileOperation, Transfer};
+use ordalia_store::record::{CaptureLog, FileEvent, FileOperation, Transfer};
 use ordalia_supervisor::{FileChange, ObservedCall, Supervisor};
 
 use crate::lock;
-use crate::placement::{MachineRequest, MachineResponse};
-use crate::world::World;
 
 /// The network traffic captured so far. Clones share the same log.
 #[derive(Clone, Debug)]
@@ -66,25 +64,4 @@ fn file_event(call: ObservedCall, time_ns: u64) -> FileEvent {
         FileChange::Discard { is_entry, before, after } => FileOperation::Discard { is_entry, before, after },
     };
     FileEvent { time_ns, path: call.path.display().to_string(), inode: call.inode, operation }
-}
-
-impl World<'_> {
-    /// Drains everything captured so far. `load_start_ns` is a monotonic clock reading.
-    pub(crate) async fn take_capture(&self, load_start_ns: u64) -> Capture {
-        let mut capture = Capture::new(load_start_ns);
-        capture.traffic = self.traffic.take();
-        capture.has_peer_traffic = self.has_peer_traffic;
-        // Skip remote nodes, because their timestamps are not comparable with the history's.
-        if self.is_supervised && self.info.site.is_here() {
-            for &node in &self.nodes {
-                let response = self.placement.order(node, MachineRequest::TakeFileEvents).await;
-                if let Ok(MachineResponse::FileEvents(log)) = response
-                    && log.iter().next().is_some()
-                {
-                    capture.files.insert(node, log);
-                }
-            }
-        }
-        capture
-    }
 }

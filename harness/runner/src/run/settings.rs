@@ -22,7 +22,7 @@ pub struct TestSettings {
     /// True if the user has consented to the [hazards](crate::placement::Site::hazards) of this test.
     pub allows_hazards: bool,
     /// Whether the fault kinds were sampled from the seed, in which case a kind is allowed to have no effect.
-    pub has_drawn_kinds: bool,
+    pub has_sampled_kinds: bool,
     /// Whether the target declares that it has no failover, regardless of the plan.
     pub lacks_failover: bool,
     /// The request types that the target file declares but the workload does not send.

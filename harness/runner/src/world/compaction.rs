@@ -5,7 +5,6 @@ use std::convert::Infallible;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
@@ -28,17 +27,14 @@ const MIN_DATA_BYTES: u64 = 256;
 /// Each file's inode and length, keyed by path.
 type Listing = BTreeMap<PathBuf, (u64, u64)>;
 
-/// Whether a compaction has been seen.
-#[derive(Debug, Default)]
-pub(super) struct Compaction(AtomicBool);
-
 impl World<'_> {
     /// Returns whether a running node has removed, replaced or truncated a data file, or `None` if files are not
     /// watched.
     pub(crate) fn has_compacted(&self) -> Option<bool> {
         let is_durable = self.info.support.declared.contains(&FaultKind::PowerLoss);
         // A guest of the deterministic engine must not depend on real inode numbers.
-        (is_durable && self.info.site.is_here() && !self.is_guest).then(|| self.compaction.0.load(Relaxed))
+        (is_durable && self.info.site.is_here() && !self.is_guest)
+            .then(|| self.has_seen_compaction.load(Relaxed))
     }
 
     /// Watches the data directories until the future is dropped.
@@ -63,7 +59,7 @@ impl World<'_> {
                     && !self.holds.is_down(node)
                     && has_discarded_data(before, &listing)
                 {
-                    self.compaction.0.store(true, Relaxed);
+                    self.has_seen_compaction.store(true, Relaxed);
                 }
                 earlier.insert(node, (pid, listing));
             }

@@ -54,7 +54,7 @@ impl DamageTracker {
             return Ok(false);
         }
         lock(&self.0).entry(node).or_default().is_untried = false;
-        let repaired = placement.order(node, MachineRequest::Repair).await;
+        let repaired = placement.send_request(node, MachineRequest::Repair).await;
         lock(&self.0).entry(node).or_default().is_permanent |=
             !matches!(repaired, Ok(MachineResponse::Holds(true)));
         repaired.map(|_| !self.has(node))

@@ -12,47 +12,14 @@ use ordalia_nemesis::TimedFault;
 use ordalia_node::NodeId;
 use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
 use tokio::net::unix::pipe;
-use tokio::sync::{broadcast, mpsc};
+use tokio::sync::mpsc;
 
 use super::World;
 use crate::Recorder;
 use crate::network::Traffic;
 
-/// How many events a fault can lag behind before it misses the oldest ones.
-const CAPACITY: usize = 1_024;
-
 /// If the network does not report traffic, a node's writes within this interval are coalesced into one event.
 const SAME_WRITE_NS: u64 = 3_000_000;
-
-/// One firing of a trigger.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct TriggerEvent {
-    pub trigger: &'static str,
-    pub node: NodeId,
-    /// When the request or message that caused the event was sent, in nanoseconds since the load started.
-    pub cause_ns: u64,
-}
-
-/// Broadcasts trigger events to the faults that are waiting for them.
-#[derive(Debug)]
-pub(crate) struct TriggerEvents(broadcast::Sender<TriggerEvent>);
-
-impl Default for TriggerEvents {
-    fn default() -> Self {
-        Self(broadcast::Sender::new(CAPACITY))
-    }
-}
-
-impl TriggerEvents {
-    pub(crate) fn fire(&self, trigger: &'static str, node: NodeId, cause_ns: u64) {
-        // This fails only if no fault is listening.
-        let _ = self.0.send(TriggerEvent { trigger, node, cause_ns });
-    }
-
-    pub(crate) fn subscribe(&self) -> broadcast::Receiver<TriggerEvent> {
-        self.0.subscribe()
-    }
-}
 
 impl World<'_> {
     /// Fires [`TimedFault::DISK_WRITE`] until the future is dropped. Fails if the data directories cannot be watched.

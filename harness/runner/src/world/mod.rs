@@ -1,5 +1,6 @@
 //! The running cluster: a test's processes and network.
 
+mod capture;
 pub(crate) mod cluster_network;
 mod compaction;
 mod damages;
@@ -18,6 +19,7 @@ pub(crate) mod signals;
 pub(crate) mod stability;
 mod start_limit;
 mod states;
+pub(crate) mod trigger_events;
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -45,15 +47,14 @@ use crate::target::{
     CachedConnection, ClientKind, CompanionHandle, NodeEnvironment, Target, TargetError, TargetInfo,
 };
 use crate::world::cluster_network::ClusterNetwork;
-use crate::world::compaction::Compaction;
 use crate::world::damages::DamageTracker;
 use crate::world::deaths::Deaths;
 use crate::world::disks::DiskCounts;
-use crate::world::events::TriggerEvents;
 use crate::world::followers::Followers;
 use crate::world::holds::Holds;
 use crate::world::output::OutputDirectory;
 use crate::world::signals::LoadSignal;
+use crate::world::trigger_events::TriggerEvents;
 use crate::{NotReadyReason, RunError, TestSettings, lock};
 
 /// The default polling interval.
@@ -101,7 +102,7 @@ pub(crate) struct World<'t> {
     pub(crate) trigger_events: TriggerEvents,
     pub(crate) followers: Mutex<Followers>,
     deaths: Deaths,
-    compaction: Compaction,
+    has_seen_compaction: AtomicBool,
     /// Whether any node has become ready with the new version.
     new_version_works: AtomicBool,
     seed: u64,
@@ -223,7 +224,7 @@ impl<'t> World<'t> {
             trigger_events: TriggerEvents::default(),
             followers: Mutex::default(),
             deaths: Deaths::default(),
-            compaction: Compaction::default(),
+            has_seen_compaction: AtomicBool::default(),
             new_version_works: AtomicBool::new(false),
             seed: settings.seed(),
             is_direct: settings.plan.direct,
@@ -315,7 +316,7 @@ impl<'t> World<'t> {
         self.wait_healthy(begun).await?;
         if self.is_supervised {
             for &node in &self.nodes {
-                let declared = self.placement.order(node, MachineRequest::EndFirstStart).await;
+                let declared = self.placement.send_request(node, MachineRequest::EndFirstStart).await;
                 declared.map_err(RunError::system("cannot reach a supervisor"))?;
             }
         }
@@ -510,7 +511,7 @@ impl<'t> World<'t> {
                 tracing::info!("{node} is ready");
                 self.refresh_port(node);
                 if self.is_supervised {
-                    let noted = self.placement.order(node, MachineRequest::NoteReady).await;
+                    let noted = self.placement.send_request(node, MachineRequest::NoteReady).await;
                     noted.map_err(RunError::system("cannot reach a supervisor"))?;
                 }
                 return Ok(());

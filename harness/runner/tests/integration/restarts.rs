@@ -112,7 +112,7 @@ pub fn settings(results: &Path, schedule: Schedule) -> TestSettings {
         results: results.to_owned(),
         command: "test".to_owned(),
         allows_hazards: false,
-        has_drawn_kinds: false,
+        has_sampled_kinds: false,
         lacks_failover: false,
         unsent_requests: Vec::new(),
         is_calibration: false,

@@ -29,7 +29,7 @@ const LIFETIME: Duration = Duration::from_secs(12 * 3600);
 struct Console {
     operator: Arc<Operator>,
     instructions: String,
-    orders: Mutex<Option<CommandReceiver>>,
+    commands: Mutex<Option<CommandReceiver>>,
     last: Mutex<Progress>,
 }
 
@@ -45,7 +45,7 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
     let test = RealTest::new(catalog, &plan, &args.results)?
         .with_native_execution()
         .with_workload(InteractiveWorkload::NAME, Box::new(InteractiveWorkload));
-    let (remote, orders) = CommandSender::new();
+    let (remote, commands) = CommandSender::new();
     let nodes = test.settings().schedule.nodes;
     let groups = test.target().layout().groups(nodes);
     let operator = Arc::new(Operator {
@@ -72,7 +72,7 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
     interrupt::on_interrupt("stopping the cluster", move || drop(remote.post(InteractiveCommand::End)))?;
     let instructions = instructions(catalog, args, nodes, has_keys) + &endpoints;
     let console =
-        Console { operator, instructions, orders: Mutex::new(Some(orders)), last: Mutex::default() };
+        Console { operator, instructions, commands: Mutex::new(Some(commands)), last: Mutex::default() };
     let (directory, verdict) = test.run(&console, &watch::channel(false).1)?;
     report::show(catalog, &directory, &verdict, false)?;
     Ok(Some(verdict.valid))
@@ -128,6 +128,6 @@ impl Observer for Console {
 
     fn commands(&self) -> Option<CommandReceiver> {
         let _ = writeln!(stdout(), "{}", self.instructions);
-        lock(&self.orders).take()
+        lock(&self.commands).take()
     }
 }

@@ -139,7 +139,7 @@ impl<'a> MembershipCommands<'a> {
         // As at the start of the test, treat the node's initial directories as durable even if it has not synced them.
         // Errors are ignored: if another fault has just killed the node, there is no supervisor to notify.
         if world.is_supervised {
-            let _ = world.placement.order(node, MachineRequest::DeclareDurable).await;
+            let _ = world.placement.send_request(node, MachineRequest::DeclareDurable).await;
         }
         Ok(())
     }
@@ -204,7 +204,7 @@ async fn describe_exit(world: &World<'_>, node: NodeId) -> String {
 /// Empties a stopped node's data directory and writes the files for its next launch.
 async fn clear_data(world: &World<'_>, node: NodeId) -> io::Result<()> {
     let LaunchSpec { data_directory: data, files, .. } = world.launch(node);
-    world.placement.order(node, MachineRequest::ClearData { data, files }).await?;
+    world.placement.send_request(node, MachineRequest::ClearData { data, files }).await?;
     world.damages.forget(node);
     Ok(())
 }

@@ -9,8 +9,9 @@ use tokio::io::{AsyncWriteExt, copy, sink};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::link::{Link, Rules, prepare_close};
-use super::pump::CloseReason;
+use super::close_reason::CloseReason;
+use super::link::{Link, prepare_close};
+use super::rules::Rules;
 use super::socket::set_dropping;
 use super::traffic::ports;
 

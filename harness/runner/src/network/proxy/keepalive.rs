@@ -13,8 +13,8 @@ use socket2::{SockRef, TcpKeepalive};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::network::proxy::link::Rules;
-use crate::network::proxy::pump::CloseReason;
+use crate::network::proxy::close_reason::CloseReason;
+use crate::network::proxy::rules::Rules;
 use crate::network::proxy::socket::{idle_time, set_dropping};
 
 /// How long a socket must carry no data to be considered idle. This is also the minimum TCP keepalive time.

@@ -19,12 +19,14 @@ use crate::lock;
 use crate::network::Traffic;
 use crate::network::proxy::abandoned;
 use crate::network::proxy::bucket::Bucket;
+use crate::network::proxy::close_reason::CloseReason;
 use crate::network::proxy::counters::Counters;
 use crate::network::proxy::frames::count_messages;
 use crate::network::proxy::half_open::Survivor;
 use crate::network::proxy::keepalive::Endpoint;
 use crate::network::proxy::listener::Listener;
-use crate::network::proxy::pump::{self, CloseReason};
+use crate::network::proxy::pump;
+use crate::network::proxy::rules::Rules;
 use crate::network::proxy::traffic::{Ports, TrafficLog};
 use crate::network::proxy::upstream::Upstream;
 use crate::network::proxy::{LinkCounters, Mode, Rule};
@@ -171,34 +173,6 @@ impl Direction {
             _ => slot.insert(Bucket::new(rate, jam, now)),
         };
         work(bucket)
-    }
-}
-
-/// The current rules for both directions of a link.
-#[derive(Clone)]
-pub(crate) struct Rules {
-    pub requests: watch::Receiver<Rule>,
-    pub responses: watch::Receiver<Rule>,
-}
-
-impl Rules {
-    /// Whether at least one direction drops its traffic.
-    fn is_blocked(&self) -> bool {
-        self.requests.borrow().mode == Mode::Drop || self.responses.borrow().mode == Mode::Drop
-    }
-
-    /// Waits until [`Self::is_blocked`] equals `is_blocked`. Fails if the network was dropped.
-    pub async fn wait_until_blocked(&mut self, is_blocked: bool) -> Result<(), CloseReason> {
-        loop {
-            self.requests.has_changed().map_err(|_| CloseReason::Shutdown)?;
-            if self.is_blocked() == is_blocked {
-                return Ok(());
-            }
-            tokio::select! {
-                _ = self.requests.changed() => {}
-                _ = self.responses.changed() => {}
-            }
-        }
     }
 }
 

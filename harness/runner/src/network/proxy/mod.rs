@@ -32,6 +32,7 @@
 
 mod abandoned;
 mod bucket;
+mod close_reason;
 mod counters;
 mod error;
 pub(super) mod faults;
@@ -44,6 +45,7 @@ mod network;
 mod pump;
 mod queue;
 mod rule;
+mod rules;
 mod socket;
 mod traffic;
 mod upstream;

@@ -13,9 +13,10 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::network::proxy::link::{self, Link, Rules, Tap};
+use crate::network::proxy::close_reason::CloseReason;
+use crate::network::proxy::link::{self, Link, Tap};
 use crate::network::proxy::listener::Listener;
-use crate::network::proxy::pump::CloseReason;
+use crate::network::proxy::rules::Rules;
 use crate::network::proxy::traffic::TrafficLog;
 use crate::network::proxy::upstream::Upstream;
 use crate::network::proxy::{LinkCounters, Mode, ProxyError, Rule};

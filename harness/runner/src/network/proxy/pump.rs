@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 
+use crate::network::proxy::close_reason::CloseReason;
 use crate::network::proxy::frames::{Frames, Shaper, count_messages};
 use crate::network::proxy::link::Direction;
 use crate::network::proxy::queue::Queue;
@@ -23,23 +24,6 @@ const BUFFER_BYTES: usize = 64 * 1024;
 const QUEUE_BYTES: usize = 8 * 1024 * 1024;
 /// The queue limit on a bandwidth-limited link, kept small to bound the queueing delay.
 const LIMITED_QUEUE_BYTES: usize = 256 * 1024;
-
-/// Why a connection ends.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum CloseReason {
-    /// The sender closed the connection gracefully, and all its data was delivered.
-    Closed,
-    /// One side reset the connection, so the other side is reset too.
-    Broken,
-    /// The rule resets connections.
-    Rejected,
-    /// The sender is reset, and the receiver gets the held requests later.
-    Abandoned,
-    /// The receiver could not be reached.
-    Unreachable,
-    /// The network was dropped.
-    Shutdown,
-}
 
 /// The events that wake a pump for its next step. A rule change always wakes it.
 #[derive(Clone, Copy, Debug, Default)]

@@ -226,8 +226,12 @@ impl Placement for Containers {
         })
     }
 
-    fn order(&self, node: NodeId, request: MachineRequest) -> BoxedFuture<'_, io::Result<MachineResponse>> {
-        self.others.order(node, request)
+    fn send_request(
+        &self,
+        node: NodeId,
+        request: MachineRequest,
+    ) -> BoxedFuture<'_, io::Result<MachineResponse>> {
+        self.others.send_request(node, request)
     }
 
     fn fetch<'a>(&'a self, node: NodeId, file: &'a Path) -> BoxedFuture<'a, io::Result<PathBuf>> {

@@ -142,7 +142,7 @@ impl Agent {
             Request::Pause => value(local.pause(node()?).await?),
             Request::Resume => value(local.resume(node()?).await?),
             Request::Listens(address) => value(local.has_running_listener(node()?, address).await),
-            Request::Order(request) => value(local.order(node()?, request).await?),
+            Request::Order(request) => value(local.send_request(node()?, request).await?),
             Request::Filter(request) => value(self.filter()?.call(request).await?),
             Request::Tail => value(lock(&self.tails).read(chunks)?),
         }

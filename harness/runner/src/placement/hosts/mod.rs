@@ -292,7 +292,11 @@ impl Placement for Hosts {
         Box::pin(async move { self.call(node, Request::Listens(address)).await.unwrap_or(false) })
     }
 
-    fn order(&self, node: NodeId, request: MachineRequest) -> BoxedFuture<'_, io::Result<MachineResponse>> {
+    fn send_request(
+        &self,
+        node: NodeId,
+        request: MachineRequest,
+    ) -> BoxedFuture<'_, io::Result<MachineResponse>> {
         Box::pin(async move { self.call(node, Request::Order(request)).await.map_err(io::Error::other) })
     }
 
