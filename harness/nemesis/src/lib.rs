@@ -17,12 +17,13 @@
 //!
 //! | directory | content |
 //! |---|---|
-//! | `fault`, `kinds` | what all faults have in common, and each kind |
-//! | `system` | what a system supports and tolerates, and its timing |
-//! | `schedule`, `round`, `steps` | schedules with their triggers and waits, their rounds, and their form as a script |
-//! | `generate`, `moves` | how a seed and the names in `--faults` become a schedule, and the building blocks of presets |
-//! | `machine` | the nemesis, which executes a schedule |
-//! | `injection` | what the injectors of all engines share |
+//! | `fault`, `kinds` | the interface that all faults share, and one file per fault kind |
+//! | `system` | the system under test: its nodes, its timing, and the faults that it supports and tolerates |
+//! | `schedule`, `round`, `steps` | the schedule format, event-driven rounds, and fault scripts |
+//! | `generate` | schedule generation from a seed and the names in `--faults` |
+//! | `moves` | the short fault patterns that presets are built from |
+//! | `machine` | the state machine that executes a schedule |
+//! | `injection` | code shared by the injectors of all engines |
 
 mod fault;
 mod generate;

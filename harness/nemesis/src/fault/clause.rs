@@ -7,10 +7,10 @@ use ordalia_node::{NodeGroup, NodeId};
 use crate::fault::label::{isolated, links_label, percent, sides};
 use crate::{Injection, Link, LinkChange, Version};
 
-/// The maximum number of roles listed in one clause. More would obscure what happened.
+/// The maximum number of group names in one clause. More would obscure what happened.
 const MAX_ROLES: usize = 3;
 
-/// `n2`, `n1 and n3`, `n1–n5`
+/// Formats a set of nodes: `n2`, `n1 and n3`, `n1–n5`.
 pub(crate) fn named(nodes: &[NodeId]) -> String {
     let nodes = Vec::from_iter(BTreeSet::from_iter(nodes));
     match nodes[..] {
@@ -26,26 +26,27 @@ pub(crate) fn named(nodes: &[NodeId]) -> String {
     }
 }
 
-/// The state of the cluster that is needed to describe a fault in words.
+/// The cluster state needed to describe a fault.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ClusterContext<'a> {
-    /// All nodes of the cluster. It may be empty if they are not known.
+    /// All nodes in the cluster. May be empty if they are unknown.
     pub nodes: &'a [NodeId],
-    /// The groups of the nodes. It is empty if all nodes are in one group.
+    /// The node groups. Empty if all nodes are in one group.
     pub groups: &'a [NodeGroup],
     /// The leader when the fault began, if there was one.
     pub leader: Option<NodeId>,
 }
 
 impl ClusterContext<'_> {
-    /// The role of a node. A primary and its replicas change places in a failover, so the names of their groups would mislead.
+    /// Returns the name of a node's group. Primaries and replicas swap roles in a failover, so their group names would
+    /// be misleading and are omitted.
     fn role_of(&self, node: NodeId) -> Option<&str> {
         let group = self.groups.iter().find(|group| group.nodes.contains(&node))?;
         let changes_places = group.elects && group.replica_set.is_some();
         (!changes_places).then_some(group.name.as_str())
     }
 
-    /// `n2 (cache)`, `n1 (db), n3 and n4 (app)`
+    /// Formats nodes with their group names: `n2 (cache)`, `n1 (db), n3 and n4 (app)`.
     fn with_roles(&self, nodes: &[NodeId]) -> String {
         let mut roles: Vec<(Option<&str>, Vec<NodeId>)> = Vec::new();
         for &node in BTreeSet::from_iter(nodes) {
@@ -59,7 +60,7 @@ impl ClusterContext<'_> {
             return named(nodes);
         }
 
-        // Nodes without a role come last, so that the role of other nodes does not seem to be theirs.
+        // List unlabelled nodes last, so that the next group's name does not appear to apply to them.
         roles.sort_by_key(|(role, _)| role.is_none());
         let mut parts = Vec::new();
         for (role, members) in &roles {
@@ -71,7 +72,7 @@ impl ClusterContext<'_> {
         parts.join(", ")
     }
 
-    /// `the leader n2 was killed`, `n1 and n3 (cache) were killed`
+    /// Builds a passive clause: `the leader n2 was killed`, `n1 and n3 (cache) were killed`.
     fn were(&self, nodes: &[NodeId], what: &str) -> String {
         let cluster = self.with_roles(nodes);
         match nodes {
@@ -81,7 +82,8 @@ impl ClusterContext<'_> {
         }
     }
 
-    /// The clause for nodes of which no two reach each other. If one other node is left, it is the hub of a star.
+    /// Describes nodes that are all cut off from each other. If exactly one other node remains, it is the hub of a
+    /// star.
     fn star(&self, isolated: &[NodeId]) -> String {
         match self.nodes.iter().filter(|node| !isolated.contains(node)).collect::<Vec<_>>()[..] {
             [hub] => format!("all links were cut except those to and from {hub}"),

@@ -1,4 +1,4 @@
-//! The description of a kind of fault. Each kind has a file in `kinds/`.
+//! The types that define a fault kind. Each kind's definition is in `kinds/`.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
@@ -6,34 +6,35 @@ use ordalia_node::{FailureMode, NodeId};
 use crate::generate::sampler::FaultSampler;
 use crate::{Fault, Injection, Role, Roles};
 
-/// The common properties of all faults of one kind.
+/// The static description of a fault kind.
 pub(crate) struct KindInfo {
     /// The name on the command line, in schedules and in histories.
     pub name: &'static str,
-    /// What its faults do, in one line for the user.
+    /// A one-line description for users.
     pub about: &'static str,
-    /// The evidence that such a fault was effective, in a few words.
+    /// A short description of the evidence that the fault took effect.
     pub evidence: &'static str,
-    /// What its faults do. The history records this for the checkers, and it decides which injectors support the kind.
+    /// The fault's effects. They are recorded in the history for the checkers, and determine which injectors support
+    /// the kind.
     pub effects: &'static [FaultEffect],
-    /// The hazards that an algorithm must tolerate to keep its guarantees under this fault.
+    /// The failure modes that an algorithm must tolerate to keep its guarantees under this fault.
     pub hazards: &'static [FailureMode],
-    /// Properties that only some kinds have.
+    /// Flags that restrict when the kind is used.
     pub traits: &'static [Trait],
     /// The variants that can be requested by name. Empty if there is only one.
     pub variants: &'static [Variant],
-    /// The weight and the duration of each variant.
+    /// The kind's rows in the fault table, which give each variant's weight and duration.
     pub table: &'static [Weighted],
-    /// Generates a fault of this variant.
+    /// Samples a fault of the named variant.
     pub draw: fn(&str, &mut FaultSampler) -> Fault,
 }
 
-/// A property that only some kinds have.
+/// A flag that restricts when a fault kind is used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Trait {
     /// Sweeps use this kind only on request.
     OnRequest,
-    /// It is in `all` only for targets that [declare](crate::FaultCapabilities::declared) it.
+    /// `all` includes this kind only for targets that [declare](crate::FaultCapabilities::declared) it.
     Declared,
 }
 
@@ -44,20 +45,20 @@ pub(crate) struct Variant {
     pub name: &'static str,
     /// What the variant affects, in one line.
     pub about: &'static str,
-    /// The minimum number of nodes.
+    /// The minimum cluster size.
     pub min_nodes: u16,
     /// Whether the variant needs a cluster with a leader.
     pub leader: bool,
-    /// Whether its effect on a node is permanent. Then only a minority of the nodes may be affected.
+    /// Whether the variant damages a node permanently. By default, such damage is limited to a minority of the nodes.
     pub lasting: bool,
-    /// Whether it changes files, which the simulator does not have.
+    /// Whether the variant operates on files, which the simulator does not have.
     pub needs_files: bool,
-    /// Whether only a target that claims to be durable must tolerate it.
+    /// Whether the variant applies only to targets that claim durability.
     pub needs_durability: bool,
 }
 
 impl Variant {
-    /// A variant for clusters of at least `min_nodes` nodes.
+    /// Creates a variant for clusters of at least `min_nodes` nodes.
     pub const fn new(name: &'static str, min_nodes: u16, about: &'static str) -> Self {
         Self {
             name,
@@ -74,26 +75,26 @@ impl Variant {
 /// A row in the table from which faults are sampled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Weighted {
-    /// The variant. Empty if there is only one.
+    /// The variant's name. Empty if the kind has no variants.
     pub variant: &'static str,
-    /// How often the variant is sampled per round. A weight of 0 makes it opt-in.
+    /// The row's relative frequency within its kind. A weight of 0 makes it opt-in.
     pub weight: usize,
-    /// How often the variant is sampled per round in sweeps.
+    /// The weight used in sweeps.
     pub swept_weight: usize,
     /// The minimum duration, in milliseconds.
     pub min_ms: u64,
     /// The maximum duration, in milliseconds.
     pub max_ms: u64,
-    /// Whether the durations are those for [`ELECTION_MS`](crate::generate::presets::ELECTION_MS), and follow the election
-    /// timeout of the target.
+    /// Whether the durations scale with the target's election timeout. If so, they are given for a timeout of
+    /// [`ELECTION_MS`](crate::system::timing::ELECTION_MS).
     pub by_election: bool,
-    /// The trigger for which the fault waits, if any.
+    /// The trigger that the fault waits for, if any.
     pub trigger: Option<&'static str>,
-    /// For a fault that is [aimed](crate::GroupFault): the position of its group in the subject, and which of its nodes are hit.
+    /// For a [`GroupFault`](crate::GroupFault): the group's index in the cluster, and which of its nodes to target.
     pub aim: Option<(usize, crate::NodeSelection)>,
 }
 
-/// A row of the table.
+/// Creates a row with the same weight inside and outside sweeps.
 pub(crate) const fn weighted(variant: &'static str, weight: usize, min_ms: u64, max_ms: u64) -> Weighted {
     let swept_weight = weight;
     let by_election = false;
@@ -102,7 +103,7 @@ pub(crate) const fn weighted(variant: &'static str, weight: usize, min_ms: u64, 
 }
 
 impl Weighted {
-    /// Makes the durations follow the election timeout of the target.
+    /// Scales the durations with the target's election timeout.
     pub const fn by_election(self) -> Self {
         Self { by_election: true, ..self }
     }
@@ -119,43 +120,43 @@ pub(crate) const fn swept(variant: &'static str, weight: usize, min_ms: u64, max
     Weighted { weight: 0, ..weighted(variant, weight, min_ms, max_ms) }
 }
 
-/// The properties of one fault. It affects either nodes or links.
+/// The behaviour that each fault kind implements. A fault affects either nodes or links.
 pub(crate) trait Definition {
-    /// The operation to inject, in a cluster of these nodes. `None` if it names a role that no node is known to have.
+    /// Resolves the fault to an injection. Returns `None` if it targets a role that no node is known to have.
     fn resolve(&self, roles: &Roles, nodes: &[NodeId]) -> Option<Injection>;
 
     /// Describes the fault in a few words. If its role is resolved, the label names the node.
     fn label(&self, resolved: Option<&Injection>) -> String;
 
-    /// Validates its settings. Nodes and links are validated for all kinds in the same way.
+    /// Validates the kind-specific parameters. Nodes and links are validated separately.
     ///
     /// # Errors
-    /// Fails if a setting is out of range. The text says what was expected.
+    /// Fails if a parameter is out of range.
     fn check(&self) -> Result<(), ParameterError> {
         Ok(())
     }
 
-    /// The role that must be resolved before it can begin, if it affects links.
+    /// For a link fault, returns the role that must be resolved before it can start.
     fn role(&self) -> Option<Role> {
         None
     }
 
-    /// Whether it damages its nodes, which may then stay down permanently.
+    /// Returns true if the fault damages its nodes, so that they may stay down permanently.
     fn is_lasting(&self) -> bool {
         false
     }
 
-    /// Whether it ends for one node after the other, in their order and evenly spread over its duration.
+    /// Returns true if the fault heals one node at a time, in order and at even intervals over its duration.
     fn ends_in_turn(&self) -> bool {
         false
     }
 
-    /// Simpler faults of the same kind that may cause the same failure.
+    /// Returns simpler faults of the same kind for the shrinker to try.
     fn simpler(&self) -> Vec<Fault> {
         Vec::new()
     }
 
-    /// One fault with the effects of both, if there is one.
+    /// Merges two faults into one with the effects of both, if possible.
     fn joined(&self, other: &Fault) -> Option<Fault> {
         let _ = other;
         None

@@ -1,4 +1,4 @@
-//! The properties of a kind of fault.
+//! Accessors for the properties of a fault kind.
 
 use std::fmt;
 

@@ -1,5 +1,5 @@
-//! Short texts for nodes and links in the labels of faults: `kill n2 n3`, `kill leader (n2)`,
-//! `partition halves: n1 n4 | n2 n3 n5`, `loss 20% all links`.
+//! Formats nodes and links for fault labels: `kill n2 n3`, `kill leader (n2)`, `partition halves: n1 n4 | n2 n3 n5`,
+//! `loss 20% all links`.
 
 use std::collections::BTreeSet;
 
@@ -8,19 +8,19 @@ use ordalia_node::NodeId;
 use crate::fault::links::{all_links, both_ways, one_way};
 use crate::{Injection, Link, Role, Targets};
 
-/// A probability as a percentage.
+/// Formats a probability as a percentage.
 pub(crate) fn percent(probability: f64) -> String {
     format!("{}%", (probability * 1000.0).round() / 10.0)
 }
 
-/// Names, separated by spaces. Of many, only the first are named.
+/// Joins node names with spaces, truncating long lists.
 fn names(nodes: &[NodeId]) -> String {
     const NAMED: usize = 16;
     let more = (nodes.len() > NAMED).then(|| format!("and {} more", nodes.len() - NAMED));
     nodes.iter().take(NAMED).map(NodeId::to_string).chain(more).collect::<Vec<_>>().join(" ")
 }
 
-/// `n2 n3`, `leader` or `leader (n2)`.
+/// Formats a fault's targets: `n2 n3`, `leader` or `leader (n2)`.
 pub(crate) fn targets_label(targets: &Targets, resolved: Option<&Injection>) -> String {
     let role = match targets {
         Targets::Nodes(nodes) => return names(nodes),
@@ -33,7 +33,7 @@ pub(crate) fn targets_label(targets: &Targets, resolved: Option<&Injection>) -> 
     }
 }
 
-/// The sides of a cut: `n1 n2 | n3 n4 n5` both ways, `n1 -x-> n2 n3` one way, or the pairs that are cut.
+/// Formats a cut: `n1 n2 | n3 n4 n5` if it is two-way, `n1 -x-> n2 n3` if it is one-way, and otherwise as a list.
 pub(crate) fn sides_label(cut: &[Link]) -> String {
     match sides(cut) {
         Some(([near, far], is_mutual)) => {
@@ -44,7 +44,7 @@ pub(crate) fn sides_label(cut: &[Link]) -> String {
     }
 }
 
-/// The two sides of a cut, if it has sides, and whether both directions are cut.
+/// Returns the two sides of a cut and whether it is two-way, or `None` if it does not split its nodes in two.
 pub(crate) fn sides(cut: &[Link]) -> Option<([Vec<NodeId>; 2], bool)> {
     let nodes = mentioned(cut);
     let first = cut.first()?;
@@ -57,7 +57,7 @@ pub(crate) fn sides(cut: &[Link]) -> Option<([Vec<NodeId>; 2], bool)> {
     (is_mutual || same(one_way(&near, &far))).then_some(([near, far], is_mutual))
 }
 
-/// Pairs of nodes: `n1|n3` where both directions are cut, `n1→n3` where one is.
+/// Formats a cut as node pairs: `n1|n3` if both directions are cut, and `n1→n3` if only one is.
 fn pairs_label(cut: &BTreeSet<Link>) -> String {
     let back = |link: &Link| Link { from: link.to, to: link.from };
     let shown = cut.iter().filter_map(|link| match cut.contains(&back(link)) {
@@ -68,7 +68,7 @@ fn pairs_label(cut: &BTreeSet<Link>) -> String {
     shown.collect::<Vec<_>>().join(" ")
 }
 
-/// `all links`, `links of n3`, or the pairs.
+/// Formats a set of links: `all links`, `links of n3`, or a list.
 pub(crate) fn links_label(links: &[Link]) -> String {
     let nodes = mentioned(links);
     let sorted: BTreeSet<Link> = links.iter().copied().collect();
@@ -82,13 +82,13 @@ pub(crate) fn links_label(links: &[Link]) -> String {
     }
 }
 
-/// The nodes at the ends of the links, in order.
+/// Returns the links' endpoints, sorted and deduplicated.
 fn mentioned(links: &[Link]) -> Vec<NodeId> {
     let nodes: BTreeSet<NodeId> = links.iter().flat_map(|link| [link.from, link.to]).collect();
     nodes.into_iter().collect()
 }
 
-/// The node whose links in both directions these are. With only two nodes there is none.
+/// If the links are exactly those to and from one node, returns that node. Requires at least three nodes.
 pub(crate) fn center(links: &[Link]) -> Option<NodeId> {
     let nodes = mentioned(links);
     if nodes.len() < 3 {
@@ -101,14 +101,14 @@ pub(crate) fn center(links: &[Link]) -> Option<NodeId> {
     })
 }
 
-/// The nodes of these links, if they are at least three and the links are all those among them.
+/// If the links form a complete graph on three or more nodes, returns those nodes.
 pub(crate) fn isolated(links: &[Link]) -> Option<Vec<NodeId>> {
     let nodes = mentioned(links);
     let sorted = BTreeSet::from_iter(links.iter().copied());
     (nodes.len() >= 3 && sorted.into_iter().eq(all_links(&nodes))).then_some(nodes)
 }
 
-/// Links that have no sides and no center: `among n1 n2 n4`, or each pair.
+/// Formats links as `among n1 n2 n4` if they form a complete graph, and otherwise as pairs.
 fn among(links: &[Link]) -> String {
     isolated(links).map_or_else(
         || pairs_label(&links.iter().copied().collect()),

@@ -1,4 +1,4 @@
-//! Lists of links.
+//! Builds lists of links.
 
 use ordalia_node::NodeId;
 
@@ -19,7 +19,7 @@ pub fn both_ways(a: &[NodeId], b: &[NodeId]) -> Vec<Link> {
     links
 }
 
-/// Each half of a list of links, if it has more than one.
+/// Splits a list of links in half. Returns nothing if it has fewer than two.
 pub(crate) fn halves(links: &[Link]) -> Vec<Vec<Link>> {
     let (first, second) = links.split_at(links.len() / 2);
     if first.is_empty() { Vec::new() } else { vec![first.to_vec(), second.to_vec()] }

@@ -1,4 +1,4 @@
-//! The common methods of all faults. Each kind implements them in its file.
+//! Methods common to all faults. Most delegate to the fault's kind, which is defined in `kinds/`.
 
 pub(crate) mod clause;
 pub(crate) mod definition;
@@ -74,8 +74,8 @@ impl Fault {
         self.definition().joined(other)
     }
 
-    /// The number of steps in which the injection ends: one, or one for each node. The steps are spread evenly over
-    /// the duration. The last is at its end.
+    /// Returns the number of steps needed to heal the injection: one per node if the fault heals node by node, and
+    /// otherwise one.
     pub(crate) fn steps_to_end(&self, injection: &Injection) -> u32 {
         if !self.definition().ends_in_turn() {
             return 1;

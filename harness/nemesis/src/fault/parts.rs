@@ -1,4 +1,4 @@
-//! The parts of faults: nodes, roles, links, and the changes of links.
+//! The components of a fault: targets, roles, links, link changes and injections.
 
 use std::fmt;
 
@@ -63,7 +63,7 @@ pub enum Targets {
     Role(Role),
 }
 
-/// A role. It is resolved from the status of the nodes when a fault begins.
+/// A role, which is resolved to a node when a fault begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Role {
@@ -82,8 +82,8 @@ pub enum CutMode {
     Drop,
     /// Connections are reset.
     Reject,
-    /// Messages are held, and delivered when the cut ends. Connections can still be opened, so no sender is in the middle of a
-    /// TCP backoff at that time.
+    /// Messages are held, and delivered when the cut is healed. New connections still succeed, so no sender is in TCP
+    /// backoff at that point.
     Stall,
     /// Like [`Self::Stall`], but the connections are reset when the cut ends, and their messages are lost.
     Discard,
@@ -109,12 +109,12 @@ pub struct Roles {
     pub leader: Option<NodeId>,
     /// The node that fired the trigger that a fault waits for.
     pub trigger: Option<NodeId>,
-    /// The link of the message that fired that trigger, if a message did.
+    /// The link that carried the triggering message, if a message fired the trigger.
     pub message: Option<Link>,
 }
 
-/// A fault whose roles are resolved. These are the only operations that the runner and the simulator implement. All
-/// kinds of fault are built from them.
+/// A fault with its roles resolved. These are the only operations that the runner and the simulator implement; every
+/// fault kind is built from them.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Injection {
@@ -122,14 +122,14 @@ pub enum Injection {
     Kill(Vec<NodeId>),
     /// Pause these nodes. Healing resumes them.
     Pause(Vec<NodeId>),
-    /// Stall single threads of these nodes at their system calls, until the fault is healed.
+    /// Stall individual threads of these nodes at system calls, until the fault is healed.
     Stall {
         /// The nodes whose threads stall.
         nodes: Vec<NodeId>,
-        /// The maximum length of one stall, in milliseconds.
+        /// The maximum duration of one stall, in milliseconds.
         stall_ms: u64,
     },
-    /// Cuts all clients off from these nodes.
+    /// Cut all clients off from these nodes.
     CutClients(Vec<NodeId>),
     /// Repeatedly reset the client connections of these nodes, until the fault is healed.
     ResetClients {
@@ -215,11 +215,11 @@ pub enum Injection {
     },
     /// Start a target-defined fault. Healing stops it.
     Custom {
-        /// The name that the target gives to the fault.
+        /// The fault's target-defined name.
         name: String,
-        /// The nodes for which it is started.
+        /// The nodes to apply the fault to.
         nodes: Vec<NodeId>,
-        /// How often a one-off event is repeated.
+        /// How many times to repeat a one-off event.
         #[serde(default, skip_serializing_if = "is_zero")]
         repeats: u64,
     },
@@ -246,11 +246,11 @@ pub enum LinkChange {
     Reorder(f64),
     /// The bandwidth is limited to this number of bytes per second.
     Bandwidth(u64),
-    /// The link carries nothing at first, and then has a limited bandwidth.
+    /// The link stalls at first, and then has limited bandwidth.
     Jam {
         /// The bandwidth after the jam, in bytes per second.
         bytes_per_s: u64,
-        /// Milliseconds from the first message until the link carries messages.
+        /// How long the link stalls after its first message, in milliseconds.
         jam_ms: u64,
     },
     /// Messages of one type are held until the fault is healed. Types are indexed from 0 in order of first
@@ -298,7 +298,8 @@ impl Injection {
         removed
     }
 
-    /// Splits off the part for the first of several nodes. `None` if there is only one, or it affects links.
+    /// Removes the first node from this injection, and returns an injection for that node alone. Returns `None` for a
+    /// single-node or link injection.
     pub(crate) fn split_first(&mut self) -> Option<Self> {
         let mut first = self.clone();
         let first_nodes = first.nodes_mut()?;
@@ -350,7 +351,7 @@ impl Targets {
         }
     }
 
-    /// The union of both. `None` if one of them is a role.
+    /// Returns the union of two node lists, or `None` if either side is a role.
     pub(crate) fn joined(&self, other: &Self) -> Option<Self> {
         match (self, other) {
             (Targets::Nodes(a), Targets::Nodes(b)) => Some(Targets::Nodes(union(a, b))),

@@ -17,11 +17,11 @@ pub enum NodeSelection {
     Majority,
     /// All nodes.
     All,
-    /// The leader at the time when the fault begins.
+    /// The leader when the fault begins.
     Leader,
 }
 
-/// The variants of process faults, with the names of [`NodeSelection::named`].
+/// The variants shared by process faults, one per [`NodeSelection`].
 pub(crate) const VARIANTS: [Variant; 5] = [
     Variant::new("one", 1, "one random node"),
     Variant::new("minority", 3, "a random minority of the nodes"),
@@ -34,7 +34,7 @@ impl NodeSelection {
     /// All selections.
     pub const ALL: [Self; 5] = [Self::One, Self::Minority, Self::Majority, Self::All, Self::Leader];
 
-    /// The name of the selection's variant.
+    /// Returns the name of the corresponding fault variant.
     pub fn name(self) -> &'static str {
         match self {
             Self::One => "one",
@@ -45,7 +45,7 @@ impl NodeSelection {
         }
     }
 
-    /// The selection of a variant. One node if the name is unknown.
+    /// Returns the selection for a variant name.
     pub(crate) fn named(variant: &str) -> Self {
         Self::ALL.into_iter().find(|selection| selection.name() == variant).unwrap_or_default()
     }

@@ -1,4 +1,4 @@
-//! The faults that a test must contain, regardless of its seed.
+//! The *agenda*: the faults that a test must contain, regardless of its seed.
 //!
 //! Random faults cover a system only on average. A single run may cause no failover, or never touch one of
 //! the roles, in which case a pass means little. A schedule therefore starts with an agenda, ordered by
@@ -15,15 +15,15 @@ use crate::{
     PartitionShape, PossibleLeader, Preset, RequestedFault, Role, Schedule, Targets, TimedFault,
 };
 
-/// The kinds that take a node away from its peers, so that another one must take over. A cut comes first, because only there the
-/// old leader still gets requests.
+/// The kinds that can force a failover by removing a node from its peers. Partitions come first, because only they
+/// leave the old leader receiving requests.
 const REMOVING: [FaultKind; 4] =
     [FaultKind::Partition, FaultKind::Kill, FaultKind::Pause, FaultKind::PowerLoss];
 
 /// The faults that a schedule is guaranteed to contain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum GuaranteedFaults {
-    /// All faults are random. That suits the sampled faults of a simulator, which runs thousands of seeds.
+    /// All faults are random. This suits the simulator, which runs thousands of seeds.
     #[default]
     Empty,
     /// The faults that the verdict requires: a failover in each group that elects a leader, and each
@@ -36,14 +36,14 @@ pub enum GuaranteedFaults {
     Full,
 }
 
-/// A fault of the agenda.
+/// One fault on the agenda.
 #[derive(Clone, Debug)]
 pub(super) struct Item {
     pub kind: FaultKind,
-    /// The variant and its duration. If `None`, both are sampled from the table.
+    /// The table row and the duration. If `None`, both are sampled from the table.
     pub form: Option<(Weighted, Length)>,
     pub purpose: Purpose,
-    /// The nodes that it hits, in place of sampled ones.
+    /// The nodes to target, overriding the sampled ones.
     pub targets: Option<Targets>,
 }
 
@@ -52,7 +52,7 @@ impl Item {
         Self { kind, form: Some((row, length)), purpose, targets: None }
     }
 
-    /// The name of the group at which the item is aimed.
+    /// Returns the name of the group that the item targets, if any.
     fn group<'s>(&self, cluster: &'s ClusterUnderTest) -> Option<&'s str> {
         let (position, _) = self.form?.0.aim?;
         Some(&cluster.groups[position].name)
@@ -67,17 +67,18 @@ impl Item {
 /// Why an item is on the agenda.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Purpose {
-    /// A required failover. It is shortened below the failover time only if the requested faults would not fit otherwise.
+    /// A required failover. It is cut shorter than the failover time only if the requested faults would not otherwise
+    /// fit.
     Failover,
     /// A requested fault. In a short test, earlier items are shortened to leave time for it.
     Requested,
-    /// A role, or a further failover. Time is left for it too, unless the required items need all of it.
+    /// Covers another group or type of failure. Time is reserved for it, unless the required items need all of it.
     Breadth,
-    /// A further length or node. A test without the time for it leaves it out.
+    /// Covers another duration or node. It is dropped if the test is too short.
     Depth,
 }
 
-/// Lists the faults that a schedule with this profile must have.
+/// Builds the agenda for a fault selection, most important item first.
 pub(super) fn items(
     cluster: &ClusterUnderTest,
     selection: &FaultSelection,
@@ -88,7 +89,7 @@ pub(super) fn items(
     let mut items = Vec::new();
     let unit_ms = timing.unit_ms();
     let removals = removals(cluster, table);
-    // The sequences of presets have their own timing and their own failovers, and need the whole load.
+    // Presets have their own timing and cause their own failovers, and they need the whole load phase.
     let has_presets = !selection.presets.is_empty();
     let is_full = selection.agenda == GuaranteedFaults::Full && !has_presets;
 
@@ -100,7 +101,8 @@ pub(super) fn items(
         }
         items.extend(other_leaders(cluster, selection, unit_ms, rng));
     }
-    // A search leaves this to its tests without partitions. A slow system gets too few random faults to have it by chance.
+    // A search adds a full outage only to its tests without partitions. A slow system gets too few random faults to hit
+    // one by chance.
     let is_about_restarts = selection.is_randomized && !selection.kinds.contains_key(&FaultKind::Partition);
     let blackout = blackout(table);
     if is_full || (is_about_restarts && !has_presets) {
@@ -121,7 +123,8 @@ pub(super) fn items(
     items
 }
 
-/// A brief power loss or kill of all nodes. Only if all copies of a write are hit at once does it matter whether they were durable.
+/// Returns a brief power loss or kill of all nodes. Durability matters only if every copy of a write is hit
+/// simultaneously.
 fn blackout(table: &FaultTable) -> Option<Item> {
     [FaultKind::PowerLoss, FaultKind::Kill].into_iter().find_map(|kind| {
         let row = table.rows_of(kind).iter().find(|row| row.variant == "all" && row.aim.is_none())?;
@@ -129,8 +132,8 @@ fn blackout(table: &FaultTable) -> Option<Item> {
     })
 }
 
-/// Adds a `blackout` after the last transient disk error, because only recovery shows its damage. A hurried test gets one after
-/// each error, before a compaction can repair the damage.
+/// Inserts `blackout` after the last transient disk error, because the damage only shows during recovery. A
+/// [hurried](FaultSelection::is_hurried) test gets one after every error, before a compaction can repair the damage.
 fn restart_after_disk_errors(items: &mut Vec<Item>, blackout: &Item, selection: &FaultSelection) {
     for position in (0..items.len()).rev() {
         let Item { kind, form, .. } = &items[position];
@@ -147,7 +150,7 @@ fn is_transient_error(variant: &str) -> bool {
     FaultKind::Disk.info().variants.iter().any(|known| known.name == variant && known.needs_durability)
 }
 
-/// What the verdict requires of a schedule with these items.
+/// Returns the coverage that the verdict requires of a schedule with these items.
 pub(super) fn request(
     items: &[Item],
     cluster: &ClusterUnderTest,
@@ -199,7 +202,8 @@ pub(super) fn request(
     request
 }
 
-/// A row for each named variant of a kind that is possible in the cluster, if the user has named several. Each is then required.
+/// If the user named several variants of a kind, each one is required. Returns a row for each that is possible in the
+/// cluster.
 fn distinct_variants(kind: FaultKind, selection: &FaultSelection, table: &FaultTable) -> Vec<Weighted> {
     let Some(named) = selection.kinds.get(&kind).filter(|_| selection.names_variants_of(kind)) else {
         return Vec::new();
@@ -208,7 +212,7 @@ fn distinct_variants(kind: FaultKind, selection: &FaultSelection, table: &FaultT
     named.iter().filter_map(|name| row_of(*name).copied()).collect()
 }
 
-/// Makes sure that the items have a required fault of this variant.
+/// Ensures that `items` contains a required fault of this variant.
 fn require_variant(items: &mut Vec<Item>, kind: FaultKind, row: Weighted, unit_ms: u64) {
     let is_same =
         |item: &Item| item.kind == kind && item.form.is_some_and(|(own, _)| own.variant == row.variant);
@@ -216,7 +220,7 @@ fn require_variant(items: &mut Vec<Item>, kind: FaultKind, row: Weighted, unit_m
         Some(item) if item.is_required() => {}
         Some(item) => item.purpose = Purpose::Requested,
         None => {
-            // A node needs some time to show that it has recovered from an error.
+            // A node needs time to show that it has recovered from a transient error.
             let is_transient = kind == FaultKind::Disk && is_transient_error(row.variant);
             let length_ms = if is_transient { unit_ms.max(row.min_ms) } else { unit_ms };
             items.push(Item::new(kind, row, Length::Near(length_ms), Purpose::Requested));
@@ -224,7 +228,7 @@ fn require_variant(items: &mut Vec<Item>, kind: FaultKind, row: Weighted, unit_m
     }
 }
 
-/// Makes sure that the items have each kind of the profile, and marks the first item of each kind as required.
+/// Ensures that `items` contains a required fault of each selected kind.
 fn require_kinds(items: &mut Vec<Item>, selection: &FaultSelection, table: &FaultTable, unit_ms: u64) {
     for kind in table.listed_kinds().filter(|kind| selection.kinds.contains_key(kind)) {
         for row in distinct_variants(kind, selection, table) {
@@ -243,7 +247,7 @@ fn require_kinds(items: &mut Vec<Item>, selection: &FaultSelection, table: &Faul
             item.purpose = Purpose::Requested;
             continue;
         }
-        // Custom faults are generated in turn, so this many items have each of them once.
+        // Custom faults are generated round-robin, so this covers each of them once.
         let count = if kind == FaultKind::Custom { selection.custom.len() } else { 1 };
         for _ in 0..count {
             items.push(Item { kind, form: None, purpose: Purpose::Requested, targets: None });
@@ -251,7 +255,8 @@ fn require_kinds(items: &mut Vec<Item>, selection: &FaultSelection, table: &Faul
     }
 }
 
-/// Lengths near and below the failover time, and around each other timeout. The kinds take turns with them.
+/// Returns items with durations near and below the failover time, and around every other timeout. The items cycle
+/// through `removals`.
 fn further_lengths(removals: &[Removal], timing: &SystemTiming, rng: &mut Rng) -> Vec<Item> {
     let mut lengths = Vec::new();
     if let Some(failover_ms) = timing.failover_ms {
@@ -268,12 +273,12 @@ fn further_lengths(removals: &[Removal], timing: &SystemTiming, rng: &mut Rng) -
     items
 }
 
-/// A row of the table that can take the leader away.
+/// A table row that can remove the leader from the cluster.
 #[derive(Clone, Copy)]
 struct Removal {
     kind: FaultKind,
     row: Weighted,
-    /// True if the row hits any one node, so that it must be aimed at the leader.
+    /// True if the row picks arbitrary nodes, so the fault must be retargeted at the leader.
     needs_aim: bool,
 }
 
@@ -284,8 +289,8 @@ impl Removal {
     }
 }
 
-/// For each kind of the table that can do so, the row that takes the leader away. Without a known leader, it takes any single
-/// serving node.
+/// Returns one row per kind that can remove the leader. If the target identifies no leader, the row removes a single
+/// serving node instead.
 fn removals(cluster: &ClusterUnderTest, table: &FaultTable) -> Vec<Removal> {
     let serving = NodeGroup::for_clients(&cluster.groups);
     let has_leader = cluster.has_leader();
@@ -301,7 +306,7 @@ fn removals(cluster: &ClusterUnderTest, table: &FaultTable) -> Vec<Removal> {
         if let Some(&row) = rows.iter().find(|row| has_leader && selects(row, NodeSelection::Leader)) {
             removals.push(Removal { kind, row, needs_aim: false });
         } else if let Some(&row) = rows.iter().find(|row| selects(row, NodeSelection::One)) {
-            // The nodes that serve clients come first, and theirs is the failover that was measured.
+            // Target the first group: it serves the clients, and its failover is the one that was measured.
             let is_for_any_group = !has_leader && row.aim.is_none() && cluster.groups.len() > 1;
             let aim = if is_for_any_group { Some((0, NodeSelection::One)) } else { row.aim };
             removals.push(Removal { kind, row: Weighted { aim, ..row }, needs_aim: has_leader });
@@ -312,7 +317,7 @@ fn removals(cluster: &ClusterUnderTest, table: &FaultTable) -> Vec<Removal> {
     removals
 }
 
-/// Whether the faults of a row take a minority away, and that minority can be chosen to contain the leader or a given node.
+/// Returns true if a row removes a minority that can be chosen to contain the leader or a given node.
 fn removes_minority(kind: FaultKind, row: &Weighted, cluster: &ClusterUnderTest) -> bool {
     let size = usize::from(cluster.size());
     if row.aim.is_some() || cluster.groups.len() > 1 {
@@ -328,8 +333,8 @@ fn removes_minority(kind: FaultKind, row: &Weighted, cluster: &ClusterUnderTest)
     row.variant == NodeSelection::Minority.name()
 }
 
-/// The items for a failover by one kind. Only the first kind is required. Without a known leader, each serving node is removed
-/// in turn, because any of them may be in charge.
+/// Returns the items that force a failover with one fault kind. Only the first kind is required. If the leader is
+/// unknown, each serving node is removed in turn, because any of them may be in charge.
 fn failover(
     removal: &Removal,
     is_first: bool,
@@ -341,7 +346,7 @@ fn failover(
     let is_required = is_first && selection.needs_failover;
     let item =
         removal.item(Length::Above(unit_ms), if is_required { Purpose::Failover } else { Purpose::Breadth });
-    // A partition and a kill are the two ways in which a node goes away: silently, or with its connections.
+    // Partitions and kills cover both ways to lose a node: silently, or with its connections closed.
     let is_thorough = selection.agenda == GuaranteedFaults::Full && REMOVING[..2].contains(&removal.kind);
     if cluster.has_leader() || !(is_required || is_thorough) {
         return vec![item];
@@ -356,7 +361,8 @@ fn failover(
     items
 }
 
-/// A failover of each group that has another leader than the main one. A full agenda has one by a partition and one by a kill.
+/// Returns a failover for each group with a separate leader. A full agenda has two per group, usually a partition and a
+/// kill.
 fn other_leaders(
     cluster: &ClusterUnderTest,
     selection: &FaultSelection,
@@ -381,14 +387,15 @@ fn other_leaders(
     items
 }
 
-/// The kinds that take nodes away, and that the profile allows for any node.
+/// Returns the node-removing kinds that were selected without naming a variant.
 fn unrestricted_kinds(selection: &FaultSelection) -> Vec<FaultKind> {
     let is_unrestricted =
         |kind: &FaultKind| selection.kinds.get(kind).is_some_and(|variants| variants.is_empty());
     REMOVING.into_iter().filter(is_unrestricted).collect()
 }
 
-/// A fault for each group that the profile aims at. If it has a kind for any node, each other group gets one too.
+/// Returns an item for each requested group fault. If the selection can remove arbitrary nodes, every group also gets
+/// one.
 fn roles(cluster: &ClusterUnderTest, selection: &FaultSelection, unit_ms: u64, rng: &mut Rng) -> Vec<Item> {
     let kinds = unrestricted_kinds(selection);
     let has_each_role = selection.agenda != GuaranteedFaults::Required && selection.presets.is_empty();
@@ -396,7 +403,7 @@ fn roles(cluster: &ClusterUnderTest, selection: &FaultSelection, unit_ms: u64, r
     let mut aims = selection.aims.clone();
     if has_each_role && cluster.groups.len() > 1 && !kinds.is_empty() {
         for group in rng.shuffled(&cluster.groups) {
-            // Clients need some node to talk to, but a helper is missed only if all of its nodes are away.
+            // Leave clients a node to talk to. An auxiliary group is only missed if all of its nodes are down.
             let nodes = if group.takes_clients { NodeSelection::One } else { NodeSelection::All };
             aims.push(GroupFault {
                 kind: kinds[rng.index(kinds.len())],
@@ -411,7 +418,7 @@ fn roles(cluster: &ClusterUnderTest, selection: &FaultSelection, unit_ms: u64, r
         let rows = aimed_rows(&aim, &cluster.groups, cluster.size());
         if !rows.is_empty() {
             let row = rows[rng.index(rows.len())];
-            // The failovers have taken nodes that serve clients away for a long time already.
+            // The failovers already remove serving nodes for a long time.
             let serves = row.aim.is_some_and(|(position, _)| cluster.groups[position].takes_clients);
             let is_named = selection.aims.contains(&aim);
             let length = if serves && !is_named { Length::Below(unit_ms) } else { Length::Near(unit_ms) };
@@ -423,8 +430,8 @@ fn roles(cluster: &ClusterUnderTest, selection: &FaultSelection, unit_ms: u64, r
     items
 }
 
-/// The row that replaces a one-way partition as the evidence for its kind. A one-way partition may cut only directions that carry
-/// no traffic, and then it has no effect. `None` if the profile does not allow isolating a node.
+/// Returns the row to use instead of a one-way partition when a partition is required. A one-way partition has no
+/// effect if it only cuts idle directions. Returns `None` if the selection excludes `partition:one`.
 pub(super) fn two_way_partition(table: &FaultTable) -> Option<Weighted> {
     table.rows_of(FaultKind::Partition).iter().find(|row| row.variant == PartitionShape::One.name()).copied()
 }
@@ -433,7 +440,8 @@ fn is_one_way(timed: &TimedFault) -> bool {
     matches!(&timed.fault, Fault::Partition(partition) if partition.shape == PartitionShape::OneWay)
 }
 
-/// Whether a schedule can meet its request: it has each fault at a certain time, and an undisturbed fault for each failover.
+/// Returns true if a schedule can satisfy its request: every requested fault is certain to start, and every failover
+/// has a long enough fault that no other outage interferes with.
 pub(super) fn is_met(
     schedule: &Schedule,
     cluster: &ClusterUnderTest,
@@ -443,7 +451,7 @@ pub(super) fn is_met(
     let Some(request) = &schedule.request else { return true };
     for fault in &request.faults {
         let rows = table.rows_of(fault.kind);
-        // Some kinds always wait for a trigger, and no schedule can have a kind that has no rows.
+        // Some kinds always wait for a trigger, and a kind without rows cannot be scheduled at all.
         let may_wait = rows.iter().any(|row| row.trigger.is_some());
         let may_be_one_way =
             fault.role.is_some() || fault.variant.is_some() || two_way_partition(table).is_none();
@@ -478,7 +486,7 @@ pub(super) fn is_met(
     true
 }
 
-/// Whether random faults happen to hit each role that these items are aimed at.
+/// Returns true if the schedule covers every group that these items target.
 pub(super) fn has_roles(items: &[Item], schedule: &Schedule, cluster: &ClusterUnderTest) -> bool {
     let is_hit_alone = |group: &NodeGroup| {
         schedule.faults.iter().any(|timed| match timed.fault.targets() {

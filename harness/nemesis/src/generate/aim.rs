@@ -11,7 +11,7 @@ use crate::fault::links::both_ways;
 use crate::generate::sampler::FaultSampler;
 use crate::{Fault, FaultKind, NodeSelection, PartitionShape, Role, Targets, UnsupportedFaultError};
 
-/// The kinds that choose their nodes by rules of their own.
+/// The kinds that cannot target a group, because they have their own rules for selecting nodes.
 const NOT_AIMABLE: [FaultKind; 5] = [
     FaultKind::RestartAll,
     FaultKind::Byzantine,
@@ -23,16 +23,16 @@ const NOT_AIMABLE: [FaultKind; 5] = [
 /// A request to inject one fault kind into one node group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupFault {
-    /// The kind of the faults.
+    /// The fault kind to inject.
     pub kind: FaultKind,
-    /// The name of the group.
+    /// The name of the targeted group.
     pub group: String,
     /// Which of the group's nodes are affected. If `None`, each fault samples one of the possible selections.
     pub selection: Option<NodeSelection>,
 }
 
 impl GroupFault {
-    /// Parses `KIND:GROUP` or `KIND:GROUP:SELECTION`. `None` if a part of the text names nothing.
+    /// Parses `KIND:GROUP` or `KIND:GROUP:SELECTION`. Returns `None` if any part is unknown.
     pub(crate) fn parse(text: &str, groups: &[NodeGroup]) -> Option<Self> {
         let (kind, rest) = text.split_once(':')?;
         let kind = *FaultKind::ALL.iter().find(|known| known.name() == kind)?;
@@ -46,7 +46,7 @@ impl GroupFault {
         Some(Self { kind, group: group.name.clone(), selection })
     }
 
-    /// All texts that [`GroupFault::parse`] accepts for a kind and that are possible.
+    /// Lists every valid group fault of this kind, in the syntax that [`GroupFault::parse`] accepts.
     pub(crate) fn known(kind: FaultKind, groups: &[NodeGroup]) -> Vec<String> {
         let mut known = Vec::new();
         for group in groups {
@@ -60,7 +60,7 @@ impl GroupFault {
         known
     }
 
-    /// Checks that such faults are possible in a cluster with these groups.
+    /// Checks that this fault is possible in a cluster with these groups.
     pub(crate) fn check(&self, groups: &[NodeGroup]) -> Result<(), UnsupportedFaultError> {
         let refuse = |why| Err(UnsupportedFaultError::Aim { aim: self.to_string(), why });
         let has_own_leader = groups.iter().any(|group| group.name == self.group && group.has_own_leader());
@@ -89,7 +89,7 @@ impl GroupFault {
     pub(crate) fn selections(&self, group: &NodeGroup, cluster_size: usize) -> Vec<NodeSelection> {
         let size = group.nodes.len();
         let is_possible = |selection: &NodeSelection| match selection {
-            // A fault of links needs a node on its other side.
+            // A link fault needs a node at the other end.
             _ if size == 0 || (self.kind.is_of_links() && cluster_size < 2) => false,
             NodeSelection::One => true,
             NodeSelection::Minority | NodeSelection::Majority => size >= 3,
@@ -124,16 +124,16 @@ pub(crate) fn retarget(
         NodeSelection::Leader => Targets::Role(Role::Leader),
         _ => Targets::Nodes(draw.select(&group.nodes, selection, usize::MAX)),
     };
-    // The selection replaces the shape that was sampled.
+    // The selection overrides the sampled shape.
     if let Fault::Partition(partition) = fault {
         partition.shape = PartitionShape::Leader;
     }
     hit(fault, targets, &draw.nodes);
 }
 
-/// Lets a fault hit these targets. A fault of links gets all links between them and the rest of `cluster`.
+/// Replaces a fault's targets. A link fault gets all links between the targets and the rest of `cluster`.
 pub(crate) fn hit(fault: &mut Fault, targets: Targets, cluster: &[NodeId]) {
-    // The links of a leader are known only when its fault begins.
+    // A role's links stay empty until the fault starts.
     let mut links = Vec::new();
     if let Targets::Nodes(selected) = &targets {
         let others: Vec<NodeId> = cluster.iter().copied().filter(|node| !selected.contains(node)).collect();
@@ -163,7 +163,7 @@ mod tests {
     use super::*;
     use crate::{AllowedFaults, ClusterUnderTest, FaultSelection, Schedule, generate_for};
 
-    /// `app` has n1 and n2, `metadata` elects among n3 to n5, and `cache` is n6.
+    /// `app` is n1 and n2, `metadata` is n3 to n5 and elects a leader, and `cache` is n6.
     fn groups() -> Vec<NodeGroup> {
         let nodes = NodeId::all(6);
         vec![

@@ -1,30 +1,30 @@
-//! The background of a randomized test: faults that take no node away, and can therefore continue throughout.
+//! Background faults for randomized tests. They leave every node available, so they can run continuously.
 //!
-//! Clock skew and administrative operations rarely do harm on their own. If they took turns with the other faults, a short test
-//! would have few of each, and hardly any overlap.
+//! Clock skew and administrative operations rarely do harm on their own. If they alternated with the other faults, a
+//! short test would have few of each, and hardly any overlap.
 
 use crate::generate::rng::Rng;
 use crate::moves::{SingleFaults, Span};
 use crate::{ClusterUnderTest, FaultKind, FaultSelection, TimedFault};
 
-/// The first stream of random numbers. Each kind has its own.
+/// The first RNG stream. Each kind uses a separate one.
 const FIRST_STREAM: u64 = 201;
 
-/// The start of a background that has no other faults to follow, in milliseconds.
+/// When background faults start if there are no other faults, in milliseconds.
 const LEAD_MS: u64 = 300;
 
-/// The time for one burst of a one-off event, in milliseconds.
+/// The time allotted to a one-off event and its repeats, in milliseconds.
 const BURST_MS: u64 = 500;
 
-/// The range for the length of a clock fault, in milliseconds.
+/// The range of clock fault durations, in milliseconds.
 const CLOCK_MS: (u64, u64) = (400, 1_200);
 
-/// A shorter rest of a stage is added to its last fault, in milliseconds.
+/// If less than this remains of a stage, its last fault is extended to fill it. In milliseconds.
 const SHORTEST_MS: u64 = 200;
 
-/// Splits a profile into its foreground and its background. `None` if it has no background.
+/// Splits a selection into foreground and background faults. Returns `None` if there are no background faults.
 pub(super) fn split(selection: &FaultSelection) -> Option<(FaultSelection, FaultSelection)> {
-    // Faults of a given duration, and those that are aimed at a role, keep their turns.
+    // Fixed-duration faults and group faults always stay in the foreground.
     if !selection.is_randomized || selection.fixed_ms.is_some() {
         return None;
     }
@@ -49,8 +49,8 @@ pub(super) fn split(selection: &FaultSelection) -> Option<(FaultSelection, Fault
     (!background.is_none()).then_some((foreground, background))
 }
 
-/// Returns back-to-back faults of each kind in `selection`, which accompany the sorted `foreground` faults. Without any, they fill
-/// the load.
+/// Returns back-to-back faults of each kind in `selection`, to run alongside the sorted `foreground` faults. If
+/// `foreground` is empty, they cover most of the load phase.
 pub(super) fn accompany(
     foreground: &[TimedFault],
     seed: u64,
@@ -82,7 +82,8 @@ pub(super) fn accompany(
     faults
 }
 
-/// The periods between the waits of a schedule. A wait lasts until all earlier faults are over, so no fault may span one.
+/// Returns the periods between a schedule's waits. A wait lasts until all earlier faults have ended, so no fault may
+/// span one.
 fn stages(foreground: &[TimedFault], duration_ms: u64) -> Vec<Span> {
     let Some(end_ms) = foreground.iter().map(TimedFault::end_ms).max() else {
         return vec![Span::between(LEAD_MS, LEAD_MS.max(duration_ms.saturating_mul(4) / 5))];

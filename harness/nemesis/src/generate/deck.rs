@@ -1,12 +1,12 @@
-//! Sampling without replacement, so that even a short schedule has the rare moves of its mix.
+//! Sampling without replacement, so that even a short schedule includes the rare faults.
 
 use crate::generate::rng::Rng;
 
-/// Items that are sampled in random order, without replacement until none is left.
+/// Yields its items in random order, and refills itself when it runs out.
 #[derive(Clone, Debug)]
 pub(crate) struct Deck<T> {
     items: Vec<T>,
-    /// The items that remain in this round. They are taken from the end.
+    /// The items left before the next refill. They are taken from the end.
     left: Vec<T>,
 }
 
@@ -15,7 +15,7 @@ impl<T: Copy> Deck<T> {
         Self { items, left: Vec::new() }
     }
 
-    /// A deck whose first round begins with the first item.
+    /// Creates a bag that yields its first item first.
     pub fn led_by_first(items: Vec<T>, rng: &mut Rng) -> Self {
         let mut left = rng.shuffled(items.get(1..).unwrap_or_default());
         left.extend(items.first());
@@ -31,10 +31,10 @@ impl<T: Copy> Deck<T> {
         self.left.retain(&keep);
     }
 
-    /// Samples the next acceptable item. The others stay in the list.
+    /// Removes and returns the next item that `accept` allows. Rejected items stay in the bag.
     pub fn sample(&mut self, rng: &mut Rng, accept: impl Fn(&T) -> bool) -> Option<T> {
         if !self.left.iter().any(&accept) {
-            // Begin a new round. The items that are left of the old round stay at the end, so they are sampled first.
+            // Refill the bag. Leftover items stay at the end, so that they are sampled first.
             let mut fresh = rng.shuffled(&self.items);
             fresh.append(&mut self.left);
             self.left = fresh;

@@ -1,8 +1,9 @@
-//! Dense mixes: the bouts of a preset.
+//! Generates the faults for a preset.
 //!
-//! Deep bugs need a second fault while the system still reacts to the first, so a mix injects its moves back to back, in short
-//! *bouts*. Each bout waits until the cluster has recovered from the previous one and has acknowledged a write. A system that
-//! cannot keep up thus gets fewer faults per minute, and is never starved.
+//! Deep bugs need a second fault while the system is still reacting to the first, so a preset injects its
+//! [moves](crate::moves) back to back, in short bursts. Each burst waits until the cluster has recovered from the
+//! previous one and has acknowledged a write. A slow system therefore gets fewer faults per minute, and is never
+//! starved.
 
 use std::ops::Range;
 
@@ -14,39 +15,40 @@ use crate::generate::rng::Rng;
 use crate::moves::{Cluster, Move, MoveBuilder, Span};
 use crate::{AllowedFaults, ClusterUnderTest, FaultKind, SystemTiming, TimedFault};
 
-/// The load before the first bout, in milliseconds.
+/// How long the load runs before the first burst, in milliseconds.
 const LEAD_MS: u64 = 300;
-/// The longest time that sessions get to recover after a bout, in milliseconds.
+/// The maximum time that sessions get to recover after a burst, in milliseconds.
 const MAX_SESSION_CALM_MS: u64 = 3_000;
 /// Consecutive moves overlap, so that no held message is delivered between them.
 const OVERLAP_MS: u64 = 3;
 
-/// A named set of bouts. A schedule takes them in a random order, and then starts over.
+/// The bursts and fault kinds that make up a preset.
 #[derive(Debug)]
 pub(crate) struct Mix {
-    /// The first one also begins the schedule, because it is certain to have the kind of fault that the mix requires.
+    /// The bursts are sampled without replacement. The first one always opens the schedule, because it is certain to
+    /// contain the fault kinds that the preset requires.
     pub bouts: &'static [Bout],
-    /// The kinds of fault that it needs.
+    /// The fault kinds that the preset requires.
     pub kinds: &'static [FaultKind],
-    /// The kinds of fault that it also uses, if the target claims to tolerate them.
+    /// The fault kinds that the preset also uses if the target claims to tolerate them.
     pub optional_kinds: &'static [FaultKind],
 }
 
-/// A few moves in a row. Times are in percent of the election timeout.
+/// Describes a burst as a sequence of steps with one move each. Times are percentages of the election timeout.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Bout {
-    /// Each step makes one of these moves. Without any, the bout only has its background.
+    /// Each step picks one of these moves at random. If empty, the burst consists only of its background moves.
     moves: &'static [Move],
     steps: u64,
-    /// The range for the length of a step.
+    /// The minimum and maximum duration of a step.
     length: (u64, u64),
     /// The time between two steps.
     gap: u64,
-    /// The moves that last through the whole bout.
+    /// The moves that last for the whole burst.
     background: &'static [Move],
-    /// Whether its moves must know which node leads when the bout begins.
+    /// Whether the moves need to know the leader at the start of the burst.
     needs_leader: bool,
-    /// Whether the actor of its moves is the node that leads when the bout begins.
+    /// Whether the moves target the node that is the leader at the start of the burst.
     is_at_leader: bool,
 }
 
@@ -72,11 +74,11 @@ impl Bout {
     }
 }
 
-/// The bouts of a dense mix.
+/// Generates a preset's bursts.
 pub(super) struct DenseBouts<'a> {
     deck: Deck<Bout>,
     cluster: Cluster,
-    /// The actual leader takes the place of this one when a bout has waited for the recovery.
+    /// The assumed leader. The nemesis swaps it with the actual leader after each wait for recovery.
     leader: Option<NodeId>,
     timing: Option<&'a SystemTiming>,
     duration_ms: u64,
@@ -84,7 +86,8 @@ pub(super) struct DenseBouts<'a> {
 }
 
 impl<'a> DenseBouts<'a> {
-    /// The bouts have only the kinds of fault that `allowed` claims. They wait for the recovery only with a `timing` and `may_wait`.
+    /// The bursts use only the fault kinds that `allowed` claims. They wait for recovery only if `timing` is set and
+    /// `may_wait` is true.
     pub fn new(
         mix: &Mix,
         cluster: &ClusterUnderTest,
@@ -117,7 +120,7 @@ impl Bouts for DenseBouts<'_> {
     }
 
     fn next_bout(&mut self, room: Range<u64>) -> Vec<TimedFault> {
-        // A bout may be impossible in this cluster, or too long for the rest of the load.
+        // Retry, because a burst may be impossible in this cluster or too long for the remaining time.
         for _ in 0..2 * self.deck.items().len() {
             let Some(bout) = self.deck.sample(&mut self.rng, |_| true) else { break };
             let mut faults =
@@ -139,7 +142,7 @@ impl Bouts for DenseBouts<'_> {
                 waiting_ms: timing.recovery_ms / 2,
             };
         }
-        // Nodes that do not vote usually hold sessions. A long bout has ended those, which has slow consequences.
+        // Non-voting nodes usually hold sessions. A long burst expires them, and recovering from that is slow.
         let sessions_ms =
             if self.cluster.non_voters().is_empty() { 0 } else { MAX_SESSION_CALM_MS.min(bout_ms / 2) };
         Gap { calm_ms: sessions_ms.max(3 * election_ms), wait: None, waiting_ms: 0 }
@@ -147,7 +150,7 @@ impl Bouts for DenseBouts<'_> {
 }
 
 impl Bout {
-    /// The faults of the steps that fit into `room`, in order of time.
+    /// Generates the faults for as many steps as fit into `room`, in chronological order.
     fn faults(
         &self,
         move_cluster: &Cluster,
@@ -165,7 +168,7 @@ impl Bout {
             builder.aim_at(leader);
         }
 
-        // The background begins first, so that messages are already in flight at the first step.
+        // Start the background moves first, so that messages are already in flight at the first step.
         let mut start_ms =
             room.start_ms + if self.background.is_empty() { 0 } else { move_cluster.percent(50) };
         let mut end_ms = None;
@@ -190,7 +193,7 @@ impl Bout {
         let mut faults = builder.into_faults();
         faults.retain(|timed| move_cluster.allows(timed) && timed.end_ms() <= room.end_ms());
         faults.sort_by_key(|timed| timed.at_ms);
-        // Latency alone is what remains of moves that need a leader, if the target names none.
+        // If the target has no leader, moves that need one are dropped. Discard a burst that has only latency left.
         if faults.iter().all(|timed| timed.fault.kind() == FaultKind::Delay) {
             faults.clear();
         }
@@ -205,7 +208,7 @@ mod tests {
     use super::*;
     use crate::{FaultCapabilities, FaultSelection, GuaranteedFaults, Preset, RequestedFault, generate_for};
 
-    /// A minute of a mix for a target file, which claims all faults but those that are `on_request`.
+    /// Generates one minute of a preset for an external target that tolerates every kind except those in `on_request`.
     fn minute(name: &str, nodes: u16, on_request: &[FaultKind]) -> Vec<TimedFault> {
         let support = FaultCapabilities {
             is_external: true,

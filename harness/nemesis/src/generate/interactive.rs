@@ -5,7 +5,7 @@ use ordalia_node::NodeId;
 use crate::fault::links::both_ways;
 use crate::{CutMode, Delay, Fault, Kill, Link, Partition, PartitionShape, Pause, Targets};
 
-/// The links between some nodes and the rest of a cluster of this size.
+/// Returns the links between `side` and the rest of a cluster of this size.
 fn around(side: &[NodeId], nodes: u16) -> Vec<Link> {
     let mut others = NodeId::all(nodes);
     others.retain(|node| !side.contains(node));
@@ -26,7 +26,7 @@ impl Fault {
     /// Cuts some nodes off from the rest of a cluster of this size.
     pub fn cut(side: &[NodeId], nodes: u16) -> Self {
         let links = around(side, nodes);
-        // Halves without links would follow the leader, instead of being rejected as an empty cut.
+        // `Halves` with no links would target the leader, instead of being rejected as an empty cut.
         let shape =
             if side.len() == 1 || links.is_empty() { PartitionShape::One } else { PartitionShape::Halves };
         Partition { shape, links, mode: CutMode::Drop, hub: None }.into()

@@ -1,8 +1,13 @@
 //! Generates schedules from a seed.
 //!
-//! A schedule overlays one or more *mixes* of [moves](crate::moves). Each preset but [`rounds`] is a [`dense`] mix, and the listed fault kinds
-//! together are a [`sparse`] one. A mix yields *bouts*, which the [`timeline`] separates by gaps and waits. A randomized
-//! test may also have a continuous [`background`].
+//! Faults are generated in *bursts*: groups of faults that overlap or follow each other closely. The [`timeline`]
+//! places the bursts from one source in sequence, separated by gaps. A schedule overlays these sources:
+//!
+//! - [`sparse`], for the fault kinds listed in `--faults`. It starts with the guaranteed faults, the [`agenda`].
+//! - [`preset_bursts`], once per preset. Its bursts are built from [moves](crate::moves).
+//! - [`rounds`], for the `rounds` preset.
+//!
+//! A randomized test may also have continuous [`background`] faults.
 
 mod agenda;
 pub(crate) mod aim;
@@ -48,9 +53,9 @@ pub fn generate(seed: u64, nodes: u16, duration_ms: u64, selection: &FaultSelect
 /// most 3. Half of the partitions split only the first group, because the others depend on its consensus.
 /// Disk corruption affects only the first group, because tolerating it requires a majority.
 ///
-/// If a [pace](Profile::pace) is set, the schedule starts with its [`GuaranteedFaults`]. Otherwise the system is fast
-/// enough that random faults usually cover the agenda, and they are replaced only if they do not. If the load
-/// phase is too short for the agenda, the required faults are packed closely together, and a fault is
+/// If the [timing](FaultSelection::timing) is set, the schedule starts with its [`GuaranteedFaults`]. Otherwise the
+/// system is fast enough that random faults usually cover them, so the random faults are replaced only if they do not.
+/// If the load phase is too short, the required faults are packed closely together, and a fault is
 /// [omitted](Schedule::missing_faults) only if it still does not fit.
 pub fn generate_for(
     seed: u64,
@@ -101,21 +106,21 @@ fn generate_foreground(
 /// The minimum duration of the load phase, in milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RequiredLoadTime {
-    /// The time needed for the first failover, or `None` if the agenda has none.
+    /// The time needed for the first failover, or `None` if no failover is required.
     pub failover_ms: Option<u64>,
     /// The time needed for the faults that the verdict requires, with any seed.
     pub required_ms: u64,
-    /// The time needed for the whole agenda, with any seed.
+    /// The time needed for all [guaranteed faults](GuaranteedFaults), with any seed.
     pub agenda_ms: u64,
 }
 
-/// Returns the load duration that a profile's agenda requires.
+/// Returns the load duration that a selection's guaranteed faults require.
 pub fn needed_ms(cluster: &ClusterUnderTest, selection: &FaultSelection) -> RequiredLoadTime {
     let foreground = background::split(selection).map(|(foreground, _)| foreground);
     SparseBouts::new(0, cluster, 0, foreground.as_ref().unwrap_or(selection)).with_agenda().needed()
 }
 
-/// Overlays the faults of the sparse mix with the presets of the profile.
+/// Builds a schedule from `faults` and the selection's presets.
 fn complete(
     mut faults: Vec<crate::TimedFault>,
     seed: u64,
@@ -123,11 +128,11 @@ fn complete(
     duration_ms: u64,
     selection: &FaultSelection,
 ) -> Schedule {
-    // Each preset has its own stream of random numbers.
+    // Each preset has its own RNG stream.
     for (stream, preset) in (2..).zip(&selection.presets) {
         if let Some(mut scope) = selection.mix_scope.clone() {
             scope.claimed = preset.kinds_within(Some(&scope));
-            // A wait would separate the faults of the mix from those that are meant to overlap with them.
+            // Waiting for recovery would separate the preset's faults from others that they should overlap with.
             let is_alone = faults.is_empty() && selection.presets.len() == 1;
             let timing = selection.timing.as_ref();
             let rng = Rng::new(seed, stream);
@@ -151,7 +156,7 @@ fn into_schedule(
 ) -> Schedule {
     let mut schedule = Schedule::new(cluster.size(), Some(seed), faults);
 
-    // The first fault waits for data, whichever mix it belongs to.
+    // The first fault waits for the first write, whichever source it came from.
     if let Some(timing) = &selection.timing
         && let Some(first) = schedule.faults.first_mut()
     {

@@ -1,4 +1,4 @@
-//! Presets: the mixes of moves that `--faults` can name.
+//! The presets that `--faults` accepts. Each is a list of bursts, which are built from [moves](crate::moves).
 
 use crate::FaultKind::{
     self, Bandwidth, Crash, Delay, Duplicate, Hold, Kill, Loss, Membership, Partition, Pause, PowerLoss,
@@ -9,14 +9,14 @@ use crate::moves::Move;
 use crate::{AllowedFaults, SystemTiming};
 
 ordalia_node::named! {
-    /// A named mix of moves, which provokes rare interleavings.
+    /// A predefined fault pattern that provokes rare interleavings.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     pub enum Preset {
         /// Successive leaders fail while their latest entries are replicated only to a minority.
         Figure8 = "figure-8",
         /// The membership changes during a partition.
         SplitChange = "split-change",
-        /// Steps of a few election timeouts, each with up to three random moves.
+        /// Random combinations of up to three fault patterns, each lasting a few election timeouts.
         Mixed = "mixed",
         /// A deposed leader is re-elected, and receives responses from its earlier term.
         Comeback = "comeback",
@@ -28,7 +28,7 @@ ordalia_node::named! {
         CrashPoints = "crash-points",
         /// Faults hit the node that fires one of the target's triggers.
         Triggers = "triggers",
-        /// Each round connects a bare majority until an event, and the next round replaces it at once.
+        /// Each round connects a bare majority until a trigger fires, and the next round replaces it immediately.
         Rounds = "rounds",
     }
 }
@@ -76,13 +76,13 @@ impl Preset {
         }
     }
 
-    /// The moves of the preset for a system with this timing.
+    /// Returns the preset's definition for a system with this timing.
     pub(crate) fn mix_for(self, timing: Option<&SystemTiming>) -> &'static Mix {
         let never_fails_over = timing.is_some_and(|timing| timing.failover_ms.is_none());
         if self == Preset::Churn && never_fails_over { &BRIEF_CHURN } else { self.mix() }
     }
 
-    /// The moves of the preset.
+    /// Returns the preset's default definition.
     pub(crate) fn mix(self) -> &'static Mix {
         match self {
             Preset::Figure8 => &FIGURE_8,
@@ -102,12 +102,13 @@ impl Preset {
         self.mix().kinds
     }
 
-    /// The kinds of fault that it uses for a target: those that it needs, and its optional ones if the target claims them.
+    /// Returns the fault kinds that the preset uses for a target: its required kinds, plus the optional ones that the
+    /// target claims to tolerate.
     pub(crate) fn kinds_within(self, allowed: Option<&AllowedFaults>) -> Vec<FaultKind> {
         let mut kinds = self.kinds().to_vec();
         let Some(allowed) = allowed else { return kinds };
         for &kind in self.mix().optional_kinds {
-            // The administrative commands of a real system are too slow for dense membership changes.
+            // A real system's administrative commands are too slow for rapid membership changes.
             let is_suitable =
                 if kind == Membership { allowed.support.is_simulated } else { allowed.is_in_all(kind) };
             if is_suitable && allowed.claimed.contains(&kind) {
@@ -138,8 +139,8 @@ const CHURN: Mix = Mix {
     optional_kinds: &[Delay, Pause, Kill],
 };
 
-/// The churn of a system that never fails over. Such a system only waits during a long partition. Its bugs lie in the requests
-/// that a fault catches in flight, so the faults are brief, and the load resumes between them.
+/// The `churn` preset for a system that never fails over, and so merely waits out a long partition. Its bugs involve
+/// requests that a fault catches in flight, so the faults are brief and the load resumes between them.
 const BRIEF_CHURN: Mix = Mix {
     bouts: &[
         bout(&[Move::Stall], 4, (70, 270)).with_gap(50).under(LATENCY),
@@ -179,7 +180,7 @@ const CRASH_POINTS: Mix = Mix {
 const TRIGGERS: Mix =
     Mix { bouts: &[bout(&[Move::AtTrigger], 1, (400, 700))], kinds: &[Kill], optional_kinds: &[Pause] };
 
-/// Rounds have a generator of their own, which uses no moves.
+/// Rounds use no moves; see [`rounds`](super::rounds) for their generator.
 const ROUNDS: Mix = Mix { bouts: &[], kinds: &[Partition], optional_kinds: &[Delay, Pause, Kill, PowerLoss] };
 
 const MIXED: Mix = Mix {

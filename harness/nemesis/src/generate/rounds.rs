@@ -1,7 +1,7 @@
 //! Generates series of [rounds](crate::round).
 //!
-//! Each round connects a bare majority that has as little as possible in common with the previous one, so everything that the
-//! previous majority has decided depends on one node, the *pivot*. Nothing here depends on a protocol or its messages.
+//! Each round connects a bare majority that overlaps as little as possible with the previous one. Everything that the
+//! previous majority decided then depends on one node, the *pivot*. None of this is protocol-specific.
 
 use std::ops::Range;
 
@@ -16,52 +16,55 @@ use crate::{
     all_links, both_ways,
 };
 
-/// The load before the first series, in milliseconds. It shows which nodes take writes.
+/// How long the load runs before the first series, in milliseconds. This reveals which nodes accept writes.
 const LEAD_MS: u64 = 600;
-/// The smallest and the largest number of rounds in a series.
+/// The minimum and maximum number of rounds in a series.
 const ROUNDS: (u64, u64) = (5, 10);
-/// The longest wait for the event of a round, in percent of the election timeout.
+/// How long a round waits for its trigger, as a percentage of the election timeout.
 const LIMIT: u64 = 500;
-/// How much longer a round may take on a network that drops packets, in milliseconds. TCP retransmits with a growing backoff.
+/// Extra time per round on a network that drops packets, in milliseconds. It allows for TCP's retransmission backoff.
 const BACKOFF_MS: u64 = 1_000;
-/// The expected length of a round that needs an election, and of one that does not, in percent of the election timeout.
+/// The expected duration of a round with and without an election, as a percentage of the election timeout.
 const ELECTING_LENGTH: u64 = 200;
 const LED_LENGTH: u64 = 40;
-/// The range for the latency of all links, in milliseconds. The output that ends a round must still be in flight at the cut.
+/// The range of latencies added to all links, in milliseconds. The latency keeps the message that ends a round in
+/// flight when the links are cut.
 const LATENCY_MS: (u64, u64) = (3, 20);
-/// The number of operations that a leader gets if it is in the majority.
+/// The number of extra operations sent to a leader that is in the majority.
 const LED_REQUESTS: u64 = 3;
-/// The numbers of operations that a leader may get if it is not. The larger one exceeds the batches of many systems.
+/// The possible numbers of extra operations sent to a leader in the minority. The larger one exceeds many systems'
+/// batch size.
 const BACKLOGS: [u64; 3] = [3, 24, 24];
 
-/// The probabilities of the features of a round, in percent. Each series has its own, because one feature can undo what another
-/// prepares (Groce et al., *Swarm Testing*, 2012).
+/// The probability of each feature of a round, in percent. They are resampled for every series, because one feature can
+/// undo what another sets up (Groce et al., *Swarm Testing*, 2012).
 struct Odds {
-    /// The majority does not have the leader.
+    /// The majority excludes the leader.
     depose: u64,
-    /// Such a leader gets a burst of requests, which lengthen its log.
+    /// An excluded leader receives extra requests, which lengthen its log.
     backlog: u64,
     /// The pivot restarts.
     crash: u64,
-    /// Its power loss tears a write.
+    /// The pivot's power loss tears a write.
     tear: u64,
-    /// A leader outside the majority is paused.
+    /// An excluded leader is paused.
     pause: u64,
-    /// The pivot's messages are slow.
+    /// The pivot's messages are delayed.
     slow: u64,
-    /// The held messages are not simply delivered.
+    /// Connections across the cut are reset when it is healed.
     reset: u64,
-    /// After such a reset, they arrive late instead of never.
+    /// After a reset, the held messages arrive late instead of being lost.
     late: u64,
-    /// The output that ends the round still arrives.
+    /// The message that ends the round is still delivered.
     last_output: u64,
-    /// A round that needs an election ends with it.
+    /// A round that needs an election ends when a new leader is elected.
     election: u64,
 }
 
 impl Odds {
-    /// Each leader is cut off within its first round trips, and collects entries that it cannot commit. That takes several
-    /// features in each of several rounds, which independent odds rarely combine (Figure 8 of the Raft paper).
+    /// Each leader is cut off within its first round trips, and accumulates entries that it cannot commit (Figure 8 of
+    /// the Raft paper). This needs several features in several consecutive rounds, which independent sampling rarely
+    /// produces.
     const SHORT_TERMS: Self = Self {
         depose: 100,
         backlog: 100,
@@ -75,7 +78,8 @@ impl Odds {
         election: 100,
     };
 
-    /// Every held message arrives in a later round. No node restarts, which would make it forget what the message refers to.
+    /// Every held message arrives in a later round. Nodes never restart, because they would forget what the message
+    /// refers to.
     const LATE_MESSAGES: Self = Self { depose: 50, backlog: 30, late: 100, election: 0, ..Self::SHORT_TERMS };
 
     fn sample(rng: &mut Rng) -> Self {
@@ -102,20 +106,20 @@ impl Odds {
     }
 }
 
-/// What the next round of a series depends on.
+/// The state carried from one round to the next.
 struct Situation {
-    /// The nodes that the previous round has connected.
+    /// The previous round's majority.
     quorum: Vec<NodeId>,
     /// The probable leader. The nemesis swaps it with the actual one.
     leader: NodeId,
     at_ms: u64,
 }
 
-/// The series of a schedule. Each is one bout.
+/// Generates the `rounds` preset. Each burst is one series.
 pub(super) struct RoundBouts<'a> {
     cluster: Cluster,
     has_leader: bool,
-    /// The system's failover time. 0 if it is not known.
+    /// The system's failover time, or 0 if unknown.
     failover_ms: u64,
     timing: Option<&'a SystemTiming>,
     duration_ms: u64,
@@ -123,8 +127,8 @@ pub(super) struct RoundBouts<'a> {
 }
 
 impl<'a> RoundBouts<'a> {
-    /// The rounds have only the kinds of fault that `allowed` claims. A series waits for the recovery only with a `timing` and
-    /// `may_wait`.
+    /// The rounds use only the fault kinds that `allowed` claims. A series waits for recovery only if `timing` is set
+    /// and `may_wait` is true.
     pub fn new(
         cluster: &ClusterUnderTest,
         allowed: AllowedFaults,
@@ -150,7 +154,7 @@ impl<'a> RoundBouts<'a> {
         self.cluster.percent(2).clamp(LATENCY_MS.0, LATENCY_MS.1)
     }
 
-    /// Samples the next round, with its partition first, and advances the situation past it.
+    /// Samples the next round's faults, partition first, and advances `situation`.
     fn round(&mut self, situation: &mut Situation, odds: &Odds) -> Vec<TimedFault> {
         let deposes = self.rng.percent(odds.depose);
         let quorum = self.quorum(situation, deposes);
@@ -159,12 +163,13 @@ impl<'a> RoundBouts<'a> {
         let limit_ms = self.limit_ms(&companions);
 
         let mut until = self.event(needs_election, odds);
-        // A paused leader is stale once its successor has committed. It resumes when the read of that write is waiting for it.
+        // A paused leader is stale once its successor commits a write. Resume it just after that, when a read is queued
+        // for it.
         if companions.iter().any(|fault| fault.kind() == FaultKind::Pause) {
             until =
                 HealTrigger { delay_ms: 2 * self.latency_ms(), ..HealTrigger::new(TimedFault::ACKNOWLEDGED) };
         }
-        // The first disk write of an election is a vote, which elects nobody unless it still arrives.
+        // An election's first disk write is a vote, which elects nobody unless it is delivered.
         let ends_at_vote = until == HealTrigger::new(TimedFault::DISK_WRITE);
         let has_elected = needs_election && !ends_at_vote;
 
@@ -188,8 +193,9 @@ impl<'a> RoundBouts<'a> {
         faults
     }
 
-    /// Samples two rounds that interrupt a repair. The excluded nodes return to the leader until their first steps, and then the
-    /// leader's messages in flight are lost. That is too brief for an election, which would start the repair over.
+    /// Samples two rounds that interrupt log repair. The excluded nodes rejoin the leader until their first disk
+    /// writes, and then the leader's in-flight messages are lost. The second round is too brief for an election, which
+    /// would restart the repair.
     fn interrupted_repair(&mut self, situation: &mut Situation) -> Vec<TimedFault> {
         let quorum = self.quorum(situation, false);
         let until =
@@ -201,7 +207,7 @@ impl<'a> RoundBouts<'a> {
         vec![repair, self.partition(situation, &followers, CutMode::Discard, 1)]
     }
 
-    /// The partition of a round that connects these nodes.
+    /// Creates the partition that separates `quorum` from the other voters.
     fn partition(&self, situation: &Situation, quorum: &[NodeId], mode: CutMode, for_ms: u64) -> TimedFault {
         let links = both_ways(quorum, &without(&self.cluster.voters, quorum));
         let partition = Partition { shape: PartitionShape::Majority, links, mode, hub: None };
@@ -212,7 +218,7 @@ impl<'a> RoundBouts<'a> {
         }
     }
 
-    /// The longest duration of a round with these companions.
+    /// Returns the maximum duration of a round with these accompanying faults.
     fn limit_ms(&self, companions: &[Fault]) -> u64 {
         // A failover can take much longer than the declared election timeout, for example if a lease must expire first.
         let mut limit_ms = self.cluster.percent(LIMIT).max(self.failover_ms.saturating_mul(2));
@@ -226,7 +232,7 @@ impl<'a> RoundBouts<'a> {
         limit_ms
     }
 
-    /// Samples a bare majority. Its first node, the pivot, is all that it shares with the previous one, if that is possible.
+    /// Samples a bare majority. If possible, it shares only its first node, the pivot, with the previous majority.
     fn quorum(&mut self, situation: &Situation, deposes: bool) -> Vec<NodeId> {
         let mut order = self.rng.shuffled(&self.cluster.voters);
         order.sort_by_key(|node| (*node == situation.leader) == deposes);
@@ -243,11 +249,11 @@ impl<'a> RoundBouts<'a> {
     fn companions(&mut self, quorum: &[NodeId], leader: NodeId, odds: &Odds) -> Vec<Fault> {
         let pivot = quorum[0];
         let mut faults = Vec::new();
-        // The time between two crashes is not known, so it could be shorter than a repair that the target relies on.
+        // Rounds cannot guarantee a minimum time between crashes, so skip them if the target needs time for repair.
         let may_crash = self.cluster.scope.crash_limit.is_none();
-        // A leader restarts less often, because that costs an election.
+        // Restart the leader less often, because that costs an election.
         if may_crash && self.rng.percent(odds.crash) && (pivot != leader || self.rng.percent(30)) {
-            // Only a leader in the majority makes the pivot write.
+            // The pivot only writes if the leader is in the majority.
             let tears = quorum.contains(&leader) && self.rng.percent(odds.tear);
             faults.push(self.crash(pivot, tears));
         }
@@ -264,7 +270,7 @@ impl<'a> RoundBouts<'a> {
         faults
     }
 
-    /// A power loss if the target claims to survive one, and otherwise a kill.
+    /// Returns a power loss if the target claims to tolerate one, and otherwise a kill.
     fn crash(&self, node: NodeId, tears: bool) -> Fault {
         let targets = Targets::Nodes(vec![node]);
         if !self.cluster.scope.claimed.contains(&FaultKind::PowerLoss) {
@@ -274,14 +280,14 @@ impl<'a> RoundBouts<'a> {
         PowerLoss { targets, loses, directories: None }.into()
     }
 
-    /// Samples the event that ends a round.
+    /// Samples the trigger that ends a round.
     fn event(&mut self, needs_election: bool, odds: &Odds) -> HealTrigger {
         let count = self.rng.pick(&[1, 1, 2, 3]);
         let latency_ms = self.latency_ms();
-        // Half a latency after an output has arrived, the response to it is in flight.
+        // After 1.5 times the latency, the message has arrived and its response is in flight.
         let delay_ms = if self.rng.percent(odds.last_output) { latency_ms * 3 / 2 } else { 0 };
         if needs_election && self.has_leader && self.rng.percent(odds.election) {
-            // The new leader may get a few round trips, for a part of its log.
+            // Sometimes give the new leader a few round trips, so that it replicates part of its log.
             let delay_ms =
                 if self.rng.one_in(2) { delay_ms } else { latency_ms * self.rng.between(3, 11) / 2 };
             return HealTrigger { delay_ms, ..HealTrigger::new(TimedFault::NEW_LEADER) };
@@ -289,7 +295,7 @@ impl<'a> RoundBouts<'a> {
 
         let disk_write = HealTrigger { delay_ms, ..HealTrigger::new(TimedFault::DISK_WRITE) };
         let acknowledged = HealTrigger::new(TimedFault::ACKNOWLEDGED);
-        // The first disk write of an election is a vote, so it gets an extra share.
+        // An election's first disk write is a vote, so that trigger gets extra weight.
         match self.rng.index(if needs_election { 4 } else { 3 }) {
             0 => HealTrigger { count, ..disk_write },
             1 => acknowledged,
@@ -298,7 +304,7 @@ impl<'a> RoundBouts<'a> {
         }
     }
 
-    /// Samples the number of operations that the leader gets when a round begins.
+    /// Samples the number of extra operations to send to the leader when a round begins.
     fn requests(&mut self, needs_election: bool, odds: &Odds) -> u64 {
         if !needs_election {
             return LED_REQUESTS;
@@ -306,7 +312,7 @@ impl<'a> RoundBouts<'a> {
         if self.rng.percent(odds.backlog) { self.rng.pick(&BACKLOGS) } else { 0 }
     }
 
-    /// Samples what becomes of the messages that a partition has held.
+    /// Samples what happens to a partition's held messages when it is healed.
     fn cut_mode(&mut self, odds: &Odds) -> CutMode {
         if !self.rng.percent(odds.reset) {
             return CutMode::Stall;
@@ -321,7 +327,7 @@ impl Bouts for RoundBouts<'_> {
     }
 
     fn next_bout(&mut self, room: Range<u64>) -> Vec<TimedFault> {
-        // A majority of two nodes leaves nobody out.
+        // With fewer than three voters, a majority excludes nobody.
         let voters = self.cluster.voters.clone();
         if voters.len() < 3 {
             return Vec::new();
@@ -360,7 +366,7 @@ impl Bouts for RoundBouts<'_> {
 
     fn gap_after(&mut self, _: u64) -> Gap {
         match self.timing {
-            // The last round has reserved time for its limit, which is about what the recovery takes.
+            // The last round already reserves its maximum duration, which is roughly the recovery time.
             Some(timing) => {
                 Gap { calm_ms: self.cluster.percent(50), wait: Some(timing.recovery_wait()), waiting_ms: 0 }
             }

@@ -9,32 +9,31 @@ use crate::fault::selection::NodeSelection;
 use crate::generate::rng::Rng;
 use crate::{ClusterUnderTest, CustomKind, Link, Role, Targets};
 
-/// In a group larger than this, faults target a few nodes or all.
+/// In a group larger than this, faults target either a few nodes or all of them.
 const LARGE: usize = 5;
 
 /// The number of nodes that a fault targets in a large group, unless it targets all.
 const FEW: usize = 3;
 
-/// The random choices for a fault.
+/// Makes the random choices for each fault, and tracks the state that spans a schedule.
 pub(crate) struct FaultSampler {
     pub(crate) rng: Rng,
     /// All nodes, in order.
     pub(crate) nodes: Vec<NodeId>,
-    /// The nodes of each replica set, none of them empty.
+    /// The nodes of each non-empty replica set.
     pub(crate) groups: Vec<Vec<NodeId>>,
-    /// Whether the cluster has a leader.
     pub(crate) has_leader: bool,
-    /// Whether partitions may divide the first of several groups alone.
+    /// Whether a partition may split just the first of several groups.
     within_first: bool,
     /// The number of Byzantine nodes, and their IDs once they have been chosen.
     byzantine_nodes: (usize, Option<Vec<NodeId>>),
-    /// The nodes whose data may be damaged, if their number is given.
+    /// The only nodes whose data may be corrupted, if the target limits their number.
     damaged_nodes: Option<Vec<NodeId>>,
     /// The nodes running the new version after the faults generated so far.
     pub(crate) upgraded: Vec<NodeId>,
-    /// The custom faults, next one first. If there are none, this fault kind is never sampled.
+    /// The custom faults, in round-robin order. If empty, the `custom` kind is never sampled.
     pub(crate) custom: VecDeque<CustomKind>,
-    /// Whether the custom faults that are one-off events come in bursts.
+    /// Whether one-off custom faults are repeated in quick succession.
     pub(crate) has_bursts: bool,
 }
 
@@ -57,7 +56,7 @@ impl FaultSampler {
         }
     }
 
-    /// Chooses so many nodes of the first group as the only ones whose data is damaged.
+    /// Restricts data corruption to this many random nodes from the first group.
     pub(crate) fn limit_damage(&mut self, nodes: u16) {
         self.damaged_nodes = Some(self.some_of_first_group(nodes.into()));
     }
@@ -69,7 +68,7 @@ impl FaultSampler {
         chosen
     }
 
-    /// The next custom fault. They take turns, so that a short test has each of them.
+    /// Returns the next custom fault. They are used round-robin, so that even a short test includes each one.
     pub(crate) fn custom_kind(&mut self) -> CustomKind {
         let next =
             self.custom.pop_front().expect("the table has the kind only if the profile has custom faults");
@@ -77,7 +76,7 @@ impl FaultSampler {
         next
     }
 
-    /// A node of the first group whose data is damaged.
+    /// Samples a node to corrupt from the first group.
     pub(crate) fn damaged_node(&mut self) -> Targets {
         match &self.damaged_nodes {
             Some(nodes) => Targets::Nodes(self.rng.shuffled(nodes).into_iter().take(1).collect()),
@@ -86,7 +85,7 @@ impl FaultSampler {
         }
     }
 
-    /// The leader, one node, or sometimes a minority or all.
+    /// Samples the leader or one node, or occasionally a minority or all nodes.
     pub(crate) fn some_targets(&mut self) -> Targets {
         let selections = match self.nodes.len() {
             0..3 => &[NodeSelection::Leader, NodeSelection::One, NodeSelection::All][..],
@@ -103,7 +102,8 @@ impl FaultSampler {
         self.targets(selection)
     }
 
-    /// The Byzantine nodes, the same each time. Half of the seeds include the first node, which is often the first leader.
+    /// Returns the Byzantine nodes, which are sampled once per schedule. Half of the seeds force in the first node,
+    /// which is often the initial leader.
     pub(crate) fn byzantine_nodes(&mut self) -> Vec<NodeId> {
         let (count, drawn) = &mut self.byzantine_nodes;
         let draw = || {
@@ -120,7 +120,6 @@ impl FaultSampler {
 
     /// Samples nodes from any group.
     pub(crate) fn targets(&mut self, selection: NodeSelection) -> Targets {
-        // With only one group, no random number is used.
         let group = if self.groups.len() > 1 { self.rng.index(self.groups.len()) } else { 0 };
         self.targets_in(group, selection)
     }
@@ -160,7 +159,8 @@ impl FaultSampler {
         nodes
     }
 
-    /// The nodes that a partition divides: all, or in half of the cases only the first of several groups.
+    /// Samples the nodes that a partition splits: the whole cluster or, half of the time, just the first of several
+    /// groups.
     pub(crate) fn divided(&mut self, min_nodes: u16) -> Vec<NodeId> {
         let fits = |nodes: &[NodeId]| self.within_first && nodes.len() >= usize::from(min_nodes);
         match &self.groups[..] {
@@ -178,7 +178,7 @@ impl FaultSampler {
         both_ways(&order[..1], &order[1..])
     }
 
-    /// The links from one node to another or to all others, or those back.
+    /// Samples one-way links, in either direction, between one node and either one peer or all peers.
     pub(crate) fn links_one_way(&mut self) -> Vec<Link> {
         let order = self.rng.shuffled(&self.nodes);
         let (single, others) = order.split_at(1);
@@ -190,7 +190,7 @@ impl FaultSampler {
         choices[self.rng.index(choices.len())]
     }
 
-    /// One of these percentages, as a probability.
+    /// Samples one of these percentages, and returns it as a probability.
     pub(crate) fn percent(&mut self, choices: &[u64]) -> f64 {
         self.one_of(choices) as f64 / 100.0
     }

@@ -1,4 +1,4 @@
-//! Profiles: the faults from which a schedule is generated.
+//! Fault selections: the parsed form of `--faults`, from which schedules are generated.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -16,25 +16,25 @@ pub struct FaultSelection {
     /// The fault kinds, excluding any used by presets. Each maps to its requested variants, or to an empty
     /// set for all variants.
     pub kinds: BTreeMap<FaultKind, BTreeSet<&'static str>>,
-    /// The faults that are aimed at a group of nodes.
+    /// The faults that target a specific node group.
     pub aims: Vec<GroupFault>,
-    /// The faults that [`FaultKind::Custom`] stands for.
+    /// The custom faults that [`FaultKind::Custom`] expands to.
     pub custom: Vec<CustomKind>,
-    /// Whether the profile was sampled for a sweep, which enables more variants. With explicitly listed
-    /// kinds, a seed produces the same schedule in later versions.
+    /// Whether the selection was sampled for a sweep, which enables more variants. With explicitly listed kinds, a seed
+    /// produces the same schedule in later versions.
     pub is_swept: bool,
     /// The presets, which run in addition to the other faults.
     pub presets: BTreeSet<Preset>,
-    /// The faults that the target tolerates. Presets need it, and generate nothing without it.
+    /// The faults that presets may use. If `None`, presets generate nothing.
     pub mix_scope: Option<AllowedFaults>,
     /// The mean time between the starts of two faults, in milliseconds.
     pub interval_ms: u64,
-    /// The duration of every fault that is not part of a preset, in milliseconds. With `None`, each has its own.
+    /// A fixed duration for every fault outside presets, in milliseconds. If `None`, durations are sampled.
     pub fixed_ms: Option<u64>,
     /// The system's timing. If set, fault durations scale with its failover time, and most faults wait for it
     /// to recover.
     pub timing: Option<SystemTiming>,
-    /// The faults that the schedule must have.
+    /// The faults that the schedule is guaranteed to contain.
     pub agenda: crate::GuaranteedFaults,
     /// Whether the seed chose the kinds, so that a schedule need not contain each of them.
     pub is_sampled: bool,
@@ -43,49 +43,48 @@ pub struct FaultSelection {
     pub is_randomized: bool,
     /// Whether the list contains `all`, which requests only the kinds that are possible in the cluster.
     pub has_all: bool,
-    /// Whether the agenda must demonstrate a failover, if these faults can cause one.
+    /// Whether the schedule must include a failover, if these faults can cause one.
     pub needs_failover: bool,
     /// See [`FaultCapabilities::damaged_nodes`](crate::FaultCapabilities::damaged_nodes).
     pub damaged_nodes: Option<u16>,
 }
 
-/// Why a profile is invalid.
+/// Why a fault selection is invalid.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 pub enum FaultSelectionError {
-    /// An unknown name.
+    /// The list contains an unknown name.
     #[error("unknown fault {name:?}; expected none, or one or more of: {}", known.join(", "))]
     Unknown {
-        /// The name that was given.
+        /// The unknown name.
         name: String,
-        /// All names that a list of faults may contain.
+        /// All valid names.
         known: Vec<String>,
     },
-    /// The list has `none` together with faults.
+    /// The list combines `none` with other faults.
     #[error("expected either `none` or a list of faults, found {0:?}")]
     NoneAndOthers(String),
-    /// A fault that the target does not support.
+    /// The target does not support one of the faults.
     #[error(transparent)]
     Scope(#[from] crate::UnsupportedFaultError),
-    /// The list has no name at all.
+    /// The list is empty.
     #[error("expected none, or a list of faults such as kill,partition; found nothing")]
     Empty,
 }
 
 impl Default for FaultSelection {
-    /// Kills and partitions of every variant, one per 1.5 s.
+    /// Selects kills and partitions, one every 1.5 s on average.
     fn default() -> Self {
         Self { is_swept: false, ..Self::new([FaultKind::Kill, FaultKind::Partition]) }
     }
 }
 
 impl FaultSelection {
-    /// Returns a profile for the same target that contains only `preset`, to check whether that preset is
-    /// possible.
+    /// Returns a selection for the same target that contains only `preset`, to check whether that preset is possible.
     pub fn only(&self, preset: Preset) -> Self {
         Self { presets: [preset].into(), mix_scope: self.mix_scope.clone(), ..Self::new([]) }
     }
 
-    /// Whether the user has named several variants of a kind, so that one of them is no evidence for the others.
+    /// Returns true if the user named several variants of a kind. Each then needs separate evidence.
     pub(crate) fn names_variants_of(&self, kind: FaultKind) -> bool {
         let is_required = !self.is_sampled && self.agenda != crate::GuaranteedFaults::Empty;
         is_required && self.kinds.get(&kind).is_some_and(|variants| variants.len() > 1)
@@ -125,12 +124,12 @@ impl FaultSelection {
         selection.to_string()
     }
 
-    /// Creates a profile without faults.
+    /// Creates a selection with no faults.
     pub fn none() -> Self {
         Self { is_swept: false, ..Self::new([]) }
     }
 
-    /// Creates a sweep profile with every variant of these kinds.
+    /// Creates a sweep selection with every variant of these kinds.
     pub fn new(kinds: impl IntoIterator<Item = FaultKind>) -> Self {
         Self {
             kinds: kinds.into_iter().map(|kind| (kind, BTreeSet::new())).collect(),
@@ -151,17 +150,16 @@ impl FaultSelection {
         }
     }
 
-    /// Returns true if the profile is empty.
+    /// Returns true if no faults are selected.
     pub fn is_none(&self) -> bool {
         self.kinds.is_empty() && self.aims.is_empty() && self.presets.is_empty()
     }
 
     /// Parses a list such as `kill,partition:leader,loss`, or `none`.
     ///
-    /// A kind alone means its usual variants: `kill`. A colon selects one variant, and several may be listed:
-    /// `partition:halves,partition:one-way`, `kill:leader`, `pause:one`. `all` means all kinds. The list may also
-    /// contain the names of presets. The name of a group
-    /// aims a kind at its nodes: `kill:cache`, `pause:metadata:leader`.
+    /// A bare kind, such as `kill`, selects its default variants. A suffix selects one variant, as in `kill:leader`, or
+    /// targets a node group, as in `kill:cache` and `pause:metadata:leader`. A kind may be listed several times with
+    /// different suffixes. The list may also contain presets, and `all` for all kinds.
     ///
     /// # Errors
     /// Fails if a name is unknown (the error lists the known names), `none` is combined with others, or the list is empty.
@@ -169,11 +167,11 @@ impl FaultSelection {
         Self::parse_for(text, &AllowedFaults::everything())
     }
 
-    /// Parses a list like [`FaultSelection::parse`], for a target that supports these faults. `all` means those under which
-    /// its guarantees hold.
+    /// Like [`FaultSelection::parse`], but for a specific target. `all` means the kinds that the target claims to
+    /// tolerate.
     ///
     /// # Errors
-    /// Fails like [`FaultSelection::parse`], or if the target does not support a named fault or assumes that it does not happen.
+    /// Fails like [`FaultSelection::parse`], or if a listed fault is unsupported or violates the target's assumptions.
     pub fn parse_for(text: &str, allowed: &AllowedFaults) -> Result<Self, FaultSelectionError> {
         let names: Vec<&str> = text.split(',').map(str::trim).filter(|name| !name.is_empty()).collect();
         match names[..] {
@@ -217,7 +215,7 @@ impl FaultSelection {
         Ok(selection)
     }
 
-    /// Adds what the kinds that are listed alone mean for a target.
+    /// Expands each kind that was listed without a variant to the target's default variants.
     fn add_defaults(&mut self, is_alone: impl Fn(FaultKind) -> bool, allowed: &AllowedFaults) {
         for (kind, variants) in self.kinds.iter_mut().filter(|(kind, _)| is_alone(**kind)) {
             match allowed.support.default_variants.get(kind) {
@@ -242,7 +240,7 @@ impl FaultSelection {
         kinds.chain(["all".to_owned()]).chain(variants).chain(presets).collect()
     }
 
-    /// Adds one name. False if it is unknown.
+    /// Adds one name to the selection. Returns false if it is unknown.
     fn add(&mut self, name: &str, allowed: &AllowedFaults) -> bool {
         if name == "all" {
             self.has_all = true;
@@ -281,7 +279,7 @@ impl FaultSelection {
         true
     }
 
-    /// Returns all fault kinds in the profile, including those used by presets and group faults.
+    /// Returns all selected fault kinds, including those used by presets and group faults.
     pub fn all_kinds(&self) -> BTreeSet<FaultKind> {
         let of_presets = self.presets.iter().flat_map(|preset| preset.kinds_within(self.mix_scope.as_ref()));
         let aimed = self.aims.iter().map(|aim| &aim.kind);
@@ -306,7 +304,7 @@ impl FaultSelection {
     }
 }
 
-/// Writes the profile in the format that [`FaultSelection::parse`] reads.
+/// Writes the selection in the syntax that [`FaultSelection::parse`] accepts.
 impl fmt::Display for FaultSelection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut names: Vec<String> = Vec::new();

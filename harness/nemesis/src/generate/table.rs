@@ -10,7 +10,7 @@ use crate::generate::deck::Deck;
 use crate::generate::rng::Rng;
 use crate::{FaultKind, FaultSelection, GroupFault};
 
-/// A profile's faults. The kind is sampled first, then the fault.
+/// The faults that a selection can generate. The kind is sampled first, and then one of its rows.
 #[derive(Clone, Debug)]
 pub(crate) struct FaultTable {
     kinds: Deck<FaultKind>,
@@ -18,7 +18,7 @@ pub(crate) struct FaultTable {
 }
 
 impl FaultTable {
-    /// The table of a profile for a cluster of this size. Kinds that are not possible in it are left out.
+    /// Builds the table for a selection, omitting faults that are impossible in this cluster.
     pub(crate) fn new(
         selection: &FaultSelection,
         nodes: u16,
@@ -29,8 +29,8 @@ impl FaultTable {
             Some(damaged_nodes) if variant.lasting => damaged_nodes > 0,
             _ => nodes >= variant.min_nodes && (has_leader || !variant.leader),
         };
-        // Only nodes that elect a leader are taken to work without a minority that never comes back. If the members
-        // change, those nodes may become a majority, and they could never join again.
+        // Only systems that elect a leader are assumed to survive losing a minority permanently. With membership
+        // changes, the lost nodes could become a majority, and could never rejoin.
         let spares_minority = has_leader && !selection.all_kinds().contains(&FaultKind::Membership);
         let rows_for = |kind: FaultKind| -> Vec<Weighted> {
             let info = kind.info();
@@ -51,7 +51,7 @@ impl FaultTable {
                 default_weight.max(usize::from(selection.names(kind, row.variant)))
             };
 
-            // A row is listed as many times as its weight says.
+            // Repeat each row according to its weight.
             let rows = info.table.iter().filter(makes_sense);
             rows.flat_map(|row| std::iter::repeat_n(*row, weight(row))).collect()
         };
@@ -79,22 +79,22 @@ impl FaultTable {
         self.kinds.retain(|kind| left.contains(kind));
     }
 
-    /// The kinds that have rows.
+    /// Iterates over the kinds that have at least one row.
     pub(crate) fn listed_kinds(&self) -> impl Iterator<Item = FaultKind> {
         self.rows.iter().map(|(kind, _)| *kind)
     }
 
-    /// The rows of a kind, each as often as its weight says.
+    /// Returns a kind's rows, each repeated according to its weight.
     pub(crate) fn rows_of(&self, kind: FaultKind) -> &[Weighted] {
         self.rows.iter().find(|(row_kind, _)| *row_kind == kind).map_or(&[], |(_, rows)| rows.items())
     }
 
-    /// The number of kinds.
+    /// Returns the number of kinds.
     pub(crate) fn kinds(&self) -> usize {
         self.rows.len()
     }
 
-    /// The mean duration of a fault, in milliseconds, if all kinds are equally frequent. 0 for an empty table.
+    /// Returns the mean fault duration in milliseconds, weighting all kinds equally, or 0 if the table is empty.
     pub(crate) fn mean_ms(&self) -> u64 {
         let mean = |rows: &[Weighted]| {
             let sum: u64 = rows.iter().map(|row| (row.min_ms + row.max_ms) / 2).sum();
@@ -104,7 +104,7 @@ impl FaultTable {
         sum / (self.rows.len() as u64).max(1)
     }
 
-    /// Samples the next fault of an acceptable kind.
+    /// Samples the next row from a kind that `accept` allows.
     pub(crate) fn sample(
         &mut self,
         rng: &mut Rng,
@@ -116,11 +116,11 @@ impl FaultTable {
     }
 }
 
-/// The rows for the faults that are aimed at a group, in a cluster of this size.
+/// Returns the rows for a group fault in a cluster of this size.
 pub(crate) fn aimed_rows(aim: &GroupFault, groups: &[NodeGroup], nodes: u16) -> Vec<Weighted> {
     let Some(position) = groups.iter().position(|group| group.name == aim.group) else { return Vec::new() };
     let info = aim.kind.info();
-    // Lasting damage is left out, because it is limited to a minority of the first group.
+    // Exclude permanent damage, because it is limited to a minority of the first group.
     let is_usable = |row: &&Weighted| {
         let variant = info.variants.iter().find(|variant| variant.name == row.variant);
         row.weight > 0 && variant.is_none_or(|variant| !variant.lasting && nodes >= variant.min_nodes)
@@ -129,7 +129,7 @@ pub(crate) fn aimed_rows(aim: &GroupFault, groups: &[NodeGroup], nodes: u16) -> 
 
     let mut rows = Vec::new();
     for selection in aim.selections(&groups[position], nodes.into()) {
-        // A kind that has this selection as a variant has durations that suit it.
+        // If the kind has a variant for this selection, use that variant's durations.
         let has_variant = usable.iter().any(|row| row.variant == selection.name());
         for row in usable.iter().filter(|row| !has_variant || row.variant == selection.name()) {
             rows.push(Weighted { aim: Some((position, selection)), ..**row });

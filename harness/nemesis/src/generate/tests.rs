@@ -229,7 +229,7 @@ fn short_tests_have_faults_too() {
     assert!(generate(1, 1, 9000, &FaultSelection::parse("partition").unwrap()).faults.is_empty());
 }
 
-/// The schedules of a sweep with these kinds, for some seeds.
+/// Generates sweep schedules with these kinds for 40 seeds.
 fn swept(kinds: &[FaultKind]) -> Vec<Schedule> {
     let selection = FaultSelection::new(kinds.iter().copied());
     let schedules =
@@ -283,7 +283,7 @@ fn slow_profile() -> FaultSelection {
     }
 }
 
-/// The faults of some seeds, each in a load of the time that the agenda needs.
+/// Generates schedules for 30 seeds, with a load phase just long enough for the guaranteed faults.
 fn slow_schedules(cluster: &ClusterUnderTest, selection: &FaultSelection) -> Vec<Schedule> {
     let duration_ms = needed_ms(cluster, selection).agenda_ms;
     (0..30).map(|seed| generate_for(seed, cluster, duration_ms, selection)).collect()
@@ -409,7 +409,7 @@ fn a_fixed_duration_is_that_of_every_fault() {
     }
 }
 
-/// The profile of a list of faults that the user has requested for a quick system.
+/// Parses an explicit `--faults` list for a fast system.
 fn requested(faults: &str) -> FaultSelection {
     FaultSelection {
         agenda: GuaranteedFaults::Required,
@@ -536,7 +536,7 @@ fn a_restart_follows_the_last_required_disk_error() {
     }
 }
 
-/// A test of a search in a system with this failover time.
+/// Returns the selection that a search uses for a system with this failover time.
 fn searching(faults: &str, failover_ms: u64) -> FaultSelection {
     FaultSelection {
         timing: Some(SystemTiming { failover_ms: Some(failover_ms), ..SystemTiming::default() }),

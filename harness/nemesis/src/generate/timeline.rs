@@ -1,32 +1,32 @@
-//! Lays out the bouts of a mix over the time of a load.
+//! Places bursts of faults in sequence across the load phase, separated by gaps.
 
 use std::ops::Range;
 
 use crate::{TimedFault, WaitCondition};
 
-/// A mix, as it applies to one cluster and one seed. Times are in milliseconds since the start of the load.
+/// Generates bursts of faults for one cluster and seed. Times are in milliseconds since the start of the load.
 pub(super) trait Bouts {
-    /// From the start of the first bout to the time by which all faults must be healed.
+    /// Returns the time available for faults, from the start of the first burst until all must be healed.
     fn room(&mut self) -> Range<u64>;
 
-    /// The faults of the next bout, the earliest one first. Empty if no further bout fits into `room`.
+    /// Returns the next burst's faults, earliest first. Empty if no more bursts fit into `room`.
     fn next_bout(&mut self, room: Range<u64>) -> Vec<TimedFault>;
 
-    /// The gap that follows a bout of this length.
+    /// Returns the gap that follows a burst of this duration.
     fn gap_after(&mut self, bout_ms: u64) -> Gap;
 }
 
-/// The time between two bouts.
+/// The time between two bursts.
 pub(super) struct Gap {
-    /// The time without faults, in which clients observe any damage.
+    /// The fault-free time, during which clients can observe any damage.
     pub calm_ms: u64,
-    /// What the next bout waits for in addition.
+    /// An additional condition that the next burst waits for.
     pub wait: Option<WaitCondition>,
-    /// The expected length of that wait.
+    /// The expected duration of that wait.
     pub waiting_ms: u64,
 }
 
-/// Fills the load with bouts.
+/// Fills the load phase with bursts.
 pub(super) fn lay_out(mut bouts: impl Bouts) -> Vec<TimedFault> {
     let mut faults = Vec::new();
     let mut room = bouts.room();
@@ -37,7 +37,7 @@ pub(super) fn lay_out(mut bouts: impl Bouts) -> Vec<TimedFault> {
         bout[0].wait = wait;
         faults.append(&mut bout);
 
-        // The times of a schedule leave out its waits, so each wait takes its share from the end of the load.
+        // Schedule times exclude waits, so subtract each expected wait from the end of the available time.
         let gap = bouts.gap_after(end_ms.saturating_sub(room.start));
         room = end_ms + gap.calm_ms..room.end.saturating_sub(gap.waiting_ms);
         wait = gap.wait;

@@ -8,12 +8,12 @@ use ordalia_node::NodeId;
 /// members are exactly the nodes that are not [absent](Self::absent).
 #[derive(Clone, Debug, Default)]
 pub struct RemovedMembers {
-    /// For each fault, the nodes whose part has not ended, and whether only the first of them is absent.
+    /// Per fault: the nodes that have not yet rejoined, and whether only the first of them is absent.
     faults: BTreeMap<u64, (Vec<NodeId>, bool)>,
 }
 
 impl RemovedMembers {
-    /// Adds the fault with this number.
+    /// Starts the fault with this id.
     pub fn begin(&mut self, fault: u64, nodes: &[NodeId], one_by_one: bool) {
         if !nodes.is_empty() {
             self.faults.insert(fault, (nodes.to_vec(), one_by_one));

@@ -15,21 +15,21 @@ pub enum Injector {
     /// Instructs a built-in node's host to skew its clock, tamper with its messages, or exit in the middle of
     /// a step.
     Host,
-    /// Watches the writes and syncs of any program, and changes its files.
+    /// Intercepts any program's writes and syncs, and modifies its files.
     Supervisor,
     /// Intercepts any program's wall-clock reads.
     WallClock,
-    /// Asks the cluster to remove and to add nodes.
+    /// Asks the cluster to remove and add members.
     Administrator,
     /// Runs the commands for a target's custom faults.
     Commands,
     /// A proxy between the clients and each node.
     Clients,
-    /// A proxy on each link, which sees where each message begins and ends.
+    /// A proxy on each link that knows the message boundaries.
     MessageProxy,
-    /// A proxy on each link, which sees only a stream of bytes.
+    /// A proxy on each link that sees only a byte stream.
     StreamProxy,
-    /// Rules in the router between the network namespaces of the nodes.
+    /// Filter rules in the router between the nodes' network namespaces.
     PacketFilter,
     /// Holds and duplicates packets in the router between the nodes' network namespaces.
     PacketQueue,
@@ -38,13 +38,13 @@ pub enum Injector {
 }
 
 impl Injector {
-    /// The injectors that work with the processes of every built-in target.
+    /// The injectors available for any built-in target that runs as real processes.
     pub const BUILT_IN: &[Self] =
         &[Self::Processes, Self::Host, Self::Supervisor, Self::Clients, Self::MessageProxy];
 
     /// Returns true if this injector can produce all of a fault kind's effects.
     pub fn supports(self, kind: FaultKind) -> bool {
-        // Packets have no types.
+        // `hold` selects messages by type, which a packet queue cannot see.
         let is_of_messages = self == Self::PacketQueue && kind == FaultKind::Hold;
         !is_of_messages && kind.effects().iter().all(|effect| self.produces(*effect))
     }

@@ -1,13 +1,13 @@
-//! Combines the changes of several faults on one link.
+//! Combines the effects of several faults on one link.
 
 use serde::{Deserialize, Serialize};
 
 use crate::{CutMode, LinkChange};
 
-/// The state of one directed link under all current faults. The default is a link without faults.
+/// The state of one directed link under all active faults. The default is a healthy link.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct LinkState {
-    /// Nothing is delivered. The mode is one [for packets](CutMode::for_packets).
+    /// How the link is cut, if it is. Always a [packet-level](CutMode::for_packets) mode.
     pub cut: Option<CutMode>,
     /// Milliseconds added to every message.
     pub delay_ms: u64,
@@ -21,7 +21,7 @@ pub struct LinkState {
     pub reorder: f64,
     /// The bandwidth in bytes per second. `None` for no limit.
     pub bandwidth: Option<u64>,
-    /// Milliseconds from the first message until a link of limited bandwidth carries messages.
+    /// How long a bandwidth-limited link stalls after its first message, in milliseconds.
     pub jam_ms: u64,
     /// A bitmask of the held message types, indexed from 0 in order of first appearance.
     pub held_types: u16,
@@ -41,11 +41,10 @@ impl LinkState {
     }
 }
 
-/// Combines the changes of all current faults on one link, in any order.
+/// Combines the changes that all active faults make to one link. Their order does not matter.
 ///
-/// Delays add up, independent probabilities combine to `1 - (1-a)(1-b)`, and the lowest bandwidth counts. If one
-/// fault holds the messages and another resets the connection, the link is reset, because a closed connection cannot
-/// hold messages.
+/// Delays add up, independent probabilities combine to `1 - (1-a)(1-b)`, and the lowest bandwidth wins. A reset
+/// overrides a hold, because a closed connection cannot hold messages.
 pub fn compose(changes: &[LinkChange]) -> LinkState {
     let mut state = LinkState::default();
     for change in changes {

@@ -1,4 +1,4 @@
-//! What the injectors of all engines share: which faults each supports, how faults add up, and what an injector reports.
+//! Code shared by the injectors of all engines: which faults they support, how faults combine, and what they report.
 
 pub(crate) mod absences;
 pub(crate) mod evidence;

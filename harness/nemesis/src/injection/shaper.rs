@@ -14,13 +14,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::LinkState;
 
-/// How long a packet that is to be reordered waits for the next one.
+/// How long a reordered packet waits for the next packet to overtake it.
 const REORDER_TIMEOUT: Duration = Duration::from_millis(50);
 
-/// The maximum number of copies that a link keeps for replay. The limit ensures that they are old.
+/// The maximum number of packets that a link captures for replay. Keeping only the first few ensures that they are old.
 const REPLAYED: usize = 16;
 
-/// The share of delayed stream segments that arrive in two parts, and the time between those parts.
+/// The fraction of delayed TCP segments that are split in two, and the time between the parts.
 const SPLIT_PROBABILITY: f64 = 0.2;
 const SPLIT_GAP: Duration = Duration::from_millis(4);
 
@@ -51,9 +51,9 @@ pub trait ShaperPacket: Clone {
 pub enum PacketAction<P> {
     /// The packet is forwarded.
     Pass(P),
-    /// The packet is dropped, because its link has been cut since it arrived.
+    /// The packet is dropped, because its link was cut while it was queued.
     Drop(P),
-    /// This additional packet is sent: a duplicate, or the first part of a split segment.
+    /// An extra packet is sent: a duplicate, or the first part of a split segment.
     Copy(P),
 }
 
@@ -66,11 +66,11 @@ pub struct ShaperStats {
     pub overtaken: u64,
     /// The number of packets immediately followed by a duplicate.
     pub duplicated: u64,
-    /// Packets that were sent again at the end of a fault.
+    /// The number of packets redelivered when a fault was healed.
     pub replayed: u64,
 }
 
-/// The position of a packet among those that wait: its time, and its number.
+/// A packet's position in the queue: its due time, and a sequence number to break ties.
 type Turn = (Duration, u64);
 
 /// The packet queue for one directed link.
@@ -78,13 +78,13 @@ type Turn = (Duration, u64);
 pub struct TrafficShaper<P> {
     state: LinkState,
     shaped: ShaperStats,
-    /// When a link of limited bandwidth has carried all its packets so far. `None` before the first one.
+    /// When a bandwidth-limited link finishes sending its queued packets. `None` before the first packet.
     free_at: Option<Duration>,
-    /// The time between the two parts of the last split segment.
+    /// The interval between the two parts of the last split segment.
     split_gap: Range<Duration>,
-    /// The packet that waits to be overtaken.
+    /// The packet that is waiting to be overtaken.
     postponed: Option<Turn>,
-    /// The packets that are kept for a replay.
+    /// The packets captured for replay.
     kept: Vec<P>,
     waiting: BTreeMap<Turn, PacketAction<P>>,
     turns: u64,
@@ -121,7 +121,7 @@ impl<P: ShaperPacket> TrafficShaper<P> {
             }
         }
 
-        // The end of a replay sends the packets that it has kept.
+        // Once no replay fault is active, redeliver the captured packets.
         if state.replay == 0.0 {
             for packet in std::mem::take(&mut self.kept) {
                 self.shaped.replayed += u64::from(state.cut.is_none());
@@ -163,8 +163,8 @@ impl<P: ShaperPacket> TrafficShaper<P> {
         }
     }
 
-    /// Sometimes sends a part of a segment ahead, so that a read returns an incomplete message. The whole segment follows at the
-    /// returned time, and TCP discards the overlap.
+    /// Sometimes sends a prefix of a segment early, so that a read returns an incomplete message. Returns when the
+    /// whole segment is due; TCP discards the overlap.
     fn split(&mut self, packet: &P, due: Duration) -> Duration {
         // Later packets must not overtake the second part.
         if self.split_gap.contains(&due) {
@@ -198,7 +198,7 @@ impl<P: ShaperPacket> TrafficShaper<P> {
         }
     }
 
-    /// When a packet of so many bytes has passed the limit of the bandwidth.
+    /// Applies the bandwidth limit, and returns when a packet of this size will have been transmitted.
     fn carry(&mut self, bytes: usize, now: Duration) -> Duration {
         let Some(bytes_per_s) = self.state.bandwidth else { return now };
         let start = match self.free_at {
@@ -231,7 +231,7 @@ mod tests {
         }
     }
 
-    /// A link that has got packets 0, 1 and 2 of 100 bytes each at the start.
+    /// A link that received packets 0, 1 and 2, of 100 bytes each, at time 0.
     struct Test(TrafficShaper<u8>);
 
     impl Test {

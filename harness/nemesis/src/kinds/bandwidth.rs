@@ -1,6 +1,7 @@
-//! The bandwidth of links between nodes is limited.
+//! Limits the bandwidth of links between nodes.
 //!
-//! A jammed link first fills: its messages wait in a queue. Then it drains, and for a while all that arrives is old.
+//! On a jammed link, messages first queue up. The queue then drains, so for a while every message that arrives is
+//! stale.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
@@ -24,7 +25,7 @@ pub struct Bandwidth {
     pub jam_ms: u64,
 }
 
-/// The longest time for which a link carries nothing: an hour.
+/// The maximum jam duration: one hour.
 const MAX_JAM_MS: u64 = 3_600_000;
 
 pub(crate) const INFO: KindInfo = KindInfo {

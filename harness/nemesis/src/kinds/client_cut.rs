@@ -18,7 +18,7 @@ use crate::{Injection, Roles, Targets};
 pub struct ClientCut {
     /// The nodes whose client connections are affected.
     pub targets: Targets,
-    /// If present, the connections are reset several times per second. Otherwise they carry nothing.
+    /// If set, the connections are reset several times per second. Otherwise their traffic is blocked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resets: Option<ConnectionResets>,
 }
@@ -27,7 +27,7 @@ pub struct ClientCut {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ConnectionResets {
-    /// At arbitrary moments, which hits idle connections too.
+    /// At arbitrary times, including while a connection is idle.
     Anytime,
     /// After the node has received a request, and before the client has received the response.
     BeforeResponse,

@@ -31,11 +31,11 @@ pub struct Clock {
     pub strobe_ms: u64,
 }
 
-/// The largest jump of a clock: a day.
+/// The maximum clock jump: one day.
 const MAX_JUMP_MS: u64 = 86_400_000;
-/// The drift of the slowest clock, which has one tenth of the normal rate.
+/// The minimum drift: a tenth of the normal rate.
 const MIN_DRIFT_PPM: i64 = -900_000;
-/// The drift of the fastest clock, which has twice the normal rate.
+/// The maximum drift: twice the normal rate.
 const MAX_DRIFT_PPM: i64 = 1_000_000;
 
 pub(crate) const INFO: KindInfo = KindInfo {
@@ -90,7 +90,7 @@ impl Definition for Clock {
         Some(Injection::Clock { nodes: self.targets.resolve(roles)?, jump_ms, drift_ppm, strobe_ms })
     }
 
-    /// For example `clock of n2 runs 5% fast and jumps 300 ms ahead`.
+    /// For example, `clock of n2 runs 5% fast and jumps 300 ms ahead`.
     fn label(&self, resolved: Option<&Injection>) -> String {
         let percent = self.drift_ppm.unsigned_abs() as f64 / 10_000.0;
         let rate = if self.drift_ppm > 0 { "fast" } else { "slow" };

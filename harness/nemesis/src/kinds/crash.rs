@@ -24,11 +24,11 @@ pub struct Crash {
     /// The number of further effects that a node executes before it is killed.
     #[serde(default)]
     pub after: u64,
-    /// For an unmodified program, the crash points that `after` counts. If this is absent, the node crashes at a rare point, or
-    /// else at the end of the fault.
+    /// For an unmodified program, the type of crash point that `after` counts. If absent, the node crashes at a rare
+    /// point, or at the end of the fault if it reaches none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub point: Option<CrashPoint>,
-    /// For an unmodified program, the unsynced data that it loses, as in a power loss. Absent for a plain kill.
+    /// For an unmodified program, the unsynced data to discard, as in a power loss. Absent for a plain kill.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub loses: Option<UnsyncedDataLoss>,
 }
@@ -40,11 +40,12 @@ impl Crash {
     }
 }
 
-/// Where an unmodified program crashes. With a file operation, an `after` of 0 means just before it, and 1 just after it.
+/// Where an unmodified program crashes. For a file operation, `after` is 0 to crash just before it, and 1 to crash just
+/// after it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum CrashPoint {
-    /// Next to a rare file operation, where the node has not crashed yet.
+    /// Next to an infrequent file operation at which the node has not crashed before.
     Rare,
     /// Just after the first send that follows a file operation.
     Send,
@@ -52,7 +53,7 @@ pub enum CrashPoint {
     Truncate,
     /// At the next rename.
     Rename,
-    /// At the next removal of a file.
+    /// At the next file deletion.
     Unlink,
     /// At the next sync.
     Fsync,

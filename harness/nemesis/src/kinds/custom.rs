@@ -1,4 +1,4 @@
-//! Faults that a target defines itself, with commands: a compaction, a failover, a failpoint.
+//! Faults that a target defines with its own commands, such as a compaction, a failover or a failpoint.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::NodeId;
@@ -13,28 +13,29 @@ use crate::{Fault, Injection, Roles, Targets};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Custom {
-    /// The name that the target gives to the fault.
+    /// The fault's target-defined name.
     pub name: String,
-    /// The nodes for which it is started.
+    /// The nodes to apply the fault to.
     pub targets: Targets,
-    /// How often a one-off event is repeated in quick succession, after it has taken effect once.
+    /// How many times to repeat a one-off event in quick succession, after it first takes effect.
     #[serde(default, skip_serializing_if = "crate::fault::parts::is_zero")]
     pub repeats: u64,
 }
 
 impl Custom {
-    /// The number of repeats in a burst. Many bugs need an operation to be undone by a later one, such as a shard that returns.
+    /// The number of repeats in a burst. Many bugs appear only when a later operation undoes an earlier one, such as
+    /// moving a shard back.
     pub(crate) const BURST_REPEATS: u64 = 6;
 }
 
-/// What the nemesis knows about a fault that a target defines.
+/// The definition of a custom fault.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CustomKind {
-    /// The name in lists of faults, in schedules and in histories.
+    /// The name used in `--faults`, in schedules and in histories.
     pub name: String,
     /// How the fault's nodes are selected.
     pub selection: NodeSelection,
-    /// Whether the fault is a one-off event, such as a compaction, rather than a state or an exit.
+    /// Whether the fault is a one-off event, such as a compaction, rather than an ongoing condition or a process exit.
     pub is_event: bool,
 }
 

@@ -4,8 +4,9 @@
 //! respond as if the write had succeeded. If its data is corrupt, it may refuse to start, but must not serve
 //! incorrect data.
 //!
-//! A lasting error hides the code that handles it, because the node is restarted before the disk works again. A *transient*
-//! error passes at the start of its fault, so that a retry succeeds and the process continues with whatever the error has left.
+//! A persistent error barely exercises error handling, because the node is restarted before the disk works again. A
+//! *transient* error clears early in the fault, so a retry succeeds and the process continues in whatever state the
+//! error left.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
@@ -58,12 +59,12 @@ pub enum DiskFault {
         /// The number of syncs that succeed first.
         skip: u64,
     },
-    /// The disk fills up in the middle of the next write, and then writes fail with `ENOSPC` for a moment.
+    /// The disk fills up during the next write, and writes then briefly fail with `ENOSPC`.
     BriefFull {
         /// Milliseconds until there is space again.
         full_ms: u64,
     },
-    /// For a moment, writes store and report only a part of their bytes.
+    /// Writes briefly become short: they store and report only some of their bytes.
     ShortWrite,
     /// The process is killed, a stored bit is flipped, and the process is restarted when the fault is healed.
     /// A simulated node refuses to start and stays down. If a real process refuses to start, its data is
@@ -73,7 +74,8 @@ pub enum DiskFault {
     Truncate,
     /// Like `Flip`, but empties the data directory.
     Wipe,
-    /// The data is copied when the fault begins, and replaced by that copy when it ends. Both restart the process.
+    /// The data is copied when the fault begins, and restored from that copy when it is healed. Both steps restart the
+    /// process.
     Rollback,
 }
 
@@ -83,7 +85,7 @@ impl DiskFault {
         matches!(self, Self::Truncate | Self::Wipe | Self::Rollback) || self.is_transient()
     }
 
-    /// Returns true if the error passes by itself. Healing restarts a node only if it has not recovered from the error.
+    /// Returns true if the error clears by itself. Healing then restarts a node only if it has not recovered.
     pub fn is_transient(self) -> bool {
         matches!(
             self,
@@ -92,15 +94,15 @@ impl DiskFault {
     }
 }
 
-/// A transient error lets fewer calls than this succeed first. A commit rarely takes more.
+/// The exclusive upper bound on the calls that succeed before a transient error. A commit rarely needs more.
 const SKIPPED_CALLS: usize = 4;
 
-/// A variant whose error passes by itself.
+/// Creates a variant whose error clears by itself.
 const fn transient(name: &'static str, about: &'static str) -> Variant {
     Variant { needs_files: true, needs_durability: true, ..Variant::new(name, 1, about) }
 }
 
-/// A variant that damages data. A majority must remain, unless the target says otherwise.
+/// Creates a variant that corrupts data. A majority must stay intact, unless the target specifies otherwise.
 const fn damage(name: &'static str, needs_files: bool, about: &'static str) -> Variant {
     Variant { lasting: true, needs_files, ..Variant::new(name, 3, about) }
 }
@@ -153,7 +155,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
         weighted("truncate", 0, 100, 1000),
         weighted("wipe", 0, 100, 1000),
         weighted("rollback", 0, 1000, 2500),
-        // Most of this time passes after the error, and shows whether the node has recovered.
+        // The error occurs early, and the remaining time shows whether the node has recovered.
         weighted("failed-write", 0, 1000, 2000),
         weighted("failed-sync", 0, 1000, 2000),
         weighted("brief-full", 0, 1000, 2000),

@@ -20,7 +20,8 @@ use crate::{Fault, Injection, Link, LinkChange, Roles};
 pub struct Hold {
     /// The directed links on which messages are held.
     pub links: Vec<Link>,
-    /// The number of the type, from 0 to 15: types are numbered on each link as they appear after the fault begins.
+    /// The index of the message type, from 0 to 15. Each link numbers the types in order of first appearance after the
+    /// fault begins.
     pub nth_type: u8,
 }
 

@@ -1,7 +1,7 @@
 //! Processes are killed with SIGKILL.
 //!
-//! If all nodes are killed at once, entries that were acknowledged too early are lost. A node that was down for a
-//! long time needs a snapshot, and takes part in elections with an old log.
+//! Killing all nodes simultaneously exposes entries that were acknowledged too early. A node that was down for a long
+//! time needs a snapshot, and joins elections with a stale log.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};

@@ -1,8 +1,8 @@
-//! Nodes leave the cluster, and join it again.
+//! Nodes leave the cluster and rejoin it.
 //!
-//! As in Jepsen's tests, all nodes are members at first. The cluster shrinks when a fault begins, and grows when it ends, one
-//! node at a time. Each change alters what a majority is, so old and new majorities must overlap, also if a leader fails or is
-//! cut off in the middle of a change.
+//! As in Jepsen's tests, all nodes start as members. The cluster shrinks when a fault begins, and grows back one node
+//! at a time. Each change redefines the majority, and old and new majorities must overlap even if the leader fails or
+//! is partitioned mid-change.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};

@@ -1,7 +1,7 @@
-//! The kinds of fault. A new kind is one file here, one `mod` line and one line in `kinds!`.
+//! The fault kinds. To add one, create a file here, and add a `mod` line and an entry in `kinds!`.
 //!
-//! # Faults declare their effects
-//! The history records them, and an injector supports the kinds whose effects it can produce.
+//! Each kind declares its effects. The history records them, and an injector supports every kind whose effects it can
+//! produce.
 
 mod bandwidth;
 mod byzantine;
@@ -63,7 +63,7 @@ macro_rules! kinds {
         })+
 
         impl FaultKind {
-            /// All kinds, in the order in which they are shown.
+            /// All kinds, in display order.
             pub const ALL: &[FaultKind] = &[$(FaultKind::$name),+];
 
             pub(crate) fn info(self) -> &'static KindInfo {
@@ -86,7 +86,7 @@ macro_rules! kinds {
                 match self { $($(Fault::$name(fault) => Some(&mut fault.$targets),)?)+ _ => None }
             }
 
-            /// All named links.
+            /// Returns the links that the fault lists. Empty for a node fault.
             pub(crate) fn links(&self) -> &[Link] {
                 match self { $($(Fault::$name(fault) => &fault.$links,)?)+ _ => &[] }
             }

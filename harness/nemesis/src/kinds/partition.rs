@@ -21,7 +21,7 @@ use crate::{CutMode, Fault, Injection, Link, LinkChange, Role, Roles, TimedFault
 pub struct Partition {
     /// How the partition divides the nodes.
     pub shape: PartitionShape,
-    /// The links that are cut. If there are none, the leader's side is cut off, which is resolved when the fault begins.
+    /// The links to cut. If empty, they are resolved when the fault begins, from the leader or the triggering message.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub links: Vec<Link>,
     /// Whether messages are held or connections are reset.
@@ -37,7 +37,7 @@ ordalia_node::named! {
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
     #[serde(rename_all = "kebab-case")]
     pub enum PartitionShape {
-        /// Two halves, or a minority and a majority that are almost equal.
+        /// Two halves whose sizes differ by at most one node.
         Halves = "halves",
         /// One node isolated from the rest.
         One = "one",
@@ -55,12 +55,13 @@ ordalia_node::named! {
         Star = "star",
         /// The leader isolated from the rest. The leader is resolved when the fault starts.
         Leader = "leader",
-        /// One link that is in use: the way back for a message that was just sent. It is resolved when the fault starts.
+        /// One active link: the reverse direction of a message that was just sent. The link is resolved when the fault
+        /// starts.
         Busy = "busy",
     }
 }
 
-/// The minimum number of nodes of each shape. With two nodes only the link between them can be cut.
+/// One variant per shape, plus `unanswered`.
 const VARIANTS: &[Variant] = &[
     Variant::new("halves", 2, "splits the cluster into two halves"),
     Variant::new("one", 2, "isolates one random node"),
@@ -100,13 +101,13 @@ pub(crate) const INFO: KindInfo = KindInfo {
         weighted("minority", 1, 1500, 3000),
         weighted("bridge", 1, 1000, 3000),
         weighted("one", 1, 300, 2500),
-        // Only on request: with the shapes above, more different executions are possible.
+        // Opt-in, because the shapes above allow a wider variety of executions.
         weighted("star", 0, 1500, 3000),
         swept("unanswered", 2, 300, 2000).on(TimedFault::MESSAGE),
         weighted("busy", 0, 1000, 2500).on(TimedFault::MESSAGE),
     ],
     draw: |variant, draw| {
-        // `unanswered` differs only in its trigger.
+        // `unanswered` is a one-way partition with a trigger.
         let shape = PartitionShape::named(variant).unwrap_or(PartitionShape::OneWay);
         let min_nodes =
             VARIANTS.iter().find(|known| known.name == variant).map_or(2, |known| known.min_nodes);
@@ -120,12 +121,12 @@ pub(crate) const INFO: KindInfo = KindInfo {
 };
 
 impl Partition {
-    /// Whether it waits until a leader is known. If the links are given, it was resolved in an earlier run.
+    /// Returns true if the links depend on the leader. If they are listed, an earlier run has already resolved them.
     fn waits_for_leader(&self) -> bool {
         self.links.is_empty() && self.shape.can_follow_leader()
     }
 
-    /// Whether the next message decides which link it cuts.
+    /// Returns true if the next message determines which link is cut.
     pub(crate) fn waits_for_message(&self) -> bool {
         self.links.is_empty() && self.shape == PartitionShape::Busy
     }
@@ -148,7 +149,7 @@ impl Definition for Partition {
         Some(Injection::Links { links, change: LinkChange::Cut(self.mode) })
     }
 
-    /// Its shape and its sides.
+    /// Names the partition's shape and sides.
     fn label(&self, resolved: Option<&Injection>) -> String {
         let cut = match resolved {
             Some(Injection::Links { links, .. }) => links,
@@ -193,8 +194,8 @@ impl PartitionShape {
         }
     }
 
-    /// The links to cut for this shape among these nodes, which must be enough for it. None for the shapes that
-    /// are resolved when the fault begins.
+    /// Samples the links to cut for this shape. `nodes` must have at least the shape's minimum size. Returns no links
+    /// for shapes that are resolved when the fault begins.
     pub(crate) fn cut(self, nodes: &[NodeId], rng: &mut Rng) -> Vec<Link> {
         let order = rng.shuffled(nodes);
         let count = order.len();
@@ -215,8 +216,8 @@ impl PartitionShape {
 
 /// Arranges the nodes in a ring. Each reaches only as many neighbours on either side as it needs for a majority.
 ///
-/// With three nodes that would be all nodes. Then a chain is used: its two ends and its middle reach three different
-/// majorities.
+/// With three nodes, that would cut nothing, so a chain is used instead: its two ends and its middle see three
+/// different majorities.
 fn majorities_ring(ring: &[NodeId]) -> Vec<Link> {
     let count = ring.len();
     let reach = (count / 2).div_ceil(2);
@@ -232,13 +233,13 @@ fn majorities_ring(ring: &[NodeId]) -> Vec<Link> {
     links
 }
 
-/// Cuts two halves from each other, but not from the last node, which reaches both.
+/// Splits the nodes in half, except for the last one, which can reach both sides.
 fn bridge(order: &[NodeId]) -> Vec<Link> {
     let (halves, _) = order.split_at(order.len() - 1);
     both_ways(&halves[..halves.len() / 2], &halves[halves.len() / 2..])
 }
 
-/// Cuts one direction: the messages from one node, the messages to one node, or those from one half to the other.
+/// Cuts one direction only: from one node, to one node, or from one half to the other.
 fn one_way_cut(order: &[NodeId], rng: &mut Rng) -> Vec<Link> {
     match rng.between(0, 2) {
         0 => one_way(&order[..1], &order[1..]),
@@ -253,7 +254,7 @@ mod tests {
 
     use super::*;
 
-    /// The nodes with which each node exchanges messages in both directions, including itself.
+    /// Returns, for each node, the nodes that it can reach in both directions, including itself.
     fn views(nodes: &[NodeId], cut: &[Link]) -> Vec<BTreeSet<NodeId>> {
         let open = |a: NodeId, b: NodeId| !cut.contains(&Link { from: a, to: b });
         let sees = |a: NodeId| nodes.iter().copied().filter(move |b| open(a, *b) && open(*b, a)).collect();

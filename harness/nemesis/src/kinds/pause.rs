@@ -1,10 +1,10 @@
 //! Processes are stopped with SIGSTOP.
 //!
-//! A paused leader serves clients again when it continues, until it learns that there is a new leader. If the pause is
-//! about as long as an election timeout, it continues just before or during the election.
+//! When a paused leader resumes, it keeps serving clients until it learns of its successor. If the pause lasts about
+//! one election timeout, it resumes just before or during the election.
 //!
-//! The `thread` variant instead stalls single threads at their system calls, so that the node's other threads and processes
-//! overtake them. It exposes races within a node, and does not make the node unreachable.
+//! The `thread` variant instead stalls individual threads at system calls, so that the node's other threads and
+//! processes overtake them. It exposes races within a node, and does not make the node unreachable.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
@@ -22,7 +22,7 @@ use crate::{Fault, Injection, Roles, Targets};
 pub struct Pause {
     /// The nodes that are paused.
     pub targets: Targets,
-    /// If present, the nodes keep running, and single threads stall for up to this many milliseconds at a time.
+    /// If set, the nodes keep running, but individual threads stall for up to this many milliseconds at a time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stall_ms: Option<u64>,
 }
@@ -31,7 +31,7 @@ impl Pause {
     /// The name of the variant that stalls threads.
     pub(crate) const THREAD: &str = "thread";
 
-    /// Creates a pause of whole nodes.
+    /// Creates a fault that pauses entire nodes.
     pub fn new(targets: Targets) -> Self {
         Self { targets, stall_ms: None }
     }

@@ -40,8 +40,8 @@ pub enum UnsyncedDataLoss {
     Torn,
     /// A random half of the blocks.
     Blocks,
-    /// The growth of each file, while later overwrites of its existing part survive. The fault first waits up to a few seconds
-    /// for the sync of a file that has both.
+    /// Data appended to each file, while later overwrites of existing data survive. The fault first waits up to a few
+    /// seconds for a sync of a file that has both.
     Growth,
 }
 
@@ -95,7 +95,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
                 )
             }
         };
-        // A write is lost only if all its copies are, in whichever group of nodes they are.
+        // A write is lost only if every copy is, so `all` spans every group.
         let is_all = selection == NodeSelection::All && draw.groups.len() > 1;
         let targets = if is_all { Targets::Nodes(draw.nodes.clone()) } else { draw.targets(selection) };
         PowerLoss { targets, loses, directories: (variant == "directories").then_some(true) }.into()
@@ -108,7 +108,7 @@ impl Definition for PowerLoss {
         self.targets.resolve(roles).map(|nodes| Injection::PowerLoss { nodes, loses, directories })
     }
 
-    /// For example `power loss of n1 n2 (torn writes)`.
+    /// For example, `power loss of n1 n2 (torn writes)`.
     fn label(&self, resolved: Option<&Injection>) -> String {
         let part = match self.loses {
             UnsyncedDataLoss::Everything => None,
@@ -125,7 +125,7 @@ impl Definition for PowerLoss {
     }
 
     fn simpler(&self) -> Vec<Fault> {
-        // A fault that preserves names must still preserve them when simplified, or it could expose a
+        // A fault that preserves directory entries must still preserve them when simplified, or it could expose a
         // different bug.
         let directories = self.directories.filter(|are_lost| !are_lost);
         let plain = Self { targets: self.targets.clone(), loses: UnsyncedDataLoss::Everything, directories };

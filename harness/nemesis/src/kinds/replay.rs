@@ -1,7 +1,7 @@
 //! Old messages between nodes are delivered again.
 //!
-//! A link keeps some of the first messages, and delivers them once more at the end: in another term, or to a node that
-//! has forgotten them. Like a duplicate, this violates the assumption that messages arrive once.
+//! Each link captures a few early messages and redelivers them when the fault is healed, possibly in a later term or to
+//! a node that has forgotten them. Like duplication, this violates at-most-once delivery.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
@@ -18,7 +18,7 @@ use crate::{Fault, Injection, Link, LinkChange, Roles};
 pub struct Replay {
     /// The directed links on which messages are delivered again.
     pub links: Vec<Link>,
-    /// The probability that a message is kept, 0 to 1. Each link keeps at most a few.
+    /// The probability that a message is captured, from 0 to 1. Each link captures only a few.
     pub probability: f64,
 }
 

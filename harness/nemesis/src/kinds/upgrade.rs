@@ -26,11 +26,11 @@ pub struct Upgrade {
     pub when: Option<ShutdownMoment>,
 }
 
-/// A moment at which shutting down is rarely tested. The clients send nothing until the node is ready again.
+/// A rarely tested point at which to shut a node down. Clients pause until the node is ready again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ShutdownMoment {
-    /// When the node is idle, and once more before its next process has received a request.
+    /// While the node is idle, and again after the restart, before it receives any request.
     Idle,
     /// As soon as the node has recovered from being killed.
     AfterRecovery,
@@ -40,7 +40,7 @@ pub enum ShutdownMoment {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Version {
-    /// The version with which all nodes start.
+    /// The version that all nodes start with.
     Old,
     /// The version that nodes are upgraded to.
     New,

@@ -1,4 +1,4 @@
-//! The cluster view: the latest status of each node, and the roles that follow from it.
+//! The cluster view: each node's latest status, and the roles derived from those statuses.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ pub struct ClusterView {
 }
 
 impl ClusterView {
-    /// Stores the status of a node. `None` if it did not respond.
+    /// Stores a node's status, or `None` if it did not respond.
     pub fn update(&mut self, node: NodeId, status: Option<Status>) {
         self.last.insert(node, status);
     }
@@ -35,8 +35,8 @@ impl ClusterView {
         elected.max_by_key(|(_, term)| *term)
     }
 
-    /// The nodes that are leaders beside [the leader](Self::leader), as in a system with one leader per shard. If there are any, a
-    /// node that did not respond may be one too.
+    /// Returns the leaders other than [the main one](Self::leader), as in a system with one leader per shard. If there
+    /// are any, unresponsive nodes are included too, because they may also be leaders.
     pub(crate) fn co_leaders(&self) -> Vec<Leader> {
         let leader = self.leader();
         let mut others = Vec::from_iter(self.claimants().filter(|other| Some(*other) != leader));
@@ -47,12 +47,12 @@ impl ClusterView {
         others
     }
 
-    /// Whether a node has responded, and does not claim to be a leader.
+    /// Returns true if a node responded and does not claim to be a leader.
     pub(crate) fn is_follower(&self, node: NodeId) -> bool {
         self.last.get(&node).and_then(Option::as_ref).is_some_and(|status| !status.is_leader())
     }
 
-    /// All nodes that claim to lead.
+    /// Iterates over the nodes that claim to be a leader.
     fn claimants(&self) -> impl Iterator<Item = Leader> {
         let statuses = self.last.iter().filter_map(|(node, status)| Some((*node, status.as_ref()?)));
         statuses.filter(|(_, status)| status.is_leader()).map(|(node, status)| (node, status.term))

@@ -1,13 +1,14 @@
-//! The nemesis: a state machine that executes a schedule, for real and for simulated runs.
+//! The nemesis: a state machine that executes a schedule, in both real and simulated runs.
 //!
-//! Each fault waits for its [stage](crate::Wait) and its time, then for its trigger and its role, and then for its delay. It begins, and ends in
-//! one step or for one node after the other, at its time or at a trigger. If it cannot begin before its end, it is skipped.
+//! Each fault waits for its [stage](crate::WaitCondition) and start time, then for its trigger and role, and then for
+//! the trigger delay. It is skipped if it cannot start before its end time. Once started, it is healed at its end time
+//! or by a trigger, either in one step or node by node.
 //!
-//! The nemesis reads no clock and does no I/O. A driver calls [`Nemesis::step`] for a fault, first with
-//! [`Input::Start`]. It writes the records of the step, does what [`NemesisAction`] says, and passes the result to the next step.
-//! Steps of different faults may interleave in any way. All times are nanoseconds since the start of the load.
+//! The nemesis reads no clock and performs no I/O. A driver calls [`Nemesis::step`] for each fault, starting with
+//! [`Input::Start`]. It writes the returned records, performs the [`NemesisAction`], and passes the result to the next
+//! step. Steps for different faults may interleave freely. Times are in nanoseconds since the start of the load.
 //!
-//! The first fault of a [series of rounds](crate::Series) stands for all of it. Its steps begin and end the other faults.
+//! A [series of rounds](crate::Series) is driven through its first fault, whose steps start and heal all the others.
 
 pub(crate) mod cluster_view;
 mod progress;
@@ -28,15 +29,15 @@ use crate::{ClusterView, Fault, FaultRecord, FaultRequest, Injection, Link, Outc
 /// Executes the faults of one test.
 #[derive(Debug)]
 pub struct Nemesis {
-    /// The planned faults, and then those that were added.
+    /// The scheduled faults, followed by any that were added later.
     faults: Vec<Progress>,
     /// The number of faults in the original schedule.
     planned: usize,
-    /// The series of rounds, each under the handle of its first fault.
+    /// Each series of rounds, keyed by its first fault.
     series: BTreeMap<FaultHandle, SeriesProgress>,
-    /// The other faults of the series. They ignore their inputs.
+    /// The faults that a series drives, other than its first. They ignore inputs from the driver.
     driven: BTreeSet<FaultHandle>,
-    /// The faults that wait for [`Input::Fired`], each with the time at which it began to wait.
+    /// The faults that are waiting for [`Input::Fired`], and when each started waiting.
     listening: BTreeMap<FaultHandle, u64>,
     nodes: u16,
     seed: Option<u64>,
@@ -47,32 +48,32 @@ pub struct Nemesis {
     polling: PollingConfig,
 }
 
-/// When a planned fault needs its first step. A driver may also give all faults their first step at once.
+/// When a scheduled fault needs its first step. A driver may also start all faults up front.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FaultStartTime {
     /// At this time since the start of the load, in milliseconds.
     AtMs(u64),
-    /// When all earlier faults are over, because this fault waits for them.
+    /// Once all earlier faults have ended, because this fault waits for them.
     AfterEarlier,
-    /// Together with the previous fault, because the time of this fault depends on a wait.
+    /// Together with the previous fault, because this fault's start time depends on a wait or a round.
     WithPrevious,
 }
 
 /// How a [`Nemesis`] polls node statuses to detect roles and triggers.
 #[derive(Clone, Debug)]
 pub struct PollingConfig {
-    /// The time between two requests for a cluster view, in nanoseconds. It must not be 0.
+    /// The polling interval, in nanoseconds. Must be nonzero.
     pub interval_ns: u64,
-    /// The triggers that the nemesis looks for in the status. The driver reports all others with [`Input::Fired`].
+    /// The triggers to detect from node statuses. The driver reports all others with [`Input::Fired`].
     pub triggers: Vec<FaultTrigger>,
 }
 
 impl PollingConfig {
-    /// After so long a wait for a new leader, the requests become rarer.
+    /// Polling slows down after waiting this long for a new leader.
     const SLOW_ELECTION_NS: u64 = 3_000_000_000;
 
-    /// The time until the next request for a view, if the nemesis has waited so long for a new leader. A leader stays, so a late look
-    /// misses nothing, and it lengthens the wait by at most 2 %.
+    /// Returns the polling interval after waiting `waited_ns` for a new leader. Leadership persists, so slower polling
+    /// misses nothing, and it extends the wait by at most 2%.
     fn election_interval_ns(&self, waited_ns: u64) -> u64 {
         if waited_ns < Self::SLOW_ELECTION_NS {
             return self.interval_ns;
@@ -84,20 +85,20 @@ impl PollingConfig {
         self.triggers.iter().find(|trigger| trigger.name == name)
     }
 
-    /// Whether the driver reports the trigger with this name, because the status does not show it.
+    /// Returns true if the driver must report this trigger, because polling cannot detect it.
     fn is_reported(&self, name: &str) -> bool {
         name != TimedFault::NEW_LEADER && self.trigger(name).is_none()
     }
 }
 
-/// Identifies a fault of one [`Nemesis`]. Unlike the fault's number, it stays the same when faults are added.
+/// Identifies a fault within one [`Nemesis`]. Unlike the fault's id, it does not change when faults are added.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FaultHandle(usize);
 
 /// The reason for a wait. The driver passes it back with [`Input::Alarm`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WakeReason {
-    /// The next step of the fault is due.
+    /// The fault's next step is due.
     Due,
     /// The fault's window has elapsed. If it is still waiting for a trigger, it is skipped or healed.
     GiveUp,
@@ -113,7 +114,7 @@ pub enum Input {
     Alarm(WakeReason),
     /// The response to [`NemesisAction::Observe`].
     View(ClusterView),
-    /// A node has fired the trigger for which the fault [listens](Nemesis::listeners).
+    /// A node has fired a trigger that the fault is [listening](Nemesis::listeners) for.
     Fired {
         /// The name of the trigger.
         trigger: String,
@@ -121,7 +122,7 @@ pub enum Input {
         node: NodeId,
         /// For [`TimedFault::MESSAGE`], the receiver of the node's message.
         receiver: Option<NodeId>,
-        /// The cluster at that time.
+        /// The cluster view when the trigger fired.
         view: ClusterView,
     },
     /// The response to [`NemesisAction::CheckRecovery`].
@@ -141,7 +142,7 @@ pub enum NemesisAction {
     Observe,
     /// Check whether the cluster is healthy, and respond with [`Input::Recovered`].
     CheckRecovery {
-        /// The time from which a write must have been acknowledged, in nanoseconds since the start of the load.
+        /// A write must have been acknowledged since this time, in nanoseconds since the start of the load.
         since_ns: u64,
     },
     /// Start an injection for the fault with this id, and respond with [`Input::Done`].
@@ -149,9 +150,9 @@ pub enum NemesisAction {
     /// Heal an injection for the fault with this id, either entirely or for one node, and respond with
     /// [`Input::Done`].
     End(u64, Injection),
-    /// Let the clients invoke a burst of operations, and respond with [`Input::Done`] without waiting for them.
+    /// Have the clients invoke a batch of operations, and respond with [`Input::Done`] without waiting for them.
     Request {
-        /// The node that receives them, or `None` for any nodes.
+        /// The node to send them to, or `None` for any node.
         node: Option<NodeId>,
         /// The number of operations.
         count: u64,
@@ -175,14 +176,14 @@ impl Step {
     }
 }
 
-/// A fault that waits for [`Input::Fired`].
+/// A fault that is waiting for [`Input::Fired`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Listener {
-    /// The fault. For a series of rounds, the partition of the current round.
+    /// The waiting fault. For a series of rounds, this is the current round's partition.
     pub timed: TimedFault,
     /// The names of the triggers that the driver must report.
     pub triggers: Vec<String>,
-    /// When the fault began to wait, in nanoseconds since the start of the load. Events with an earlier cause do not count.
+    /// When the fault started waiting, in nanoseconds since the start of the load. Events caused earlier are ignored.
     pub since_ns: u64,
 }
 
@@ -251,7 +252,7 @@ impl Nemesis {
                     self.faults[handle.0].release(start_ms, waited)
                 }
             }
-            // Now that the fault has a time, it starts like any other.
+            // The fault now has a start time, so it proceeds like any other.
             input = Input::Start;
         }
 
@@ -266,7 +267,7 @@ impl Nemesis {
             None => self.faults[handle.0].step(now_ns, input, nodes, polling),
         };
 
-        // Keep the set of listeners up to date, so that a trigger does not need a search through all faults.
+        // Keep the listener set current, so that firing a trigger does not have to scan every fault.
         if self.awaited_triggers(handle).next().is_some() {
             self.listening.entry(handle).or_insert(now_ns);
         } else {
@@ -275,8 +276,8 @@ impl Nemesis {
         step
     }
 
-    /// Updates the numbers of the faults that the next step of `handle` may begin. Faults are numbered in order of time, so an
-    /// added fault moves the numbers of all later ones.
+    /// Updates the ids of the faults that the next step of `handle` may start. Ids are chronological, so adding a fault
+    /// shifts all later ones.
     fn renumber(&mut self, handle: FaultHandle) {
         let (planned, added) = self.faults.split_at_mut(self.planned);
         if added.is_empty() {
@@ -292,7 +293,7 @@ impl Nemesis {
         }
     }
 
-    /// The fault that a handle currently stands for.
+    /// Returns the fault behind a handle or, if its series is waiting for a trigger, the current round's partition.
     fn current(&self, handle: FaultHandle) -> Option<&Progress> {
         let partition = self.series.get(&handle).and_then(SeriesProgress::waiting_partition);
         self.faults.get(partition.unwrap_or(handle.0))
@@ -309,7 +310,8 @@ impl Nemesis {
         own.into_iter().chain(of_rounds.iter().copied())
     }
 
-    /// Returns true if a handle stands for a series of rounds. A driver should not make its injections wait for the cluster.
+    /// Returns true if a handle represents a series of rounds. The driver should not wait for the cluster when it
+    /// injects or heals those faults.
     pub fn is_series(&self, handle: FaultHandle) -> bool {
         self.series.contains_key(&handle)
     }
@@ -319,7 +321,8 @@ impl Nemesis {
         self.faults.get(handle.0)?.timed.leader
     }
 
-    /// Aims the stage that begins with this fault at the actual leader. Call this before [`Input::Recovered`] opens the stage.
+    /// Retargets the stage that starts with this fault at the actual leader. Call this before [`Input::Recovered`]
+    /// opens the stage.
     pub fn follow_leader(&mut self, handle: FaultHandle, leader: NodeId) {
         let Some(assumed) = self.assumed_leader(handle) else { return };
         for position in handle.0..self.planned {
@@ -363,7 +366,7 @@ impl Nemesis {
         !self.listening.is_empty()
     }
 
-    /// Returns the faults that have been waiting for [`Input::Fired`] from the named trigger since its cause, at `cause_ns`.
+    /// Returns the faults that are waiting for this trigger, and were already waiting when it was caused at `cause_ns`.
     pub fn listeners(&self, trigger: &str, cause_ns: u64) -> Vec<FaultHandle> {
         let mut listeners = Vec::new();
         for (&handle, &since_ns) in &self.listening {
@@ -374,7 +377,7 @@ impl Nemesis {
         listeners
     }
 
-    /// Returns what a fault listens for, if it waits for [`Input::Fired`].
+    /// Returns what a fault is listening for, or `None` if it is not waiting for [`Input::Fired`].
     pub fn listener(&self, handle: FaultHandle) -> Option<Listener> {
         Some(Listener {
             since_ns: *self.listening.get(&handle)?,
@@ -388,19 +391,20 @@ impl Nemesis {
         self.faults.iter().filter_map(Progress::in_force)
     }
 
-    /// Adds a fault that begins at `at_ms`, the present time, and lasts until `end_ms`.
+    /// Adds a fault that starts at `at_ms`, which must be the current time, and lasts until `end_ms`.
     pub fn add(&mut self, at_ms: u64, end_ms: u64, fault: Fault) -> FaultHandle {
         self.add_timed(TimedFault::new(at_ms, end_ms.saturating_sub(at_ms).max(1), fault))
     }
 
-    /// Adds a fault whose `at_ms` is the present time.
+    /// Adds a fault whose `at_ms` is the current time.
     pub fn add_timed(&mut self, timed: TimedFault) -> FaultHandle {
         let at_ms = timed.at_ms;
-        // A stage may have opened before its planned time. The faults that have begun must keep their numbers.
+        // A stage may have opened ahead of its planned time. Sort after every started fault, so that those keep their
+        // ids.
         let planned = &self.faults[..self.planned];
         let begun = planned.iter().filter(|fault| !fault.is_held() && !fault.is_ahead());
         let planned_ms = begun.map(|fault| fault.timed.at_ms).fold(at_ms, u64::max);
-        // Faults are numbered in order of time, so the new fault comes before the planned faults that begin later.
+        // Ids are chronological, so the new fault precedes the scheduled faults that start later.
         let later = planned.iter().filter(|fault| fault.timed.at_ms > planned_ms).count();
         let id = (self.faults.len() - later) as u64;
         self.faults.push(Progress::due(TimedFault { id, at_ms: planned_ms, ..timed }, at_ms));
@@ -429,8 +433,8 @@ impl Nemesis {
     }
 }
 
-/// Whether a message concerns an injection: its response would cross an affected link, or an affected node
-/// sent it.
+/// Returns true if a message is relevant to an injection: its response would cross an affected link, or an affected
+/// node sent it.
 fn concerns(sent: Link, injection: &Injection) -> bool {
     match injection {
         Injection::Links { links, .. } => links.contains(&Link { from: sent.to, to: sent.from }),

@@ -1,4 +1,4 @@
-//! The states of one fault, from its start time to its last record.
+//! The state machine for a single fault, from its start time to its last record.
 
 use ordalia_history::FaultPhase;
 use ordalia_node::NodeId;
@@ -10,73 +10,74 @@ use crate::{
     RecoveryWaitOutcome, Roles, TimedFault,
 };
 
-/// A fault, and how far it has come.
+/// A fault and its execution state.
 #[derive(Debug)]
 pub(super) struct Progress {
     pub(super) timed: TimedFault,
-    /// When the fault is due, in milliseconds since the start of the load. It differs from the planned time if its stage has moved.
+    /// When the fault is due, in milliseconds since the start of the load. Differs from `at_ms` if its stage was
+    /// shifted.
     pub(super) start_ms: u64,
-    /// How its wait for the recovery has ended, if it had one.
+    /// The outcome of the fault's wait for recovery, if it had one.
     waited: Option<RecoveryWaitOutcome>,
     state: State,
-    /// The leader in the last view before the fault began, if there was such a view. The first view after that may be too late:
-    /// it waits for a paused leader, and shows its successor.
+    /// The leader in the last view before the fault began, if the cluster was polled. The first view afterwards may be
+    /// too late: the poll blocks on a paused leader, and then shows its successor.
     leader_before: Option<Option<Leader>>,
-    /// The leaders of the other shards, which cannot be the successor of that leader.
+    /// The leaders of other shards, which must not be mistaken for a successor.
     co_leaders: Vec<Leader>,
-    /// How often the trigger that ends the fault has fired.
+    /// How many times the heal trigger has fired.
     firings: u64,
 }
 
 #[derive(Debug)]
 enum State {
-    /// The fault waits until its stage opens.
+    /// Waiting for the fault's stage to open.
     Held,
-    /// The fault waits for its time.
+    /// Waiting for the fault's start time.
     Ahead,
-    /// The fault was added at its time, so it does not wait.
+    /// Ready to start immediately, because the fault was just added or its round is starting.
     Due,
-    /// The fault waits for a role, or a trigger in the status. `first_leader` is the leader in the first view, once
-    /// there was a view.
+    /// Polling for a role or a trigger. `first_leader` is the leader in the first view, or `None` before the first
+    /// poll.
     Polling {
         first_leader: Option<Option<Leader>>,
     },
-    /// The fault waits until the driver reports its trigger.
+    /// Waiting for the driver to report the trigger.
     Listening,
-    /// The trigger has fired, and the fault waits for its delay.
+    /// The trigger has fired; waiting for the trigger delay.
     Delayed(Injection),
-    /// An injector is beginning the fault.
+    /// An injector is starting the fault.
     Beginning(InForce),
-    /// The fault waits for the trigger that ends it. `last_leader` is the latest leader that a view has shown, once
-    /// there was a view.
+    /// Waiting for the heal trigger. `last_leader` is the most recently observed leader, or `None` before the first
+    /// poll.
     Awaiting {
         in_force: InForce,
         last_leader: Option<Option<Leader>>,
     },
-    /// The trigger that ends the fault has fired, and the fault waits for its delay.
+    /// The heal trigger has fired; waiting for its delay.
     Released(InForce),
-    /// The fault is active until it, or its next part, is due to end.
+    /// Waiting until the fault, or its next node, is due to be healed.
     Active(InForce),
-    /// An injector is ending the fault for one of its nodes.
+    /// An injector is healing one of the fault's nodes.
     EndingPart(InForce),
-    /// An injector is ending all that is left of the fault.
+    /// An injector is healing the rest of the fault.
     Ending(InForce),
     Over,
 }
 
-/// A fault that has begun and is not healed yet.
+/// A fault that has started and is not yet healed.
 #[derive(Debug)]
 struct InForce {
     label: String,
-    /// The injection without the parts that have ended.
+    /// The part of the injection that is not yet healed.
     left: Injection,
-    /// The outcomes of the parts that have ended.
+    /// The outcomes of the parts healed so far.
     ended: Vec<Outcome>,
-    /// The node that has fired the trigger that ends the fault.
+    /// The node that fired the heal trigger.
     ended_by: Option<NodeId>,
 }
 
-/// The state after an input, and what the driver must do.
+/// The next state, an optional record, and the driver's next action.
 type Transition = (State, Option<FaultRecord>, NemesisAction);
 
 impl Progress {
@@ -92,12 +93,12 @@ impl Progress {
         }
     }
 
-    /// A fault that begins at `start_ms`, the present time.
+    /// Creates a fault that starts immediately. `start_ms` is the current time.
     pub(super) fn due(timed: TimedFault, start_ms: u64) -> Self {
         Self { state: State::Due, start_ms, ..Self::new(timed) }
     }
 
-    /// A fault that has no time until it is [released](Self::release).
+    /// Creates a fault that has no start time until it is [released](Self::release).
     pub(super) fn held(timed: TimedFault) -> Self {
         Self { state: State::Held, ..Self::new(timed) }
     }
@@ -108,13 +109,13 @@ impl Progress {
         self.waited = waited;
     }
 
-    /// Makes the fault begin at its next [`Input::Start`], whatever its planned time.
+    /// Makes the fault start on its next [`Input::Start`], regardless of its planned time.
     pub(super) fn make_due(&mut self, now_ns: u64) {
         self.state = State::Due;
         self.start_ms = now_ns / 1_000_000;
     }
 
-    /// The latest time at which the fault ends, in nanoseconds since the start of the load.
+    /// Returns the fault's latest end time, in nanoseconds since the start of the load.
     pub(super) fn end_ns(&self) -> u64 {
         nanos(self.start_ms.saturating_add(self.timed.for_ms))
     }
@@ -135,7 +136,7 @@ impl Progress {
         matches!(self.state, State::Ahead)
     }
 
-    /// The trigger that the driver must report, if the fault waits for one.
+    /// Returns the trigger that the driver must report, if the fault is waiting for one.
     pub(super) fn listens_for(&self, polling: &PollingConfig) -> Option<&str> {
         match &self.state {
             State::Listening => self.timed.trigger.as_deref(),
@@ -197,7 +198,7 @@ impl Progress {
     }
 }
 
-/// All that a transition depends on, apart from the state and the input.
+/// Everything that a transition depends on, other than the state and the input.
 struct Moment<'a> {
     timed: &'a TimedFault,
     start_ms: u64,
@@ -212,11 +213,11 @@ struct Moment<'a> {
 impl Moment<'_> {
     fn step(&self, state: State, input: Input) -> Transition {
         match (state, input) {
-            // The fault waits for its time.
+            // Wait for the start time.
             (State::Ahead, Input::Start) => wait(State::Ahead, nanos(self.start_ms)),
             (State::Ahead, Input::Alarm(WakeReason::Due)) | (State::Due, Input::Start) => self.come_due(),
 
-            // It waits for its trigger and its role, and then for its delay.
+            // Wait for the trigger and the role, and then for the trigger delay.
             (State::Polling { .. }, Input::Alarm(WakeReason::Due)) if self.now_ns >= self.end_ns() => {
                 self.skip()
             }
@@ -232,7 +233,7 @@ impl Moment<'_> {
             (State::Listening, Input::Alarm(WakeReason::GiveUp)) => self.skip(),
             (State::Delayed(injection), Input::Alarm(WakeReason::Due)) => self.begin(injection),
 
-            // The injection has begun. It ends at a trigger or at its time.
+            // The injection has started. A trigger or the end time will heal it.
             (State::Beginning(in_force), Input::Done(outcome)) => {
                 let record = Some(self.record(FaultPhase::Started, &in_force.label, outcome));
                 match &self.timed.until {
@@ -241,7 +242,7 @@ impl Moment<'_> {
                 }
             }
 
-            // It waits for the trigger that ends it, but not beyond its own end.
+            // Wait for the heal trigger, but not past the end time.
             (State::Awaiting { in_force, .. }, Input::Stop) => self.end_awaited(in_force),
             (State::Awaiting { in_force, .. }, Input::Alarm(_)) if self.now_ns >= self.end_ns() => {
                 self.end_awaited(in_force)
@@ -257,7 +258,7 @@ impl Moment<'_> {
             }
             (State::Released(in_force), Input::Alarm(_) | Input::Stop) => self.end_awaited(in_force),
 
-            // It ends, in one step or for one node after the other.
+            // Heal the fault, in one step or node by node.
             (State::Active(in_force), Input::Alarm(WakeReason::Due)) => self.end_part(in_force),
             (State::Active(in_force), Input::Stop) => self.end(in_force),
             (State::EndingPart(mut in_force), Input::Done(outcome)) => {
@@ -277,19 +278,20 @@ impl Moment<'_> {
                 Input::Stop,
             ) => (State::Over, None, NemesisAction::Idle),
 
-            // The fault does not wait for this input.
+            // Ignore inputs that the fault is not waiting for.
             (state, _) => (state, None, NemesisAction::Idle),
         }
     }
 
-    /// Handles a fault whose time has come. If it waits for nothing else, it begins even if the driver is late.
+    /// Handles a fault that has reached its start time. If it waits for nothing else, it starts even if the driver is
+    /// late.
     fn come_due(&self) -> Transition {
         // The driver reports this trigger, so there is nothing to poll for.
         if self.timed.trigger.as_deref().is_some_and(|name| self.polling.is_reported(name)) {
             return (State::Listening, None, NemesisAction::Wait(self.end_ns(), WakeReason::GiveUp));
         }
 
-        // To recognize a new leader later, the fault must know the present one.
+        // Recognizing a new leader later requires knowing the current one.
         let needs_view =
             self.timed.trigger.is_some() || self.timed.triggers().any(|name| name == TimedFault::NEW_LEADER);
         // A fault that names its nodes needs no roles, so it can be resolved without a view.
@@ -299,9 +301,9 @@ impl Moment<'_> {
         (State::Polling { first_leader: None }, None, NemesisAction::Observe)
     }
 
-    /// Looks for the trigger and the role in a view. `first_leader` is the leader when the fault began to wait.
+    /// Checks a view for the trigger and the role. `first_leader` was the leader when the fault started waiting.
     fn observe(&self, first_leader: Option<Leader>, view: &ClusterView) -> Transition {
-        // The roles are `None` as long as the trigger has not fired.
+        // `None` until the trigger fires.
         let roles = match self.timed.trigger.as_deref() {
             None => Some(view.roles()),
             Some(TimedFault::NEW_LEADER) => {
@@ -331,12 +333,12 @@ impl Moment<'_> {
         }
     }
 
-    /// Whether the fault begins if its trigger fires at this node.
+    /// Returns true if the start trigger counts when this node fires it.
     fn begins_at(&self, node: NodeId) -> bool {
         self.timed.trigger_node.is_none_or(|awaited| awaited == node)
     }
 
-    /// Handles a trigger that the driver has reported. A message that does not concern the injection is ignored.
+    /// Handles a trigger that the driver reported. Messages that are irrelevant to the injection are ignored.
     fn fire(&self, node: NodeId, receiver: Option<NodeId>, view: &ClusterView) -> Transition {
         let message = receiver.map(|to| Link { from: node, to });
         let is_concerned = |injection: &Injection| message.is_none_or(|sent| concerns(sent, injection));
@@ -346,7 +348,7 @@ impl Moment<'_> {
         }
     }
 
-    /// Begins the injection after the delay of the trigger. Skips the fault if the delay would last until its end.
+    /// Starts the injection after the trigger delay, or skips the fault if the delay would reach its end time.
     fn delay(&self, injection: Injection) -> Transition {
         let begin_ns = self.now_ns.saturating_add(nanos(self.timed.trigger_delay_ms));
         match self.timed.trigger_delay_ms {
@@ -364,7 +366,7 @@ impl Moment<'_> {
         (State::Beginning(in_force), Some(record), NemesisAction::Begin(self.timed.id, injection))
     }
 
-    /// Begins to wait for the trigger that ends the fault.
+    /// Starts waiting for the heal trigger.
     fn await_trigger(
         &self,
         record: Option<FaultRecord>,
@@ -378,7 +380,7 @@ impl Moment<'_> {
         (State::Awaiting { in_force, last_leader: self.leader_before }, record, next)
     }
 
-    /// Looks in a view for the trigger that ends the fault. `last_leader` is the latest leader that earlier views have shown.
+    /// Checks a view for the heal trigger. `last_leader` is the most recent leader in earlier views.
     fn look_for_end(&self, in_force: InForce, last_leader: Option<Leader>, view: &ClusterView) -> Transition {
         let elected = view.successor(last_leader, self.co_leaders);
         let name = self.timed.until.as_ref().map(|until| until.trigger.as_str());
@@ -398,12 +400,12 @@ impl Moment<'_> {
         wait(State::Awaiting { in_force, last_leader: Some(elected.or(last_leader)) }, again_ns)
     }
 
-    /// True if the ending trigger counts when this node fires it.
+    /// Returns true if the heal trigger counts when this node fires it.
     fn ends_at(&self, node: NodeId) -> bool {
         self.timed.until.as_ref().is_some_and(|until| until.accepts(node))
     }
 
-    /// Ends the fault after the delay of its ending trigger, which `node` has just fired.
+    /// Handles `node` firing the heal trigger, by healing the fault after the trigger's delay.
     fn release(&self, mut in_force: InForce, node: NodeId) -> Transition {
         in_force.ended_by = Some(node);
         match self.timed.until.as_ref().map_or(0, |until| until.delay_ms) {
@@ -424,14 +426,14 @@ impl Moment<'_> {
         (state, record.map(|record| FaultRecord { evidence, ..record }), next)
     }
 
-    /// The parts of a fault end at even intervals, and the last one at its end.
+    /// Waits for the next heal step. Steps are evenly spaced, and the last one is at the fault's end time.
     fn wait_for_end(&self, record: Option<FaultRecord>, in_force: InForce) -> Transition {
         let steps = u64::from(self.timed.fault.steps_to_end(&in_force.left));
         let until_ns = self.now_ns + self.end_ns().saturating_sub(self.now_ns) / steps;
         (State::Active(in_force), record, NemesisAction::Wait(until_ns, WakeReason::Due))
     }
 
-    /// Ends the fault for its next node, or completely if only one step is left.
+    /// Heals the fault's next node, or the whole fault if only one step remains.
     fn end_part(&self, mut in_force: InForce) -> Transition {
         let has_parts = self.timed.fault.steps_to_end(&in_force.left) > 1;
         if has_parts && let Some(part) = in_force.left.split_first() {
@@ -446,7 +448,7 @@ impl Moment<'_> {
         (State::Ending(in_force), Some(record), next)
     }
 
-    /// Writes the last record of the fault, with the outcomes of all of its parts.
+    /// Produces the fault's last record, combining the outcomes of all its parts.
     fn finish(&self, mut in_force: InForce, last_outcome: Outcome) -> Transition {
         let outcome = if in_force.ended.is_empty() {
             last_outcome
@@ -457,7 +459,7 @@ impl Moment<'_> {
         (State::Over, Some(self.record(FaultPhase::Healed, &in_force.label, outcome)), NemesisAction::Idle)
     }
 
-    /// Skips the fault. Its record says neither that it was effective nor that it failed.
+    /// Skips the fault. Its record leaves `effective` unset.
     fn skip(&self) -> Transition {
         let why = match self.timed.trigger {
             None => "no node had the targeted role",

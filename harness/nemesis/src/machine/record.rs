@@ -1,4 +1,4 @@
-//! The records of the nemesis: what each fault did, with evidence.
+//! Fault records: what each fault did, with evidence.
 
 use ordalia_history::numbers::bounded;
 use ordalia_history::{
@@ -15,7 +15,7 @@ pub struct FaultRecord {
     /// Nanoseconds since the start of the load.
     #[serde(deserialize_with = "bounded")]
     pub time: u64,
-    /// The fault's number in the schedule.
+    /// The fault's id in the schedule.
     pub fault: u64,
     /// The name of the fault's kind, such as `kill` or `partition`.
     pub kind: String,
@@ -23,7 +23,7 @@ pub struct FaultRecord {
     pub phase: FaultPhase,
     /// A description with resolved roles: `kill leader (n2)`.
     pub label: String,
-    /// What the fault does. Only the first record of a fault has its effects.
+    /// The fault's effects. Only its first record includes them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub effects: Vec<FaultEffect>,
     /// The [`Injection`] as JSON in the `start` phase, and null otherwise.

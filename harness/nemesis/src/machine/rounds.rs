@@ -1,7 +1,7 @@
-//! Executes a series of rounds, as one sequence of tasks.
+//! Executes a [series of rounds](crate::round) as a sequence of tasks.
 //!
-//! The driver sees the series as its first fault. The faults keep their own states and records, but the series decides when each
-//! of them begins and ends.
+//! The driver addresses the series through its first fault. Each fault keeps its own state and records, but the series
+//! decides when it starts and ends.
 
 use std::collections::VecDeque;
 
@@ -15,50 +15,50 @@ use crate::{
     UnsyncedDataLoss, all_links,
 };
 
-/// The fault number under which all links are held between two rounds. It has no records.
+/// The pseudo fault id used to hold all links between two rounds. It produces no records.
 const HOLD: u64 = u64::MAX - 2;
 
-/// A round stops waiting for an election or for its first disk write after so many acknowledged writes. Its quorum works, so the
-/// moment has passed, or this system does not show it.
+/// A round stops waiting for an election, or for its first disk write, after this many acknowledged writes. Its quorum
+/// is evidently working, so the event was either missed or is not observable in this system.
 const SETTLED_WRITES: u64 = 3;
 
-/// One step of a series. Faults are given by their positions in the schedule.
+/// One step in a series. Faults are identified by their index in the schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Task {
     /// Waits until a fault is due.
     WaitForStart(usize),
     /// Holds the traffic on all links.
     Hold,
-    /// Adapts the rest of the series to the actual leader, before the round of this partition.
+    /// Retargets the rest of the series at the actual leader, before `partition` starts.
     FollowLeader {
         partition: usize,
         previous: Option<usize>,
     },
     Begin(usize),
-    /// Sends the requests of the round of this partition.
+    /// Sends this partition's extra client requests.
     Request(usize),
-    /// Ends the hold, if there is one.
+    /// Releases the held links, if any.
     Release,
-    /// Waits until a fault has had its duration.
+    /// Waits until a fault's duration has elapsed.
     WaitForEnd(usize),
-    /// Waits for the event that ends the round of this partition.
+    /// Waits for the trigger that ends this partition's round.
     WaitForEvent(usize),
     End(usize),
 }
 
-/// A series, and how far it has come.
+/// The execution state of a series.
 #[derive(Debug)]
 pub(super) struct SeriesProgress {
-    /// The positions of its faults, in ascending order.
+    /// The indexes of the series' faults, in ascending order.
     pub(super) members: Vec<usize>,
-    /// The current task, and those after it.
+    /// The remaining tasks, starting with the current one.
     tasks: VecDeque<Task>,
     is_holding: bool,
-    /// The view in which the leader of the round was looked up. It saves the partition a request of its own.
+    /// The view used to find this round's leader. Faults reuse it to avoid another poll.
     view: Option<ClusterView>,
-    /// What the partition of the round has asked for after it began.
+    /// The action that the round's partition requested after it started.
     first_wait: NemesisAction,
-    /// The end of the round's partition, which is postponed until all links are held.
+    /// The action that heals the round's partition, deferred until all links are held.
     postponed_end: Option<NemesisAction>,
     /// The latest alarm. A driver may be unable to cancel earlier ones.
     alarm: (u64, WakeReason),
@@ -68,7 +68,7 @@ pub(super) struct SeriesProgress {
     has_disk_write: bool,
 }
 
-/// What the tasks of one step have in common.
+/// The state shared by all tasks within one step.
 pub(super) struct Context<'a> {
     pub faults: &'a mut [Progress],
     pub now_ns: u64,
@@ -78,7 +78,7 @@ pub(super) struct Context<'a> {
 }
 
 impl Context<'_> {
-    /// Passes an input to a fault, keeps its records, and returns what it asks for.
+    /// Passes an input to a fault, collects its records, and returns its next action.
     fn step(&mut self, position: usize, input: Input) -> NemesisAction {
         let Step { records, next } = self.faults[position].step(self.now_ns, input, self.nodes, self.polling);
         self.records.extend(records);
@@ -109,7 +109,7 @@ impl SeriesProgress {
         }
     }
 
-    /// The position of the partition whose round waits for its event.
+    /// Returns the index of the current round's partition, if the round is waiting for its trigger.
     pub(super) fn waiting_partition(&self) -> Option<usize> {
         match self.tasks.front() {
             Some(Task::WaitForEvent(position)) => Some(*position),
@@ -143,7 +143,7 @@ impl SeriesProgress {
         Step { records: context.records, next: NemesisAction::Idle }
     }
 
-    /// Advances a task, whose first input is [`Input::Start`]. Returns `None` when it is complete.
+    /// Advances a task, starting with [`Input::Start`]. Returns `None` once the task is complete.
     fn perform(&mut self, task: Task, input: Input, context: &mut Context<'_>) -> Option<NemesisAction> {
         match (task, input) {
             (Task::WaitForStart(position), Input::Start) => Some(context.step(position, Input::Start)),
@@ -187,8 +187,8 @@ impl SeriesProgress {
         }
     }
 
-    /// Swaps the assumed leader with the actual one in this round and all later ones. That must not change which nodes a quorum
-    /// shares with the previous one, so two nodes that the previous round has separated keep their places.
+    /// Swaps the assumed leader with the actual one, in this round and all later ones. The swap is skipped if the
+    /// previous round separated the two nodes, because it would change how consecutive quorums overlap.
     fn follow_leader(
         &self,
         leader: NodeId,
@@ -199,7 +199,7 @@ impl SeriesProgress {
         let Some(assumed) = faults[partition].timed.leader else { return };
         let between = Link { from: assumed, to: leader };
         if previous.is_some_and(|previous| faults[previous].timed.fault.links().contains(&between)) {
-            // A replay starts from what has really happened.
+            // Record the actual leader, so that a replay starts from the same state.
             faults[partition].timed.leader = Some(leader);
             return;
         }
@@ -233,7 +233,7 @@ impl SeriesProgress {
         input: Input,
         context: &mut Context<'_>,
     ) -> Option<NemesisAction> {
-        // A partition of the leader cannot begin without one.
+        // The partition never started if it targets the leader and there was none.
         context.faults[position].in_force()?;
         let next = match input {
             Input::Start => {
@@ -257,7 +257,7 @@ impl SeriesProgress {
         }
     }
 
-    /// Returns what a fired trigger means for the partition of the round, or `None` if it means nothing.
+    /// Translates a fired trigger into an input for the round's partition. Returns `None` if it is irrelevant.
     fn translate(&mut self, fired: Input, partition: &Progress) -> Option<Input> {
         let Input::Fired { trigger, .. } = &fired else { return None };
         if !partition.is_awaiting() {
@@ -270,7 +270,7 @@ impl SeriesProgress {
         match (until.trigger.as_str(), trigger.as_str()) {
             (awaited, trigger) if awaited == trigger => Some(fired),
             (TimedFault::NEW_LEADER, TimedFault::ACKNOWLEDGED) if is_settled => Some(Input::Stop),
-            // A new leader first writes to its log and then serves, so these are the moments to look for one.
+            // A new leader writes to its log and then serves requests, so poll for one after either event.
             (TimedFault::NEW_LEADER, TimedFault::DISK_WRITE | TimedFault::ACKNOWLEDGED) => {
                 Some(Input::Alarm(WakeReason::Due))
             }
@@ -284,7 +284,7 @@ fn tears_a_write(fault: &Fault) -> bool {
     matches!(fault, Fault::PowerLoss(loss) if loss.loses == UnsyncedDataLoss::Torn)
 }
 
-/// Lists the tasks of a series that begins with the fault at position `first`.
+/// Lists the tasks for a series whose first fault has index `first`.
 fn tasks(series: &Series, first: usize, faults: &[TimedFault]) -> Vec<Task> {
     let mut tasks = vec![Task::WaitForStart(first), Task::Hold];
     tasks.extend(series.background.iter().copied().map(Task::Begin));
@@ -293,14 +293,14 @@ fn tasks(series: &Series, first: usize, faults: &[TimedFault]) -> Vec<Task> {
     for round in &series.rounds {
         let partition = round.partition;
         tasks.push(Task::FollowLeader { partition, previous });
-        // A write can be torn only while it is in progress, which takes open links and a request.
+        // Only a write in progress can be torn, which requires open links and a client request.
         let (tearing, early): (Vec<usize>, Vec<usize>) =
             round.companions.iter().partition(|position| tears_a_write(&faults[**position].fault));
         tasks.extend(early.into_iter().map(Task::Begin));
         tasks.extend([Task::Begin(partition), Task::Release, Task::Request(partition)]);
         tasks.extend(tearing.into_iter().map(Task::Begin));
 
-        // A node restarts with the links of the round, because it may need its peers to start.
+        // Restart crashed nodes after the hold is released, because they may need their peers to start up.
         let is_crash =
             |position: &usize| faults[*position].fault.effects().contains(&FaultEffect::EndsProcess);
         let (crashes, others): (Vec<usize>, Vec<usize>) =

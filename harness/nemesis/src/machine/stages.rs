@@ -1,4 +1,4 @@
-//! Holds back the faults that follow a [`WaitCondition`], until their stage opens.
+//! Delays the faults that follow a [`WaitCondition`] until their stage opens.
 
 use super::progress::Progress;
 use super::{Input, NemesisAction, WakeReason};
@@ -6,30 +6,30 @@ use crate::{RecoveryWaitOutcome, TimedFault, WaitCondition};
 
 const NANOS_PER_MS: u64 = 1_000_000;
 
-/// The stages of a schedule, in order. The faults before the first one that waits belong to none.
+/// A schedule's stages, in order. Faults before the first wait belong to no stage.
 #[derive(Debug)]
 pub(super) struct Stages(Vec<Stage>);
 
 #[derive(Debug)]
 struct Stage {
-    /// The position of its first fault, which is the one that waits.
+    /// The index of the stage's first fault, which carries the wait condition.
     first: usize,
     wait: WaitCondition,
     /// The planned start of the first fault, in milliseconds.
     planned_ms: u64,
     /// The planned time between the end of the earlier faults and the first fault, in milliseconds.
     gap_ms: u64,
-    /// When the earlier faults were first seen to be over.
+    /// When all earlier faults were first observed to have ended.
     calm_since_ns: Option<u64>,
     /// The actual start of the first fault, in milliseconds, once the stage is open.
     start_ms: Option<u64>,
 }
 
-/// What becomes of a fault that is held.
+/// What to do with a held fault.
 pub(super) enum Decision {
-    /// It stays held, and the driver does this.
+    /// Keep holding the fault, and have the driver perform this action.
     Hold(NemesisAction),
-    /// It begins at this time. The first fault of a stage also gets the outcome of its wait for the recovery.
+    /// Start the fault at `start_ms`. A stage's first fault also receives the outcome of its wait for recovery.
     Release { start_ms: u64, waited: Option<RecoveryWaitOutcome> },
 }
 
@@ -63,7 +63,8 @@ impl Stages {
         self.0.binary_search_by_key(&position, |stage| stage.first).is_ok()
     }
 
-    /// Decides on the held fault at `position`. Only the first fault of a stage opens it. The others look again later.
+    /// Decides whether to release the held fault at `position`. Only a stage's first fault can open it; the others poll
+    /// until it does.
     pub(super) fn decide(
         &mut self,
         position: usize,
@@ -84,11 +85,11 @@ impl Stages {
             Decision::Hold(NemesisAction::Wait(now_ns.saturating_add(wait_ns), WakeReason::Due))
         };
         if position != stage.first {
-            // No fault of a closed stage can be due before the gap has passed.
+            // No fault in a closed stage can be due until the gap has elapsed.
             return look_again_after(stage.gap_ms.saturating_mul(NANOS_PER_MS).max(poll_interval_ns));
         }
         if !is_next {
-            // The fault just before this stage has not even been released, so at least its gap is still to come.
+            // The previous stage has not opened yet, so at least its gap must still elapse.
             let earlier_gap_ms = self.0[index - 1].gap_ms;
             return look_again_after(earlier_gap_ms.saturating_mul(NANOS_PER_MS).max(poll_interval_ns));
         }
@@ -126,8 +127,8 @@ mod tests {
         TimedFault { wait, ..TimedFault::new(at_ms, for_ms, Fault::kill(NodeId::new(1))) }
     }
 
-    /// Runs a schedule in a cluster that has recovered from `recovered_ms` on, and in which each trigger fires at once. Returns the
-    /// first record of each fault.
+    /// Runs a schedule, and returns each fault's first record. The cluster is healthy from `recovered_ms` onwards, and
+    /// triggers fire immediately.
     fn starts(faults: Vec<TimedFault>, recovered_ms: u64) -> Vec<FaultRecord> {
         let polling = PollingConfig { interval_ns: 10 * NANOS_PER_MS, triggers: Vec::new() };
         let mut nemesis = Nemesis::new(&Schedule::new(3, None, faults), polling);

@@ -6,12 +6,12 @@ use crate::{AffectedNodes, HealTrigger, Kill, Pause, RestartAll, Role, Targets};
 
 const MS: u64 = 1_000_000;
 
-/// Drives the first fault of a schedule for three nodes, and logs what the nemesis asks for.
+/// Drives the first fault of a three-node schedule, and logs the nemesis's actions.
 struct Driver {
     nemesis: Nemesis,
-    /// The status of the nodes that the driver reports.
+    /// The node statuses that the driver reports.
     view: ClusterView,
-    /// The alarms that have not rung, with their times.
+    /// The pending alarms, with their times in milliseconds.
     alarms: Vec<(u64, WakeReason)>,
     records: Vec<FaultRecord>,
     log: Vec<String>,
@@ -55,7 +55,7 @@ impl Driver {
         self.tell(now_ms, Input::Done(Outcome::on(nodes, AffectedNodes::Killed)));
     }
 
-    /// Rings all alarms up to this time, in order.
+    /// Delivers all alarms up to this time, in order.
     fn run_until(&mut self, until_ms: u64) -> &mut Self {
         loop {
             self.alarms.sort_by_key(|(at_ms, _)| *at_ms);

@@ -1,4 +1,4 @@
-//! Collects the faults of moves, and chooses their nodes and their lengths.
+//! Collects the faults for a sequence of [moves](super::Move), and samples their nodes and durations.
 
 use ordalia_node::NodeId;
 use rand::seq::SliceRandom;
@@ -9,15 +9,16 @@ use super::Cluster;
 use super::cluster::without;
 use crate::{CutMode, Fault, Link, Partition, PartitionShape, TimedFault};
 
-/// The longest faults last at least this long, in milliseconds. Sessions and leases outlast even many short elections.
+/// The longest faults can last at least this long, in milliseconds, because sessions and leases outlast many short
+/// elections.
 pub const MIN_LONGEST_MS: u64 = 6_000;
 
-/// The time of a move.
+/// A time interval within the load phase.
 #[derive(Clone, Copy, Debug)]
 pub struct Span {
     /// The start, in milliseconds since the start of the load.
     pub start_ms: u64,
-    /// The length in milliseconds.
+    /// The duration, in milliseconds.
     pub length_ms: u64,
 }
 
@@ -38,27 +39,24 @@ impl Span {
     }
 }
 
-/// The faults of one bout so far.
+/// Accumulates the faults for one burst of moves.
 pub struct MoveBuilder<'a> {
-    /// The cluster at which the moves are aimed.
     pub cluster: &'a Cluster,
-    /// The source of all random choices.
     pub rng: ChaCha8Rng,
-    /// The actor of all moves, if they are aimed at one node.
+    /// If set, every move uses this node as its [actor](Self::actor).
     aim: Option<NodeId>,
-    /// A node that is preferred as the actor, so that several moves hit the same one.
+    /// A node that is often chosen as the actor, so that several moves hit the same node.
     focus: NodeId,
     /// The probable leader.
     pub leader: Option<NodeId>,
-    /// The node that the moves of this step will elect, if they last long enough.
+    /// The node that this step's moves will elect, if they last long enough.
     pub(super) favourite: Option<NodeId>,
-    /// Whether cuts hold their messages or lose them.
+    /// Whether partitions hold or discard messages.
     mode: CutMode,
     faults: Vec<TimedFault>,
 }
 
 impl<'a> MoveBuilder<'a> {
-    /// Creates a builder without faults.
     pub fn new(seed: u64, cluster: &'a Cluster, leader: Option<NodeId>) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let mode = if rng.random() { CutMode::Drop } else { CutMode::Reject };
@@ -66,18 +64,18 @@ impl<'a> MoveBuilder<'a> {
         Self { cluster, rng, aim: None, focus, leader, favourite: None, mode, faults: Vec::new() }
     }
 
-    /// Makes this node the actor of all further moves.
+    /// Makes this node the actor for all subsequent moves.
     pub fn aim_at(&mut self, node: NodeId) {
         self.aim = Some(node);
     }
 
-    /// Ends a step of this length.
+    /// Finishes a step that lasted `step_ms`, and updates the probable leader.
     pub fn end_step(&mut self, step_ms: u64) {
         let favourite = self.favourite.take();
         if step_ms <= self.cluster.election_ms * 2 {
             return;
         }
-        // A long sequence of random moves would soon be wrong about the leader, so it forgets one that it has not elected.
+        // The step was long enough for an election, so the leader is unknown unless a move forced the outcome.
         self.leader = favourite;
     }
 
@@ -96,7 +94,7 @@ impl<'a> MoveBuilder<'a> {
     /// Samples a step duration: shorter than an election, long enough for one, or longer than most timeouts.
     pub fn length_ms(&mut self) -> u64 {
         let election_ms = self.cluster.election_ms;
-        // Nodes that do not vote usually hold sessions, which only long faults end.
+        // Non-voting nodes usually hold sessions, which only expire during long faults.
         let long_share = if self.cluster.non_voters().is_empty() { 0.04 } else { 0.2 };
         let drawn: f64 = self.rng.random();
         if drawn < 0.25 {
@@ -108,12 +106,12 @@ impl<'a> MoveBuilder<'a> {
         }
     }
 
-    /// One of these nodes. `None` if there is none.
+    /// Samples one of these nodes. Returns `None` if the list is empty.
     pub(super) fn one_of(&mut self, nodes: &[NodeId]) -> Option<NodeId> {
         (!nodes.is_empty()).then(|| nodes[self.rng.random_range(0..nodes.len())])
     }
 
-    /// The node that a move hits: the preferred one, the leader or any node.
+    /// Samples the *actor*, the node that a move centres on: the focus node, the leader or a random node.
     pub(super) fn actor(&mut self) -> NodeId {
         if let Some(node) = self.aim {
             return node;
@@ -127,20 +125,20 @@ impl<'a> MoveBuilder<'a> {
         }
     }
 
-    /// An actor that votes. `None` if no node does.
+    /// Samples an actor from among the voters. Returns `None` if there are no voters.
     pub(super) fn voter(&mut self) -> Option<NodeId> {
         let actor = self.actor();
         let voters = &self.cluster.voters;
         if voters.contains(&actor) { Some(actor) } else { self.one_of(voters) }
     }
 
-    /// Whether a move hits the node that leads when it begins, because the builder does not know that node.
+    /// Randomly decides whether a move targets the leader by role, which is only needed if the leader is unknown.
     pub(super) fn hits_role(&mut self) -> bool {
         let is_unknown = self.leader.is_none() && self.aim.is_none() && !self.cluster.voters.is_empty();
         is_unknown && self.rng.random_bool(0.35)
     }
 
-    /// A trigger that marks a step of the protocol, such as an election or a restart.
+    /// Samples a trigger that marks a protocol step, such as an election or a restart.
     pub(super) fn step_trigger(&mut self) -> &'a str {
         let mut names = vec![TimedFault::NEW_LEADER];
         names.extend(
@@ -149,7 +147,7 @@ impl<'a> MoveBuilder<'a> {
         names[self.rng.random_range(0..names.len())]
     }
 
-    /// The voters in a random order, beginning with the leader if it is known.
+    /// Returns the voters in random order, starting with the leader if it is known.
     pub(super) fn voters_from_leader(&mut self) -> Vec<NodeId> {
         let mut voters = self.cluster.voters.clone();
         voters.shuffle(&mut self.rng);
@@ -157,7 +155,7 @@ impl<'a> MoveBuilder<'a> {
         voters
     }
 
-    /// All nodes but one.
+    /// Returns all nodes except `node`.
     pub(super) fn others(&self, node: NodeId) -> Vec<NodeId> {
         without(&self.cluster.nodes, &[node])
     }
@@ -166,12 +164,12 @@ impl<'a> MoveBuilder<'a> {
         self.faults.push(timed);
     }
 
-    /// A partition in the mode of this bout.
+    /// Creates a partition with this burst's cut mode.
     pub(super) fn partition(&self, shape: PartitionShape, links: Vec<Link>) -> Partition {
         Partition { shape, links, mode: self.mode, hub: None }
     }
 
-    /// Cuts links, if there are any.
+    /// Adds a partition, unless `links` is empty.
     pub(super) fn cut(&mut self, span: Span, shape: PartitionShape, links: Vec<Link>) {
         if !links.is_empty() {
             self.add(span.with(self.partition(shape, links)));

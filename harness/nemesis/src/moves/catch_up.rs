@@ -11,7 +11,7 @@ use crate::{
     both_ways, one_way,
 };
 
-/// At this rate, in bytes per second, the transfer of a preloaded snapshot takes seconds.
+/// At this rate, in bytes per second, transferring a preloaded snapshot takes several seconds.
 const TRANSFER_RATE: u64 = 128_000;
 
 impl MoveBuilder<'_> {
@@ -26,7 +26,8 @@ impl MoveBuilder<'_> {
         self.block(span.start_ms..cut_ms + self.cluster.percent(10), one_way(&[leader], &followers));
         let isolated = Span { start_ms: cut_ms, length_ms: span.length_ms * 2 / 3 };
         let timed = isolated.with(cut(both_ways(&[leader], &followers), CutMode::Reject));
-        // Without a known leader there is no election to wait for, and only the first cut remains.
+        // If the target has no leader, the faults that wait for an election are dropped, and only the first cut
+        // remains.
         self.add(timed.until(HealTrigger { delay_ms: reign_ms + self.cluster.percent(20), ..until.clone() }));
 
         let successor = Partition { shape: PartitionShape::Leader, ..cut(Vec::new(), CutMode::Reject) };
@@ -54,7 +55,7 @@ impl MoveBuilder<'_> {
         }
     }
 
-    /// Kills nodes or cuts them off. Either way, they miss the messages of this time.
+    /// Makes nodes miss all messages during `span`, by killing or partitioning them.
     fn fall_behind(&mut self, span: Span, nodes: &[NodeId]) {
         if self.cluster.scope.claimed.contains(&FaultKind::Kill) && self.rng.random_ratio(1, 4) {
             self.add(span.with(Kill { targets: Targets::Nodes(nodes.to_vec()) }));
@@ -67,8 +68,8 @@ impl MoveBuilder<'_> {
         }
     }
 
-    /// Holds the messages of these nodes, and discards them at the end. If connections were refused all the time, their peers
-    /// would back off, and the repair would begin at an unknown time.
+    /// Holds these nodes' messages, and discards them at the end. Refusing connections throughout would make peers back
+    /// off, so the repair would start at an unpredictable time.
     fn lose_messages(&mut self, span: Span, nodes: &[NodeId]) {
         let links = both_ways(nodes, &without(&self.cluster.voters, nodes));
         let reset_ms = span.end_ms().saturating_sub(self.cluster.percent(5));

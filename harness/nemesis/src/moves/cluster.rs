@@ -1,37 +1,39 @@
-//! What the moves need to know about a system.
+//! What [moves](super::Move) need to know about the system under test.
 
 use ordalia_node::{NodeGroup, NodeId};
 
 use crate::system::timing::ELECTION_MS;
 use crate::{AllowedFaults, ClusterUnderTest, SystemTiming, TimedFault};
 
-/// The range of time scales, in milliseconds. Within it, no fraction of a timeout is zero, and no multiple overflows.
+/// The bounds on the election timeout, in milliseconds. They keep its fractions above zero and its multiples from
+/// overflowing.
 const MIN_ELECTION_MS: u128 = 30;
 const MAX_ELECTION_MS: u128 = 3_600_000;
-/// An external system without a leader fails over at once, but faults of a few milliseconds would test nothing.
+/// A leaderless external system fails over instantly, but faults that last a few milliseconds would test nothing.
 const MIN_EXTERNAL_ELECTION_MS: u128 = 120;
 
-/// The nodes of one test, and the faults that they tolerate.
+/// A test's nodes, and the faults that they tolerate.
 #[derive(Clone, Debug)]
 pub struct Cluster {
-    /// All nodes.
+    /// All nodes. Never empty.
     pub nodes: Vec<NodeId>,
-    /// The nodes that elect the main leader. If the system names none, its main replicas, which may still form quorums.
+    /// The nodes that elect the main leader. In a leaderless system, the nodes that serve clients, which may still form
+    /// quorums.
     pub voters: Vec<NodeId>,
     /// The election timeout in milliseconds, to which most fault durations are scaled.
     pub election_ms: u64,
-    /// The time that a restarted node needs to recover. 0 if it is not known.
+    /// The time that a restarted node needs to recover, or 0 if unknown.
     pub recovery_ms: u64,
     /// True if the system is known to continue without its leader.
     pub fails_over: bool,
     /// The faults that moves may use.
     pub scope: AllowedFaults,
-    /// The triggers for which moves may wait, besides a new leader.
+    /// The triggers that moves may wait for, in addition to `new-leader`.
     pub triggers: Vec<String>,
 }
 
 impl Cluster {
-    /// Describes the cluster of a subject. Moves use only the faults that `allowed` claims.
+    /// Describes `cluster` for moves, which will use only the faults that `allowed` claims.
     pub fn new(cluster: &ClusterUnderTest, mut allowed: AllowedFaults) -> Self {
         allowed.claimed.retain(|kind| cluster.size() > 1 || !kind.is_of_links());
         let min_ms = if allowed.support.is_external { MIN_EXTERNAL_ELECTION_MS } else { MIN_ELECTION_MS };
@@ -75,7 +77,7 @@ impl Cluster {
         self.triggers.iter().any(|trigger| trigger == name)
     }
 
-    /// Returns the leader that a bout's first moves assume. The engine swaps it with the actual leader.
+    /// Returns the leader that a burst's first moves assume. The engine swaps it with the actual leader.
     pub fn assumed_leader(&self) -> Option<NodeId> {
         self.voters.first().copied()
     }
@@ -90,14 +92,14 @@ impl Cluster {
         without(&self.nodes, &self.voters)
     }
 
-    /// A cluster of voters with an election timeout of 300 ms, which tolerates all faults.
+    /// Creates a cluster of voters that tolerates all faults and has a 300 ms election timeout.
     #[cfg(test)]
     pub fn with_voters(nodes: u16) -> Self {
         Self::new(&ClusterUnderTest::new(nodes), AllowedFaults::everything())
     }
 }
 
-/// The nodes that are not among the `excluded` ones.
+/// Returns `nodes` without the `excluded` ones.
 pub fn without(nodes: &[NodeId], excluded: &[NodeId]) -> Vec<NodeId> {
     nodes.iter().copied().filter(|node| !excluded.contains(node)).collect()
 }

@@ -19,7 +19,7 @@ use crate::{HealTrigger, Replay, TimedFault, both_ways, one_way};
 impl MoveBuilder<'_> {
     pub(super) fn comeback(&mut self, span: Span) {
         let order = self.voters_from_leader();
-        // In a smaller cluster, a leader and one holder are a majority or leave none.
+        // In a smaller cluster, the leader and one holder would not leave a majority behind.
         if order.len() < 5 {
             return self.figure_8(span);
         }
@@ -32,7 +32,7 @@ impl MoveBuilder<'_> {
         let divided_ms = back_ms + 3 * self.cluster.election_ms;
         let end_ms = span.end_ms();
 
-        // The rival reaches the leader, but does not hear it.
+        // The rival can send to the leader, but receives nothing from it.
         let cut = [both_ways(minority, voters), both_ways(holders, rival), one_way(leader, rival)];
         self.reset(deposed_ms..back_ms, cut.concat());
         self.star(deposed_ms..divided_ms, voters);
@@ -46,7 +46,7 @@ impl MoveBuilder<'_> {
         let again = HealTrigger::at(leader[0], TimedFault::NEW_LEADER);
         self.add(Span::between(deposed_ms, divided_ms).with(replay).until(again));
 
-        // The holders reach the leader, but do not hear it.
+        // The holders can send to the leader, but receive nothing from it.
         self.reset(back_ms..end_ms, one_way(leader, holders));
         self.reset(back_ms..divided_ms, both_ways(holders, majority));
         let settled_ms = self.rng.random_range(0..=self.cluster.percent(3));

@@ -1,4 +1,4 @@
-//! Moves that disturb elections.
+//! [Moves](super::Move) that disrupt elections.
 
 use rand::RngExt;
 use rand::seq::SliceRandom;
@@ -15,21 +15,22 @@ impl MoveBuilder<'_> {
         self.add(span.with(self.partition(PartitionShape::Leader, Vec::new())));
     }
 
-    /// Cuts off the leader and its next two successors, each within its first round trips and until it is replaced.
+    /// Cuts off the leader and then its next two successors. Each successor is cut off within its first round trips,
+    /// and each cut lasts until the next election.
     pub(super) fn succession(&mut self, span: Span) {
-        // Held messages would complete what the cut is meant to leave half done.
+        // Reset the connections, because held messages would complete the replication that the cut should interrupt.
         let cut =
             Partition { shape: PartitionShape::Leader, links: Vec::new(), mode: CutMode::Reject, hub: None };
         let until = HealTrigger::new(TimedFault::NEW_LEADER);
         let first = Span { length_ms: span.length_ms / 2, ..span };
         self.add(first.with(cut.clone()).until(until.clone()));
 
-        // The successor replicates nothing.
+        // The first successor replicates nothing.
         let waiting = Span::between(span.start_ms + 1, span.end_ms());
         self.add(waiting.with(cut.clone()).on(TimedFault::NEW_LEADER, 0).until(until.clone()));
 
-        // The old leader has the longest log, so it tends to return. It then gets a few round trips, for a part of that log.
-        // If its name is unknown, the wait begins when the successor has probably been elected.
+        // The old leader has the longest log, so it tends to be re-elected. Give it a few round trips to replicate part
+        // of that log. If its identity is unknown, start waiting once the successor has probably been elected.
         let waiting = if self.leader.is_some() {
             waiting
         } else {
@@ -51,8 +52,8 @@ impl MoveBuilder<'_> {
         let (left, right) = sides.split_at(sides.len() / 2);
         self.cut(span, PartitionShape::Bridge, both_ways(left, right));
 
-        // Both sides start their timers together, and before the voter does. Its votes are slow, so the second request reaches
-        // it before any message of the winner.
+        // Both sides start their election timers together, ahead of the voter. The voter's responses are delayed, so
+        // the second vote request reaches it before any message from the winner.
         let half_ms = self.cluster.election_ms / 2;
         let delay_ms = self.cluster.election_ms * 9 / 10;
         let slow = Span::between(span.start_ms + half_ms, span.end_ms());

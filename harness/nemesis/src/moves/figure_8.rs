@@ -1,19 +1,20 @@
 //! Reproduces Figure 8 of the Raft paper (§5.4.2).
 //!
-//! An entry of an older term is not committed when a majority has it: a later leader may overwrite it. This takes four
-//! steps:
+//! An entry from an older term is not committed just because a majority has it: a later leader may still overwrite it.
+//! Showing this takes four steps:
 //! 1. The *first leader* replicates an entry to a minority, the *holders*, and is cut off.
-//! 2. The *second leader* is elected in the next term by nodes without the entry. It appends an entry of its own, and
-//!    is cut off before it can replicate it.
-//! 3. The first leader is elected again, by the holders and the *adopters*, which now get the entry too. So a majority
-//!    has it. The holders must not get any entry of the new term, or they would not vote for the second leader again.
-//! 4. The second leader is elected by the holders and the *others*, because its last entry is of a later term than
+//! 2. Nodes without the entry elect the *second leader* in the next term. It appends an entry of its own, and is cut
+//!    off before it can replicate it.
+//! 3. The holders and the *adopters* re-elect the first leader. The adopters now receive the entry too, so a majority
+//!    has it. The holders must not receive any entry from the new term, or they would not vote for the second leader.
+//! 4. The holders and the *others* re-elect the second leader, because its last entry has a later term than theirs. It
+//!    overwrites the entry on all of them.
 //!    theirs. It overwrites the entry on all of them.
 //!
-//! In each step only one node can be elected: the center of a star, which is the only one that reaches a majority. Some
-//! links must be cut between an election and the first entry of the new leader. These faults wait for the election, and
-//! delays give them enough time. Each step lasts as long as the slowest election with timeouts of up to twice the minimum.
-//! The constants are in percent of that minimum.
+//! In each step, only the hub of a star partition can reach a majority, so only it can be elected. Some links must be
+//! cut between an election and the new leader's first entry. Those faults wait for the election, and link delays give
+//! them time to start. Each step allows for the slowest election, assuming timeouts of up to twice the minimum. The
+//! constants are percentages of that minimum.
 
 use ordalia_node::NodeId;
 use rand::RngExt;
@@ -21,16 +22,16 @@ use rand::RngExt;
 use super::{MoveBuilder, Span};
 use crate::{both_ways, one_way};
 
-/// How much longer the second leader receives messages of the first leader than its voters. They only vote for a node
-/// whose log is at least as complete as their own.
+/// How much longer the second leader hears from the first than its voters do. They vote only for a node whose log is at
+/// least as complete as their own.
 const HEAD_START: u64 = 27;
 /// Time until the second leader is elected: its head start, the maximum timeout, and two slow replies.
 const SECOND_ELECTION: u64 = 343;
-/// Time until the first leader is elected again and has the replies of the adopters: as before, with four messages to
-/// the holders.
+/// Time until the first leader is re-elected and has the adopters' responses: one election, plus four delayed messages
+/// to or from the holders.
 const REELECTION: u64 = 483;
 
-/// The roles of the nodes.
+/// The part that each node plays. See the module documentation.
 struct NodeRoles {
     first_leader: NodeId,
     holders: Vec<NodeId>,
@@ -40,8 +41,8 @@ struct NodeRoles {
 }
 
 impl NodeRoles {
-    /// Assigns the roles to the nodes in this order. `None` if the cluster has fewer than five nodes, or six: then
-    /// the second leader cannot get a majority again.
+    /// Assigns roles to the nodes in this order. Returns `None` for six nodes or fewer than five, where the second
+    /// leader could not regain a majority.
     fn new(order: &[NodeId]) -> Option<Self> {
         let count = order.len();
         let quorum = order.len() / 2 + 1;
@@ -93,15 +94,15 @@ impl MoveBuilder<'_> {
         );
         self.star(second_ms..third_ms, &electors);
         self.delay(second_ms..third_ms, delay_ms, one_way(second_leader, adopters));
-        // The adopters have voted, and the first entry of the second leader is in transit to them.
+        // The adopters have voted, and the second leader's first entry is in flight to them.
         self.block_after_election(second_ms..end_ms, 0, one_way(second_leader, adopters));
 
         let majority = join(&[&minority, adopters]);
         self.block(third_ms..overwrite_ms, both_ways(&join(&[others, second_leader]), &majority));
         self.star(third_ms..overwrite_ms, &join(&[holders, adopters]));
         self.delay(third_ms..overwrite_ms, delay_ms, both_ways(first_leader, holders));
-        // The first leader needs one delay to find where the logs of the holders match. After three delays they would
-        // have the entries that it sends next.
+        // The first leader needs one delay to find where the holders' logs match its own. After three delays, they
+        // would have its next entries.
         self.block_after_election(third_ms..end_ms, delay_ms * 3 / 2, one_way(first_leader, holders));
 
         let majority = join(&[holders, others, second_leader]);
@@ -126,7 +127,8 @@ mod tests {
         )
     }
 
-    /// The links that are cut at a time. With `elected`, also those that wait for an election.
+    /// Returns the links that are cut at `at_ms`. Cuts that wait for an election are included only if `elected` is
+    /// true.
     fn cut_at(schedule: &Schedule, at_ms: u64, elected: bool) -> Vec<Link> {
         let in_force = |timed: &&TimedFault| timed.at_ms <= at_ms && at_ms < timed.end_ms();
         let faults =
@@ -138,7 +140,7 @@ mod tests {
         cut.flatten().collect()
     }
 
-    /// The nodes that reach a majority, including themselves.
+    /// Returns the nodes that can reach a majority, counting themselves.
     fn electable(schedule: &Schedule, at_ms: u64) -> Vec<NodeId> {
         let cut = cut_at(schedule, at_ms, false);
         let nodes = NodeId::all(schedule.nodes);

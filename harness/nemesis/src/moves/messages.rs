@@ -1,4 +1,4 @@
-//! Moves that delay, duplicate or drop messages.
+//! [Moves](super::Move) that delay, duplicate or drop messages.
 
 use ordalia_node::NodeId;
 use rand::RngExt;
@@ -9,11 +9,11 @@ use crate::{
     both_ways, one_way,
 };
 
-/// The types of message that are held, by the order in which they appear on a link. Most links carry only two.
+/// The message types to hold, indexed by first appearance on a link. Most links carry only two types.
 const HELD_TYPES: [u8; 6] = [0, 0, 1, 1, 2, 3];
 
 impl MoveBuilder<'_> {
-    /// The links to a node, from it, or both; or all links of the cluster.
+    /// Samples a node's incoming links, outgoing links or both, or occasionally every link in the cluster.
     fn links_of(&mut self, node: NodeId) -> Vec<Link> {
         let mut peers = self.others(node);
         if self.rng.random_bool(0.3) {
@@ -44,7 +44,8 @@ impl MoveBuilder<'_> {
         self.add(span.with(Delay { links, delay_ms: jitter_ms / 2 + 1, jitter_ms }));
     }
 
-    /// The one-way latency of [`Move::Latency`](super::Move::Latency). An election still fits into its timeout.
+    /// The one-way latency that [`Move::Latency`](super::Move::Latency) adds. An election still completes within its
+    /// timeout.
     pub(super) fn latency_ms(&self) -> u64 {
         self.cluster.election_ms / 5
     }
@@ -91,7 +92,7 @@ impl MoveBuilder<'_> {
 
     pub(super) fn replay_at_step(&mut self, span: Span) {
         let trigger = self.step_trigger();
-        // A link keeps only its first few messages. After a trigger, those are the messages of that step.
+        // A link captures only its first few messages, so starting at a trigger captures that protocol step's messages.
         let begins_at = if self.rng.random() { Some(self.step_trigger()) } else { None };
         let span = Span { length_ms: span.length_ms + self.cluster.election_ms * 2, ..span };
         let delay_ms = if self.rng.random() { 0 } else { self.log_between(1, self.cluster.election_ms / 2) };
@@ -114,7 +115,7 @@ impl MoveBuilder<'_> {
         let actor = self.actor();
         let links = self.links_of(actor);
 
-        // If the fault begins early, it also copies messages of the previous step.
+        // Starting early also captures messages from the previous step.
         let early_ms = if self.rng.random() { self.log_between(1, self.cluster.election_ms) } else { 0 };
         let copying = Span::between(span.start_ms.saturating_sub(early_ms), span.end_ms());
         let timed = copying.with(Replay { links, probability: 1.0 });

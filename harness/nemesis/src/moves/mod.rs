@@ -1,6 +1,7 @@
-//! General moves: a few faults with one purpose, for any system.
+//! Moves: short, system-independent fault patterns that presets are built from.
 //!
-//! A move chooses its nodes by their roles, and its times are fractions and multiples of the election timeout.
+//! A move consists of a few faults with a single purpose, such as electing a particular node. It selects nodes by role,
+//! and scales its durations to the election timeout.
 
 mod builder;
 mod catch_up;
@@ -21,13 +22,13 @@ pub use builder::{MIN_LONGEST_MS, MoveBuilder, Span};
 pub use cluster::{Cluster, without};
 pub(crate) use single::SingleFaults;
 
-/// A move: a short pattern of faults with a single purpose. The *actor* is the node that the builder selects
-/// for it.
+/// A short pattern of faults with a single purpose. Most moves centre on one node, the *actor*, which the
+/// [`MoveBuilder`] selects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Move {
     /// The actor restarts so quickly that it stays in its term.
     Restart,
-    /// The actor is down.
+    /// The actor is killed.
     Kill,
     /// The actor crashes between two of its next writes or messages.
     Crash,
@@ -35,7 +36,8 @@ pub enum Move {
     Flicker,
     /// When a node takes a protocol step, either that node or the leader is killed.
     KillAtStep,
-    /// The actor restarts. A node that fires one of the target's own triggers in the meantime is killed, or paused in the simulator.
+    /// The actor restarts. A node that fires a target-defined trigger in the meantime is killed or, in a built-in
+    /// target, sometimes paused.
     AtTrigger,
     /// The actor is paused.
     Pause,
@@ -43,7 +45,7 @@ pub enum Move {
     Freeze,
     /// The next leader fails within its first few messages.
     Depose,
-    /// Members are removed, and added again.
+    /// Members are removed, and later added back.
     Remove,
 
     /// All nodes lose power, or sometimes only a random subset.
@@ -62,36 +64,36 @@ pub enum Move {
 
     /// The largest minority is cut off.
     Split,
-    /// The actor hears nothing. Then it receives its backlog, but is no longer heard.
+    /// The actor's incoming messages are held. It then receives the backlog, but its outgoing messages are held.
     Reverse,
     /// The actor is cut off.
     Isolate,
-    /// The actor only sends, or only receives.
+    /// The actor can only send, or can only receive.
     OneWay,
-    /// The actor's messages wait, in one direction or in both, and then arrive.
+    /// The actor's messages are held in one or both directions, and delivered later.
     Stall,
-    /// The actor loses one peer.
+    /// The link between the actor and one peer is cut.
     CutLink,
-    /// Nodes that do not vote are cut off from those that do.
+    /// Non-voting nodes are cut off from the voters.
     CutNonVoters,
-    /// Nodes that do not vote reach only a leader that is being replaced, and that notices this late.
+    /// Non-voting nodes can reach only a deposed leader, which is slow to notice that it was replaced.
     Strand,
     /// Only the actor reaches a majority.
     Elect,
-    /// A bare majority without the leader is left, so it needs the vote of the actor.
+    /// A bare majority that excludes the leader stays connected, so it needs the actor's vote.
     Decide,
     /// The actor and the leader are cut off together.
     WithLeader,
-    /// The leader needs the actor for its commits, and then the actor changes sides.
+    /// The leader needs the actor to commit, and then the actor switches sides.
     Pivot,
-    /// The actor loses the leader, and the leader loses all nodes as soon as it has a successor.
+    /// The actor is cut off from the leader. Once a successor is elected, the old leader is cut off from all voters.
     Challenge,
 
     /// All links have a constant latency, which widens the windows between the steps of a protocol.
     Latency,
     /// The actor's messages are delayed.
     Lag,
-    /// All messages take a random time, so that two nodes can campaign at once.
+    /// All messages get a random delay, so that two nodes can campaign simultaneously.
     Slow,
     /// The leader's messages stop getting through, and its last responses arrive late.
     Stale,
@@ -105,7 +107,7 @@ pub enum Move {
     Replay,
     /// All messages arrive twice.
     DuplicateAll,
-    /// Each voter gets old messages again when it takes a step of the protocol.
+    /// Each voter receives old messages again when it takes a protocol step.
     ReplayAtStep,
     /// Half of the messages are lost.
     Loss,
@@ -124,12 +126,12 @@ pub enum Move {
     RestartedMember,
     /// The leader builds up an uncommitted log, and returns when its successor has committed a little and is cut off.
     Overtake,
-    /// A follower that is far behind catches up over a slow link, which then breaks.
+    /// A follower that is far behind catches up over a slow link, and the transfer is interrupted.
     InterruptTransfer,
 }
 
 impl Move {
-    /// Whether the move has a purpose in this cluster.
+    /// Returns true if the move is useful in this cluster.
     pub(crate) fn suits(self, cluster: &Cluster) -> bool {
         match self {
             Self::Strand => !cluster.non_voters().is_empty(),
@@ -140,7 +142,7 @@ impl Move {
 }
 
 impl MoveBuilder<'_> {
-    /// Adds the faults of a move. It has none if the cluster is too small for it.
+    /// Adds a move's faults. Adds none if the cluster is too small for the move.
     pub fn make(&mut self, chosen: Move, span: Span) {
         match chosen {
             Move::Restart => self.restart(span),

@@ -1,4 +1,4 @@
-//! Link faults for the moves that steer a cluster through several phases. Each lasts for a range of milliseconds.
+//! Link faults for [moves](super::Move) that steer a cluster through several phases. Times are in milliseconds.
 
 use std::ops::Range;
 
@@ -9,7 +9,8 @@ use crate::{CutMode, Delay, Fault, FaultKind, Link, Partition, PartitionShape, T
 
 /// Phases overlap by this percentage of the election timeout, so that no held message is delivered between them.
 const OVERLAP: u64 = 7;
-/// The time until the center of a star leads, in percent: another leader steps down after the maximum timeout, and one more passes.
+/// The time until a star's hub becomes the leader, as a percentage of the election timeout. The old leader steps down
+/// after the maximum timeout, and the election takes another.
 const STAR_ELECTION: u64 = 500;
 
 impl MoveBuilder<'_> {
@@ -39,17 +40,17 @@ impl MoveBuilder<'_> {
         self.add(self.phase(time, cut(links, CutMode::Drop)));
     }
 
-    /// Like [`Self::block`], but only from `delay_ms` after the next election.
+    /// Like [`Self::block`], but starts `delay_ms` after the next election.
     pub(super) fn block_after_election(&mut self, time: Range<u64>, delay_ms: u64, links: Vec<Link>) {
         self.add(self.phase(time, cut(links, CutMode::Drop)).on(TimedFault::NEW_LEADER, delay_ms));
     }
 
-    /// Cuts links, and loses their messages, so that these cannot repair the logs in the next phase.
+    /// Cuts links and discards their messages, so that they cannot repair the logs in the next phase.
     pub(super) fn reset(&mut self, time: Range<u64>, links: Vec<Link>) {
         self.add(self.phase(time, cut(links, CutMode::Reject)));
     }
 
-    /// Like [`Self::reset`], but only from `delay_ms` after the next election.
+    /// Like [`Self::reset`], but starts `delay_ms` after the next election.
     pub(super) fn reset_after_election(&mut self, time: Range<u64>, delay_ms: u64, links: Vec<Link>) {
         self.add(self.phase(time, cut(links, CutMode::Reject)).on(TimedFault::NEW_LEADER, delay_ms));
     }
@@ -63,7 +64,7 @@ impl MoveBuilder<'_> {
     }
 }
 
-/// A partition of exactly these links.
+/// Creates a partition that cuts exactly these links.
 pub(super) fn cut(links: Vec<Link>, mode: CutMode) -> Partition {
     let is_two_way = links.iter().all(|link| links.contains(&Link { from: link.to, to: link.from }));
     let shape = if is_two_way { PartitionShape::Minority } else { PartitionShape::OneWay };

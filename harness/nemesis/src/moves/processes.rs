@@ -1,4 +1,4 @@
-//! Moves that end, stop or remove processes.
+//! [Moves](super::Move) that kill, pause or remove processes.
 
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
@@ -10,13 +10,13 @@ use crate::{
     TimedFault,
 };
 
-/// The numbers of members that are removed together. A number that is listed twice is chosen twice as often.
+/// How many members to remove together. Repeated entries are proportionally more likely.
 const REMOVED_COUNTS: [usize; 6] = [1, 1, 1, 2, 2, 3];
 
 /// The maximum number of consecutive restarts.
 const MAX_FLICKERS: u32 = 4;
 
-/// How long a fault still waits for a trigger of an external system after the recovery, in milliseconds. Periodic work, such as a
+/// Extra time to wait for an external system's trigger after recovery, in milliseconds. Periodic work, such as
 /// compaction, does not scale with the election timeout.
 const TRIGGER_WAIT_MS: u64 = 1_500;
 
@@ -47,7 +47,7 @@ impl MoveBuilder<'_> {
         let trigger = self.step_trigger();
         let role = if self.rng.random() { Role::Trigger } else { Role::Leader };
         let delay_ms = self.log_between(1, self.cluster.election_ms / 10) - 1;
-        // The step may come late.
+        // Allow extra time, because the trigger may fire late.
         let span = Span { length_ms: span.length_ms + self.cluster.election_ms, ..span };
         self.add(span.with(Kill { targets: Targets::Role(role) }).on(trigger, delay_ms));
     }
@@ -60,11 +60,11 @@ impl MoveBuilder<'_> {
         });
         let Some(trigger) = declared.choose(&mut self.rng) else { return };
 
-        // Most triggers mark an election or a recovery, which a healthy cluster does not have.
+        // Kill a node first: most triggers mark an election or a recovery, which never happen in a healthy cluster.
         self.kill(Span { length_ms: span.length_ms / 2, ..span });
 
         let targets = Targets::Role(Role::Trigger);
-        // A test of an external system has only a few such faults, and a pause would not test its recovery.
+        // Never pause an external system: its test has only a few of these faults, and a pause would not test recovery.
         let scope = &self.cluster.scope;
         let pauses = !scope.support.is_external
             && scope.claimed.contains(&FaultKind::Pause)
@@ -94,7 +94,7 @@ impl MoveBuilder<'_> {
     }
 
     pub(super) fn freeze(&mut self, span: Span) {
-        // The cut ends just before the pause, so that the held messages queue up behind the requests of clients.
+        // Heal the cut just before the pause ends, so that the held messages queue up behind client requests.
         let cut =
             Partition { shape: PartitionShape::Leader, links: Vec::new(), mode: CutMode::Drop, hub: None };
         self.add(Span::between(span.start_ms, span.end_ms().saturating_sub(2)).with(cut));
@@ -121,7 +121,7 @@ impl MoveBuilder<'_> {
         let Some(actor) = self.voter() else { return };
         let voters = &self.cluster.voters;
 
-        // Either the actor is the first to leave, or it is sure to stay.
+        // The actor either leaves first or does not leave at all.
         let mut removed = without(voters, &[actor]);
         removed.shuffle(&mut self.rng);
         if self.rng.random() {

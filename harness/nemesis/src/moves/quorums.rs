@@ -1,4 +1,4 @@
-//! Partitions that are chosen by role. Most of them leave a majority that depends on the actor.
+//! [Moves](super::Move) that partition nodes by role. Most leave a majority that depends on one node, the *actor*.
 
 use ordalia_node::NodeId;
 use rand::RngExt;
@@ -8,7 +8,7 @@ use super::cluster::without;
 use super::{MIN_LONGEST_MS, MoveBuilder, Span};
 use crate::{CutMode, Delay, Partition, PartitionShape, TimedFault, all_links, both_ways, one_way};
 
-/// The shortest time for which the nodes that do not vote are cut off, in milliseconds.
+/// The minimum duration for cutting off non-voting nodes, in milliseconds.
 const MIN_NON_VOTER_CUT_MS: u64 = 500;
 
 impl MoveBuilder<'_> {
@@ -18,7 +18,7 @@ impl MoveBuilder<'_> {
         self.cut(span, PartitionShape::Minority, links);
     }
 
-    /// A bare majority of the voters that begins with this node. It has the leader only if it needs all other voters.
+    /// Samples a bare majority of voters, starting with `node`. It includes the leader only if that is unavoidable.
     fn majority_with(&mut self, node: NodeId) -> Vec<NodeId> {
         let mut majority = without(&self.cluster.voters, &[node]);
         majority.shuffle(&mut self.rng);
@@ -54,7 +54,7 @@ impl MoveBuilder<'_> {
         let actor = self.actor();
         let others = self.others(actor);
         let turn_ms = span.start_ms + self.rng.random_range(span.length_ms / 6..=span.length_ms * 2 / 5);
-        // The cuts overlap, and hold their messages, so that the actor's reaction to its backlog does not get out.
+        // The cuts overlap and hold their messages, so that the actor's responses to its backlog cannot escape.
         let deaf = (Span::between(span.start_ms, turn_ms + 5), one_way(&others, &[actor]));
         let mute = (Span::between(turn_ms, span.end_ms()), one_way(&[actor], &others));
         for (span, links) in [deaf, mute] {
@@ -75,7 +75,7 @@ impl MoveBuilder<'_> {
             1 => (PartitionShape::OneWay, one_way(&others, &[actor])),
             _ => (PartitionShape::One, both_ways(&[actor], &others)),
         };
-        // Whatever the mode of the bout, the messages are held: only silence makes the sender time out.
+        // Always hold the messages, regardless of the burst's cut mode: only silence makes the sender time out.
         self.add(span.with(Partition { shape, links, mode: CutMode::Drop, hub: None }));
     }
 
@@ -113,7 +113,8 @@ impl MoveBuilder<'_> {
         let Some(leader) = self.leader.or_else(|| self.voter()) else { return };
         let followers = without(&self.cluster.voters, &[leader]);
 
-        // The responses of its followers fall behind gradually, because a sudden silence would make the leader step down.
+        // Increase the delay on the followers' responses gradually, because sudden silence would make the leader step
+        // down.
         let mut start_ms = span.start_ms;
         for step in 1..=3 {
             let delay_ms = self.cluster.percent(65 * step);
@@ -122,7 +123,7 @@ impl MoveBuilder<'_> {
             start_ms += self.cluster.election_ms;
         }
 
-        // The cut must outlast their sessions.
+        // The cut must outlast the non-voters' sessions.
         let mut stranded = self.cluster.non_voters();
         stranded.push(leader);
         let length_ms = self.log_between(MIN_LONGEST_MS / 3, MIN_LONGEST_MS);
@@ -140,13 +141,13 @@ impl MoveBuilder<'_> {
         let Some(actor) = self.voter() else { return };
         let majority = self.majority_with(actor);
         self.split_voters(span, &majority);
-        // In half of the moves the actor must vote for another node, and cannot win itself.
+        // Half of the time, the actor cannot win and must vote for another node.
         if majority.len() > 2 && self.rng.random() {
             self.favour(span, &majority, majority[1]);
         }
     }
 
-    /// Cuts the links within a majority, so that only one of its nodes reaches all of it.
+    /// Cuts links within a majority so that only `favourite` can reach all of it.
     fn favour(&mut self, span: Span, majority: &[NodeId], favourite: NodeId) {
         self.cut(span, PartitionShape::Star, all_links(&without(majority, &[favourite])));
         self.favourite = Some(favourite);
@@ -161,7 +162,7 @@ impl MoveBuilder<'_> {
         }
     }
 
-    /// The leader keeps a bare majority, and so it may believe in its role until after the election of the actor.
+    /// The leader keeps a bare majority, so it may still consider itself the leader after the actor is elected.
     pub(super) fn challenge(&mut self, span: Span) {
         let Some(mut challenger) = self.voter() else { return };
         let Some(leader) = self.leader.or_else(|| self.voter()) else { return };
@@ -186,15 +187,15 @@ impl MoveBuilder<'_> {
         self.add(cut_off(PartitionShape::One, &followers).on(TimedFault::NEW_LEADER, 0));
     }
 
-    /// Two majorities follow each other, and only the actor is in both. So all that the first has committed depends on what the
-    /// actor tells the second.
+    /// Forms two consecutive majorities that share only the actor. Everything that the first committed then depends on
+    /// what the actor tells the second.
     pub(super) fn pivot(&mut self, span: Span) {
         let election_ms = self.cluster.election_ms;
         let Some(actor) = self.voter() else { return };
         let leader = self.leader.unwrap_or(actor);
         let mut rest = without(&self.cluster.voters, &[actor, leader]);
         rest.shuffle(&mut self.rng);
-        // The leader stays on the first side, so another node takes its place as the pivot.
+        // The leader must stay on the first side, so if it is the actor, another node becomes the pivot.
         let Some(pivot) = (if actor == leader { rest.pop() } else { Some(actor) }) else { return };
 
         let followers = (self.cluster.voters.len() / 2).saturating_sub(1).min(rest.len());
@@ -217,7 +218,7 @@ impl MoveBuilder<'_> {
             (Span::between(switch_ms, span.end_ms()), both_ways(&[pivot], &first_side)),
         ];
         for (span, links) in cuts {
-            // Held messages would repair the second side.
+            // Reset the connections, because held messages would repair the second side.
             self.add(span.with(Partition {
                 shape: PartitionShape::Minority,
                 links,
@@ -240,7 +241,7 @@ mod tests {
     const ACTOR: NodeId = NodeId::new(2);
     const SPAN: Span = Span { start_ms: 1_000, length_ms: 1_000 };
 
-    /// The faults of a move that is aimed at the actor, among five voters.
+    /// Returns a move's faults in a five-voter cluster, with a fixed leader and actor.
     fn faults_of(chosen: Move, seed: u64) -> Vec<TimedFault> {
         let cluster = Cluster::with_voters(5);
         let mut builder = MoveBuilder::new(seed, &cluster, Some(LEADER));
@@ -249,7 +250,7 @@ mod tests {
         builder.into_faults()
     }
 
-    /// The nodes that a node reaches at a time, including itself.
+    /// Returns the nodes that `from` can reach at `at_ms`, including itself.
     fn reached(faults: &[TimedFault], from: NodeId, at_ms: u64) -> Vec<NodeId> {
         let mut nodes = NodeId::all(5);
         for timed in faults.iter().filter(|timed| (timed.at_ms..timed.end_ms()).contains(&at_ms)) {

@@ -1,14 +1,14 @@
-//! Random combinations of moves.
+//! Random combinations of [moves](super::Move).
 //!
-//! As in Twins (Bano et al., *Twins: BFT Systems Made Robust*, 2021), a step lasts about as long as an election, so a leader is
-//! replaced before it has repaired what its predecessor left.
+//! As in Twins (Bano et al., *Twins: BFT Systems Made Robust*, 2021), a step lasts about as long as an election, so a
+//! leader is replaced before it can repair what its predecessor left behind.
 
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use super::{Move, MoveBuilder, Span};
 
-/// The moves of random steps, with their weights.
+/// The moves that a random step can use, with their weights.
 const RANDOM: &[(Move, u32)] = &[
     (Move::Restart, 4),
     (Move::Kill, 2),
@@ -46,9 +46,9 @@ const RANDOM: &[(Move, u32)] = &[
 const BACKGROUND: &[Move] = &[Move::ReplayAtStep, Move::DuplicateAll, Move::Slow];
 
 impl MoveBuilder<'_> {
-    /// Adds steps until the span is over. The last one may outlast it.
+    /// Adds steps until they fill `span`. The last one may overrun it.
     pub(super) fn random_steps(&mut self, span: Span) {
-        // Only some of the moves are used, because one can undo what another prepares.
+        // Use a random subset of the moves, because one can undo what another sets up.
         let mut table = RANDOM.to_vec();
         table.retain(|_| self.rng.random());
 
@@ -65,7 +65,8 @@ impl MoveBuilder<'_> {
             start_ms = step.end_ms();
         }
 
-        // Some moves do harm only together with a rare event. If they last through all steps, its time need not be guessed.
+        // Some moves are harmful only during a rare event. Running them throughout avoids having to guess when it
+        // occurs.
         for chosen in BACKGROUND {
             if self.rng.random_ratio(1, 5) {
                 self.make(*chosen, Span::between(span.start_ms, start_ms));
@@ -73,7 +74,7 @@ impl MoveBuilder<'_> {
         }
     }
 
-    /// The time of one move in a step. Some begin late, and some last through the next step.
+    /// Samples one move's span within a step. Some moves start late, and some extend into the next step.
     fn vary(&mut self, step: Span) -> Span {
         let mut start_ms = step.start_ms;
         if self.rng.random_ratio(1, 4) {

@@ -1,4 +1,4 @@
-//! The simplest moves: one fault of a kind that the profile lists.
+//! Generates individual faults of the kinds that a [`FaultSelection`] lists.
 
 use super::Span;
 use crate::fault::definition::Weighted;
@@ -8,7 +8,7 @@ use crate::generate::sampler::FaultSampler;
 use crate::generate::table::FaultTable;
 use crate::{ClusterUnderTest, Fault, FaultKind, FaultSelection, Targets, TimedFault};
 
-/// Makes the single faults of one schedule. Permanent damage and Byzantine nodes are limited across all of them.
+/// Generates the individual faults for one schedule, enforcing its limits on permanent damage and Byzantine nodes.
 pub(crate) struct SingleFaults<'a> {
     cluster: &'a ClusterUnderTest,
     selection: &'a FaultSelection,
@@ -33,7 +33,7 @@ impl<'a> SingleFaults<'a> {
         Self { cluster, selection, table, draw, lasting_left }
     }
 
-    /// The variants that are possible in the cluster.
+    /// Returns the table of faults that are possible in the cluster.
     pub fn table(&self) -> &FaultTable {
         &self.table
     }
@@ -42,12 +42,12 @@ impl<'a> SingleFaults<'a> {
         &mut self.draw.rng
     }
 
-    /// Samples the next variant of an acceptable kind.
+    /// Samples the next table row from a kind that `accept` allows.
     pub fn sample(&mut self, accept: impl Fn(FaultKind) -> bool) -> Option<(FaultKind, Weighted)> {
         self.table.sample(&mut self.draw.rng, accept)
     }
 
-    /// Makes a fault of this variant.
+    /// Generates a fault from a table row, scheduled for `span`.
     pub fn make(&mut self, kind: FaultKind, row: Weighted, span: Span) -> TimedFault {
         let mut timed = span.with(self.sample_fault(kind, row));
         timed.group = row.aim.map(|(group, _)| self.cluster.groups[group].name.clone());
@@ -60,7 +60,7 @@ impl<'a> SingleFaults<'a> {
         }
     }
 
-    /// Lets a fault hit these nodes instead of its sampled ones.
+    /// Replaces a fault's sampled nodes with `targets`.
     pub fn aim(&self, timed: &mut TimedFault, targets: &Targets) {
         hit(&mut timed.fault, targets.clone(), &self.draw.nodes);
         if let Targets::Nodes(nodes) = targets
@@ -71,7 +71,8 @@ impl<'a> SingleFaults<'a> {
         }
     }
 
-    /// Samples a fault of this row. Faults that take nodes down permanently are sampled only while a majority remains.
+    /// Samples a fault from this row. Variants that damage nodes permanently are withdrawn before they can affect a
+    /// majority.
     fn sample_fault(&mut self, kind: FaultKind, row: Weighted) -> Fault {
         let info = kind.info();
         let is_lasting = info.variants.iter().any(|variant| variant.name == row.variant && variant.lasting);

@@ -1,9 +1,9 @@
-//! Changes of the members in a divided cluster.
+//! [Moves](super::Move) that change the membership during a partition.
 //!
-//! A change is safe only if no two sides can each be a majority, whichever configuration each of them has. Each move
-//! divides the cluster so that both sides are one if a certain rule is broken (Ongaro's dissertation, chapter 4). As in
-//! [Figure 8](super::figure_8), the node that must lead is the center of a star, and each step lasts as long as the slowest
-//! election with timeouts of up to twice the minimum. The constants are in percent of that minimum.
+//! A change is safe only if two sides can never both have a majority, whichever configuration each one uses. Each move
+//! partitions the cluster so that both sides do if a particular rule is broken (Ongaro's dissertation, chapter 4). As
+//! in [Figure 8](super::figure_8), the intended leader is the hub of a star partition, and each step allows for the
+//! slowest election, assuming timeouts of up to twice the minimum. The constants are percentages of that minimum.
 
 use ordalia_node::NodeId;
 
@@ -12,11 +12,11 @@ use crate::{Kill, Membership, Targets, both_ways, one_way};
 
 /// Time for a healthy leader to remove some nodes.
 const REMOVAL: u64 = 100;
-/// How much longer the second leader receives messages of the first leader than its voters, so that its log is complete.
+/// How much longer the second leader hears from the first than its voters do, so that its log is complete.
 const HEAD_START: u64 = 27;
-/// How long a leader that is cut off still receives messages, so that any node can forward a change to it.
+/// How long an isolated leader still receives messages, so that any node can forward a change to it.
 const FORWARD: u64 = 40;
-/// The delay of a new leader's first entry, during which its link is cut.
+/// The delay on a new leader's first entry, which leaves time to cut the link.
 const TRANSIT: u64 = 37;
 /// Time until the second leader is elected: its head start, the maximum timeout, and two slow replies.
 const SECOND_ELECTION: u64 = 367;
@@ -24,8 +24,8 @@ const SECOND_ELECTION: u64 = 367;
 const SPLIT: u64 = 567;
 
 impl MoveBuilder<'_> {
-    /// The leader is cut off, and is asked to remove all other nodes. If it does not wait for the commit of each removal,
-    /// it ends up as a majority of one.
+    /// The leader is cut off and asked to remove all other nodes. Unless it waits for each removal to commit, it ends
+    /// up as a majority of one.
     pub(super) fn lone_leader(&mut self, span: Span) {
         let order = self.voters_from_leader();
         if order.len() < 3 {
@@ -38,11 +38,11 @@ impl MoveBuilder<'_> {
         self.remove_each(Span::between(span.start_ms, end_ms), others);
     }
 
-    /// Two leaders in a row each remove another one of four members (Ongaro, raft-dev, July 2015).
+    /// Two consecutive leaders each remove a different one of four members (Ongaro, raft-dev, July 2015).
     ///
-    /// The first leader removes the follower, but is cut off. The second one is elected by the voter and the follower, and
-    /// removes the first. If it does that before it has committed an entry of its term, it needs only the follower. Then
-    /// the first leader and the voter are a majority of the other three members.
+    /// The first leader removes the follower, but is cut off. The voter and the follower elect the second leader, which
+    /// removes the first. If it does so before committing an entry from its own term, it needs only the follower.
+    /// Meanwhile, the first leader and the voter form a majority of the first leader's configuration.
     pub(super) fn competing_changes(&mut self, span: Span) {
         let [first, second, voter, follower, ref rest @ ..] = self.voters_from_leader()[..] else {
             return self.lone_leader(span);
@@ -65,8 +65,8 @@ impl MoveBuilder<'_> {
         self.remove_each(Span::between(forwarded_ms, end_ms), &[first]);
     }
 
-    /// A member restarts, and then reaches only nodes that were removed. With them it is a majority of the first
-    /// configuration, to which it must not return.
+    /// A member restarts, and can then reach only removed nodes. Together they are a majority of the initial
+    /// configuration, so the member must not revert to it.
     pub(super) fn restarted_member(&mut self, span: Span) {
         let order = self.voters_from_leader();
         if order.len() < 5 {
@@ -74,7 +74,7 @@ impl MoveBuilder<'_> {
         }
         let (others, side) = order.split_at((order.len() - 1) / 2);
         let (member, removed) = side.split_at(1);
-        // The time before the cut lets the change reach the member's snapshot.
+        // Leave time before the cut for the change to reach the member's snapshot.
         let cut_ms = span.start_ms + self.cluster.percent(REMOVAL + SECOND_ELECTION);
         self.remove_each(span, removed);
         self.block(cut_ms..span.end_ms(), both_ways(side, others));
@@ -82,7 +82,8 @@ impl MoveBuilder<'_> {
         self.add(down.with(Kill { targets: Targets::Nodes(member.to_vec()) }));
     }
 
-    /// Removes nodes for the whole time. Each has its own fault, because the nodes of one fault join in turn.
+    /// Removes nodes for the whole span. Each gets a separate fault, because a single fault would add them back one at
+    /// a time.
     fn remove_each(&mut self, span: Span, nodes: &[NodeId]) {
         for node in nodes {
             self.add(span.with(Membership { targets: Targets::Nodes(vec![*node]), replaces: false }));

@@ -1,4 +1,4 @@
-//! Moves that test what nodes have stored.
+//! [Moves](super::Move) that test durability and crash recovery.
 
 use ordalia_node::NodeId;
 use rand::RngExt;
@@ -7,7 +7,7 @@ use rand::seq::SliceRandom;
 use super::{MoveBuilder, Span};
 use crate::{Crash, CrashPoint, FaultKind, Kill, PowerLoss, Targets, UnsyncedDataLoss};
 
-/// The ways to lose data. One that is listed twice is chosen twice as often.
+/// The ways to lose unsynced data. Repeated entries are proportionally more likely.
 const LOSSES: [UnsyncedDataLoss; 5] = [
     UnsyncedDataLoss::Everything,
     UnsyncedDataLoss::Everything,
@@ -15,10 +15,11 @@ const LOSSES: [UnsyncedDataLoss; 5] = [
     UnsyncedDataLoss::Torn,
     UnsyncedDataLoss::Suffix,
 ];
-/// How long the last node of a staggered power loss outlives the others, in milliseconds. In that time it acknowledges the writes
-/// that they have confirmed.
+/// In a staggered power loss, how long the last node outlives the others, in milliseconds. It uses that time to
+/// acknowledge the writes that they confirmed.
 const STAGGER_MS: u64 = 80;
-/// A crash passes fewer rare points than this. Replacing two files takes about as many.
+/// The exclusive upper bound on the rare crash points skipped before a crash. Replacing two files takes about this
+/// many.
 const RARE_POINTS: u64 = 10;
 
 impl MoveBuilder<'_> {
@@ -74,11 +75,12 @@ impl MoveBuilder<'_> {
                 .with(Kill { targets: Targets::Nodes(vec![actor]) }),
         );
         let after = self.rng.random_range(0..RARE_POINTS / 2);
-        // Any point will do in the end, so this also hits a node that stores nothing.
+        // Without a specific crash point, the node is killed eventually even if it stores nothing.
         self.crash_at(span, actor, None, after);
     }
 
-    /// Crashes a node, sometimes with a loss of power if the system tolerates that. A built-in node only counts its effects.
+    /// Crashes a node, sometimes with a power loss if the target tolerates one. Built-in nodes ignore `point` and only
+    /// count effects.
     pub(super) fn crash_at(&mut self, span: Span, node: NodeId, point: Option<CrashPoint>, after: u64) {
         let mut crash = Crash::new(Targets::Nodes(vec![node]), after);
         if self.cluster.scope.support.is_external {

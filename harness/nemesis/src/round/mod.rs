@@ -1,7 +1,7 @@
-//! Rounds: partitions that end at an event, and replace each other without a heal in between.
+//! Rounds: partitions that end when a trigger fires, and are immediately replaced by the next partition.
 //!
-//! A *round* is a partition with the faults that accompany it. Consecutive rounds form a *series*. When a round ends, all links
-//! are held until the next one has begun, so the cluster has no chance to repair what the round has left half done.
+//! A *round* is a partition plus the faults that accompany it, its *companions*. Consecutive rounds form a *series*.
+//! Between two rounds, traffic on all links is held, so the cluster cannot repair what the first round left half done.
 
 mod played;
 #[cfg(test)]
@@ -12,34 +12,35 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Fault, Schedule, TimedFault};
 
-/// The part of a fault in a series of rounds. Only the first fault of a series begins at its `at_ms`; the times of the others are
-/// estimates.
+/// A fault's part in a series of rounds. Only the first fault in a series starts at its `at_ms`; the other start times
+/// are estimates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RoundPart {
     /// The fault lasts through all rounds that follow it.
     All,
-    /// The fault is the partition of the next round. It lasts until its trigger fires, and at most for its duration.
+    /// The fault is the partition that starts the next round. It lasts until its trigger fires or its duration elapses.
     Next,
-    /// The fault begins and ends with the preceding partition. But a node that it takes down restarts after its duration.
+    /// The fault starts and ends with the preceding partition, except that a crashed node restarts after the fault's
+    /// own duration.
     Same,
 }
 
-/// One round. Faults are given by their positions in the schedule.
+/// One round. Faults are identified by their index in the schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Round {
-    /// The partition.
+    /// The partition that defines the round.
     pub partition: usize,
-    /// The faults that begin with it.
+    /// The faults that start with the partition.
     pub companions: Vec<usize>,
 }
 
-/// Consecutive rounds. Faults are given by their positions in the schedule.
+/// Consecutive rounds. Faults are identified by their index in the schedule.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Series {
     /// The faults that last through all rounds.
     pub background: Vec<usize>,
-    /// The rounds. There is at least one.
+    /// The rounds, in order. Never empty.
     pub rounds: Vec<Round>,
 }
 
@@ -51,15 +52,15 @@ impl Round {
 }
 
 impl Series {
-    /// Iterates over all faults, in the order of the schedule.
+    /// Iterates over all faults in schedule order.
     pub fn faults(&self) -> impl Iterator<Item = usize> {
         self.background.iter().copied().chain(self.rounds.iter().flat_map(Round::faults))
     }
 }
 
 impl Schedule {
-    /// Groups the faults into series. A wait or a gap in the planned times begins a new one. A companion or a background fault
-    /// without a round belongs to none, and keeps its own time.
+    /// Groups the faults into series. A wait or a gap in the planned times starts a new series. A companion or
+    /// background fault without a round belongs to no series, and runs at its own `at_ms`.
     pub fn series(&self) -> Vec<Series> {
         let mut all = Vec::new();
         let mut series = Series::default();
@@ -91,7 +92,7 @@ impl Schedule {
 }
 
 impl RoundPart {
-    /// Checks that a fault can have this part. The error says what was expected.
+    /// Checks that `timed` can play this part in a series.
     pub(crate) fn check(self, timed: &TimedFault) -> Result<(), &'static str> {
         if timed.trigger.is_some() {
             return Err(

@@ -1,4 +1,4 @@
-//! What happened in the rounds of a run, in words.
+//! Describes what happened in each round of a run.
 
 use std::ops::Range;
 
@@ -11,22 +11,23 @@ use crate::fault::clause::named;
 use crate::fault::label::{links_label, sides};
 use crate::{CutMode, FaultRecord, Injection, Link, LinkChange, Schedule, TimedFault};
 
-/// A round that has begun.
+/// A round that started during a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlayedRound {
-    /// Its faults.
+    /// The round's faults.
     pub round: Round,
-    /// When its partition began, in nanoseconds since the start of the load.
+    /// When the round's partition started, in nanoseconds since the start of the load.
     pub start_ns: u64,
-    /// When its partition ended. `None` if the run was cut off before that.
+    /// When the partition was healed. `None` if the run ended first.
     pub end_ns: Option<u64>,
     /// What happened: `n2 lost power and restarted; n2 and n3 ran without n1 until n3 became the leader`.
     pub description: String,
 }
 
 impl PlayedRound {
-    /// Returns the rounds that have most likely caused a finding that lasts for `finding_ns`: those before its end, of the first
-    /// series that it overlaps, or else of the last one before it.
+    /// Returns the rounds that most likely caused a finding that spans `finding_ns`. They come from the first series
+    /// that overlaps the finding, or else from the last series before it. Rounds that started after the finding are
+    /// omitted.
     pub fn leading_to(all_series: &[Vec<Self>], finding_ns: Range<u64>) -> &[Self] {
         let mut latest: &[Self] = &[];
         for series in all_series {
@@ -42,7 +43,7 @@ impl PlayedRound {
 }
 
 impl Schedule {
-    /// Returns the rounds of a series that have begun, according to the records of a run of this schedule.
+    /// Returns the rounds in `series` that started, according to a run's fault records.
     pub fn played_rounds(&self, series: &Series, records: &[FaultRecord]) -> Vec<PlayedRound> {
         series.rounds.iter().filter_map(|round| self.played_round(round, records)).collect()
     }
@@ -87,7 +88,7 @@ fn companion(injection: Injection) -> String {
     }
 }
 
-/// Describes the requests of a round if they go to a leader that cannot commit them.
+/// Describes a round's extra requests, if they go to a leader that cannot commit them.
 fn backlog(partition: &TimedFault, cut: &[Link]) -> Option<String> {
     let leader = partition.leader?;
     let [_, excluded] = sides_by_size(cut)?;
@@ -99,7 +100,7 @@ fn has_one_sender(links: &[Link]) -> bool {
     links.first().is_some_and(|first| links.iter().all(|link| link.from == first.from))
 }
 
-/// The larger side of a cut, which can make progress, and the other one. `None` unless the cut splits the cluster in two.
+/// Returns both sides of a cut, larger side first, or `None` unless the cut splits the cluster in two.
 fn sides_by_size(cut: &[Link]) -> Option<[Vec<NodeId>; 2]> {
     let ([near, far], true) = sides(cut)? else { return None };
     Some(if near.len() >= far.len() { [near, far] } else { [far, near] })
@@ -112,7 +113,7 @@ fn connected(cut: &[Link]) -> String {
     }
 }
 
-/// Says how a round ended, from the record of its heal.
+/// Describes how a round ended, given its `heal` record.
 fn ending(partition: &TimedFault, heal: Option<&FaultRecord>) -> String {
     let Some(heal) = heal else { return "until the run ended".to_owned() };
     let Some(until) = &partition.until else { return format!("for {} ms", partition.for_ms) };

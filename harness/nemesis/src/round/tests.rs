@@ -1,4 +1,4 @@
-//! Rounds, from their schedule through the nemesis to their description.
+//! Tests for generating, executing and describing rounds.
 
 use ordalia_node::{CrashLimit, CrashModel, NodeId, Status, SystemAssumptions};
 
@@ -13,7 +13,7 @@ use crate::{
 const MS: u64 = 1_000_000;
 const LIMIT_MS: u64 = 1_000;
 
-/// A round that connects all of three nodes but `excluded`.
+/// Creates a round that isolates `excluded` in a three-node cluster.
 fn round(excluded: u16, until: HealTrigger) -> TimedFault {
     let (minority, quorum): (Vec<NodeId>, Vec<NodeId>) =
         NodeId::all(3).into_iter().partition(|node| node.number() == excluded);
@@ -49,7 +49,7 @@ struct Driver {
 }
 
 impl Driver {
-    /// Starts a series at time 0, while n1 leads.
+    /// Starts a series at time 0, with n1 as the leader.
     fn start(faults: Vec<TimedFault>) -> Self {
         let schedule = Schedule::new(3, None, faults);
         assert_eq!(schedule.check(), Ok(()));

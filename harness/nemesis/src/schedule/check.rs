@@ -11,7 +11,7 @@ use crate::{Fault, Link, Role, Schedule, Targets, TimedFault};
 /// Why a schedule is invalid.
 #[derive(Clone, Debug, Error, PartialEq)]
 pub enum ValidationError {
-    /// The version of the format is not supported.
+    /// The format version is not supported.
     #[error("expected version {expected}, found {0}", expected = Schedule::VERSION)]
     Version(u32),
     /// There are no nodes.
@@ -20,17 +20,17 @@ pub enum ValidationError {
     /// The assumed leader does not exist.
     #[error("leader: expected one of the {nodes} nodes, found {found}")]
     Leader {
-        /// The number of nodes.
+        /// The cluster size.
         nodes: u16,
         /// The node that the schedule names.
         found: NodeId,
     },
-    /// The faults are not numbered from 0.
+    /// The faults are not numbered consecutively from 0.
     #[error("fault {found}: expected id {expected}, because faults are numbered chronologically from 0")]
     Id {
-        /// The id that the fault must have at its position.
+        /// The fault's position in the schedule.
         expected: u64,
-        /// The id that was found.
+        /// The fault's actual id.
         found: u64,
     },
     /// A fault begins before the previous one.
@@ -39,19 +39,19 @@ pub enum ValidationError {
          faults in chronological order"
     )]
     Order {
-        /// The id of the fault in the schedule.
+        /// The offending fault's id.
         id: u64,
         /// When the fault begins, in milliseconds since the start of the load.
         at_ms: u64,
         /// When the previous fault begins, in milliseconds since the start of the load.
         previous_ms: u64,
     },
-    /// A fault has no duration, or its end is too large.
+    /// A fault's duration is zero, or its end time overflows.
     #[error("fault {id}: expected to last at least 1 ms and to end before 2^64 ms, found {for_ms} ms")]
     Duration {
-        /// The id of the fault in the schedule.
+        /// The offending fault's id.
         id: u64,
-        /// The duration of the fault, in milliseconds.
+        /// The fault's duration, in milliseconds.
         for_ms: u64,
     },
     /// A fault has a trigger delay but no trigger, or the delay is not shorter than its duration.
@@ -60,27 +60,27 @@ pub enum ValidationError {
          found {delay_ms} ms"
     )]
     Delay {
-        /// The id of the fault in the schedule.
+        /// The offending fault's id.
         id: u64,
         /// The delay after the trigger, in milliseconds.
         delay_ms: u64,
-        /// The duration of the fault, in milliseconds.
+        /// The fault's duration, in milliseconds.
         for_ms: u64,
     },
     /// A fault names a node that the cluster does not have.
     #[error("fault {id}: refers to node {node}, but the cluster has only n1 to n{nodes}")]
     NoSuchNode {
-        /// The id of the fault in the schedule.
+        /// The offending fault's id.
         id: u64,
-        /// The node that the cluster does not have.
+        /// The nonexistent node.
         node: NodeId,
-        /// The size of the cluster.
+        /// The cluster size.
         nodes: u16,
     },
     /// A fault names a node or link twice.
     #[error("fault {id}: lists {what} twice")]
     Twice {
-        /// The id of the fault in the schedule.
+        /// The offending fault's id.
         id: u64,
         /// The name of the repeated node or link.
         what: String,
@@ -88,23 +88,23 @@ pub enum ValidationError {
     /// A fault has no target.
     #[error("fault {id}: expected at least one {what}, found none")]
     Nothing {
-        /// The id of the fault in the schedule.
+        /// The offending fault's id.
         id: u64,
         /// What the fault must name: `node` or `link`.
         what: &'static str,
     },
-    /// A link from a node to itself.
+    /// A fault lists a link from a node to itself.
     #[error("fault {id}: expected links between different nodes, found {link}")]
     SelfLink {
-        /// The id of the fault in the schedule.
+        /// The offending fault's id.
         id: u64,
-        /// The link whose two ends are the same node.
+        /// The offending link.
         link: Link,
     },
-    /// The settings of a fault are invalid.
+    /// A fault's parameters are invalid.
     #[error("fault {id}: {why}")]
     Settings {
-        /// The id of the fault in the schedule.
+        /// The offending fault's id.
         id: u64,
         /// What was expected.
         why: String,
@@ -120,7 +120,7 @@ pub enum ValidationError {
     /// A fault targets the node that fired its trigger, but has no trigger.
     #[error("fault {id}: expected a trigger, because the fault targets the `trigger` role")]
     Trigger {
-        /// The id of the fault in the schedule.
+        /// The offending fault's id.
         id: u64,
     },
 }
@@ -146,13 +146,13 @@ pub enum SizeMismatch {
          cluster has only n1 to n{nodes}"
     )]
     NoSuchNode {
-        /// The number of nodes for which the schedule was made.
+        /// The cluster size that the schedule was created for.
         made_for: u16,
-        /// The id of the fault in the schedule.
+        /// The offending fault's id.
         fault: u64,
-        /// The node that the cluster does not have.
+        /// The nonexistent node.
         node: NodeId,
-        /// The size of the cluster.
+        /// The cluster size.
         nodes: u16,
     },
     /// All referenced nodes exist, but the faults assume a different cluster size, so a partition into
@@ -162,9 +162,9 @@ pub enum SizeMismatch {
          {made_for} nodes, or generate a new one"
     )]
     Size {
-        /// The number of nodes for which the schedule was made.
+        /// The cluster size that the schedule was created for.
         made_for: u16,
-        /// The size of the cluster.
+        /// The cluster size.
         nodes: u16,
     },
 }
@@ -212,7 +212,7 @@ impl Schedule {
 }
 
 impl TimedFault {
-    /// Validates one fault. It must have the expected id, and not begin before the previous one.
+    /// Validates one fault. It must have the `expected` id, and must not start before `previous_ms`.
     pub(crate) fn check(&self, expected: u64, previous_ms: u64, nodes: u16) -> Result<(), ValidationError> {
         let id = self.id;
         let at_ms = self.at_ms;
@@ -289,7 +289,7 @@ impl Fault {
         self.nodes().iter().all(|node| node.number() <= nodes)
     }
 
-    /// All named nodes, in order.
+    /// Returns every node that the fault refers to.
     fn nodes(&self) -> BTreeSet<NodeId> {
         match self.targets() {
             Some(Targets::Nodes(nodes)) => nodes.iter().copied().collect(),
@@ -297,7 +297,7 @@ impl Fault {
         }
     }
 
-    /// Validates the fault without its time.
+    /// Validates the fault's parameters, nodes and links.
     fn check(&self, id: u64) -> Result<(), ValidationError> {
         self.definition().check().map_err(|why| ValidationError::Settings { id, why: why.to_string() })?;
         match self.targets() {
@@ -331,10 +331,10 @@ fn check_list<T: Copy + Ord + ToString>(
     }
 }
 
-/// The longest delay, in milliseconds: an hour.
+/// The maximum delay, in milliseconds: one hour.
 pub(crate) const MAX_DELAY_MS: u64 = 3_600_000;
 
-/// Checks a probability.
+/// Checks that a probability is between 0 and 1.
 pub(crate) fn probability(found: f64) -> Result<(), ParameterError> {
     match (0.0..=1.0).contains(&found) {
         true => Ok(()),
@@ -342,7 +342,8 @@ pub(crate) fn probability(found: f64) -> Result<(), ParameterError> {
     }
 }
 
-/// Checks that at most `max_damaged` nodes are damaged, by default a minority. A role counts as a different node each time.
+/// Checks that at most `max_damaged` nodes are damaged, by default a minority. Each fault that targets a role is
+/// assumed to damage a different node.
 pub(crate) fn check_damage(
     schedule: &Schedule,
     max_damaged: Option<u16>,

@@ -15,23 +15,23 @@ pub enum ScheduleError {
     /// The text is not a schedule.
     #[error("{name}:{line}: expected {expected}: {source}")]
     Json {
-        /// The name of the file, as it appears in messages.
+        /// The file name shown in the message.
         name: String,
         /// The one-based line number.
         line: usize,
         /// What was expected.
         expected: &'static str,
-        /// What the parser found.
+        /// The underlying JSON error.
         source: serde_json::Error,
     },
     /// The schedule is invalid.
     #[error("{name}:{line}: {error}")]
     Invalid {
-        /// The name of the file, as it appears in messages.
+        /// The file name shown in the message.
         name: String,
         /// The one-based line number.
         line: usize,
-        /// What is wrong.
+        /// The validation failure.
         error: ValidationError,
     },
 }
@@ -39,7 +39,7 @@ pub enum ScheduleError {
 const EXPECTED_SCHEDULE: &str = "a fault schedule such as {\"version\":1,\"nodes\":5,\"faults\":[…]}";
 const EXPECTED_FAULT: &str = "a fault such as {\"id\":0,\"at_ms\":500,\"for_ms\":1000,\"kind\":\"kill\",\"targets\":{\"nodes\":[\"n1\"]}}";
 
-/// The file. Its faults are kept as text, so that an error can name the line of a fault.
+/// The top level of a schedule file. Faults stay unparsed at first, so that errors can report each fault's line.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Document<'a> {
@@ -54,7 +54,7 @@ struct Document<'a> {
 }
 
 impl Schedule {
-    /// Parses a schedule and validates it. `name` is the name of the file in messages.
+    /// Parses and validates a schedule. `name` identifies the file in error messages.
     ///
     /// # Errors
     /// Fails if the text is not a valid schedule. The message names the file, the line and what was expected.
@@ -107,33 +107,31 @@ impl Schedule {
     }
 }
 
-/// One fault as a line of JSON. This cannot fail, except for a probability that is not a number: it becomes null,
-/// which is refused when it is read.
+/// Formats one fault as a line of JSON. A NaN probability becomes `null`, which is rejected when the file is read.
 fn fault_line(fault: &TimedFault) -> String {
     format!("    {}", serde_json::to_string(fault).unwrap_or_else(|_| "null".to_owned()))
 }
 
-/// A text and its file name, for messages.
+/// The source text and its file name, for error messages.
 struct Input<'a> {
     text: &'a str,
     name: &'a str,
 }
 
 impl Input<'_> {
-    /// The line on which a part of the text begins, from 1.
+    /// Returns the one-based line on which `part` starts. `part` must borrow from the source text.
     fn line_of(&self, part: &RawValue) -> usize {
         let offset = (part.get().as_ptr() as usize).saturating_sub(self.text.as_ptr() as usize);
         let before = self.text.as_bytes().get(..offset).unwrap_or_default();
         1 + before.iter().filter(|byte| **byte == b'\n').count()
     }
 
-    /// A JSON error in a part of the text that begins on this line.
+    /// Wraps a JSON error from a fragment that starts on line `begins`.
     fn json(&self, begins: usize, expected: &'static str, source: serde_json::Error) -> ScheduleError {
         let line = begins + source.line().saturating_sub(1);
         ScheduleError::Json { name: self.name.to_owned(), line, expected, source }
     }
 
-    /// A validation error on this line.
     fn invalid(&self, line: usize, error: ValidationError) -> ScheduleError {
         ScheduleError::Invalid { name: self.name.to_owned(), line, error }
     }

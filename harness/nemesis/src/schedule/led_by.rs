@@ -3,10 +3,9 @@
 //! Most faults refer to specific nodes, but matter because of those nodes' roles. Another real run may elect
 //! a different leader, so the same node ids would amount to a different test.
 //!
-//! # A shrunk schedule records its leader
-//! Removing earlier faults changes which node is the leader, so the runner swaps the recorded leader with the
-//! actual one (`Schedule::led_by`). Applying the same swap to every fault preserves the relationships between
-//! them.
+//! Shrinking can also change the leader by removing earlier faults, so a shrunk schedule records the leader that it
+//! assumes. The runner swaps that node with the actual leader (`Schedule::led_by`). Applying the same swap to every
+//! fault preserves the relationships between them.
 
 use ordalia_node::NodeId;
 use serde_json::Value;
@@ -44,7 +43,7 @@ impl TimedFault {
     }
 }
 
-/// This works on the JSON of a fault, so a new kind needs no code for it.
+/// Returns the fault with two nodes swapped. Operates on the fault's JSON, so new kinds need no extra code.
 pub(crate) fn exchanged(fault: &Fault, one: NodeId, other: NodeId) -> Fault {
     let mut value = serde_json::to_value(fault).unwrap_or_default();
     exchange(&mut value, &one.to_string(), &other.to_string());
@@ -60,7 +59,7 @@ fn exchange(value: &mut Value, one: &str, other: &str) {
                 exchange(item, one, other);
             }
         }
-        // A custom fault may have the name of a node.
+        // Skip `name`, because a custom fault may be named like a node.
         Value::Object(members) => {
             for (_, member) in members.iter_mut().filter(|(key, _)| *key != "name") {
                 exchange(member, one, other);

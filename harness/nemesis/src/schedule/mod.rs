@@ -14,12 +14,12 @@ use until::is_zero;
 
 use crate::{Fault, FaultRequest, HealTrigger, Injection, Role, RoundPart};
 
-/// A fault with its time.
+/// A fault with its timing.
 ///
-/// Most faults begin at `at_ms`. A fault with a trigger waits for it, and then for another `trigger_delay_ms`:
-/// `{"id":3,"at_ms":2480,"for_ms":2400,"trigger":"new-leader","trigger_delay_ms":150,…}` begins at 2630 ms or later.
-/// It ends at `at_ms + for_ms` at the latest. If it could not begin before that, it is skipped. Its role is resolved when
-/// the trigger fires, so `leader` means the new leader.
+/// Most faults begin at `at_ms`. A fault with a trigger waits for it to fire, and then for `trigger_delay_ms`:
+/// `{"id":3,"at_ms":2480,"for_ms":2400,"trigger":"new-leader","trigger_delay_ms":150,…}` begins at 2630 ms or later. It
+/// ends by `at_ms + for_ms`, and is skipped if it has not begun by then. Its role is resolved when the trigger fires,
+/// so `leader` means the new leader.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TimedFault {
     /// The fault's zero-based position in the schedule, in chronological order.
@@ -32,7 +32,7 @@ pub struct TimedFault {
     /// offset from the earlier ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wait: Option<crate::WaitCondition>,
-    /// The fault's part in a series of rounds. Absent for a fault that has its own time.
+    /// The fault's part in a series of rounds. Absent if the fault is not in a round.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub round: Option<RoundPart>,
     /// The leader that this stage's faults assume. If a different node is the leader when the wait for
@@ -40,12 +40,12 @@ pub struct TimedFault {
     /// partition of a [round](RoundPart::Next).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<NodeId>,
-    /// The number of operations that the clients send to the [leader](Self::leader) when this round begins, in addition to their
-    /// usual load. 0 unless the fault is the partition of a round.
+    /// The number of extra operations that clients send to the [leader](Self::leader) when this round begins. Always 0
+    /// unless the fault is a round's partition.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub requests: u64,
-    /// The trigger for which it waits: [`TimedFault::NEW_LEADER`], or one that the target declares. Absent if it does
-    /// not wait.
+    /// The trigger to wait for: a built-in one such as [`TimedFault::NEW_LEADER`], or one that the target declares.
+    /// Absent if the fault does not wait.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trigger: Option<String>,
     /// The node at which the trigger must fire. Absent if any node will do.
@@ -69,7 +69,7 @@ pub struct TimedFault {
     /// waits for is required to occur.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<String>,
-    /// The kind of the fault, with its nodes or links and its settings.
+    /// The fault's kind, targets and parameters.
     #[serde(flatten)]
     pub fault: Fault,
 }
@@ -77,9 +77,9 @@ pub struct TimedFault {
 /// A test's faults in chronological order, as stored in `schedule.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Schedule {
-    /// The version of this format, 1.
+    /// The format version, currently 1.
     pub version: u32,
-    /// The number of nodes for which the schedule was made.
+    /// The cluster size that the schedule was created for.
     pub nodes: u16,
     /// The seed from which the schedule was generated. Absent in a handwritten schedule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -88,12 +88,13 @@ pub struct Schedule {
     /// swapped in all faults; see [`Schedule::led_by`]. Absent if node ids are used literally.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<NodeId>,
-    /// How long the load of real processes continues after the last fault, in milliseconds. With it, the time limit is only an
-    /// estimate, and the load is extended while coverage requirements are unmet. Absent if the time limit ends the load.
+    /// In a real run, how long the load continues after the last fault, in milliseconds. If set, the time limit is only
+    /// an estimate, and the load is extended while coverage requirements are unmet. If absent, the load stops at the
+    /// time limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tail_ms: Option<u64>,
-    /// What the schedule was generated to test. Absent in a handwritten or shrunk schedule, and for the sampled faults of the
-    /// simulator.
+    /// What the schedule was generated to test. Absent for handwritten and shrunk schedules, and for faults that the
+    /// simulator sampled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<FaultRequest>,
     /// The faults, sorted by `at_ms` and numbered from 0.
@@ -112,8 +113,8 @@ impl TimedFault {
     /// A trigger available for all targets: a node acknowledges a write that was invoked after the fault began to wait.
     pub const ACKNOWLEDGED: &str = "acknowledged";
 
-    /// A trigger available for simulated and local nodes: a node sends its first message after a write to its disk, such as a
-    /// vote or the acknowledgement of an entry.
+    /// A trigger available for simulated and local nodes: a node sends its first message after a disk write, such as a
+    /// vote or an acknowledgement.
     pub const DISK_WRITE: &str = "disk-write";
 
     /// The triggers that can be [counted](HealTrigger::count).
@@ -126,7 +127,7 @@ impl TimedFault {
     /// A trigger available for all simulated targets: a node has restarted.
     pub const RESTART: &str = "restart";
 
-    /// The triggers that only the simulator sees, in every target.
+    /// The triggers that are available only in the simulator.
     pub const SIMULATED_TRIGGERS: [&str; 2] = [Self::MESSAGE, Self::RESTART];
 
     /// Creates a fault without a trigger. [`Schedule::new`] assigns its id.
@@ -181,8 +182,8 @@ impl TimedFault {
         self.trigger.as_deref().filter(|trigger| *trigger != Self::NEW_LEADER)
     }
 
-    /// [`Fault::label`] with the group and the trigger: `partition leader (n3) on new-leader`, or `kill n2 150 ms after
-    /// new-leader`.
+    /// Like [`Fault::label`], but includes the group and triggers: `partition leader (n3) on new-leader`, or
+    /// `kill n2 150 ms after new-leader`.
     pub fn label(&self, resolved: Option<&Injection>) -> String {
         let label = match &self.group {
             Some(group) => format!("{group}: {}", self.fault.label(resolved)),
@@ -229,7 +230,7 @@ impl TimedFault {
         self.at_ms.saturating_add(self.for_ms)
     }
 
-    /// Multiplies the start time and the length of the fault.
+    /// Multiplies the fault's start time and duration by `factor`.
     pub fn stretch(&mut self, factor: u64) {
         self.at_ms = self.at_ms.saturating_mul(factor);
         self.for_ms = self.for_ms.saturating_mul(factor);
@@ -237,7 +238,7 @@ impl TimedFault {
 }
 
 impl Schedule {
-    /// The version of the format.
+    /// The current format version.
     pub const VERSION: u32 = 1;
 
     /// Creates a schedule. The faults may be in any order: they are sorted by time and numbered.

@@ -1,7 +1,7 @@
-//! The fault selection of a test in parsed form, and the faults that can cause a failover.
+//! The faults that a test requested, and the faults that can cause a failover.
 //!
-//! A generated schedule carries the request from which it was generated. The verdict therefore does not depend on how the
-//! selection was spelled, and a replay of the schedule has the same requirements as the original run.
+//! A generated schedule stores the request that it was generated from. The verdict therefore does not depend on how
+//! `--faults` was spelled, and a replay has the same requirements as the original run.
 
 use std::fmt;
 
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{FaultKind, Injection, Role, Roles, Schedule, TimedFault};
 
-/// The maximum number of nodes that are removed in turn if the leader is not known.
+/// The maximum number of nodes to remove, one at a time, when the leader is unknown.
 pub const MAX_SUSPECTS: usize = 7;
 
 /// What a generated schedule is meant to test.
@@ -24,11 +24,11 @@ pub struct FaultRequest {
     /// The faults that the test must contain. Empty if they were sampled.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<RequestedFault>,
-    /// The groups whose leader the test must replace. `None` stands for the main leader, or for whichever node is in charge if
-    /// the target does not identify a leader.
+    /// The groups that must fail over. `None` means the main leader, or whichever node is in charge if the target does
+    /// not identify a leader.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub failovers: Vec<Option<String>>,
-    /// The triggers of which at least one must start a fault. Empty unless the selection names the `triggers` mix.
+    /// At least one of these triggers must start a fault. Empty unless the `triggers` preset was requested.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub triggers: Vec<String>,
 }
@@ -42,7 +42,7 @@ pub struct RequestedFault {
     /// The name of a custom fault. Absent for all other kinds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub custom: Option<String>,
-    /// The role at which the fault is aimed. Absent if any node will do.
+    /// The node group that the fault must target. Absent if any node will do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<String>,
     /// The variant, if the selection names several of this kind. Absent if any variant will do.
@@ -56,7 +56,7 @@ impl RequestedFault {
         Self { kind, custom: None, role: None, variant: None }
     }
 
-    /// Creates a request for stalls of single threads.
+    /// Creates a request for `pause:thread`.
     pub fn stalls() -> Self {
         Self { variant: Some(crate::Pause::THREAD.to_owned()), ..Self::new(FaultKind::Pause) }
     }
@@ -90,7 +90,8 @@ impl fmt::Display for RequestedFault {
     }
 }
 
-/// How a node's peers experience its removal. Many systems detect the two cases by different mechanisms, at different speeds.
+/// How a node's peers experience its removal. Many systems detect the two cases with different mechanisms, and at
+/// different speeds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Outage {
@@ -145,7 +146,7 @@ impl TimedFault {
                 let mut cluster = Vec::from_iter(groups.iter().flat_map(|group| group.nodes.iter().copied()));
                 cluster.sort_unstable();
                 match self.fault.resolve(&Roles::default(), &cluster) {
-                    // A partition of two nodes removes each from the other.
+                    // In a two-node cluster, a partition isolates both nodes.
                     Some(Injection::Links { .. }) if cluster.len() == 2 => true,
                     Some(injection) => injection.removed(&cluster) == [*node],
                     None => false,

@@ -13,7 +13,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct HealTrigger {
-    /// `new-leader`, `restart`, or a trigger that the target declares. Only what happens after the fault has begun counts.
+    /// The trigger's name: a built-in one such as `new-leader`, or one that the target declares. Only firings after the
+    /// fault has begun count.
     pub trigger: String,
     /// The node that must fire the trigger. Absent for any node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -21,7 +22,7 @@ pub struct HealTrigger {
     /// The delay after the trigger, in milliseconds.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub delay_ms: u64,
-    /// How often the trigger must fire. Only `acknowledged` and `disk-write` can be counted.
+    /// How many times the trigger must fire. Only `acknowledged` and `disk-write` support a count above 1.
     #[serde(default = "once", skip_serializing_if = "is_once")]
     pub count: u64,
 }
@@ -49,12 +50,12 @@ impl HealTrigger {
         Self { node: Some(node), ..Self::new(trigger) }
     }
 
-    /// Whether the trigger counts if this node fires it.
+    /// Returns true if a firing at `node` counts.
     pub(crate) fn accepts(&self, node: NodeId) -> bool {
         self.node.is_none_or(|expected| expected == node)
     }
 
-    /// The same end after two nodes have changed places.
+    /// Returns the trigger with two nodes swapped.
     pub(crate) fn exchanged(&self, one: NodeId, other: NodeId) -> Self {
         let exchange = |node| match node {
             _ if node == one => other,

@@ -1,4 +1,4 @@
-//! Conditions that hold a schedule back.
+//! Conditions that delay the rest of a schedule.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 pub enum WaitCondition {
     /// All earlier faults have been healed, possibly early by a trigger: `"earlier-faults"`.
     EarlierFaults,
-    /// All earlier faults are over, the cluster works, and it has acknowledged a write since: `{"recovery":{"limit_ms":30000}}`.
-    /// So the first fault of a schedule waits for data.
+    /// All earlier faults have been healed, and the cluster is healthy and has since acknowledged a write:
+    /// `{"recovery":{"limit_ms":30000}}`. On a schedule's first fault, this waits for the first write.
     Recovery {
         /// The maximum wait in milliseconds, after which the stage starts regardless.
         limit_ms: u64,

@@ -1,4 +1,4 @@
-//! The same faults in a cluster with one node less, for shrinking.
+//! Removes a node from a schedule, for shrinking.
 
 use ordalia_node::NodeId;
 use serde_json::Value;
@@ -33,7 +33,7 @@ fn without(fault: &Fault, node: NodeId) -> Option<Fault> {
     serde_json::from_value(value).ok()
 }
 
-/// Removes a node from all lists of nodes, and its links from all lists of links.
+/// Removes a node from every node list, and its links from every link list.
 fn remove(value: &mut Value, node: &Value) {
     match value {
         Value::Array(items) => {

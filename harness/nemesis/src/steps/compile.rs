@@ -11,7 +11,7 @@ use crate::{
     Targets, TimedFault, UnsyncedDataLoss, WaitCondition, all_links,
 };
 
-/// The parts of the name of a fault.
+/// A parsed fault name, such as `pause:metadata:leader`.
 struct Name<'a> {
     kind: FaultKind,
     custom: Option<&'a CustomKind>,
@@ -76,7 +76,7 @@ impl Schedule {
     }
 }
 
-/// Refuses the keys of a step in a round that would have no effect.
+/// Rejects round-related keys that would have no effect.
 fn check_round_keys(step: &ScriptStep, fault: &Fault, has_leader: bool) -> Result<(), &'static str> {
     if step.leader.is_some() && !has_leader {
         return Err("`leader` requires a target that elects one");
@@ -87,7 +87,7 @@ fn check_round_keys(step: &ScriptStep, fault: &Fault, has_leader: bool) -> Resul
     Ok(())
 }
 
-/// Refuses a step that is meant to last through rounds, but is followed by none.
+/// Rejects a `round = "all"` step that is not followed by any round.
 fn require_rounds(schedule: &Schedule, steps: &[ScriptStep]) -> Result<(), StepError> {
     let series = schedule.series();
     for (position, step) in steps.iter().enumerate() {
@@ -100,7 +100,7 @@ fn require_rounds(schedule: &Schedule, steps: &[ScriptStep]) -> Result<(), StepE
     Ok(())
 }
 
-/// Returns the planned time of a step that continues the series of the `earlier` faults, or `None` if it has its own time.
+/// If the step continues a series from the `earlier` faults, returns its planned start time.
 fn continue_series(step: &ScriptStep, earlier: &[TimedFault]) -> Result<Option<u64>, &'static str> {
     let Some(part) = step.round else { return Ok(None) };
     let has_own_time = step.begin != StepStart::AfterEarlier || step.after_ms > 0;
@@ -123,19 +123,19 @@ fn continue_series(step: &ScriptStep, earlier: &[TimedFault]) -> Result<Option<u
     }
 }
 
-/// The duration of a step without `for`, in milliseconds.
+/// Returns the duration of a step without `for`, in milliseconds.
 fn default_length_ms(step: &ScriptStep, fault: &Fault, timing: &SystemTiming) -> u64 {
-    // A round needs its restarted nodes, and ends its other faults by itself.
+    // Restart crashed nodes immediately, because the round needs them. Other faults end with the round.
     if matches!(step.round, Some(RoundPart::Same | RoundPart::All)) && fault.kind().crashes() {
         return 1;
     }
-    // A trigger gets much time, because the step ends as soon as it fires.
+    // Allow plenty of time for a trigger, because the step ends as soon as it fires.
     let has_trigger = step.on.is_some() || step.until.is_some();
     if has_trigger { timing.long_fault_ms().saturating_mul(3) } else { timing.long_fault_ms() }
 }
 
 impl<'a> Name<'a> {
-    /// Parses `KIND`, followed by a variant, a role and a selection, each optional and after a colon.
+    /// Parses a fault kind followed by an optional variant, group and node selection, separated by colons.
     fn parse(text: &str, groups: &'a [NodeGroup], custom: &'a [CustomKind]) -> Result<Self, String> {
         let mut parts = text.split(':');
         let first = parts.next().unwrap_or_default();
@@ -205,7 +205,7 @@ fn make_fault(step: &ScriptStep, name: &Name<'_>, draw: &mut FaultSampler) -> Re
     draw.custom = name.custom.cloned().into_iter().collect();
     let mut fault = (info.draw)(variant, draw);
 
-    // A person who writes "cut off" or "power loss" means the plain form.
+    // A script author expects a plain partition or power loss, not a randomly sampled mode.
     match &mut fault {
         Fault::Partition(partition) => partition.mode = plain_mode(step.round),
         Fault::PowerLoss(loss) if !["torn", "blocks", "growth"].contains(&variant) => {
@@ -217,9 +217,10 @@ fn make_fault(step: &ScriptStep, name: &Name<'_>, draw: &mut FaultSampler) -> Re
     with_settings(&fault, step)
 }
 
-/// Refuses a step that chooses its nodes in two ways, because one of them would be ignored.
+/// Rejects a step that selects its nodes in two ways, because one would be ignored.
 fn require_one_target(step: &ScriptStep, name: &Name<'_>) -> Result<(), String> {
-    // Selections choose nodes. The shape of a partition and a direction choose links, which `nodes` would replace.
+    // A node selection always selects nodes. A partition shape or `one-way` selects links, which conflicts only with
+    // `nodes`.
     let is_choice = |variant: &str| {
         NodeSelection::ALL.iter().any(|selection| selection.name() == variant)
             || !step.nodes.is_empty() && (name.kind == FaultKind::Partition || variant == "one-way")
@@ -244,7 +245,7 @@ fn require_one_target(step: &ScriptStep, name: &Name<'_>) -> Result<(), String> 
     }
 }
 
-/// Gives a fault the nodes that its step names. A role alone means all of its nodes.
+/// Points the fault at the nodes that the step selects. A group without a selection means all of its nodes.
 fn choose_nodes(
     fault: &mut Fault,
     step: &ScriptStep,
@@ -279,7 +280,7 @@ fn choose_nodes(
     Ok(())
 }
 
-/// Replaces members of a fault. This works on its JSON, so a new kind needs no code for it.
+/// Overrides the fault's fields with the step's settings. Operates on JSON, so new kinds need no extra code.
 fn with_settings(fault: &Fault, step: &ScriptStep) -> Result<Fault, String> {
     if step.settings.contains_key("kind") {
         return Err("unknown key `kind`; use the `fault` key to specify the fault kind".to_owned());

@@ -17,14 +17,14 @@ impl Schedule {
     /// Returns steps that produce the same faults in a cluster with these groups, using roles instead of
     /// nodes and links where possible.
     ///
-    /// A script requires the events of all its steps. So if the `records` of a run show that a round has missed its event, its
-    /// step lasts as long as that round did, and waits for nothing.
+    /// Every trigger in a script is required to fire. If a run's `records` show that a round's trigger did not, that
+    /// step gets the round's actual duration instead of the trigger.
     pub fn to_steps(&self, groups: &[NodeGroup], records: &[FaultRecord]) -> Vec<ScriptStep> {
         let mut steps = Vec::new();
         let mut previous_ms = 0;
         let mut end_ms = 0;
         for (timed, continues_series) in self.in_script_order() {
-            // The node that the schedule takes for the leader is known to lead only until the first fault.
+            // The schedule's assumed leader is only reliable until the first fault.
             let leader = if steps.is_empty() && timed.round.is_none() { self.leader } else { None };
             let mut step = describe(&timed, groups, leader, self.nodes);
             if let Some(played_ms) = length_without_event(&timed, records) {
@@ -55,8 +55,8 @@ impl Schedule {
         steps
     }
 
-    /// Lists the faults so that each series is contiguous, each with whether it continues a series. A fault that has lost its
-    /// series, as in a shrunk schedule, becomes an ordinary one.
+    /// Orders the faults so that each series is contiguous, and flags those that continue a series. A fault whose
+    /// series is gone, for example after shrinking, becomes an ordinary fault.
     fn in_script_order(&self) -> Vec<(TimedFault, bool)> {
         let all_series = self.series();
         let mut faults = Vec::new();
@@ -75,7 +75,7 @@ impl Schedule {
     }
 }
 
-/// How long a round has lasted, in milliseconds, if it has missed its event.
+/// If a round's trigger never fired, returns how long the round lasted, in milliseconds.
 fn length_without_event(timed: &TimedFault, records: &[FaultRecord]) -> Option<u64> {
     let record = |phase| records.iter().find(|record| record.fault == timed.id && record.phase == phase);
     let start = record(FaultPhase::Start)?;
@@ -84,7 +84,7 @@ fn length_without_event(timed: &TimedFault, records: &[FaultRecord]) -> Option<u
     has_missed.then(|| heal.time.saturating_sub(start.time).div_ceil(1_000_000).max(1))
 }
 
-/// The step of a fault, without its start.
+/// Converts a fault to a step, leaving the start time unset.
 fn describe(
     timed: &TimedFault,
     groups: &[NodeGroup],
@@ -117,7 +117,8 @@ fn describe(
         _ => {}
     }
 
-    // Say whom the fault hits in the shortest way. If there is none, its targets or links stay among the settings.
+    // Name the affected nodes as briefly as possible. If there is no short form, keep `targets` or `links` in the
+    // settings.
     let nodes = match timed.fault.targets() {
         Some(Targets::Nodes(nodes)) => Some(nodes.clone()),
         Some(Targets::Role(_)) => None,
@@ -141,7 +142,7 @@ fn describe(
     for member in ["targets", "links", "hub"] {
         step.settings.remove(member);
     }
-    // The shape says which other nodes are on the leader's side.
+    // Keep a shape that determines which other nodes are on the leader's side.
     let has_own_shape = matches!(&timed.fault, Fault::Partition(own) if own.shape != PartitionShape::Leader);
     if !has_own_shape || timed.fault.role().is_none() {
         step.settings.remove("shape");
@@ -149,7 +150,7 @@ fn describe(
     step
 }
 
-/// The smaller side of a cluster, if the links are exactly those between it and the other nodes.
+/// If the links split the cluster cleanly in two, returns the smaller side.
 fn cut_off_side(links: &[Link], cluster_size: u16) -> Option<Vec<NodeId>> {
     let sender = links.first()?.from;
     let is_receiver = |node: &NodeId| links.contains(&Link { from: sender, to: *node });

@@ -16,34 +16,35 @@ use thiserror::Error;
 
 use crate::{CutMode, HealTrigger, RoundPart};
 
-/// One fault of a script.
+/// One fault in a script.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ScriptStep {
-    /// The fault, as one name in a list of faults: `kill`, `partition:leader`, `power-loss:cache`, `pause:metadata:leader`.
+    /// The fault in `--faults` syntax: `kill`, `partition:leader`, `power-loss:cache`, `pause:metadata:leader`.
     pub fault: String,
     /// The nodes that the fault affects or isolates. Empty if the fault name already selects them.
     pub nodes: Vec<NodeId>,
     /// The point from which [`after_ms`](Self::after_ms) is measured.
     pub begin: StepStart,
-    /// The step's part in a series of rounds. A step that continues a series has no time of its own.
+    /// The step's part in a series of rounds. A step that continues a series has no start time of its own.
     pub round: Option<RoundPart>,
     /// The leader that a round assumes. See [`TimedFault::leader`](crate::TimedFault::leader).
     pub leader: Option<NodeId>,
     /// See [`TimedFault::requests`](crate::TimedFault::requests).
     pub requests: u64,
-    /// The time until the fault begins, in milliseconds.
+    /// The delay before the fault begins, in milliseconds.
     pub after_ms: u64,
-    /// The duration, or with a trigger the longest duration, in milliseconds. With `None`, the fault outlasts a failover.
+    /// The duration in milliseconds, or the maximum duration if the step has a trigger. The default outlasts a
+    /// failover.
     pub for_ms: Option<u64>,
-    /// The trigger for which the fault waits, with the delay after it in milliseconds.
+    /// The trigger to wait for, and the delay after it in milliseconds.
     pub on: Option<(String, u64)>,
-    /// The node at which that trigger must fire; `None` for any node.
+    /// The node that must fire the [`on`](Self::on) trigger, or `None` for any node.
     pub on_node: Option<NodeId>,
     /// The trigger that ends the fault.
     pub until: Option<HealTrigger>,
     /// Fault fields in schedule format, such as `mode` or `delay_ms`. They override the sampled values.
     pub settings: Map<String, Value>,
-    /// Where the step is written, such as `faults.toml:7`.
+    /// The step's source location, such as `faults.toml:7`.
     pub origin: Option<String>,
 }
 
@@ -54,7 +55,7 @@ pub enum StepStart {
     /// The end of all earlier steps.
     #[default]
     AfterEarlier,
-    /// The recovery from all earlier steps.
+    /// The cluster's recovery from all earlier steps.
     AfterRecovery,
     /// The start of the previous step, so that both can overlap.
     WithPrevious,
@@ -64,13 +65,13 @@ pub enum StepStart {
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 #[error("{}: {why}", origin.as_deref().unwrap_or("a step"))]
 pub struct StepError {
-    /// Where the step is written.
+    /// The step's source location, if known.
     pub origin: Option<String>,
     /// What was expected.
     pub why: String,
 }
 
-/// The mode of a partition whose step names none.
+/// Returns the cut mode for a partition step that does not specify one.
 fn plain_mode(round: Option<RoundPart>) -> CutMode {
     if round.is_some() { CutMode::Stall } else { CutMode::Drop }
 }

@@ -90,7 +90,7 @@ fn a_delay_for_all_rounds_is_on_all_links_by_default() {
     let delay = ScriptStep { round: Some(RoundPart::All), ..step("delay") };
     let round = ScriptStep { round: Some(RoundPart::Next), ..step("partition") };
     let steps = [delay, round];
-    // A sampled delay is sometimes on all links too, so one seed would prove nothing.
+    // A sampled delay sometimes covers all links anyway, so one seed would prove nothing.
     for seed in 0..20 {
         let schedule = Schedule::from_steps(&steps, &cluster(), &[], &SystemTiming::default(), seed).unwrap();
         assert_eq!(schedule.faults[0].fault.links().len(), 4 * 3, "seed {seed}");

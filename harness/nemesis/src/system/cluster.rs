@@ -9,12 +9,12 @@ use ordalia_node::{NodeGroup, NodeId};
 pub struct ClusterUnderTest {
     /// The groups of the cluster's nodes. Each node is in one group.
     pub groups: Vec<NodeGroup>,
-    /// Whether partitions may divide the first of several groups alone. If its members exchange no messages, that
-    /// would have no effect.
+    /// Whether a partition may split just the first of several groups. This has no effect on the system if that group's
+    /// members exchange no messages.
     pub within_first: bool,
-    /// The names of the triggers at which faults may begin.
+    /// The names of the triggers that faults may wait for.
     pub triggers: Vec<String>,
-    /// The minimum election timeout. Moves are scaled to it.
+    /// The minimum election timeout, if known. Presets scale their durations to it.
     pub election_timeout: Option<Duration>,
     /// The number of nodes that a Byzantine fault affects.
     pub byzantine_nodes: u16,
@@ -27,19 +27,19 @@ impl ClusterUnderTest {
         Self { groups, within_first: true, triggers: Vec::new(), election_timeout: None, byzantine_nodes: 1 }
     }
 
-    /// A cluster like [`ClusterUnderTest::new`], with three triggers and the election timeout for which the tables are written.
+    /// Like [`ClusterUnderTest::new`], but with three triggers and the election timeout that the fault tables assume.
     #[cfg(test)]
     pub(crate) fn electing(nodes: u16) -> Self {
         let triggers = ["election", "append", "snapshot"].map(str::to_owned).into();
         Self { triggers, election_timeout: Some(Duration::from_millis(300)), ..Self::new(nodes) }
     }
 
-    /// The nodes of each replica set that is not empty.
+    /// Returns the nodes of each non-empty replica set.
     pub(crate) fn members(&self) -> Vec<Vec<NodeId>> {
         NodeGroup::replica_sets(&self.groups).into_iter().map(|set| set.nodes).collect()
     }
 
-    /// The number of nodes.
+    /// Returns the number of nodes.
     pub fn size(&self) -> u16 {
         u16::try_from(self.groups.iter().map(|group| group.nodes.len()).sum::<usize>()).unwrap_or(u16::MAX)
     }

@@ -7,14 +7,14 @@ use ordalia_node::{CrashLimit, FailureMode, NodeId, SystemAssumptions};
 use crate::{FaultKind, Schedule, Targets, TimedFault};
 
 impl FaultKind {
-    /// Whether its faults may end processes.
+    /// Returns true if this kind may terminate processes.
     pub(crate) fn crashes(self) -> bool {
         self.info().hazards.contains(&FailureMode::Restart)
     }
 }
 
 impl Schedule {
-    /// A fault with which more nodes crash or are Byzantine than is assumed.
+    /// Returns a fault that exceeds the assumed number of crashed or Byzantine nodes, if any.
     pub(crate) fn exceeds(&self, assumes: &SystemAssumptions) -> Option<&TimedFault> {
         let mut byzantine = self.faults.iter().filter(|timed| timed.fault.kind() == FaultKind::Byzantine);
         let has_too_many =
@@ -32,13 +32,13 @@ impl Schedule {
         Self { request: self.request, ..Self::new(self.nodes, self.seed, self.faults) }
     }
 
-    /// The first fault with which more nodes are down, or not yet repaired, than the limit allows.
+    /// Returns the first fault that leaves more nodes down or unrepaired than the limit allows.
     fn first_over(&self, limit: CrashLimit) -> Option<&TimedFault> {
         let mut faults = self.faults.iter().enumerate();
         faults.find(|(at, fault)| is_over(&self.faults[..*at], fault, limit)).map(|(_, fault)| fault)
     }
 
-    /// The same schedule within the limit: faults hit fewer nodes, or are left out.
+    /// Brings the schedule within the limit by removing nodes from faults, or dropping faults entirely.
     pub(crate) fn limited(self, limit: CrashLimit) -> Self {
         let mut kept: Vec<TimedFault> = Vec::new();
         for mut fault in self.faults {
@@ -51,14 +51,14 @@ impl Schedule {
     }
 }
 
-/// Whether a fault exceeds the limit, together with those that began before it.
+/// Returns true if `fault`, combined with the `earlier` faults, exceeds the limit.
 fn is_over(earlier: &[TimedFault], fault: &TimedFault, limit: CrashLimit) -> bool {
     let is_recent = |other: &&TimedFault| other.end_ms().saturating_add(limit.repair_ms) > fault.at_ms;
     let recent = earlier.iter().filter(is_recent).chain([fault]).filter(|timed| timed.fault.kind().crashes());
     fault.fault.kind().crashes() && nodes_hit(recent) > usize::from(limit.nodes)
 }
 
-/// The number of different nodes that these faults hit. A role may be any node, so it counts as one more.
+/// Counts the distinct nodes that these faults target. A role could resolve to any node, so each one adds one.
 fn nodes_hit<'a>(faults: impl Iterator<Item = &'a TimedFault>) -> usize {
     let mut named = BTreeSet::<NodeId>::new();
     let mut roles = 0;
@@ -71,9 +71,9 @@ fn nodes_hit<'a>(faults: impl Iterator<Item = &'a TimedFault>) -> usize {
     named.len() + roles
 }
 
-/// Takes one node out of a fault. False if it has only one.
+/// Removes one node from a fault's targets. Returns false unless the fault lists several nodes.
 fn spare_one(fault: &mut TimedFault) -> bool {
-    // The time chooses the node, so that it is not always the last one.
+    // Pick the node by start time, so that it is not always the last one.
     let choice = fault.at_ms as usize;
     let Some(Targets::Nodes(nodes)) = fault.fault.targets_mut() else { return false };
     let has_several = nodes.len() > 1;

@@ -1,4 +1,4 @@
-//! The kinds of fault that a target supports, and those under which its guarantees hold.
+//! Which fault kinds a target supports, and which of them it claims to tolerate.
 
 use ordalia_node::{CrashLimit, NodeGroup, SystemAssumptions};
 use thiserror::Error;
@@ -14,49 +14,48 @@ use crate::{
 pub struct AllowedFaults {
     /// All supported kinds.
     pub possible: Vec<FaultKind>,
-    /// The kinds that may be used: those under which the guarantees of the target hold, or all supported kinds.
+    /// The kinds that may be used: those that the target claims to tolerate, or all supported kinds when testing
+    /// [beyond its assumptions](Self::beyond).
     pub claimed: Vec<FaultKind>,
-    /// The assumptions of the target.
     assumes: SystemAssumptions,
-    /// How many nodes may crash at a time, if only some may.
+    /// The limit on concurrent crashes, if any.
     pub(crate) crash_limit: Option<CrashLimit>,
     /// Whether faults may violate the assumptions.
     is_beyond: bool,
-    /// Whether its nodes exchange messages.
+    /// Whether the target's nodes exchange messages.
     has_links: bool,
-    /// The groups of its nodes.
     pub(crate) groups: Vec<NodeGroup>,
     pub(crate) support: FaultCapabilities,
 }
 
-/// Why a kind of fault cannot be used.
+/// Why a fault cannot be used with a target.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 pub enum UnsupportedFaultError {
-    /// The target does not support this kind of fault.
+    /// The target does not support this fault kind.
     #[error("{kind} faults are not supported by this target{hint}")]
     Impossible {
-        /// The kind of fault that was requested.
+        /// The requested fault kind.
         kind: FaultKind,
-        /// The reason, or an alternative.
+        /// The reason or a suggested alternative, appended to the message. May be empty.
         hint: &'static str,
     },
     /// The fault targets or awaits a leader, but the target has none.
     #[error("this fault requires a leader, but the target does not elect one")]
     NoLeader,
-    /// The fault cannot be aimed at its group in this way.
+    /// The fault cannot target this group.
     #[error("{aim}: {why}")]
     Aim {
-        /// The fault, as in a list of faults.
+        /// The fault in `--faults` syntax, or the group's name.
         aim: String,
-        /// The reason.
+        /// Why the group cannot be targeted.
         why: &'static str,
     },
-    /// The crash has settings for unmodified programs.
+    /// The crash uses settings that apply only to external programs.
     #[error(
         "`point` and `loses` require a target file; built-in nodes crash after a given number of effects"
     )]
     NoCrashPoints,
-    /// The fault changes files.
+    /// The fault modifies files, which simulated disks do not have.
     #[error("this fault modifies files, which simulated disks do not have; use ordalia run")]
     NoFiles,
     /// The fault stalls threads, but the target has no processes whose system calls Ordalia can intercept.
@@ -74,7 +73,7 @@ pub enum UnsupportedFaultError {
     /// The target supports the fault kind, but not this variant. The string describes the missing capability.
     #[error("this target's simulator cannot {0}")]
     UnsupportedVariant(&'static str),
-    /// The fault changes the version of nodes, but the target has only one.
+    /// The fault changes a node's version, but the target has only one version.
     #[error(
         "upgrades require a second version: add [upgrade] to the target file, or pass --executable \
          when running a built-in target as real processes; upgrade:restart works with a single version"
@@ -89,29 +88,29 @@ pub enum UnsupportedFaultError {
     /// The fault would corrupt data on too many nodes. The string includes the counts.
     #[error("{0}")]
     Damage(String),
-    /// The fault hits more nodes than the target tolerates.
+    /// The fault affects more nodes than the target tolerates.
     #[error(
         "this fault may affect more nodes than the target tolerates ({assumes}); --beyond-assumptions \
          injects it anyway"
     )]
     TooMany {
-        /// The assumptions of the target, as text.
+        /// A description of the target's assumptions.
         assumes: String,
     },
-    /// The kind of fault violates the assumptions of the target.
+    /// The fault kind violates the target's assumptions.
     #[error(
         "{kind} faults violate the assumptions of this target ({assumes}); --beyond-assumptions injects them anyway, but findings are to be expected"
     )]
     Beyond {
-        /// The kind of fault that was requested.
+        /// The requested fault kind.
         kind: FaultKind,
-        /// The assumptions of the target, as text.
+        /// A description of the target's assumptions.
         assumes: String,
     },
 }
 
 impl AllowedFaults {
-    /// Creates the scope for a target with these supported kinds and assumptions.
+    /// Determines the allowed faults from a target's supported kinds and assumptions.
     pub fn new(kinds: &[FaultKind], assumes: SystemAssumptions, has_links: bool) -> Self {
         let possible = FaultKind::ALL.iter().filter(|kind| kinds.contains(kind));
         let possible: Vec<FaultKind> = possible
@@ -131,14 +130,14 @@ impl AllowedFaults {
         }
     }
 
-    /// Creates a scope that allows every fault kind.
+    /// Allows every fault kind.
     pub fn everything() -> Self {
         let support =
             FaultCapabilities { versions: UpgradeSupport::UpAndDown, ..FaultCapabilities::default() };
         Self::new(FaultKind::ALL, SystemAssumptions::ASYNCHRONOUS, true).beyond(true).supporting(support)
     }
 
-    /// Allows all supported kinds if `beyond` is true, even if they violate the assumptions of the target.
+    /// If `beyond` is true, allows all supported kinds, even those that violate the target's assumptions.
     #[must_use]
     pub fn beyond(mut self, beyond: bool) -> Self {
         if beyond {
@@ -161,7 +160,7 @@ impl AllowedFaults {
         Self { support, ..self }
     }
 
-    /// Returns the kinds that all of these targets support.
+    /// Returns the faults that all of these targets allow.
     pub fn common(scopes: &[&Self]) -> Self {
         let mut common = Self::everything();
         for scope in scopes {
@@ -189,7 +188,8 @@ impl AllowedFaults {
         FaultKind::Byzantine.is_within(&self.assumes)
     }
 
-    /// Whether `all` includes a kind. Without cuts of clients, a schedule of real processes can also be simulated.
+    /// Returns true if `all` includes this kind. Client cuts are excluded so that a real run's schedule can also be
+    /// simulated.
     pub(crate) fn is_in_all(&self, kind: FaultKind) -> bool {
         kind != FaultKind::ClientCut
             && !self.support.on_request.contains(&kind)
@@ -217,7 +217,7 @@ impl AllowedFaults {
     /// Checks whether a recorded schedule may be used.
     ///
     /// # Errors
-    /// Fails with the first fault that may not be used, and the reason.
+    /// Returns the first disallowed fault and the reason.
     pub fn check_schedule<'a>(
         &self,
         schedule: &'a Schedule,
@@ -258,7 +258,8 @@ impl AllowedFaults {
         if is_over { Err(self.too_many()) } else { Ok(()) }
     }
 
-    /// A built-in target supports disk faults only if it is durable. A target file must claim that.
+    /// Built-in targets support disk faults only if they are durable, but a target file must claim durability
+    /// explicitly.
     fn check_durability(&self) -> Result<(), UnsupportedFaultError> {
         let is_claimed = self.support.declared.iter().any(|kind| kind.is_of_disks());
         if is_claimed || self.is_beyond || !self.support.is_external {
@@ -286,7 +287,7 @@ impl AllowedFaults {
         UnsupportedFaultError::TooMany { assumes: self.assumes.to_string() }
     }
 
-    /// Checks whether a fault of a recorded schedule may be used.
+    /// Checks whether a fault from a recorded schedule may be used.
     ///
     /// # Errors
     /// Fails like [`AllowedFaults::check`], or if the fault needs a leader and there is none.
@@ -296,7 +297,7 @@ impl AllowedFaults {
         if needs_leader && !self.groups.iter().any(|group| group.elects) {
             return Err(UnsupportedFaultError::NoLeader);
         }
-        // Without a leader, the name of a group only labels the nodes that the fault names.
+        // For a fault that does not target a leader, the group name is only a label and needs no check.
         if timed.fault.role() == Some(Role::Leader)
             && let Some(name) = &timed.group
             && !self.groups.iter().any(|group| group.name == *name && group.has_own_leader())

@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 
 use crate::{CustomKind, FaultKind, SupportedFaultVariants};
 
-/// What the names in a list of faults mean for one target. The default suits real processes of a built-in target.
+/// Target-specific details that determine what the names in `--faults` mean. The default describes a built-in target
+/// running as real processes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FaultCapabilities {
-    /// The kinds that are not in `all`.
+    /// The kinds that `all` excludes.
     pub on_request: Vec<FaultKind>,
-    /// The kinds that the target expressly claims to tolerate. They are among its default faults, and in `all`.
+    /// The kinds that the target explicitly claims to tolerate. Both its default faults and `all` include them.
     pub declared: Vec<FaultKind>,
     /// The version changes that the target supports.
     pub versions: UpgradeSupport,
@@ -26,7 +27,7 @@ pub struct FaultCapabilities {
     pub is_external: bool,
     /// Whether Ordalia does not start the nodes' processes itself, and so cannot intercept their system calls.
     pub is_unsupervised: bool,
-    /// The forms of partitions and power losses that can be injected.
+    /// The partition and power-loss variants that can be injected.
     pub variants: SupportedFaultVariants,
     /// The kinds that sweeps use by default in addition to the usual ones.
     pub swept: Vec<FaultKind>,
@@ -47,7 +48,7 @@ pub enum UpgradeSupport {
 }
 
 impl UpgradeSupport {
-    /// What a variant of `upgrade` needs.
+    /// Returns the support that an `upgrade` variant requires.
     pub(crate) fn from_variant(variant: &str) -> Self {
         match variant {
             "up" => Self::Up,
@@ -64,7 +65,7 @@ impl FaultCapabilities {
         Self { on_request: vec![FaultKind::PowerLoss], is_simulated: true, ..Self::default() }
     }
 
-    /// What suits two targets.
+    /// Returns the capabilities that two targets have in common.
     pub(crate) fn common(mut self, other: &Self) -> Self {
         self.on_request.extend(&other.on_request);
         self.declared.retain(|kind| other.declared.contains(kind));

@@ -1,14 +1,14 @@
 //! A system's timing, which determines fault durations and the gaps between faults.
 
-/// The minimum election timeout for which the tables of the kinds are written, in milliseconds.
+/// The minimum election timeout that the fault tables assume, in milliseconds.
 pub(crate) const ELECTION_MS: u64 = 300;
-/// The failover time of such a system.
+/// The failover time that the fault tables assume.
 pub(crate) const TABLE_FAILOVER_MS: u64 = 2 * ELECTION_MS;
-/// The longest failover time of a quick system.
+/// The maximum failover time for which a system [is considered quick](SystemTiming::is_quick).
 const MAX_QUICK_FAILOVER_MS: u64 = 1_000;
-/// A fault up to this length is a blink for any system, such as a restart by a service manager.
+/// Faults up to this duration are never scaled. They model brief outages, such as a restart by a service manager.
 const BLINK_MS: u64 = 300;
-/// The longest fault of the tables.
+/// The longest duration in the fault tables.
 pub(crate) const TABLE_LONGEST_MS: u64 = 3_000;
 
 /// A system's timing characteristics, in milliseconds. The default matches the systems that the fault tables
@@ -37,25 +37,25 @@ impl Default for SystemTiming {
     }
 }
 
-/// The length of a fault, relative to a timeout of the system in milliseconds.
+/// A fault's duration relative to one of the system's timeouts, which is given in milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Length {
-    /// The system has not noticed the fault when it ends.
+    /// The fault ends before the system notices it.
     Below(u64),
-    /// The fault ends while the system reacts to it.
+    /// The fault ends while the system is reacting to it.
     Near(u64),
-    /// The system has reacted, and has worked without the affected nodes for a while.
+    /// The system has time to react, and to run without the affected nodes for a while.
     Above(u64),
 }
 
 impl Length {
-    /// The shortest and the longest such fault, in milliseconds.
+    /// Returns the minimum and maximum duration, in milliseconds.
     pub(crate) fn range_ms(self) -> (u64, u64) {
         let percent = |timeout_ms: u64, share: u64| (timeout_ms.saturating_mul(share) / 100).max(1);
         match self {
             Self::Below(timeout_ms) => (percent(timeout_ms, 20), percent(timeout_ms, 40)),
             Self::Near(timeout_ms) => (percent(timeout_ms, 85), percent(timeout_ms, 115)),
-            // The added seconds give a quick system enough writes to compact its log while a node is away.
+            // The extra seconds let a fast system write enough to compact its log while a node is down.
             Self::Above(timeout_ms) => (
                 percent(timeout_ms, 140).saturating_add(2_000),
                 percent(timeout_ms, 160).saturating_add(5_000),
@@ -65,18 +65,20 @@ impl Length {
 }
 
 impl SystemTiming {
-    /// The time by which faults are measured: the failover time, but at least that for which the tables are written.
+    /// Returns the time unit for fault durations: the failover time, but at least [`TABLE_FAILOVER_MS`].
     pub(crate) fn unit_ms(&self) -> u64 {
         self.failover_ms.unwrap_or(0).max(TABLE_FAILOVER_MS)
     }
 
-    /// Returns whether a fault never has to wait long for a failover, because that takes at most a second or never happens.
+    /// Returns true if the system fails over within a second, or never fails over. Either way, it needs no long faults.
     pub fn is_quick(&self) -> bool {
         self.unit_ms() <= MAX_QUICK_FAILOVER_MS
     }
 
-    /// Converts a duration of the tables. It stays on the same side of the failover time. The longest one becomes twice the failover
-    /// time and a little more, because a strictly proportional one would take minutes.
+    /// Scales a duration from the fault tables to this system.
+    ///
+    /// The mapping is piecewise linear, and a duration stays on the same side of the failover time. The longest
+    /// duration maps to just over twice the failover time, because proportional scaling would make it last minutes.
     pub(crate) fn stretched_ms(&self, table_ms: u64) -> u64 {
         let unit_ms = self.unit_ms();
         if table_ms <= BLINK_MS {
@@ -103,18 +105,19 @@ impl SystemTiming {
         Length::Above(self.unit_ms()).range_ms().1
     }
 
-    /// The shortest time between the recovery from one fault and the next one. In it, clients see the damage.
+    /// Returns the minimum quiet period between recovering from one fault and starting the next. It lets clients
+    /// observe any damage.
     pub(crate) fn calm_ms(&self) -> u64 {
         700 + self.unit_ms() / 20
     }
 
-    /// Returns the time allowed for recovery. The measured time is the slowest observed, but is still only a
-    /// sample.
+    /// Returns the time allowed for recovery. It includes a margin, because even the slowest measured recovery is only
+    /// a sample.
     pub fn planned_recovery_ms(&self) -> u64 {
         self.recovery_ms.saturating_add((self.recovery_ms / 2).min(2_000))
     }
 
-    /// The wait of a fault for the recovery from the previous one.
+    /// Returns the condition that delays a fault until the system has recovered from the previous one.
     pub(crate) fn recovery_wait(&self) -> crate::WaitCondition {
         crate::WaitCondition::Recovery { limit_ms: self.wait_limit_ms() }
     }

@@ -1,8 +1,8 @@
-//! The variants of faults that an engine supports. Real processes and our simulator have all of them.
+//! The fault variants that an engine supports. Real processes and the built-in simulator support all of them.
 
 use crate::{CutMode, Fault, FaultKind, UnsupportedFaultError, UnsyncedDataLoss};
 
-/// The forms of partitions and power losses that an engine can inject. The default has all.
+/// The partition and power-loss variants that an engine can inject. The default includes all of them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SupportedFaultVariants {
     /// The supported cut modes. The first is substituted for any unsupported mode.
@@ -30,7 +30,7 @@ impl Default for SupportedFaultVariants {
 }
 
 impl SupportedFaultVariants {
-    /// Keeps the variants that another engine has too.
+    /// Keeps only the variants that `other` also supports.
     pub(crate) fn intersect(&mut self, other: &Self) {
         self.cuts.retain(|mode| other.cuts.contains(mode));
         self.losses.retain(|loss| other.losses.contains(loss));
@@ -53,7 +53,7 @@ impl SupportedFaultVariants {
         }
     }
 
-    /// Checks a fault of a recorded schedule.
+    /// Checks that a fault from a recorded schedule is supported.
     pub(crate) fn check(&self, fault: &Fault) -> Result<(), UnsupportedFaultError> {
         match fault {
             Fault::Partition(partition) => self.check_cut(partition.mode),
@@ -62,7 +62,7 @@ impl SupportedFaultVariants {
         }
     }
 
-    /// Checks a variant that is requested by name.
+    /// Checks that a variant requested by name is supported.
     pub(crate) fn check_name(&self, kind: FaultKind, variant: &str) -> Result<(), UnsupportedFaultError> {
         match (kind, variant) {
             (FaultKind::PowerLoss, "torn") => self.check_loss(UnsyncedDataLoss::Torn),

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 /// The message that a busy partition waits for.
 const MESSAGE: Link = Link { from: NodeId::new(1), to: NodeId::new(2) };
 
-/// A profile from any list of known names.
+/// Generates a selection from a random list of known names.
 fn selection() -> impl Strategy<Value = FaultSelection> {
     let names = proptest::sample::subsequence(FaultSelection::known(), 1..6);
     (names, 50..5000_u64).prop_map(|(names, interval_ms)| {
@@ -16,7 +16,7 @@ fn selection() -> impl Strategy<Value = FaultSelection> {
     })
 }
 
-/// The links of a fault, resolved with a leader.
+/// Returns a fault's links, with the last node as the leader.
 fn links(timed: &TimedFault, nodes: u16) -> Vec<Link> {
     let roles = Roles { leader: Some(NodeId::new(nodes)), trigger: None, message: Some(MESSAGE) };
     match timed.fault.resolve(&roles, &NodeId::all(nodes)) {

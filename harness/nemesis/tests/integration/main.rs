@@ -1,4 +1,4 @@
-//! The integration tests of this crate. They are one program, so that the crate is linked once.
+//! The crate's integration tests. They share one binary, so that the crate is linked only once.
 
 #![allow(clippy::unwrap_used, reason = "a test may fail by panicking")]
 
