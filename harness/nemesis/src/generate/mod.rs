@@ -10,23 +10,23 @@
 //! A randomized test may also have continuous [`background`] faults.
 
 mod agenda;
-pub(crate) mod aim;
 mod background;
-pub(crate) mod deck;
-pub(crate) mod dense;
+pub(crate) mod group_fault;
 pub(crate) mod interactive;
+pub(crate) mod preset_bursts;
 pub(crate) mod presets;
 pub(crate) mod rng;
 mod rounds;
 pub(crate) mod sampler;
 pub(crate) mod selection;
+pub(crate) mod shuffle_bag;
 mod sparse;
 pub(crate) mod table;
 #[cfg(test)]
 mod tests;
 mod timeline;
 
-use dense::DenseBouts;
+use preset_bursts::DenseBouts;
 use rounds::RoundBouts;
 use sparse::SparseBouts;
 use timeline::lay_out;

@@ -4,7 +4,7 @@ use crate::FaultKind::{
     self, Bandwidth, Crash, Delay, Duplicate, Hold, Kill, Loss, Membership, Partition, Pause, PowerLoss,
     Replay,
 };
-use crate::generate::dense::{Mix, bout};
+use crate::generate::preset_bursts::{Mix, bout};
 use crate::moves::Move;
 use crate::{AllowedFaults, SystemTiming};
 

@@ -6,8 +6,8 @@
 use ordalia_node::NodeGroup;
 
 use crate::fault::definition::{Variant, Weighted};
-use crate::generate::deck::Deck;
 use crate::generate::rng::Rng;
+use crate::generate::shuffle_bag::Deck;
 use crate::{FaultKind, FaultSelection, GroupFault};
 
 /// The faults that a selection can generate. The kind is sampled first, and then one of its rows.

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::fault::definition::{Definition, KindInfo, ParameterError, Variant, swept, weighted};
 use crate::fault::label::links_label;
-use crate::schedule::until::is_zero;
+use crate::schedule::heal_trigger::is_zero;
 use crate::{Fault, Injection, Link, LinkChange, Roles};
 
 /// Limits the bandwidth of links.

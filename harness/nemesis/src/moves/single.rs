@@ -2,7 +2,7 @@
 
 use super::Span;
 use crate::fault::definition::Weighted;
-use crate::generate::aim::{hit, retarget};
+use crate::generate::group_fault::{hit, retarget};
 use crate::generate::rng::Rng;
 use crate::generate::sampler::FaultSampler;
 use crate::generate::table::FaultTable;

@@ -2,15 +2,15 @@
 
 pub(crate) mod check;
 pub(crate) mod file;
+pub(crate) mod heal_trigger;
 pub(crate) mod led_by;
 pub(crate) mod request;
-pub(crate) mod until;
 pub(crate) mod wait;
 pub(crate) mod without_node;
 
+use heal_trigger::is_zero;
 use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
-use until::is_zero;
 
 use crate::{Fault, FaultRequest, HealTrigger, Injection, Role, RoundPart};
 

@@ -3,7 +3,7 @@
 use ordalia_node::{NodeGroup, NodeId};
 
 use super::{ScriptStep, StepError, StepStart, plain_mode};
-use crate::generate::aim::{hit, retarget};
+use crate::generate::group_fault::{hit, retarget};
 use crate::generate::rng::Rng;
 use crate::generate::sampler::FaultSampler;
 use crate::{

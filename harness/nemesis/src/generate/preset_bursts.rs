@@ -10,8 +10,8 @@ use std::ops::Range;
 use ordalia_node::NodeId;
 
 use super::timeline::{Bouts, Gap};
-use crate::generate::deck::Deck;
 use crate::generate::rng::Rng;
+use crate::generate::shuffle_bag::Deck;
 use crate::moves::{Cluster, Move, MoveBuilder, Span};
 use crate::{AllowedFaults, ClusterUnderTest, FaultKind, SystemTiming, TimedFault};
 
