@@ -8,7 +8,7 @@ use crate::fault::label::{isolated, links_label, percent, sides};
 use crate::{Injection, Link, LinkChange, Version};
 
 /// The maximum number of group names in one clause. More would obscure what happened.
-const MAX_ROLES: usize = 3;
+const MAX_GROUPS: usize = 3;
 
 /// Formats a set of nodes: `n2`, `n1 and n3`, `n1–n5`.
 pub(crate) fn named(nodes: &[NodeId]) -> String {
@@ -40,32 +40,32 @@ pub struct ClusterContext<'a> {
 impl ClusterContext<'_> {
     /// Returns the name of a node's group. Primaries and replicas swap roles in a failover, so their group names would
     /// be misleading and are omitted.
-    fn role_of(&self, node: NodeId) -> Option<&str> {
+    fn group_name_of(&self, node: NodeId) -> Option<&str> {
         let group = self.groups.iter().find(|group| group.nodes.contains(&node))?;
         let changes_places = group.elects && group.replica_set.is_some();
         (!changes_places).then_some(group.name.as_str())
     }
 
     /// Formats nodes with their group names: `n2 (cache)`, `n1 (db), n3 and n4 (app)`.
-    fn with_roles(&self, nodes: &[NodeId]) -> String {
-        let mut roles: Vec<(Option<&str>, Vec<NodeId>)> = Vec::new();
+    fn with_group_names(&self, nodes: &[NodeId]) -> String {
+        let mut groups: Vec<(Option<&str>, Vec<NodeId>)> = Vec::new();
         for &node in BTreeSet::from_iter(nodes) {
-            let role = self.role_of(node);
-            match roles.iter().position(|(other, _)| *other == role) {
-                Some(at) => roles[at].1.push(node),
-                None => roles.push((role, vec![node])),
+            let group = self.group_name_of(node);
+            match groups.iter().position(|(other, _)| *other == group) {
+                Some(at) => groups[at].1.push(node),
+                None => groups.push((group, vec![node])),
             }
         }
-        if roles.is_empty() || roles.len() > MAX_ROLES {
+        if groups.is_empty() || groups.len() > MAX_GROUPS {
             return named(nodes);
         }
 
         // List unlabelled nodes last, so that the next group's name does not appear to apply to them.
-        roles.sort_by_key(|(role, _)| role.is_none());
+        groups.sort_by_key(|(group, _)| group.is_none());
         let mut parts = Vec::new();
-        for (role, members) in &roles {
-            parts.push(match role {
-                Some(role) => format!("{} ({role})", named(members)),
+        for (group, members) in &groups {
+            parts.push(match group {
+                Some(group) => format!("{} ({group})", named(members)),
                 None => named(members),
             });
         }
@@ -74,11 +74,11 @@ impl ClusterContext<'_> {
 
     /// Builds a passive clause: `the leader n2 was killed`, `n1 and n3 (cache) were killed`.
     fn were(&self, nodes: &[NodeId], what: &str) -> String {
-        let cluster = self.with_roles(nodes);
+        let subject = self.with_group_names(nodes);
         match nodes {
-            [one] if Some(*one) == self.leader => format!("the leader {cluster} was {what}"),
-            [_] => format!("{cluster} was {what}"),
-            _ => format!("{cluster} were {what}"),
+            [one] if Some(*one) == self.leader => format!("the leader {subject} was {what}"),
+            [_] => format!("{subject} was {what}"),
+            _ => format!("{subject} were {what}"),
         }
     }
 
@@ -92,20 +92,20 @@ impl ClusterContext<'_> {
     }
 }
 
-fn describe_links(links: &[Link], change: LinkChange, around: &ClusterContext<'_>) -> String {
+fn describe_links(links: &[Link], change: LinkChange, context: &ClusterContext<'_>) -> String {
     if let (LinkChange::Cut(_), Some(isolated)) = (change, isolated(links)) {
-        return around.star(&isolated);
+        return context.star(&isolated);
     }
     let what = match (change, sides(links)) {
         (LinkChange::Cut(_), Some((mut sides, true))) => {
             sides.sort_by_key(Vec::len);
-            return around.were(&sides[0], &format!("cut off from {}", named(&sides[1])));
+            return context.were(&sides[0], &format!("cut off from {}", named(&sides[1])));
         }
         (LinkChange::Cut(_), Some(([from, to], false))) => {
             return format!(
                 "messages from {} did not reach {}",
-                around.with_roles(&from),
-                around.with_roles(&to)
+                context.with_group_names(&from),
+                context.with_group_names(&to)
             );
         }
         (LinkChange::Cut(_), None) => "links were cut".to_owned(),
@@ -122,32 +122,34 @@ fn describe_links(links: &[Link], change: LinkChange, around: &ClusterContext<'_
 
 impl Injection {
     /// Describes what the fault did: `n1–n5 were killed`, `n3 was cut off from n1 and n2`.
-    pub fn clause(&self, around: &ClusterContext<'_>) -> String {
+    pub fn clause(&self, context: &ClusterContext<'_>) -> String {
         match self {
-            Injection::Kill(nodes) => around.were(nodes, "killed"),
-            Injection::PowerLoss { nodes, .. } => around.were(nodes, "hit by a power loss"),
-            Injection::Pause(nodes) => around.were(nodes, "paused"),
-            Injection::Stall { nodes, .. } => format!("{} had stalling threads", around.with_roles(nodes)),
-            Injection::CutClients(nodes) => around.were(nodes, "cut off from the clients"),
-            Injection::ResetClients { nodes, .. } => {
-                format!("client connections to {} were reset", around.with_roles(nodes))
+            Injection::Kill(nodes) => context.were(nodes, "killed"),
+            Injection::PowerLoss { nodes, .. } => context.were(nodes, "hit by a power loss"),
+            Injection::Pause(nodes) => context.were(nodes, "paused"),
+            Injection::Stall { nodes, .. } => {
+                format!("{} had stalling threads", context.with_group_names(nodes))
             }
-            Injection::Crash { nodes, .. } => around.were(nodes, "killed in the middle of a step"),
+            Injection::CutClients(nodes) => context.were(nodes, "cut off from the clients"),
+            Injection::ResetClients { nodes, .. } => {
+                format!("client connections to {} were reset", context.with_group_names(nodes))
+            }
+            Injection::Crash { nodes, .. } => context.were(nodes, "killed in the middle of a step"),
             Injection::Byzantine { nodes, strategy } => {
                 format!(
                     "{} turned Byzantine ({})",
-                    around.with_roles(nodes),
+                    context.with_group_names(nodes),
                     format!("{strategy:?}").to_lowercase()
                 )
             }
-            Injection::Clock { nodes, .. } => format!("{} had clock skew", around.with_roles(nodes)),
-            Injection::Disk { nodes, .. } => format!("{} had a faulty disk", around.with_roles(nodes)),
-            Injection::Leave { nodes, .. } => around.were(nodes, "temporarily removed from the cluster"),
-            Injection::Restart { nodes, to: Some(Version::New), .. } => around.were(nodes, "upgraded"),
-            Injection::Restart { nodes, to: Some(Version::Old), .. } => around.were(nodes, "downgraded"),
-            Injection::Restart { nodes, to: None, .. } => around.were(nodes, "stopped and restarted"),
-            Injection::Custom { name, nodes, .. } => around.were(nodes, &format!("hit by the {name} fault")),
-            Injection::Links { links, change } => describe_links(links, *change, around),
+            Injection::Clock { nodes, .. } => format!("{} had clock skew", context.with_group_names(nodes)),
+            Injection::Disk { nodes, .. } => format!("{} had a faulty disk", context.with_group_names(nodes)),
+            Injection::Leave { nodes, .. } => context.were(nodes, "temporarily removed from the cluster"),
+            Injection::Restart { nodes, to: Some(Version::New), .. } => context.were(nodes, "upgraded"),
+            Injection::Restart { nodes, to: Some(Version::Old), .. } => context.were(nodes, "downgraded"),
+            Injection::Restart { nodes, to: None, .. } => context.were(nodes, "stopped and restarted"),
+            Injection::Custom { name, nodes, .. } => context.were(nodes, &format!("hit by the {name} fault")),
+            Injection::Links { links, change } => describe_links(links, *change, context),
         }
     }
 }
@@ -161,13 +163,13 @@ mod tests {
     #[test]
     fn a_clause_names_the_nodes() {
         let all = NodeId::all(5);
-        let around = ClusterContext { nodes: &all, groups: &[], leader: Some(all[0]) };
-        assert_eq!(Injection::Kill(all.clone()).clause(&around), "n1–n5 were killed");
+        let context = ClusterContext { nodes: &all, groups: &[], leader: Some(all[0]) };
+        assert_eq!(Injection::Kill(all.clone()).clause(&context), "n1–n5 were killed");
         let cut = Fault::cut(&all[2..3], 5).resolve(&Roles::default(), &all).unwrap();
-        assert_eq!(cut.clause(&around), "n3 was cut off from n1, n2, n4 and n5");
-        assert_eq!(Injection::Pause(vec![all[0]]).clause(&around), "the leader n1 was paused");
+        assert_eq!(cut.clause(&context), "n3 was cut off from n1, n2, n4 and n5");
+        assert_eq!(Injection::Pause(vec![all[0]]).clause(&context), "the leader n1 was paused");
         let star = Injection::Links { links: all_links(&all[..4]), change: LinkChange::Cut(CutMode::Drop) };
-        assert_eq!(star.clause(&around), "all links were cut except those to and from n5");
+        assert_eq!(star.clause(&context), "all links were cut except those to and from n5");
     }
 
     #[test]
@@ -184,8 +186,8 @@ mod tests {
             NodeGroup::new("cache", vec![all[2]]),
             NodeGroup::new("app", all[3..].to_vec()),
         ];
-        let around = ClusterContext { nodes: &all, groups: &groups, leader: Some(all[1]) };
-        let killed = |nodes: &[NodeId]| Injection::Kill(nodes.to_vec()).clause(&around);
+        let context = ClusterContext { nodes: &all, groups: &groups, leader: Some(all[1]) };
+        let killed = |nodes: &[NodeId]| Injection::Kill(nodes.to_vec()).clause(&context);
         assert_eq!(killed(&all[2..3]), "n3 (cache) was killed");
         assert_eq!(killed(&all[2..]), "n3 (cache), n4 and n5 (app) were killed");
         assert_eq!(killed(&all[1..2]), "the leader n2 was killed");

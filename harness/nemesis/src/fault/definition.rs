@@ -24,9 +24,9 @@ pub(crate) struct KindInfo {
     /// The variants that can be requested by name. Empty if there is only one.
     pub variants: &'static [Variant],
     /// The kind's rows in the fault table, which give each variant's weight and duration.
-    pub table: &'static [Weighted],
+    pub table: &'static [TableRow],
     /// Samples a fault of the named variant.
-    pub draw: fn(&str, &mut FaultSampler) -> Fault,
+    pub sample: fn(&str, &mut FaultSampler) -> Fault,
 }
 
 /// A flag that restricts when a fault kind is used.
@@ -74,7 +74,7 @@ impl Variant {
 
 /// A row in the table from which faults are sampled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Weighted {
+pub(crate) struct TableRow {
     /// The variant's name. Empty if the kind has no variants.
     pub variant: &'static str,
     /// The row's relative frequency within its kind. A weight of 0 makes it opt-in.
@@ -91,18 +91,18 @@ pub(crate) struct Weighted {
     /// The trigger that the fault waits for, if any.
     pub trigger: Option<&'static str>,
     /// For a [`GroupFault`](crate::GroupFault): the group's index in the cluster, and which of its nodes to target.
-    pub aim: Option<(usize, crate::NodeSelection)>,
+    pub group: Option<(usize, crate::NodeSelection)>,
 }
 
 /// Creates a row with the same weight inside and outside sweeps.
-pub(crate) const fn weighted(variant: &'static str, weight: usize, min_ms: u64, max_ms: u64) -> Weighted {
+pub(crate) const fn weighted(variant: &'static str, weight: usize, min_ms: u64, max_ms: u64) -> TableRow {
     let swept_weight = weight;
     let by_election = false;
     let trigger = None;
-    Weighted { variant, weight, swept_weight, min_ms, max_ms, by_election, trigger, aim: None }
+    TableRow { variant, weight, swept_weight, min_ms, max_ms, by_election, trigger, group: None }
 }
 
-impl Weighted {
+impl TableRow {
     /// Scales the durations with the target's election timeout.
     pub const fn by_election(self) -> Self {
         Self { by_election: true, ..self }
@@ -116,8 +116,8 @@ impl Weighted {
 
 /// Creates a row for sweeps. Other schedules sample it only if it is requested by name, which keeps them
 /// stable.
-pub(crate) const fn swept(variant: &'static str, weight: usize, min_ms: u64, max_ms: u64) -> Weighted {
-    Weighted { weight: 0, ..weighted(variant, weight, min_ms, max_ms) }
+pub(crate) const fn swept(variant: &'static str, weight: usize, min_ms: u64, max_ms: u64) -> TableRow {
+    TableRow { weight: 0, ..weighted(variant, weight, min_ms, max_ms) }
 }
 
 /// The behaviour that each fault kind implements. A fault affects either nodes or links.

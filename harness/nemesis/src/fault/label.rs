@@ -46,7 +46,7 @@ pub(crate) fn sides_label(cut: &[Link]) -> String {
 
 /// Returns the two sides of a cut and whether it is two-way, or `None` if it does not split its nodes in two.
 pub(crate) fn sides(cut: &[Link]) -> Option<([Vec<NodeId>; 2], bool)> {
-    let nodes = mentioned(cut);
+    let nodes = endpoints(cut);
     let first = cut.first()?;
     let sorted: BTreeSet<Link> = cut.iter().copied().collect();
     let same = |links: Vec<Link>| links.into_iter().collect::<BTreeSet<Link>>() == sorted;
@@ -70,7 +70,7 @@ fn pairs_label(cut: &BTreeSet<Link>) -> String {
 
 /// Formats a set of links: `all links`, `links of n3`, or a list.
 pub(crate) fn links_label(links: &[Link]) -> String {
-    let nodes = mentioned(links);
+    let nodes = endpoints(links);
     let sorted: BTreeSet<Link> = links.iter().copied().collect();
     let whole = nodes.iter().zip(1..).all(|(node, number)| node.number() == number);
     if whole && sorted.iter().copied().eq(all_links(&nodes)) {
@@ -83,14 +83,14 @@ pub(crate) fn links_label(links: &[Link]) -> String {
 }
 
 /// Returns the links' endpoints, sorted and deduplicated.
-fn mentioned(links: &[Link]) -> Vec<NodeId> {
+fn endpoints(links: &[Link]) -> Vec<NodeId> {
     let nodes: BTreeSet<NodeId> = links.iter().flat_map(|link| [link.from, link.to]).collect();
     nodes.into_iter().collect()
 }
 
 /// If the links are exactly those to and from one node, returns that node. Requires at least three nodes.
 pub(crate) fn center(links: &[Link]) -> Option<NodeId> {
-    let nodes = mentioned(links);
+    let nodes = endpoints(links);
     if nodes.len() < 3 {
         return None;
     }
@@ -103,7 +103,7 @@ pub(crate) fn center(links: &[Link]) -> Option<NodeId> {
 
 /// If the links form a complete graph on three or more nodes, returns those nodes.
 pub(crate) fn isolated(links: &[Link]) -> Option<Vec<NodeId>> {
-    let nodes = mentioned(links);
+    let nodes = endpoints(links);
     let sorted = BTreeSet::from_iter(links.iter().copied());
     (nodes.len() >= 3 && sorted.into_iter().eq(all_links(&nodes))).then_some(nodes)
 }

@@ -6,9 +6,9 @@
 
 use ordalia_node::NodeGroup;
 
-use crate::fault::definition::Weighted;
+use crate::fault::definition::TableRow;
 use crate::generate::rng::Rng;
-use crate::generate::table::{FaultTable, aimed_rows};
+use crate::generate::table::{FaultTable, group_rows};
 use crate::system::timing::{Length, SystemTiming, TABLE_FAILOVER_MS};
 use crate::{
     ClusterUnderTest, Fault, FaultKind, FaultRequest, FaultSelection, GroupFault, NodeSelection,
@@ -17,7 +17,7 @@ use crate::{
 
 /// The kinds that can force a failover by removing a node from its peers. Partitions come first, because only they
 /// leave the old leader receiving requests.
-const REMOVING: [FaultKind; 4] =
+const REMOVING_KINDS: [FaultKind; 4] =
     [FaultKind::Partition, FaultKind::Kill, FaultKind::Pause, FaultKind::PowerLoss];
 
 /// The faults that a schedule is guaranteed to contain.
@@ -41,20 +41,20 @@ pub enum GuaranteedFaults {
 pub(super) struct Item {
     pub kind: FaultKind,
     /// The table row and the duration. If `None`, both are sampled from the table.
-    pub form: Option<(Weighted, Length)>,
+    pub row_and_length: Option<(TableRow, Length)>,
     pub purpose: Purpose,
     /// The nodes to target, overriding the sampled ones.
     pub targets: Option<Targets>,
 }
 
 impl Item {
-    fn new(kind: FaultKind, row: Weighted, length: Length, purpose: Purpose) -> Self {
-        Self { kind, form: Some((row, length)), purpose, targets: None }
+    fn new(kind: FaultKind, row: TableRow, length: Length, purpose: Purpose) -> Self {
+        Self { kind, row_and_length: Some((row, length)), purpose, targets: None }
     }
 
     /// Returns the name of the group that the item targets, if any.
     fn group<'s>(&self, cluster: &'s ClusterUnderTest) -> Option<&'s str> {
-        let (position, _) = self.form?.0.aim?;
+        let (position, _) = self.row_and_length?.0.group?;
         Some(&cluster.groups[position].name)
     }
 
@@ -115,7 +115,7 @@ pub(super) fn items(
         restart_after_disk_errors(&mut items, &blackout, selection);
     }
     if !has_presets || !selection.is_sampled {
-        items.extend(roles(cluster, selection, unit_ms, rng));
+        items.extend(group_items(cluster, selection, unit_ms, rng));
     }
     if is_full {
         items.extend(further_lengths(&removals, timing, rng));
@@ -127,7 +127,7 @@ pub(super) fn items(
 /// simultaneously.
 fn blackout(table: &FaultTable) -> Option<Item> {
     [FaultKind::PowerLoss, FaultKind::Kill].into_iter().find_map(|kind| {
-        let row = table.rows_of(kind).iter().find(|row| row.variant == "all" && row.aim.is_none())?;
+        let row = table.rows_of(kind).iter().find(|row| row.variant == "all" && row.group.is_none())?;
         Some(Item::new(kind, *row, Length::Below(TABLE_FAILOVER_MS), Purpose::Breadth))
     })
 }
@@ -136,8 +136,9 @@ fn blackout(table: &FaultTable) -> Option<Item> {
 /// [hurried](FaultSelection::is_hurried) test gets one after every error, before a compaction can repair the damage.
 fn restart_after_disk_errors(items: &mut Vec<Item>, blackout: &Item, selection: &FaultSelection) {
     for position in (0..items.len()).rev() {
-        let Item { kind, form, .. } = &items[position];
-        if *kind == FaultKind::Disk && form.is_some_and(|(row, _)| is_transient_error(row.variant)) {
+        let Item { kind, row_and_length, .. } = &items[position];
+        if *kind == FaultKind::Disk && row_and_length.is_some_and(|(row, _)| is_transient_error(row.variant))
+        {
             items.insert(position + 1, blackout.clone());
             if !selection.is_hurried() {
                 return;
@@ -193,10 +194,11 @@ pub(super) fn request(
     if selection.presets.contains(&Preset::Triggers) {
         request.triggers.clone_from(&cluster.triggers);
     }
-    for aim in &selection.aims {
-        request
-            .faults
-            .push(RequestedFault { role: Some(aim.group.clone()), ..RequestedFault::new(aim.kind) });
+    for group_fault in &selection.group_faults {
+        request.faults.push(RequestedFault {
+            role: Some(group_fault.group.clone()),
+            ..RequestedFault::new(group_fault.kind)
+        });
     }
     request.faults.dedup();
     request
@@ -204,18 +206,19 @@ pub(super) fn request(
 
 /// If the user named several variants of a kind, each one is required. Returns a row for each that is possible in the
 /// cluster.
-fn distinct_variants(kind: FaultKind, selection: &FaultSelection, table: &FaultTable) -> Vec<Weighted> {
+fn distinct_variants(kind: FaultKind, selection: &FaultSelection, table: &FaultTable) -> Vec<TableRow> {
     let Some(named) = selection.kinds.get(&kind).filter(|_| selection.names_variants_of(kind)) else {
         return Vec::new();
     };
-    let row_of = |name| table.rows_of(kind).iter().find(|row| row.variant == name && row.aim.is_none());
+    let row_of = |name| table.rows_of(kind).iter().find(|row| row.variant == name && row.group.is_none());
     named.iter().filter_map(|name| row_of(*name).copied()).collect()
 }
 
 /// Ensures that `items` contains a required fault of this variant.
-fn require_variant(items: &mut Vec<Item>, kind: FaultKind, row: Weighted, unit_ms: u64) {
-    let is_same =
-        |item: &Item| item.kind == kind && item.form.is_some_and(|(own, _)| own.variant == row.variant);
+fn require_variant(items: &mut Vec<Item>, kind: FaultKind, row: TableRow, unit_ms: u64) {
+    let is_same = |item: &Item| {
+        item.kind == kind && item.row_and_length.is_some_and(|(own, _)| own.variant == row.variant)
+    };
     match items.iter_mut().find(|item| is_same(item)) {
         Some(item) if item.is_required() => {}
         Some(item) => item.purpose = Purpose::Requested,
@@ -250,7 +253,7 @@ fn require_kinds(items: &mut Vec<Item>, selection: &FaultSelection, table: &Faul
         // Custom faults are generated round-robin, so this covers each of them once.
         let count = if kind == FaultKind::Custom { selection.custom.len() } else { 1 };
         for _ in 0..count {
-            items.push(Item { kind, form: None, purpose: Purpose::Requested, targets: None });
+            items.push(Item { kind, row_and_length: None, purpose: Purpose::Requested, targets: None });
         }
     }
 }
@@ -277,14 +280,14 @@ fn further_lengths(removals: &[Removal], timing: &SystemTiming, rng: &mut Rng) -
 #[derive(Clone, Copy)]
 struct Removal {
     kind: FaultKind,
-    row: Weighted,
+    row: TableRow,
     /// True if the row picks arbitrary nodes, so the fault must be retargeted at the leader.
-    needs_aim: bool,
+    needs_retarget: bool,
 }
 
 impl Removal {
     fn item(&self, length: Length, purpose: Purpose) -> Item {
-        let targets = self.needs_aim.then_some(Targets::Role(Role::Leader));
+        let targets = self.needs_retarget.then_some(Targets::Role(Role::Leader));
         Item { targets, ..Item::new(self.kind, self.row, length, purpose) }
     }
 }
@@ -294,33 +297,37 @@ impl Removal {
 fn removals(cluster: &ClusterUnderTest, table: &FaultTable) -> Vec<Removal> {
     let serving = NodeGroup::for_clients(&cluster.groups);
     let has_leader = cluster.has_leader();
-    let selects = |row: &Weighted, selection: NodeSelection| match row.aim {
-        Some((_, aimed)) if has_leader => aimed == selection && selection == NodeSelection::Leader,
-        Some((position, aimed)) => aimed == selection && cluster.groups[position].nodes == serving,
+    let selects = |row: &TableRow, selection: NodeSelection| match row.group {
+        Some((_, group_selection)) if has_leader => {
+            group_selection == selection && selection == NodeSelection::Leader
+        }
+        Some((position, group_selection)) => {
+            group_selection == selection && cluster.groups[position].nodes == serving
+        }
         None => row.variant == selection.name(),
     };
 
     let mut removals = Vec::new();
-    for kind in REMOVING {
+    for kind in REMOVING_KINDS {
         let rows = table.rows_of(kind);
         if let Some(&row) = rows.iter().find(|row| has_leader && selects(row, NodeSelection::Leader)) {
-            removals.push(Removal { kind, row, needs_aim: false });
+            removals.push(Removal { kind, row, needs_retarget: false });
         } else if let Some(&row) = rows.iter().find(|row| selects(row, NodeSelection::One)) {
             // Target the first group: it serves the clients, and its failover is the one that was measured.
-            let is_for_any_group = !has_leader && row.aim.is_none() && cluster.groups.len() > 1;
-            let aim = if is_for_any_group { Some((0, NodeSelection::One)) } else { row.aim };
-            removals.push(Removal { kind, row: Weighted { aim, ..row }, needs_aim: has_leader });
+            let is_for_any_group = !has_leader && row.group.is_none() && cluster.groups.len() > 1;
+            let group = if is_for_any_group { Some((0, NodeSelection::One)) } else { row.group };
+            removals.push(Removal { kind, row: TableRow { group, ..row }, needs_retarget: has_leader });
         } else if let Some(&row) = rows.iter().find(|row| removes_minority(kind, row, cluster)) {
-            removals.push(Removal { kind, row, needs_aim: has_leader });
+            removals.push(Removal { kind, row, needs_retarget: has_leader });
         }
     }
     removals
 }
 
 /// Returns true if a row removes a minority that can be chosen to contain the leader or a given node.
-fn removes_minority(kind: FaultKind, row: &Weighted, cluster: &ClusterUnderTest) -> bool {
+fn removes_minority(kind: FaultKind, row: &TableRow, cluster: &ClusterUnderTest) -> bool {
     let size = usize::from(cluster.size());
-    if row.aim.is_some() || cluster.groups.len() > 1 {
+    if row.group.is_some() || cluster.groups.len() > 1 {
         return false;
     }
     if kind == FaultKind::Partition
@@ -347,7 +354,8 @@ fn failover(
     let item =
         removal.item(Length::Above(unit_ms), if is_required { Purpose::Failover } else { Purpose::Breadth });
     // Partitions and kills cover both ways to lose a node: silently, or with its connections closed.
-    let is_thorough = selection.agenda == GuaranteedFaults::Full && REMOVING[..2].contains(&removal.kind);
+    let is_thorough =
+        selection.agenda == GuaranteedFaults::Full && REMOVING_KINDS[..2].contains(&removal.kind);
     if cluster.has_leader() || !(is_required || is_thorough) {
         return vec![item];
     }
@@ -377,8 +385,9 @@ fn other_leaders(
         let count = if selection.agenda == GuaranteedFaults::Full { kinds.len() } else { 1 };
         let mut purpose = if selection.needs_failover { Purpose::Failover } else { Purpose::Breadth };
         for kind in rng.shuffled(&kinds).into_iter().take(count) {
-            let aim = GroupFault { kind, group: group.name.clone(), selection: Some(NodeSelection::Leader) };
-            if let Some(&row) = aimed_rows(&aim, &cluster.groups, cluster.size()).first() {
+            let group_fault =
+                GroupFault { kind, group: group.name.clone(), selection: Some(NodeSelection::Leader) };
+            if let Some(&row) = group_rows(&group_fault, &cluster.groups, cluster.size()).first() {
                 items.push(Item::new(kind, row, Length::Above(unit_ms), purpose));
                 purpose = Purpose::Depth;
             }
@@ -391,21 +400,26 @@ fn other_leaders(
 fn unrestricted_kinds(selection: &FaultSelection) -> Vec<FaultKind> {
     let is_unrestricted =
         |kind: &FaultKind| selection.kinds.get(kind).is_some_and(|variants| variants.is_empty());
-    REMOVING.into_iter().filter(is_unrestricted).collect()
+    REMOVING_KINDS.into_iter().filter(is_unrestricted).collect()
 }
 
 /// Returns an item for each requested group fault. If the selection can remove arbitrary nodes, every group also gets
 /// one.
-fn roles(cluster: &ClusterUnderTest, selection: &FaultSelection, unit_ms: u64, rng: &mut Rng) -> Vec<Item> {
+fn group_items(
+    cluster: &ClusterUnderTest,
+    selection: &FaultSelection,
+    unit_ms: u64,
+    rng: &mut Rng,
+) -> Vec<Item> {
     let kinds = unrestricted_kinds(selection);
-    let has_each_role = selection.agenda != GuaranteedFaults::Required && selection.presets.is_empty();
+    let covers_each_group = selection.agenda != GuaranteedFaults::Required && selection.presets.is_empty();
 
-    let mut aims = selection.aims.clone();
-    if has_each_role && cluster.groups.len() > 1 && !kinds.is_empty() {
+    let mut group_faults = selection.group_faults.clone();
+    if covers_each_group && cluster.groups.len() > 1 && !kinds.is_empty() {
         for group in rng.shuffled(&cluster.groups) {
             // Leave clients a node to talk to. An auxiliary group is only missed if all of its nodes are down.
             let nodes = if group.takes_clients { NodeSelection::One } else { NodeSelection::All };
-            aims.push(GroupFault {
+            group_faults.push(GroupFault {
                 kind: kinds[rng.index(kinds.len())],
                 group: group.name,
                 selection: Some(nodes),
@@ -414,17 +428,17 @@ fn roles(cluster: &ClusterUnderTest, selection: &FaultSelection, unit_ms: u64, r
     }
 
     let mut items = Vec::new();
-    for aim in aims {
-        let rows = aimed_rows(&aim, &cluster.groups, cluster.size());
+    for group_fault in group_faults {
+        let rows = group_rows(&group_fault, &cluster.groups, cluster.size());
         if !rows.is_empty() {
             let row = rows[rng.index(rows.len())];
             // The failovers already remove serving nodes for a long time.
-            let serves = row.aim.is_some_and(|(position, _)| cluster.groups[position].takes_clients);
-            let is_named = selection.aims.contains(&aim);
+            let serves = row.group.is_some_and(|(position, _)| cluster.groups[position].takes_clients);
+            let is_named = selection.group_faults.contains(&group_fault);
             let length = if serves && !is_named { Length::Below(unit_ms) } else { Length::Near(unit_ms) };
             let purpose =
                 if is_named && !selection.is_sampled { Purpose::Requested } else { Purpose::Breadth };
-            items.push(Item::new(aim.kind, row, length, purpose));
+            items.push(Item::new(group_fault.kind, row, length, purpose));
         }
     }
     items
@@ -432,7 +446,7 @@ fn roles(cluster: &ClusterUnderTest, selection: &FaultSelection, unit_ms: u64, r
 
 /// Returns the row to use instead of a one-way partition when a partition is required. A one-way partition has no
 /// effect if it only cuts idle directions. Returns `None` if the selection excludes `partition:one`.
-pub(super) fn two_way_partition(table: &FaultTable) -> Option<Weighted> {
+pub(super) fn two_way_partition(table: &FaultTable) -> Option<TableRow> {
     table.rows_of(FaultKind::Partition).iter().find(|row| row.variant == PartitionShape::One.name()).copied()
 }
 
@@ -487,7 +501,7 @@ pub(super) fn is_met(
 }
 
 /// Returns true if the schedule covers every group that these items target.
-pub(super) fn has_roles(items: &[Item], schedule: &Schedule, cluster: &ClusterUnderTest) -> bool {
+pub(super) fn covers_groups(items: &[Item], schedule: &Schedule, cluster: &ClusterUnderTest) -> bool {
     let is_hit_alone = |group: &NodeGroup| {
         schedule.faults.iter().any(|timed| match timed.fault.targets() {
             _ if timed.group.as_ref() == Some(&group.name) => true,
@@ -495,6 +509,6 @@ pub(super) fn has_roles(items: &[Item], schedule: &Schedule, cluster: &ClusterUn
             _ => false,
         })
     };
-    let mut aims = items.iter().filter_map(|item| item.form?.0.aim);
-    aims.all(|(position, _)| is_hit_alone(&cluster.groups[position]))
+    let mut groups = items.iter().filter_map(|item| item.row_and_length?.0.group);
+    groups.all(|(position, _)| is_hit_alone(&cluster.groups[position]))
 }

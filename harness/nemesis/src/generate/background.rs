@@ -14,7 +14,7 @@ const FIRST_STREAM: u64 = 201;
 const LEAD_MS: u64 = 300;
 
 /// The time allotted to a one-off event and its repeats, in milliseconds.
-const BURST_MS: u64 = 500;
+const EVENT_MS: u64 = 500;
 
 /// The range of clock fault durations, in milliseconds.
 const CLOCK_MS: (u64, u64) = (400, 1_200);
@@ -31,7 +31,7 @@ pub(super) fn split(selection: &FaultSelection) -> Option<(FaultSelection, Fault
     let mut foreground = selection.clone();
     let mut background = FaultSelection {
         kinds: [].into(),
-        aims: Vec::new(),
+        group_faults: Vec::new(),
         presets: [].into(),
         needs_failover: false,
         ..selection.clone()
@@ -69,7 +69,7 @@ pub(super) fn accompany(
             {
                 let wanted_ms = match kind {
                     FaultKind::Clock => singles.rng().between(CLOCK_MS.0, CLOCK_MS.1),
-                    _ => BURST_MS,
+                    _ => EVENT_MS,
                 };
                 let is_last = start_ms + wanted_ms + SHORTEST_MS > stage.end_ms();
                 let span =

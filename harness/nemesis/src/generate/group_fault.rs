@@ -12,7 +12,7 @@ use crate::generate::sampler::FaultSampler;
 use crate::{Fault, FaultKind, NodeSelection, PartitionShape, Role, Targets, UnsupportedFaultError};
 
 /// The kinds that cannot target a group, because they have their own rules for selecting nodes.
-const NOT_AIMABLE: [FaultKind; 5] = [
+const UNTARGETABLE_KINDS: [FaultKind; 5] = [
     FaultKind::RestartAll,
     FaultKind::Byzantine,
     FaultKind::Membership,
@@ -51,9 +51,9 @@ impl GroupFault {
         let mut known = Vec::new();
         for group in groups {
             for selection in [None].into_iter().chain(NodeSelection::ALL.map(Some)) {
-                let aim = Self { kind, group: group.name.clone(), selection };
-                if aim.check(groups).is_ok() {
-                    known.push(aim.to_string());
+                let group_fault = Self { kind, group: group.name.clone(), selection };
+                if group_fault.check(groups).is_ok() {
+                    known.push(group_fault.to_string());
                 }
             }
         }
@@ -62,18 +62,18 @@ impl GroupFault {
 
     /// Checks that this fault is possible in a cluster with these groups.
     pub(crate) fn check(&self, groups: &[NodeGroup]) -> Result<(), UnsupportedFaultError> {
-        let refuse = |why| Err(UnsupportedFaultError::Aim { aim: self.to_string(), why });
+        let reject = |why| Err(UnsupportedFaultError::Group { fault: self.to_string(), why });
         let has_own_leader = groups.iter().any(|group| group.name == self.group && group.has_own_leader());
-        if NOT_AIMABLE.contains(&self.kind) {
-            return refuse("this fault kind cannot target a group");
+        if UNTARGETABLE_KINDS.contains(&self.kind) {
+            return reject("this fault kind cannot target a group");
         }
         match self.selection {
-            Some(NodeSelection::Leader) if !has_own_leader => refuse(
+            Some(NodeSelection::Leader) if !has_own_leader => reject(
                 "this group has no leader of its own; in a target file, its role requires a `leader` \
                  probe",
             ),
             Some(NodeSelection::Leader) if !self.can_follow_leader() => {
-                refuse("a partition is the only network fault that can target a leader")
+                reject("a partition is the only network fault that can target a leader")
             }
             _ => Ok(()),
         }
@@ -118,21 +118,21 @@ pub(crate) fn retarget(
     fault: &mut Fault,
     group: &NodeGroup,
     selection: NodeSelection,
-    draw: &mut FaultSampler,
+    sampler: &mut FaultSampler,
 ) {
     let targets = match selection {
         NodeSelection::Leader => Targets::Role(Role::Leader),
-        _ => Targets::Nodes(draw.select(&group.nodes, selection, usize::MAX)),
+        _ => Targets::Nodes(sampler.select(&group.nodes, selection, usize::MAX)),
     };
     // The selection overrides the sampled shape.
     if let Fault::Partition(partition) = fault {
         partition.shape = PartitionShape::Leader;
     }
-    hit(fault, targets, &draw.nodes);
+    set_targets(fault, targets, &sampler.nodes);
 }
 
 /// Replaces a fault's targets. A link fault gets all links between the targets and the rest of `cluster`.
-pub(crate) fn hit(fault: &mut Fault, targets: Targets, cluster: &[NodeId]) {
+pub(crate) fn set_targets(fault: &mut Fault, targets: Targets, cluster: &[NodeId]) {
     // A role's links stay empty until the fault starts.
     let mut links = Vec::new();
     if let Targets::Nodes(selected) = &targets {

@@ -6,7 +6,7 @@ use crate::fault::links::both_ways;
 use crate::{CutMode, Delay, Fault, Kill, Link, Partition, PartitionShape, Pause, Targets};
 
 /// Returns the links between `side` and the rest of a cluster of this size.
-fn around(side: &[NodeId], nodes: u16) -> Vec<Link> {
+fn links_to_rest(side: &[NodeId], nodes: u16) -> Vec<Link> {
     let mut others = NodeId::all(nodes);
     others.retain(|node| !side.contains(node));
     both_ways(side, &others)
@@ -25,7 +25,7 @@ impl Fault {
 
     /// Cuts some nodes off from the rest of a cluster of this size.
     pub fn cut(side: &[NodeId], nodes: u16) -> Self {
-        let links = around(side, nodes);
+        let links = links_to_rest(side, nodes);
         // `Halves` with no links would target the leader, instead of being rejected as an empty cut.
         let shape =
             if side.len() == 1 || links.is_empty() { PartitionShape::One } else { PartitionShape::Halves };
@@ -34,6 +34,6 @@ impl Fault {
 
     /// Delays all messages from and to a node in a cluster of this size.
     pub fn delay(node: NodeId, nodes: u16, delay_ms: u64) -> Self {
-        Delay { links: around(&[node], nodes), delay_ms, jitter_ms: 0 }.into()
+        Delay { links: links_to_rest(&[node], nodes), delay_ms, jitter_ms: 0 }.into()
     }
 }

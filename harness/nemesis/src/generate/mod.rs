@@ -26,9 +26,9 @@ pub(crate) mod table;
 mod tests;
 mod timeline;
 
-use preset_bursts::DenseBouts;
-use rounds::RoundBouts;
-use sparse::SparseBouts;
+use preset_bursts::PresetBursts;
+use rounds::RoundBursts;
+use sparse::SparseBursts;
 use timeline::lay_out;
 
 use crate::generate::rng::Rng;
@@ -71,7 +71,7 @@ pub fn generate_for(
     let added = background::accompany(&faults, seed, cluster, duration_ms, &background);
     faults.extend(added);
     if let Some(request) = &mut request {
-        request.faults.extend(SparseBouts::new(seed, cluster, duration_ms, &background).request().faults);
+        request.faults.extend(SparseBursts::new(seed, cluster, duration_ms, &background).request().faults);
     }
     Schedule { request, ..into_schedule(faults, seed, cluster, selection) }
 }
@@ -82,8 +82,9 @@ fn generate_foreground(
     duration_ms: u64,
     selection: &FaultSelection,
 ) -> Schedule {
-    let sparse = || SparseBouts::new(seed, cluster, duration_ms, selection);
-    let generate = |sparse: SparseBouts<'_>| complete(lay_out(sparse), seed, cluster, duration_ms, selection);
+    let sparse = || SparseBursts::new(seed, cluster, duration_ms, selection);
+    let generate =
+        |sparse: SparseBursts<'_>| complete(lay_out(sparse), seed, cluster, duration_ms, selection);
     if selection.agenda == GuaranteedFaults::Empty {
         return generate(sparse());
     }
@@ -117,7 +118,7 @@ pub struct RequiredLoadTime {
 /// Returns the load duration that a selection's guaranteed faults require.
 pub fn needed_ms(cluster: &ClusterUnderTest, selection: &FaultSelection) -> RequiredLoadTime {
     let foreground = background::split(selection).map(|(foreground, _)| foreground);
-    SparseBouts::new(0, cluster, 0, foreground.as_ref().unwrap_or(selection)).with_agenda().needed()
+    SparseBursts::new(0, cluster, 0, foreground.as_ref().unwrap_or(selection)).with_agenda().needed()
 }
 
 /// Builds a schedule from `faults` and the selection's presets.
@@ -130,18 +131,26 @@ fn complete(
 ) -> Schedule {
     // Each preset has its own RNG stream.
     for (stream, preset) in (2..).zip(&selection.presets) {
-        if let Some(mut scope) = selection.mix_scope.clone() {
-            scope.claimed = preset.kinds_within(Some(&scope));
+        if let Some(mut allowed) = selection.allowed_in_presets.clone() {
+            allowed.claimed = preset.kinds_within(Some(&allowed));
             // Waiting for recovery would separate the preset's faults from others that they should overlap with.
             let is_alone = faults.is_empty() && selection.presets.len() == 1;
             let timing = selection.timing.as_ref();
             let rng = Rng::new(seed, stream);
-            let mix = preset.mix_for(timing);
+            let definition = preset.definition_for(timing);
             faults.extend(match preset {
                 Preset::Rounds => {
-                    lay_out(RoundBouts::new(cluster, scope, timing, is_alone, duration_ms, rng))
+                    lay_out(RoundBursts::new(cluster, allowed, timing, is_alone, duration_ms, rng))
                 }
-                _ => lay_out(DenseBouts::new(mix, cluster, scope, timing, is_alone, duration_ms, rng)),
+                _ => lay_out(PresetBursts::new(
+                    definition,
+                    cluster,
+                    allowed,
+                    timing,
+                    is_alone,
+                    duration_ms,
+                    rng,
+                )),
             });
         }
     }

@@ -9,25 +9,25 @@ use std::ops::Range;
 
 use ordalia_node::NodeId;
 
-use super::timeline::{Bouts, Gap};
+use super::timeline::{BurstSource, Gap};
 use crate::generate::rng::Rng;
-use crate::generate::shuffle_bag::Deck;
+use crate::generate::shuffle_bag::ShuffleBag;
 use crate::moves::{Cluster, Move, MoveBuilder, Span};
 use crate::{AllowedFaults, ClusterUnderTest, FaultKind, SystemTiming, TimedFault};
 
 /// How long the load runs before the first burst, in milliseconds.
 const LEAD_MS: u64 = 300;
 /// The maximum time that sessions get to recover after a burst, in milliseconds.
-const MAX_SESSION_CALM_MS: u64 = 3_000;
+const MAX_SESSION_RECOVERY_MS: u64 = 3_000;
 /// Consecutive moves overlap, so that no held message is delivered between them.
 const OVERLAP_MS: u64 = 3;
 
 /// The bursts and fault kinds that make up a preset.
 #[derive(Debug)]
-pub(crate) struct Mix {
+pub(crate) struct PresetDefinition {
     /// The bursts are sampled without replacement. The first one always opens the schedule, because it is certain to
     /// contain the fault kinds that the preset requires.
-    pub bouts: &'static [Bout],
+    pub bursts: &'static [BurstTemplate],
     /// The fault kinds that the preset requires.
     pub kinds: &'static [FaultKind],
     /// The fault kinds that the preset also uses if the target claims to tolerate them.
@@ -36,7 +36,7 @@ pub(crate) struct Mix {
 
 /// Describes a burst as a sequence of steps with one move each. Times are percentages of the election timeout.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Bout {
+pub(crate) struct BurstTemplate {
     /// Each step picks one of these moves at random. If empty, the burst consists only of its background moves.
     moves: &'static [Move],
     steps: u64,
@@ -52,11 +52,11 @@ pub(crate) struct Bout {
     is_at_leader: bool,
 }
 
-pub(crate) const fn bout(moves: &'static [Move], steps: u64, length: (u64, u64)) -> Bout {
-    Bout { moves, steps, length, gap: 0, background: &[], needs_leader: false, is_at_leader: false }
+pub(crate) const fn burst(moves: &'static [Move], steps: u64, length: (u64, u64)) -> BurstTemplate {
+    BurstTemplate { moves, steps, length, gap: 0, background: &[], needs_leader: false, is_at_leader: false }
 }
 
-impl Bout {
+impl BurstTemplate {
     pub const fn under(self, background: &'static [Move]) -> Self {
         Self { background, ..self }
     }
@@ -75,8 +75,8 @@ impl Bout {
 }
 
 /// Generates a preset's bursts.
-pub(super) struct DenseBouts<'a> {
-    deck: Deck<Bout>,
+pub(super) struct PresetBursts<'a> {
+    bag: ShuffleBag<BurstTemplate>,
     cluster: Cluster,
     /// The assumed leader. The nemesis swaps it with the actual leader after each wait for recovery.
     leader: Option<NodeId>,
@@ -85,11 +85,11 @@ pub(super) struct DenseBouts<'a> {
     rng: Rng,
 }
 
-impl<'a> DenseBouts<'a> {
+impl<'a> PresetBursts<'a> {
     /// The bursts use only the fault kinds that `allowed` claims. They wait for recovery only if `timing` is set and
     /// `may_wait` is true.
     pub fn new(
-        mix: &Mix,
+        definition: &PresetDefinition,
         cluster: &ClusterUnderTest,
         allowed: AllowedFaults,
         timing: Option<&'a SystemTiming>,
@@ -99,12 +99,12 @@ impl<'a> DenseBouts<'a> {
     ) -> Self {
         let move_cluster = Cluster::new(cluster, allowed).with_timing(timing);
         let timing = timing.filter(|_| may_wait);
-        let mut bouts = mix.bouts.to_vec();
-        bouts.retain(|bout| bout.moves.iter().all(|chosen| chosen.suits(&move_cluster)));
+        let mut bursts = definition.bursts.to_vec();
+        bursts.retain(|burst| burst.moves.iter().all(|chosen| chosen.suits(&move_cluster)));
         let leader =
             if timing.is_some() && cluster.has_leader() { move_cluster.assumed_leader() } else { None };
         Self {
-            deck: Deck::led_by_first(bouts, &mut rng),
+            bag: ShuffleBag::starting_with_first(bursts, &mut rng),
             cluster: move_cluster,
             leader,
             timing,
@@ -114,17 +114,21 @@ impl<'a> DenseBouts<'a> {
     }
 }
 
-impl Bouts for DenseBouts<'_> {
-    fn room(&mut self) -> Range<u64> {
+impl BurstSource for PresetBursts<'_> {
+    fn window(&mut self) -> Range<u64> {
         LEAD_MS..self.duration_ms.saturating_sub(self.timing.map_or(0, |timing| timing.first_write_ms))
     }
 
-    fn next_bout(&mut self, room: Range<u64>) -> Vec<TimedFault> {
+    fn next_burst(&mut self, window: Range<u64>) -> Vec<TimedFault> {
         // Retry, because a burst may be impossible in this cluster or too long for the remaining time.
-        for _ in 0..2 * self.deck.items().len() {
-            let Some(bout) = self.deck.sample(&mut self.rng, |_| true) else { break };
-            let mut faults =
-                bout.faults(&self.cluster, self.leader, Span::between(room.start, room.end), &mut self.rng);
+        for _ in 0..2 * self.bag.items().len() {
+            let Some(burst) = self.bag.sample(&mut self.rng, |_| true) else { break };
+            let mut faults = burst.faults(
+                &self.cluster,
+                self.leader,
+                Span::between(window.start, window.end),
+                &mut self.rng,
+            );
             if let Some(first) = faults.first_mut() {
                 first.leader = self.leader.or(first.leader);
                 return faults;
@@ -133,49 +137,49 @@ impl Bouts for DenseBouts<'_> {
         Vec::new()
     }
 
-    fn gap_after(&mut self, bout_ms: u64) -> Gap {
+    fn gap_after(&mut self, burst_ms: u64) -> Gap {
         let election_ms = self.cluster.election_ms;
         if let Some(timing) = self.timing {
             return Gap {
-                calm_ms: election_ms,
+                quiet_ms: election_ms,
                 wait: Some(timing.recovery_wait()),
-                waiting_ms: timing.recovery_ms / 2,
+                expected_wait_ms: timing.recovery_ms / 2,
             };
         }
         // Non-voting nodes usually hold sessions. A long burst expires them, and recovering from that is slow.
         let sessions_ms =
-            if self.cluster.non_voters().is_empty() { 0 } else { MAX_SESSION_CALM_MS.min(bout_ms / 2) };
-        Gap { calm_ms: sessions_ms.max(3 * election_ms), wait: None, waiting_ms: 0 }
+            if self.cluster.non_voters().is_empty() { 0 } else { MAX_SESSION_RECOVERY_MS.min(burst_ms / 2) };
+        Gap { quiet_ms: sessions_ms.max(3 * election_ms), wait: None, expected_wait_ms: 0 }
     }
 }
 
-impl Bout {
-    /// Generates the faults for as many steps as fit into `room`, in chronological order.
+impl BurstTemplate {
+    /// Generates the faults for as many steps as fit into `window`, in chronological order.
     fn faults(
         &self,
         move_cluster: &Cluster,
         leader: Option<NodeId>,
-        mut room: Span,
+        mut window: Span,
         rng: &mut Rng,
     ) -> Vec<TimedFault> {
         let mut builder = MoveBuilder::new(rng.between(0, u64::MAX), move_cluster, leader);
         if self.needs_leader && leader.is_none() {
-            room = Span::between(builder.install_leader(room.start_ms), room.end_ms());
+            window = Span::between(builder.install_leader(window.start_ms), window.end_ms());
         }
         if self.is_at_leader
             && let Some(leader) = builder.leader
         {
-            builder.aim_at(leader);
+            builder.fix_actor(leader);
         }
 
         // Start the background moves first, so that messages are already in flight at the first step.
         let mut start_ms =
-            room.start_ms + if self.background.is_empty() { 0 } else { move_cluster.percent(50) };
+            window.start_ms + if self.background.is_empty() { 0 } else { move_cluster.percent(50) };
         let mut end_ms = None;
         for _ in 0..self.steps {
             let length_ms = move_cluster.percent(rng.between(self.length.0, self.length.1));
             let span = Span { start_ms, length_ms: length_ms + OVERLAP_MS };
-            if span.end_ms() > room.end_ms() {
+            if span.end_ms() > window.end_ms() {
                 break;
             }
             if let Some(chosen) = self.moves.get(rng.index(self.moves.len())) {
@@ -187,11 +191,11 @@ impl Bout {
         }
         let Some(end_ms) = end_ms else { return Vec::new() };
         for chosen in self.background {
-            builder.make(*chosen, Span::between(room.start_ms, end_ms));
+            builder.make(*chosen, Span::between(window.start_ms, end_ms));
         }
 
         let mut faults = builder.into_faults();
-        faults.retain(|timed| move_cluster.allows(timed) && timed.end_ms() <= room.end_ms());
+        faults.retain(|timed| move_cluster.allows(timed) && timed.end_ms() <= window.end_ms());
         faults.sort_by_key(|timed| timed.at_ms);
         // If the target has no leader, moves that need one are dropped. Discard a burst that has only latency left.
         if faults.iter().all(|timed| timed.fault.kind() == FaultKind::Delay) {
@@ -210,13 +214,13 @@ mod tests {
 
     /// Generates one minute of a preset for an external target that tolerates every kind except those in `on_request`.
     fn minute(name: &str, nodes: u16, on_request: &[FaultKind]) -> Vec<TimedFault> {
-        let support = FaultCapabilities {
+        let capabilities = FaultCapabilities {
             is_external: true,
             on_request: on_request.to_vec(),
             ..FaultCapabilities::default()
         };
         let selection =
-            FaultSelection::parse_for(name, &AllowedFaults::everything().supporting(support)).unwrap();
+            FaultSelection::parse_for(name, &AllowedFaults::everything().supporting(capabilities)).unwrap();
         generate_for(
             1,
             &ClusterUnderTest::electing(nodes),
@@ -294,7 +298,7 @@ mod tests {
 
     #[test]
     fn random_moves_use_only_the_faults_that_the_target_claims() {
-        let faults = minute("mixed", 5, Preset::Mixed.mix().optional_kinds);
+        let faults = minute("mixed", 5, Preset::Mixed.definition().optional_kinds);
         assert!(faults.len() > 10);
         assert!(faults.iter().all(|timed| timed.fault.kind() == FaultKind::Partition));
     }

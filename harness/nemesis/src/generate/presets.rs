@@ -4,7 +4,7 @@ use crate::FaultKind::{
     self, Bandwidth, Crash, Delay, Duplicate, Hold, Kill, Loss, Membership, Partition, Pause, PowerLoss,
     Replay,
 };
-use crate::generate::preset_bursts::{Mix, bout};
+use crate::generate::preset_bursts::{PresetDefinition, burst};
 use crate::moves::Move;
 use crate::{AllowedFaults, SystemTiming};
 
@@ -77,13 +77,13 @@ impl Preset {
     }
 
     /// Returns the preset's definition for a system with this timing.
-    pub(crate) fn mix_for(self, timing: Option<&SystemTiming>) -> &'static Mix {
+    pub(crate) fn definition_for(self, timing: Option<&SystemTiming>) -> &'static PresetDefinition {
         let never_fails_over = timing.is_some_and(|timing| timing.failover_ms.is_none());
-        if self == Preset::Churn && never_fails_over { &BRIEF_CHURN } else { self.mix() }
+        if self == Preset::Churn && never_fails_over { &BRIEF_CHURN } else { self.definition() }
     }
 
     /// Returns the preset's default definition.
-    pub(crate) fn mix(self) -> &'static Mix {
+    pub(crate) fn definition(self) -> &'static PresetDefinition {
         match self {
             Preset::Figure8 => &FIGURE_8,
             Preset::SplitChange => &SPLIT_CHANGE,
@@ -99,7 +99,7 @@ impl Preset {
 
     /// Returns the fault kinds that the preset needs.
     pub fn kinds(self) -> &'static [FaultKind] {
-        self.mix().kinds
+        self.definition().kinds
     }
 
     /// Returns the fault kinds that the preset uses for a target: its required kinds, plus the optional ones that the
@@ -107,10 +107,10 @@ impl Preset {
     pub(crate) fn kinds_within(self, allowed: Option<&AllowedFaults>) -> Vec<FaultKind> {
         let mut kinds = self.kinds().to_vec();
         let Some(allowed) = allowed else { return kinds };
-        for &kind in self.mix().optional_kinds {
+        for &kind in self.definition().optional_kinds {
             // A real system's administrative commands are too slow for rapid membership changes.
             let is_suitable =
-                if kind == Membership { allowed.support.is_simulated } else { allowed.is_in_all(kind) };
+                if kind == Membership { allowed.capabilities.is_simulated } else { allowed.is_in_all(kind) };
             if is_suitable && allowed.claimed.contains(&kind) {
                 kinds.push(kind);
             }
@@ -125,15 +125,15 @@ const RARE_POINTS: &[Move] = &[Move::CrashAtRarePoints];
 const ASYMMETRIC: &[Move] =
     &[Move::Stale, Move::Lag, Move::OneWay, Move::CutLink, Move::Elect, Move::Pivot, Move::Restart];
 
-const CHURN: Mix = Mix {
-    bouts: &[
-        bout(&[Move::Split], 6, (130, 550)).under(LATENCY),
-        bout(&[Move::Reverse], 1, (400, 500)).at_leader(),
-        bout(&[Move::Reverse], 1, (400, 500)).at_leader(),
-        bout(&[Move::Reverse, Move::Stale], 1, (400, 500)),
-        bout(&[Move::Freeze], 2, (250, 550)).with_gap(100),
-        bout(&[Move::CutLeader], 2, (180, 300)).with_gap(100).under(LATENCY),
-        bout(ASYMMETRIC, 3, (200, 450)).under(LATENCY),
+const CHURN: PresetDefinition = PresetDefinition {
+    bursts: &[
+        burst(&[Move::Split], 6, (130, 550)).under(LATENCY),
+        burst(&[Move::Reverse], 1, (400, 500)).at_leader(),
+        burst(&[Move::Reverse], 1, (400, 500)).at_leader(),
+        burst(&[Move::Reverse, Move::Stale], 1, (400, 500)),
+        burst(&[Move::Freeze], 2, (250, 550)).with_gap(100),
+        burst(&[Move::CutLeader], 2, (180, 300)).with_gap(100).under(LATENCY),
+        burst(ASYMMETRIC, 3, (200, 450)).under(LATENCY),
     ],
     kinds: &[Partition],
     optional_kinds: &[Delay, Pause, Kill],
@@ -141,79 +141,83 @@ const CHURN: Mix = Mix {
 
 /// The `churn` preset for a system that never fails over, and so merely waits out a long partition. Its bugs involve
 /// requests that a fault catches in flight, so the faults are brief and the load resumes between them.
-const BRIEF_CHURN: Mix = Mix {
-    bouts: &[
-        bout(&[Move::Stall], 4, (70, 270)).with_gap(50).under(LATENCY),
-        bout(&[Move::Stall, Move::Stall, Move::Pause], 5, (70, 270)).with_gap(50),
-        bout(&[Move::Split, Move::Restart], 2, (70, 200)).with_gap(50).under(LATENCY),
+const BRIEF_CHURN: PresetDefinition = PresetDefinition {
+    bursts: &[
+        burst(&[Move::Stall], 4, (70, 270)).with_gap(50).under(LATENCY),
+        burst(&[Move::Stall, Move::Stall, Move::Pause], 5, (70, 270)).with_gap(50),
+        burst(&[Move::Split, Move::Restart], 2, (70, 200)).with_gap(50).under(LATENCY),
     ],
     ..CHURN
 };
 
-const BLACKOUTS: Mix = Mix {
-    bouts: &[
-        bout(&[Move::Blackout], 1, (50, 100)),
-        bout(&[Move::Blackout], 2, (50, 100)).with_gap(300),
-        bout(&[Move::Stagger], 1, (400, 500)),
-        bout(&[Move::Stagger], 1, (400, 500)).at_leader(),
-        bout(&[Move::Stagger], 1, (400, 500)).at_leader(),
+const BLACKOUTS: PresetDefinition = PresetDefinition {
+    bursts: &[
+        burst(&[Move::Blackout], 1, (50, 100)),
+        burst(&[Move::Blackout], 2, (50, 100)).with_gap(300),
+        burst(&[Move::Stagger], 1, (400, 500)),
+        burst(&[Move::Stagger], 1, (400, 500)).at_leader(),
+        burst(&[Move::Stagger], 1, (400, 500)).at_leader(),
     ],
     kinds: &[PowerLoss],
     optional_kinds: &[],
 };
 
-const CRASH_POINTS: Mix = Mix {
-    bouts: &[
-        bout(&[Move::CrashInRecovery], 1, (400, 800)),
+const CRASH_POINTS: PresetDefinition = PresetDefinition {
+    bursts: &[
+        burst(&[Move::CrashInRecovery], 1, (400, 800)),
         // Only an undisturbed cluster writes enough to take snapshots.
-        bout(&[], 1, (1_500, 2_000)).under(RARE_POINTS),
-        bout(&[Move::CutLeader, Move::Split], 2, (200, 350)).under(RARE_POINTS),
-        bout(&[Move::SplitVote], 1, (450, 500)).at_leader(),
-        bout(&[Move::SplitVote], 1, (450, 500)).at_leader(),
-        bout(&[Move::SplitVote], 1, (450, 500)).at_leader(),
-        bout(&[Move::InterruptTransfer], 1, (1_400, 1_800)).with_known_leader(),
+        burst(&[], 1, (1_500, 2_000)).under(RARE_POINTS),
+        burst(&[Move::CutLeader, Move::Split], 2, (200, 350)).under(RARE_POINTS),
+        burst(&[Move::SplitVote], 1, (450, 500)).at_leader(),
+        burst(&[Move::SplitVote], 1, (450, 500)).at_leader(),
+        burst(&[Move::SplitVote], 1, (450, 500)).at_leader(),
+        burst(&[Move::InterruptTransfer], 1, (1_400, 1_800)).with_known_leader(),
     ],
     kinds: &[Crash],
     optional_kinds: &[Kill, Partition, Delay, PowerLoss, Bandwidth],
 };
 
-const TRIGGERS: Mix =
-    Mix { bouts: &[bout(&[Move::AtTrigger], 1, (400, 700))], kinds: &[Kill], optional_kinds: &[Pause] };
+const TRIGGERS: PresetDefinition = PresetDefinition {
+    bursts: &[burst(&[Move::AtTrigger], 1, (400, 700))],
+    kinds: &[Kill],
+    optional_kinds: &[Pause],
+};
 
 /// Rounds use no moves; see [`rounds`](super::rounds) for their generator.
-const ROUNDS: Mix = Mix { bouts: &[], kinds: &[Partition], optional_kinds: &[Delay, Pause, Kill, PowerLoss] };
+const ROUNDS: PresetDefinition =
+    PresetDefinition { bursts: &[], kinds: &[Partition], optional_kinds: &[Delay, Pause, Kill, PowerLoss] };
 
-const MIXED: Mix = Mix {
-    bouts: &[
-        bout(&[Move::Split, Move::Elect, Move::Isolate], 3, (150, 400)),
-        bout(&[Move::Random], 1, (100, 700)),
-        bout(&[Move::Random], 1, (100, 700)),
-        bout(&[Move::Random], 1, (100, 700)),
-        bout(&[Move::Random], 1, (800, 2_000)),
-        bout(&[Move::Random], 1, (100, 700)).with_known_leader(),
-        bout(&[Move::Random], 1, (100, 700)).with_known_leader(),
-        bout(&[Move::Random], 1, (500, 1_500)).with_known_leader(),
-        bout(&[Move::Strand], 1, (700, 900)).with_known_leader(),
+const MIXED: PresetDefinition = PresetDefinition {
+    bursts: &[
+        burst(&[Move::Split, Move::Elect, Move::Isolate], 3, (150, 400)),
+        burst(&[Move::Random], 1, (100, 700)),
+        burst(&[Move::Random], 1, (100, 700)),
+        burst(&[Move::Random], 1, (100, 700)),
+        burst(&[Move::Random], 1, (800, 2_000)),
+        burst(&[Move::Random], 1, (100, 700)).with_known_leader(),
+        burst(&[Move::Random], 1, (100, 700)).with_known_leader(),
+        burst(&[Move::Random], 1, (500, 1_500)).with_known_leader(),
+        burst(&[Move::Strand], 1, (700, 900)).with_known_leader(),
     ],
     kinds: &[Partition],
     optional_kinds: &[Kill, Crash, Pause, Delay, Loss, Duplicate, Hold, Replay, Membership],
 };
 
-const FIGURE_8: Mix = Mix {
-    bouts: &[bout(&[Move::Figure8], 1, (1_180, 1_200)).with_known_leader()],
+const FIGURE_8: PresetDefinition = PresetDefinition {
+    bursts: &[burst(&[Move::Figure8], 1, (1_180, 1_200)).with_known_leader()],
     kinds: &[Partition, Delay],
     optional_kinds: &[],
 };
 
-const COMEBACK: Mix = Mix {
-    bouts: &[bout(&[Move::Comeback], 1, (950, 1_000)).with_known_leader()],
+const COMEBACK: PresetDefinition = PresetDefinition {
+    bursts: &[burst(&[Move::Comeback], 1, (950, 1_000)).with_known_leader()],
     kinds: &[Partition],
     optional_kinds: &[Delay, Replay],
 };
 
 const MEMBERSHIP_CHANGES: &[Move] = &[Move::LoneLeader, Move::CompetingChanges, Move::RestartedMember];
-const SPLIT_CHANGE: Mix = Mix {
-    bouts: &[bout(MEMBERSHIP_CHANGES, 1, (1_030, 1_050)).with_known_leader()],
+const SPLIT_CHANGE: PresetDefinition = PresetDefinition {
+    bursts: &[burst(MEMBERSHIP_CHANGES, 1, (1_030, 1_050)).with_known_leader()],
     kinds: &[Membership, Partition],
     optional_kinds: &[Kill, Delay],
 };

@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use ordalia_node::NodeId;
 
-use super::timeline::{Bouts, Gap};
+use super::timeline::{BurstSource, Gap};
 use crate::generate::rng::Rng;
 use crate::moves::{Cluster, without};
 use crate::{
@@ -21,17 +21,17 @@ const LEAD_MS: u64 = 600;
 /// The minimum and maximum number of rounds in a series.
 const ROUNDS: (u64, u64) = (5, 10);
 /// How long a round waits for its trigger, as a percentage of the election timeout.
-const LIMIT: u64 = 500;
+const MAX_WAIT_PERCENT: u64 = 500;
 /// Extra time per round on a network that drops packets, in milliseconds. It allows for TCP's retransmission backoff.
 const BACKOFF_MS: u64 = 1_000;
 /// The expected duration of a round with and without an election, as a percentage of the election timeout.
-const ELECTING_LENGTH: u64 = 200;
-const LED_LENGTH: u64 = 40;
+const ELECTION_ROUND_PERCENT: u64 = 200;
+const STABLE_ROUND_PERCENT: u64 = 40;
 /// The range of latencies added to all links, in milliseconds. The latency keeps the message that ends a round in
 /// flight when the links are cut.
 const LATENCY_MS: (u64, u64) = (3, 20);
 /// The number of extra operations sent to a leader that is in the majority.
-const LED_REQUESTS: u64 = 3;
+const LEADER_REQUESTS: u64 = 3;
 /// The possible numbers of extra operations sent to a leader in the minority. The larger one exceeds many systems'
 /// batch size.
 const BACKLOGS: [u64; 3] = [3, 24, 24];
@@ -107,7 +107,7 @@ impl Odds {
 }
 
 /// The state carried from one round to the next.
-struct Situation {
+struct SeriesState {
     /// The previous round's majority.
     quorum: Vec<NodeId>,
     /// The probable leader. The nemesis swaps it with the actual one.
@@ -116,7 +116,7 @@ struct Situation {
 }
 
 /// Generates the `rounds` preset. Each burst is one series.
-pub(super) struct RoundBouts<'a> {
+pub(super) struct RoundBursts<'a> {
     cluster: Cluster,
     has_leader: bool,
     /// The system's failover time, or 0 if unknown.
@@ -126,7 +126,7 @@ pub(super) struct RoundBouts<'a> {
     rng: Rng,
 }
 
-impl<'a> RoundBouts<'a> {
+impl<'a> RoundBursts<'a> {
     /// The rounds use only the fault kinds that `allowed` claims. A series waits for recovery only if `timing` is set
     /// and `may_wait` is true.
     pub fn new(
@@ -154,12 +154,12 @@ impl<'a> RoundBouts<'a> {
         self.cluster.percent(2).clamp(LATENCY_MS.0, LATENCY_MS.1)
     }
 
-    /// Samples the next round's faults, partition first, and advances `situation`.
-    fn round(&mut self, situation: &mut Situation, odds: &Odds) -> Vec<TimedFault> {
+    /// Samples the next round's faults, partition first, and advances `state`.
+    fn round(&mut self, state: &mut SeriesState, odds: &Odds) -> Vec<TimedFault> {
         let deposes = self.rng.percent(odds.depose);
-        let quorum = self.quorum(situation, deposes);
-        let needs_election = !quorum.contains(&situation.leader);
-        let companions = self.companions(&quorum, situation.leader, odds);
+        let quorum = self.quorum(state, deposes);
+        let needs_election = !quorum.contains(&state.leader);
+        let companions = self.companions(&quorum, state.leader, odds);
         let limit_ms = self.limit_ms(&companions);
 
         let mut until = self.event(needs_election, odds);
@@ -176,70 +176,71 @@ impl<'a> RoundBouts<'a> {
         let mode = self.cut_mode(odds);
         let requests = self.requests(needs_election, odds);
         let mut faults =
-            vec![TimedFault { requests, ..self.partition(situation, &quorum, mode, limit_ms).until(until) }];
+            vec![TimedFault { requests, ..self.partition(state, &quorum, mode, limit_ms).until(until) }];
         for fault in companions {
             let for_ms = if fault.kind().crashes() { 1 } else { limit_ms };
             faults.push(TimedFault {
                 round: Some(RoundPart::Same),
-                ..TimedFault::new(situation.at_ms, for_ms, fault)
+                ..TimedFault::new(state.at_ms, for_ms, fault)
             });
         }
 
-        situation.at_ms += self.cluster.percent(if needs_election { ELECTING_LENGTH } else { LED_LENGTH });
+        state.at_ms +=
+            self.cluster.percent(if needs_election { ELECTION_ROUND_PERCENT } else { STABLE_ROUND_PERCENT });
         if has_elected {
-            situation.leader = self.rng.pick(&quorum);
+            state.leader = self.rng.pick(&quorum);
         }
-        situation.quorum = quorum;
+        state.quorum = quorum;
         faults
     }
 
     /// Samples two rounds that interrupt log repair. The excluded nodes rejoin the leader until their first disk
     /// writes, and then the leader's in-flight messages are lost. The second round is too brief for an election, which
     /// would restart the repair.
-    fn interrupted_repair(&mut self, situation: &mut Situation) -> Vec<TimedFault> {
-        let quorum = self.quorum(situation, false);
+    fn interrupted_repair(&mut self, state: &mut SeriesState) -> Vec<TimedFault> {
+        let quorum = self.quorum(state, false);
         let until =
             HealTrigger { count: self.rng.pick(&[1, 1, 2]), ..HealTrigger::new(TimedFault::DISK_WRITE) };
-        let repair = self.partition(situation, &quorum, CutMode::Discard, self.limit_ms(&[])).until(until);
+        let repair = self.partition(state, &quorum, CutMode::Discard, self.limit_ms(&[])).until(until);
 
-        situation.at_ms += self.cluster.percent(LED_LENGTH);
-        let followers = without(&self.cluster.voters, &[situation.leader]);
-        vec![repair, self.partition(situation, &followers, CutMode::Discard, 1)]
+        state.at_ms += self.cluster.percent(STABLE_ROUND_PERCENT);
+        let followers = without(&self.cluster.voters, &[state.leader]);
+        vec![repair, self.partition(state, &followers, CutMode::Discard, 1)]
     }
 
     /// Creates the partition that separates `quorum` from the other voters.
-    fn partition(&self, situation: &Situation, quorum: &[NodeId], mode: CutMode, for_ms: u64) -> TimedFault {
+    fn partition(&self, state: &SeriesState, quorum: &[NodeId], mode: CutMode, for_ms: u64) -> TimedFault {
         let links = both_ways(quorum, &without(&self.cluster.voters, quorum));
         let partition = Partition { shape: PartitionShape::Majority, links, mode, hub: None };
         TimedFault {
             round: Some(RoundPart::Next),
-            leader: self.has_leader.then_some(situation.leader),
-            ..TimedFault::new(situation.at_ms, for_ms, partition)
+            leader: self.has_leader.then_some(state.leader),
+            ..TimedFault::new(state.at_ms, for_ms, partition)
         }
     }
 
     /// Returns the maximum duration of a round with these accompanying faults.
     fn limit_ms(&self, companions: &[Fault]) -> u64 {
         // A failover can take much longer than the declared election timeout, for example if a lease must expire first.
-        let mut limit_ms = self.cluster.percent(LIMIT).max(self.failover_ms.saturating_mul(2));
+        let mut limit_ms = self.cluster.percent(MAX_WAIT_PERCENT).max(self.failover_ms.saturating_mul(2));
         if companions.iter().any(|fault| fault.kind().crashes()) {
             limit_ms += self.cluster.recovery_ms;
         }
-        let scope = &self.cluster.scope;
-        if scope.support.is_external && scope.possible.contains(&FaultKind::Loss) {
+        let allowed = &self.cluster.allowed;
+        if allowed.capabilities.is_external && allowed.possible.contains(&FaultKind::Loss) {
             limit_ms += BACKOFF_MS;
         }
         limit_ms
     }
 
     /// Samples a bare majority. If possible, it shares only its first node, the pivot, with the previous majority.
-    fn quorum(&mut self, situation: &Situation, deposes: bool) -> Vec<NodeId> {
+    fn quorum(&mut self, state: &SeriesState, deposes: bool) -> Vec<NodeId> {
         let mut order = self.rng.shuffled(&self.cluster.voters);
-        order.sort_by_key(|node| (*node == situation.leader) == deposes);
-        let position = order.iter().position(|node| situation.quorum.contains(node));
+        order.sort_by_key(|node| (*node == state.leader) == deposes);
+        let position = order.iter().position(|node| state.quorum.contains(node));
         let pivot = order.remove(position.expect("a quorum consists of voters"));
 
-        order.sort_by_key(|node| situation.quorum.contains(node));
+        order.sort_by_key(|node| state.quorum.contains(node));
         order.truncate(self.cluster.voters.len() / 2);
         order.insert(0, pivot);
         order
@@ -250,7 +251,7 @@ impl<'a> RoundBouts<'a> {
         let pivot = quorum[0];
         let mut faults = Vec::new();
         // Rounds cannot guarantee a minimum time between crashes, so skip them if the target needs time for repair.
-        let may_crash = self.cluster.scope.crash_limit.is_none();
+        let may_crash = self.cluster.allowed.crash_limit.is_none();
         // Restart the leader less often, because that costs an election.
         if may_crash && self.rng.percent(odds.crash) && (pivot != leader || self.rng.percent(30)) {
             // The pivot only writes if the leader is in the majority.
@@ -273,7 +274,7 @@ impl<'a> RoundBouts<'a> {
     /// Returns a power loss if the target claims to tolerate one, and otherwise a kill.
     fn crash(&self, node: NodeId, tears: bool) -> Fault {
         let targets = Targets::Nodes(vec![node]);
-        if !self.cluster.scope.claimed.contains(&FaultKind::PowerLoss) {
+        if !self.cluster.allowed.claimed.contains(&FaultKind::PowerLoss) {
             return Kill { targets }.into();
         }
         let loses = if tears { UnsyncedDataLoss::Torn } else { UnsyncedDataLoss::Everything };
@@ -307,7 +308,7 @@ impl<'a> RoundBouts<'a> {
     /// Samples the number of extra operations to send to the leader when a round begins.
     fn requests(&mut self, needs_election: bool, odds: &Odds) -> u64 {
         if !needs_election {
-            return LED_REQUESTS;
+            return LEADER_REQUESTS;
         }
         if self.rng.percent(odds.backlog) { self.rng.pick(&BACKLOGS) } else { 0 }
     }
@@ -321,12 +322,12 @@ impl<'a> RoundBouts<'a> {
     }
 }
 
-impl Bouts for RoundBouts<'_> {
-    fn room(&mut self) -> Range<u64> {
+impl BurstSource for RoundBursts<'_> {
+    fn window(&mut self) -> Range<u64> {
         LEAD_MS..self.duration_ms.saturating_sub(self.timing.map_or(0, |timing| timing.first_write_ms))
     }
 
-    fn next_bout(&mut self, room: Range<u64>) -> Vec<TimedFault> {
+    fn next_burst(&mut self, window: Range<u64>) -> Vec<TimedFault> {
         // With fewer than three voters, a majority excludes nobody.
         let voters = self.cluster.voters.clone();
         if voters.len() < 3 {
@@ -334,19 +335,19 @@ impl Bouts for RoundBouts<'_> {
         }
 
         let odds = Odds::sample(&mut self.rng);
-        let mut situation = Situation { leader: voters[0], quorum: voters, at_ms: room.start };
+        let mut state = SeriesState { leader: voters[0], quorum: voters, at_ms: window.start };
         let mut faults = Vec::new();
         for _ in 0..self.rng.between(ROUNDS.0, ROUNDS.1) {
-            let round = self.round(&mut situation, &odds);
-            if round[0].end_ms() > room.end || !self.cluster.allows(&round[0]) {
+            let round = self.round(&mut state, &odds);
+            if round[0].end_ms() > window.end || !self.cluster.allows(&round[0]) {
                 break;
             }
             faults.extend(round);
         }
 
         if !faults.is_empty() && self.rng.one_in(2) {
-            let rounds = self.interrupted_repair(&mut situation);
-            if rounds.iter().all(|round| round.end_ms() <= room.end && self.cluster.allows(round)) {
+            let rounds = self.interrupted_repair(&mut state);
+            if rounds.iter().all(|round| round.end_ms() <= window.end && self.cluster.allows(round)) {
                 faults.extend(rounds);
             }
         }
@@ -356,7 +357,7 @@ impl Bouts for RoundBouts<'_> {
             Delay { links: all_links(&self.cluster.voters), delay_ms: self.latency_ms(), jitter_ms: 0 };
         let latency = TimedFault {
             round: Some(RoundPart::All),
-            ..TimedFault::new(room.start, end_ms - room.start, delay)
+            ..TimedFault::new(window.start, end_ms - window.start, delay)
         };
         if self.cluster.allows(&latency) {
             faults.insert(0, latency);
@@ -367,10 +368,12 @@ impl Bouts for RoundBouts<'_> {
     fn gap_after(&mut self, _: u64) -> Gap {
         match self.timing {
             // The last round already reserves its maximum duration, which is roughly the recovery time.
-            Some(timing) => {
-                Gap { calm_ms: self.cluster.percent(50), wait: Some(timing.recovery_wait()), waiting_ms: 0 }
-            }
-            None => Gap { calm_ms: self.cluster.percent(300), wait: None, waiting_ms: 0 },
+            Some(timing) => Gap {
+                quiet_ms: self.cluster.percent(50),
+                wait: Some(timing.recovery_wait()),
+                expected_wait_ms: 0,
+            },
+            None => Gap { quiet_ms: self.cluster.percent(300), wait: None, expected_wait_ms: 0 },
         }
     }
 }

@@ -34,7 +34,7 @@ pub(crate) struct FaultSampler {
     /// The custom faults, in round-robin order. If empty, the `custom` kind is never sampled.
     pub(crate) custom: VecDeque<CustomKind>,
     /// Whether one-off custom faults are repeated in quick succession.
-    pub(crate) has_bursts: bool,
+    pub(crate) repeats_events: bool,
 }
 
 impl FaultSampler {
@@ -52,7 +52,7 @@ impl FaultSampler {
             damaged_nodes: None,
             upgraded: Vec::new(),
             custom: VecDeque::new(),
-            has_bursts: false,
+            repeats_events: false,
         }
     }
 
@@ -105,8 +105,8 @@ impl FaultSampler {
     /// Returns the Byzantine nodes, which are sampled once per schedule. Half of the seeds force in the first node,
     /// which is often the initial leader.
     pub(crate) fn byzantine_nodes(&mut self) -> Vec<NodeId> {
-        let (count, drawn) = &mut self.byzantine_nodes;
-        let draw = || {
+        let (count, sampled) = &mut self.byzantine_nodes;
+        let sample = || {
             let mut nodes = self.rng.shuffled(&self.nodes);
             if self.rng.one_in(2) {
                 nodes.sort_by_key(|node| node.index() != 0);
@@ -115,7 +115,7 @@ impl FaultSampler {
             nodes.sort_unstable();
             nodes
         };
-        drawn.get_or_insert_with(draw).clone()
+        sampled.get_or_insert_with(sample).clone()
     }
 
     /// Samples nodes from any group.

@@ -17,7 +17,7 @@ pub struct FaultSelection {
     /// set for all variants.
     pub kinds: BTreeMap<FaultKind, BTreeSet<&'static str>>,
     /// The faults that target a specific node group.
-    pub aims: Vec<GroupFault>,
+    pub group_faults: Vec<GroupFault>,
     /// The custom faults that [`FaultKind::Custom`] expands to.
     pub custom: Vec<CustomKind>,
     /// Whether the selection was sampled for a sweep, which enables more variants. With explicitly listed kinds, a seed
@@ -26,7 +26,7 @@ pub struct FaultSelection {
     /// The presets, which run in addition to the other faults.
     pub presets: BTreeSet<Preset>,
     /// The faults that presets may use. If `None`, presets generate nothing.
-    pub mix_scope: Option<AllowedFaults>,
+    pub allowed_in_presets: Option<AllowedFaults>,
     /// The mean time between the starts of two faults, in milliseconds.
     pub interval_ms: u64,
     /// A fixed duration for every fault outside presets, in milliseconds. If `None`, durations are sampled.
@@ -81,7 +81,11 @@ impl Default for FaultSelection {
 impl FaultSelection {
     /// Returns a selection for the same target that contains only `preset`, to check whether that preset is possible.
     pub fn only(&self, preset: Preset) -> Self {
-        Self { presets: [preset].into(), mix_scope: self.mix_scope.clone(), ..Self::new([]) }
+        Self {
+            presets: [preset].into(),
+            allowed_in_presets: self.allowed_in_presets.clone(),
+            ..Self::new([])
+        }
     }
 
     /// Returns true if the user named several variants of a kind. Each then needs separate evidence.
@@ -111,7 +115,7 @@ impl FaultSelection {
         if allowed.tolerates_byzantine() {
             selection.kinds.insert(FaultKind::Byzantine, BTreeSet::new());
         }
-        let declared = allowed.support.declared.iter().filter(|kind| allowed.claimed.contains(kind));
+        let declared = allowed.capabilities.declared.iter().filter(|kind| allowed.claimed.contains(kind));
         selection.kinds.extend(declared.map(|kind| (*kind, BTreeSet::new())));
         // A kill rarely falls between two file operations, which is where recovery bugs hide.
         if selection.kinds.contains_key(&FaultKind::PowerLoss) && allowed.claimed.contains(&FaultKind::Crash)
@@ -133,11 +137,11 @@ impl FaultSelection {
     pub fn new(kinds: impl IntoIterator<Item = FaultKind>) -> Self {
         Self {
             kinds: kinds.into_iter().map(|kind| (kind, BTreeSet::new())).collect(),
-            aims: Vec::new(),
+            group_faults: Vec::new(),
             custom: Vec::new(),
             is_swept: true,
             presets: BTreeSet::new(),
-            mix_scope: None,
+            allowed_in_presets: None,
             interval_ms: Self::DEFAULT_INTERVAL_MS,
             fixed_ms: None,
             timing: None,
@@ -152,7 +156,7 @@ impl FaultSelection {
 
     /// Returns true if no faults are selected.
     pub fn is_none(&self) -> bool {
-        self.kinds.is_empty() && self.aims.is_empty() && self.presets.is_empty()
+        self.kinds.is_empty() && self.group_faults.is_empty() && self.presets.is_empty()
     }
 
     /// Parses a list such as `kill,partition:leader,loss`, or `none`.
@@ -180,10 +184,10 @@ impl FaultSelection {
             _ if names.contains(&"none") => return Err(FaultSelectionError::NoneAndOthers(text.to_owned())),
             _ => {}
         }
-        let mut selection = Self { damaged_nodes: allowed.support.damaged_nodes, ..Self::none() };
+        let mut selection = Self { damaged_nodes: allowed.capabilities.damaged_nodes, ..Self::none() };
         for name in &names {
             if !selection.add(name, allowed) {
-                let custom = allowed.support.custom.iter().map(|custom| custom.name.clone());
+                let custom = allowed.capabilities.custom.iter().map(|custom| custom.name.clone());
                 let mut known: Vec<String> = Self::known().into_iter().chain(custom).collect();
                 let kind = FaultKind::ALL.iter().find(|kind| name.split(':').next() == Some(kind.name()));
                 if allowed.groups.len() > 1
@@ -196,7 +200,7 @@ impl FaultSelection {
         }
         selection.add_defaults(|kind| names.contains(&kind.name()) || names.contains(&"all"), allowed);
         // The order of the names must not affect the schedule.
-        selection.aims.sort_by_cached_key(GroupFault::to_string);
+        selection.group_faults.sort_by_cached_key(GroupFault::to_string);
         selection.custom.sort_by(|left, right| left.name.cmp(&right.name));
         for kind in selection.all_kinds() {
             allowed.check(kind)?;
@@ -206,8 +210,8 @@ impl FaultSelection {
                 allowed.check_variant(*kind, variant)?;
             }
         }
-        for aim in &selection.aims {
-            aim.check(&allowed.groups)?;
+        for group_fault in &selection.group_faults {
+            group_fault.check(&allowed.groups)?;
         }
         if selection.includes(FaultKind::Upgrade, "up") {
             allowed.check_versions(UpgradeSupport::Up)?;
@@ -216,12 +220,14 @@ impl FaultSelection {
     }
 
     /// Expands each kind that was listed without a variant to the target's default variants.
-    fn add_defaults(&mut self, is_alone: impl Fn(FaultKind) -> bool, allowed: &AllowedFaults) {
-        for (kind, variants) in self.kinds.iter_mut().filter(|(kind, _)| is_alone(**kind)) {
-            match allowed.support.default_variants.get(kind) {
+    fn add_defaults(&mut self, is_bare: impl Fn(FaultKind) -> bool, allowed: &AllowedFaults) {
+        for (kind, variants) in self.kinds.iter_mut().filter(|(kind, _)| is_bare(**kind)) {
+            match allowed.capabilities.default_variants.get(kind) {
                 Some(usual) => variants.extend(usual),
-                None if *kind == FaultKind::Custom => self.custom.clone_from(&allowed.support.custom),
-                None if *kind == FaultKind::Upgrade && allowed.support.versions == UpgradeSupport::Up => {
+                None if *kind == FaultKind::Custom => self.custom.clone_from(&allowed.capabilities.custom),
+                None if *kind == FaultKind::Upgrade
+                    && allowed.capabilities.versions == UpgradeSupport::Up =>
+                {
                     variants.insert("up");
                 }
                 None if variants.is_empty() => {}
@@ -251,10 +257,10 @@ impl FaultSelection {
         }
         if let Some(preset) = Preset::named(name) {
             self.presets.insert(preset);
-            self.mix_scope = Some(allowed.clone());
+            self.allowed_in_presets = Some(allowed.clone());
             return true;
         }
-        if let Some(custom) = allowed.support.custom.iter().find(|custom| custom.name == name) {
+        if let Some(custom) = allowed.capabilities.custom.iter().find(|custom| custom.name == name) {
             self.kinds.entry(FaultKind::Custom).or_default();
             if !self.custom.contains(custom) {
                 self.custom.push(custom.clone());
@@ -272,18 +278,19 @@ impl FaultSelection {
             self.kinds.entry(*kind).or_default().insert(known);
             return true;
         }
-        let Some(aim) = GroupFault::parse(name, &allowed.groups) else { return false };
-        if !self.aims.contains(&aim) {
-            self.aims.push(aim);
+        let Some(group_fault) = GroupFault::parse(name, &allowed.groups) else { return false };
+        if !self.group_faults.contains(&group_fault) {
+            self.group_faults.push(group_fault);
         }
         true
     }
 
     /// Returns all selected fault kinds, including those used by presets and group faults.
     pub fn all_kinds(&self) -> BTreeSet<FaultKind> {
-        let of_presets = self.presets.iter().flat_map(|preset| preset.kinds_within(self.mix_scope.as_ref()));
-        let aimed = self.aims.iter().map(|aim| &aim.kind);
-        self.kinds.keys().chain(aimed).copied().chain(of_presets).collect()
+        let preset_kinds =
+            self.presets.iter().flat_map(|preset| preset.kinds_within(self.allowed_in_presets.as_ref()));
+        let group_kinds = self.group_faults.iter().map(|group_fault| &group_fault.kind);
+        self.kinds.keys().chain(group_kinds).copied().chain(preset_kinds).collect()
     }
 
     /// Returns true if this fault kind can be generated for a cluster. Some kinds require a leader or a
@@ -317,7 +324,7 @@ impl fmt::Display for FaultSelection {
             let named = kind.variants().filter(|variant| named.contains(variant));
             names.extend(named.map(|variant| format!("{kind}:{variant}")));
         }
-        names.extend(self.aims.iter().map(GroupFault::to_string));
+        names.extend(self.group_faults.iter().map(GroupFault::to_string));
         names.extend(self.presets.iter().map(|preset| preset.name().to_owned()));
         f.write_str(if names.is_empty() { "none".to_owned() } else { names.join(",") }.as_str())
     }

@@ -9,8 +9,8 @@ use ordalia_history::FaultEffect;
 
 use super::RequiredLoadTime;
 use super::agenda::{self, Item, Purpose};
-use super::timeline::{Bouts, Gap};
-use crate::fault::definition::Weighted;
+use super::timeline::{BurstSource, Gap};
+use crate::fault::definition::TableRow;
 use crate::generate::rng::Rng;
 use crate::moves::{SingleFaults, Span};
 use crate::system::timing::{ELECTION_MS, Length, TABLE_LONGEST_MS};
@@ -42,7 +42,7 @@ const MIN_PACKED_MS: u64 = 100;
 const MIN_ROLES_MS: u64 = 8_000;
 
 /// The bouts of the sparse mix.
-pub(super) struct SparseBouts<'a> {
+pub(super) struct SparseBursts<'a> {
     singles: SingleFaults<'a>,
     cluster: &'a ClusterUnderTest,
     seed: u64,
@@ -69,7 +69,7 @@ pub(super) struct SparseBouts<'a> {
     election_ms: u64,
 }
 
-impl<'a> SparseBouts<'a> {
+impl<'a> SparseBursts<'a> {
     pub(super) fn new(
         seed: u64,
         cluster: &'a ClusterUnderTest,
@@ -84,7 +84,8 @@ impl<'a> SparseBouts<'a> {
         let (scale_percent, quiet_ms) = if selection.timing.is_some() || selection.fixed_ms.is_some() {
             // These faults have their lengths for a reason, so a short interval does not shorten them.
             let mean_ms = selection.fixed_ms.unwrap_or(timing.stretched_ms(table.mean_ms()));
-            let calm_ms = if selection.is_hurried() { timing.calm_ms() / HURRY } else { timing.calm_ms() };
+            let calm_ms =
+                if selection.is_hurried() { timing.min_quiet_ms() / HURRY } else { timing.min_quiet_ms() };
             (100, interval_ms.saturating_sub(mean_ms).max(calm_ms))
         } else {
             fit_interval(interval_ms, table.mean_ms(), table.kinds() > 1)
@@ -157,7 +158,7 @@ impl<'a> SparseBouts<'a> {
     pub(super) fn has_roles_in(&self, schedule: &Schedule) -> bool {
         self.duration_ms < MIN_ROLES_MS
             || self.selection.fixed_ms.is_some()
-            || agenda::has_roles(&Vec::from(self.agenda.clone()), schedule, self.cluster)
+            || agenda::covers_groups(&Vec::from(self.agenda.clone()), schedule, self.cluster)
     }
 
     /// The time that the agenda needs if each of its faults is as long as it can be.
@@ -166,7 +167,7 @@ impl<'a> SparseBouts<'a> {
         let mut agenda_ms = lead_ms;
         let mut required_ms = lead_ms;
         for item in &self.agenda {
-            let longest_ms = match item.form {
+            let longest_ms = match item.row_and_length {
                 Some((_, length)) => length.range_ms().1,
                 None if self.selection.is_hurried() => MIN_KIND_MS,
                 None => self.timing.stretched_ms(TABLE_LONGEST_MS),
@@ -220,22 +221,22 @@ impl<'a> SparseBouts<'a> {
     }
 
     /// Takes the next item of the agenda that is needed, or for which there is time.
-    fn next_item(&mut self, room: &Range<u64>) -> Option<Item> {
+    fn next_item(&mut self, window: &Range<u64>) -> Option<Item> {
         loop {
             let item = self.agenda.pop_front()?;
-            let shortest_ms = item.form.map_or(0, |(_, length)| length.range_ms().0);
+            let shortest_ms = item.row_and_length.map_or(0, |(_, length)| length.range_ms().0);
             if item.purpose != Purpose::Depth
-                || self.selection.fixed_ms.unwrap_or(shortest_ms) <= self.room_ms(room)
+                || self.selection.fixed_ms.unwrap_or(shortest_ms) <= self.room_ms(window)
             {
                 return Some(item);
             }
         }
     }
 
-    /// The longest fault in `room` that leaves time for the kinds and the roles that are still to come.
-    fn room_ms(&self, room: &Range<u64>) -> u64 {
+    /// The longest fault in `window` that leaves time for the kinds and the roles that are still to come.
+    fn room_ms(&self, window: &Range<u64>) -> u64 {
         let gap_ms = self.packed_gap_ms.unwrap_or(self.longest_gap_ms());
-        let mut room_ms = room.end.saturating_sub(room.start);
+        let mut room_ms = window.end.saturating_sub(window.start);
         for later in self.agenda.iter().filter(|later| later.purpose != Purpose::Depth) {
             room_ms = room_ms.saturating_sub(gap_ms).saturating_sub(self.min_ms(later));
         }
@@ -243,8 +244,8 @@ impl<'a> SparseBouts<'a> {
     }
 
     /// The fault for an item of the agenda.
-    fn item_fault(&mut self, room: &Range<u64>, item: &Item) -> Option<TimedFault> {
-        let (row, drawn_ms) = match item.form {
+    fn item_fault(&mut self, window: &Range<u64>, item: &Item) -> Option<TimedFault> {
+        let (row, drawn_ms) = match item.row_and_length {
             Some((row, length)) => {
                 let (shortest_ms, longest_ms) = length.range_ms();
                 (row, self.singles.rng().between(shortest_ms, longest_ms))
@@ -263,42 +264,42 @@ impl<'a> SparseBouts<'a> {
         let is_sharing = |later: &&Item| later.purpose == Purpose::Failover || self.packed_gap_ms.is_some();
         let shares = 1 + self.agenda.iter().filter(is_sharing).count() as u64;
         let min_ms = self.min_ms(item);
-        let longest_ms = min_ms + self.room_ms(room).saturating_sub(min_ms) / shares;
-        let mut timed = self.place(room, drawn_ms.min(longest_ms), item.kind, row)?;
+        let longest_ms = min_ms + self.room_ms(window).saturating_sub(min_ms) / shares;
+        let mut timed = self.place(window, drawn_ms.min(longest_ms), item.kind, row)?;
         if let Some(targets) = &item.targets {
-            self.singles.aim(&mut timed, targets);
+            self.singles.set_targets(&mut timed, targets);
         }
         Some(timed)
     }
 
     /// One random fault. A quarter of them get a second one, which begins in the middle half of the first.
-    fn random_bout(&mut self, room: &Range<u64>) -> Option<Vec<TimedFault>> {
+    fn random_burst(&mut self, window: &Range<u64>) -> Option<Vec<TimedFault>> {
         let (first_kind, first_row) = self.singles.sample(|_| true)?;
-        let first = self.random_fault(room, first_kind, first_row)?;
+        let first = self.random_fault(window, first_kind, first_row)?;
         let for_ms = first.for_ms;
         let mut faults = vec![first];
         if self.singles.rng().one_in(4)
             && let Some((kind, row)) = self.singles.sample(|other| may_overlap(first_kind, other))
         {
             let offset_ms = self.singles.rng().between(for_ms / 4, for_ms * 3 / 4);
-            faults.extend(self.random_fault(&(room.start + offset_ms..room.end), kind, row));
+            faults.extend(self.random_fault(&(window.start + offset_ms..window.end), kind, row));
         }
         Some(faults)
     }
 
     /// A fault with a random duration. `None` if it does not fit.
-    fn random_fault(&mut self, room: &Range<u64>, kind: FaultKind, row: Weighted) -> Option<TimedFault> {
+    fn random_fault(&mut self, window: &Range<u64>, kind: FaultKind, row: TableRow) -> Option<TimedFault> {
         let shortest = self.scaled(SHORTEST_MS).max(1);
         let longest = self.scaled(self.timing.stretched_ms(TABLE_LONGEST_MS)).max(shortest);
         let drawn_ms = self.sample_duration_ms(row);
         // These limits do not apply to a duration that is measured in election timeouts.
         let for_ms = if row.by_election { drawn_ms } else { drawn_ms.clamp(shortest, longest) };
-        self.place(room, self.hurried_ms(kind, for_ms), kind, row)
+        self.place(window, self.hurried_ms(kind, for_ms), kind, row)
     }
 
     /// Shortens an item of a hurried test. One that must outlast a failover gets the shortest length that does.
     fn hurried_item_ms(&self, item: &Item, for_ms: u64) -> u64 {
-        match item.form {
+        match item.row_and_length {
             Some((_, length @ Length::Above(_))) if self.selection.is_hurried() => length.range_ms().0,
             _ => self.hurried_ms(item.kind, for_ms),
         }
@@ -312,26 +313,26 @@ impl<'a> SparseBouts<'a> {
         if is_shortened { for_ms.min(MIN_ITEM_MS.max(for_ms / HURRY)) } else { for_ms }
     }
 
-    /// A fault at the start of `room` with this duration, unless the profile fixes another one. `None` if it does not fit.
+    /// A fault at the start of `window` with this duration, unless the profile fixes another one. `None` if it does not fit.
     fn place(
         &mut self,
-        room: &Range<u64>,
+        window: &Range<u64>,
         for_ms: u64,
         kind: FaultKind,
-        row: Weighted,
+        row: TableRow,
     ) -> Option<TimedFault> {
         // A fault of a fixed duration is not shortened.
         let shortest_ms = self.selection.fixed_ms.unwrap_or(self.scaled(SHORTEST_MS)).max(1);
-        let left_ms = room.end.saturating_sub(room.start);
+        let left_ms = window.end.saturating_sub(window.start);
         if left_ms < shortest_ms {
             return None;
         }
         let length_ms = self.selection.fixed_ms.unwrap_or(for_ms).min(left_ms);
-        Some(self.singles.make(kind, row, Span { start_ms: room.start, length_ms }))
+        Some(self.singles.make(kind, row, Span { start_ms: window.start, length_ms }))
     }
 
     /// Samples the duration of a fault.
-    fn sample_duration_ms(&mut self, row: Weighted) -> u64 {
+    fn sample_duration_ms(&mut self, row: TableRow) -> u64 {
         let drawn_ms = self.singles.rng().between(row.min_ms, row.max_ms);
         match row.by_election {
             true => (drawn_ms.saturating_mul(self.election_ms) / ELECTION_MS).max(1),
@@ -344,8 +345,8 @@ impl<'a> SparseBouts<'a> {
     }
 }
 
-impl Bouts for SparseBouts<'_> {
-    fn room(&mut self) -> Range<u64> {
+impl BurstSource for SparseBursts<'_> {
+    fn window(&mut self) -> Range<u64> {
         let (earliest_ms, latest_ms) = self.first_range_ms();
         let sampled_ms = self.singles.rng().between(earliest_ms, latest_ms);
         // Whether a packed agenda fits must not depend on the seed.
@@ -353,14 +354,14 @@ impl Bouts for SparseBouts<'_> {
         start_ms..self.usable_ms()
     }
 
-    fn next_bout(&mut self, room: Range<u64>) -> Vec<TimedFault> {
-        match self.next_item(&room) {
-            Some(item) => Vec::from_iter(self.item_fault(&room, &item)),
-            None => self.random_bout(&room).unwrap_or_default(),
+    fn next_burst(&mut self, window: Range<u64>) -> Vec<TimedFault> {
+        match self.next_item(&window) {
+            Some(item) => Vec::from_iter(self.item_fault(&window, &item)),
+            None => self.random_burst(&window).unwrap_or_default(),
         }
     }
 
-    fn gap_after(&mut self, _bout_ms: u64) -> Gap {
+    fn gap_after(&mut self, _burst_ms: u64) -> Gap {
         let calm_ms = self.singles.rng().between(self.quiet_ms / 2, self.quiet_ms * 3 / 2).max(1);
         // A wait would tear apart the bouts of a preset that runs at the same time.
         let can_wait = self.selection.timing.is_some() && self.selection.presets.is_empty();
@@ -370,14 +371,14 @@ impl Bouts for SparseBouts<'_> {
             && !self.agenda.is_empty()
         {
             // The wait for the recovery takes up to half of a packed gap.
-            let waiting_ms = self.timing.planned_recovery_ms().min(gap_ms / 2);
-            return Gap { calm_ms: gap_ms - waiting_ms, wait, waiting_ms };
+            let expected_wait_ms = self.timing.planned_recovery_ms().min(gap_ms / 2);
+            return Gap { quiet_ms: gap_ms - expected_wait_ms, wait, expected_wait_ms };
         }
         // A quarter of the random bouts hit a cluster that is still recovering, because many defects are in that code.
         if !can_wait || (self.agenda.is_empty() && self.singles.rng().one_in(4)) {
-            return Gap { calm_ms, wait: None, waiting_ms: 0 };
+            return Gap { quiet_ms: calm_ms, wait: None, expected_wait_ms: 0 };
         }
-        Gap { calm_ms, wait, waiting_ms: self.timing.planned_recovery_ms() }
+        Gap { quiet_ms: calm_ms, wait, expected_wait_ms: self.timing.planned_recovery_ms() }
     }
 }
 
@@ -398,10 +399,10 @@ fn fit_interval(interval_ms: u64, mean_ms: u64, pairs: bool) -> (u64, u64) {
         false => (interval_ms, mean_ms),
     };
     let min_quiet = (period / 5).min(300);
-    let room = period - min_quiet;
+    let window = period - min_quiet;
     // If a bout fits into the period, the rest is quiet. Otherwise the faults are shortened until it fits.
-    if length <= room {
+    if length <= window {
         return (100, period - length);
     }
-    ((room.saturating_mul(100) / length).max(1), min_quiet)
+    ((window.saturating_mul(100) / length).max(1), min_quiet)
 }

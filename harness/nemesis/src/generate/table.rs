@@ -5,16 +5,16 @@
 
 use ordalia_node::NodeGroup;
 
-use crate::fault::definition::{Variant, Weighted};
+use crate::fault::definition::{TableRow, Variant};
 use crate::generate::rng::Rng;
-use crate::generate::shuffle_bag::Deck;
+use crate::generate::shuffle_bag::ShuffleBag;
 use crate::{FaultKind, FaultSelection, GroupFault};
 
 /// The faults that a selection can generate. The kind is sampled first, and then one of its rows.
 #[derive(Clone, Debug)]
 pub(crate) struct FaultTable {
-    kinds: Deck<FaultKind>,
-    rows: Vec<(FaultKind, Deck<Weighted>)>,
+    kinds: ShuffleBag<FaultKind>,
+    rows: Vec<(FaultKind, ShuffleBag<TableRow>)>,
 }
 
 impl FaultTable {
@@ -32,13 +32,13 @@ impl FaultTable {
         // Only systems that elect a leader are assumed to survive losing a minority permanently. With membership
         // changes, the lost nodes could become a majority, and could never rejoin.
         let spares_minority = has_leader && !selection.all_kinds().contains(&FaultKind::Membership);
-        let rows_for = |kind: FaultKind| -> Vec<Weighted> {
+        let rows_for = |kind: FaultKind| -> Vec<TableRow> {
             let info = kind.info();
             let is_tolerated = |variant: &Variant| {
                 spares_minority || !variant.lasting || selection.names(kind, variant.name)
             };
-            let makes_sense =
-                |row: &&Weighted| match info.variants.iter().find(|variant| variant.name == row.variant) {
+            let is_eligible =
+                |row: &&TableRow| match info.variants.iter().find(|variant| variant.name == row.variant) {
                     Some(variant) => {
                         fits(variant) && is_tolerated(variant) && selection.includes(kind, variant.name)
                     }
@@ -46,27 +46,27 @@ impl FaultTable {
                     None => nodes >= 2 || !kind.is_of_links(),
                 };
             // A variant with weight 0 gets weight 1 if it was requested by name.
-            let weight = |row: &Weighted| {
+            let weight = |row: &TableRow| {
                 let default_weight = if selection.is_swept { row.swept_weight } else { row.weight };
                 default_weight.max(usize::from(selection.names(kind, row.variant)))
             };
 
             // Repeat each row according to its weight.
-            let rows = info.table.iter().filter(makes_sense);
+            let rows = info.table.iter().filter(is_eligible);
             rows.flat_map(|row| std::iter::repeat_n(*row, weight(row))).collect()
         };
 
         let mut rows = Vec::new();
         for &kind in FaultKind::ALL {
             let mut kind_rows = if selection.kinds.contains_key(&kind) { rows_for(kind) } else { Vec::new() };
-            for aim in selection.aims.iter().filter(|aim| aim.kind == kind) {
-                kind_rows.extend(aimed_rows(aim, groups, nodes));
+            for group_fault in selection.group_faults.iter().filter(|group_fault| group_fault.kind == kind) {
+                kind_rows.extend(group_rows(group_fault, groups, nodes));
             }
             if !kind_rows.is_empty() {
-                rows.push((kind, Deck::new(kind_rows)));
+                rows.push((kind, ShuffleBag::new(kind_rows)));
             }
         }
-        Self { kinds: Deck::new(rows.iter().map(|(kind, _)| *kind).collect()), rows }
+        Self { kinds: ShuffleBag::new(rows.iter().map(|(kind, _)| *kind).collect()), rows }
     }
 
     /// Removes a variant from the table.
@@ -75,8 +75,8 @@ impl FaultTable {
             rows.retain(|row| row.variant != variant);
         }
         self.rows.retain(|(_, rows)| !rows.items().is_empty());
-        let left: Vec<FaultKind> = self.rows.iter().map(|(kind, _)| *kind).collect();
-        self.kinds.retain(|kind| left.contains(kind));
+        let remaining: Vec<FaultKind> = self.rows.iter().map(|(kind, _)| *kind).collect();
+        self.kinds.retain(|kind| remaining.contains(kind));
     }
 
     /// Iterates over the kinds that have at least one row.
@@ -85,7 +85,7 @@ impl FaultTable {
     }
 
     /// Returns a kind's rows, each repeated according to its weight.
-    pub(crate) fn rows_of(&self, kind: FaultKind) -> &[Weighted] {
+    pub(crate) fn rows_of(&self, kind: FaultKind) -> &[TableRow] {
         self.rows.iter().find(|(row_kind, _)| *row_kind == kind).map_or(&[], |(_, rows)| rows.items())
     }
 
@@ -96,7 +96,7 @@ impl FaultTable {
 
     /// Returns the mean fault duration in milliseconds, weighting all kinds equally, or 0 if the table is empty.
     pub(crate) fn mean_ms(&self) -> u64 {
-        let mean = |rows: &[Weighted]| {
+        let mean = |rows: &[TableRow]| {
             let sum: u64 = rows.iter().map(|row| (row.min_ms + row.max_ms) / 2).sum();
             sum / (rows.len() as u64).max(1)
         };
@@ -109,7 +109,7 @@ impl FaultTable {
         &mut self,
         rng: &mut Rng,
         accept: impl Fn(FaultKind) -> bool,
-    ) -> Option<(FaultKind, Weighted)> {
+    ) -> Option<(FaultKind, TableRow)> {
         let kind = self.kinds.sample(rng, |kind| accept(*kind))?;
         let (_, rows) = self.rows.iter_mut().find(|(row_kind, _)| *row_kind == kind)?;
         Some((kind, rows.sample(rng, |_| true)?))
@@ -117,22 +117,24 @@ impl FaultTable {
 }
 
 /// Returns the rows for a group fault in a cluster of this size.
-pub(crate) fn aimed_rows(aim: &GroupFault, groups: &[NodeGroup], nodes: u16) -> Vec<Weighted> {
-    let Some(position) = groups.iter().position(|group| group.name == aim.group) else { return Vec::new() };
-    let info = aim.kind.info();
+pub(crate) fn group_rows(group_fault: &GroupFault, groups: &[NodeGroup], nodes: u16) -> Vec<TableRow> {
+    let Some(position) = groups.iter().position(|group| group.name == group_fault.group) else {
+        return Vec::new();
+    };
+    let info = group_fault.kind.info();
     // Exclude permanent damage, because it is limited to a minority of the first group.
-    let is_usable = |row: &&Weighted| {
+    let is_usable = |row: &&TableRow| {
         let variant = info.variants.iter().find(|variant| variant.name == row.variant);
         row.weight > 0 && variant.is_none_or(|variant| !variant.lasting && nodes >= variant.min_nodes)
     };
-    let usable: Vec<&Weighted> = info.table.iter().filter(is_usable).collect();
+    let usable: Vec<&TableRow> = info.table.iter().filter(is_usable).collect();
 
     let mut rows = Vec::new();
-    for selection in aim.selections(&groups[position], nodes.into()) {
+    for selection in group_fault.selections(&groups[position], nodes.into()) {
         // If the kind has a variant for this selection, use that variant's durations.
         let has_variant = usable.iter().any(|row| row.variant == selection.name());
         for row in usable.iter().filter(|row| !has_variant || row.variant == selection.name()) {
-            rows.push(Weighted { aim: Some((position, selection)), ..**row });
+            rows.push(TableRow { group: Some((position, selection)), ..**row });
         }
     }
     rows
@@ -151,23 +153,23 @@ mod tests {
         let rows = FaultKind::Partition.info().table;
         let mut table = table("partition", 5);
         let mut rng = Rng::new(3, 0);
-        let round: usize = rows.iter().map(|row| row.weight).sum();
+        let total_weight: usize = rows.iter().map(|row| row.weight).sum();
         for _ in 0..5 {
-            let drawn: Vec<Weighted> =
-                (0..round).map(|_| table.sample(&mut rng, |_| true).unwrap().1).collect();
+            let sampled: Vec<TableRow> =
+                (0..total_weight).map(|_| table.sample(&mut rng, |_| true).unwrap().1).collect();
             for row in rows {
-                assert_eq!(drawn.iter().filter(|it| *it == row).count(), row.weight, "{row:?}");
+                assert_eq!(sampled.iter().filter(|it| *it == row).count(), row.weight, "{row:?}");
             }
         }
     }
 
     #[test]
     fn a_star_is_drawn_only_on_request() {
-        for (names, drawn) in [("partition", false), ("partition:star", true)] {
+        for (names, sampled) in [("partition", false), ("partition:star", true)] {
             let mut table = table(names, 5);
             let mut rng = Rng::new(1, 0);
             let mut variants = (0..30).map(|_| table.sample(&mut rng, |_| true).unwrap().1.variant);
-            assert_eq!(variants.any(|variant| variant == "star"), drawn);
+            assert_eq!(variants.any(|variant| variant == "star"), sampled);
         }
     }
 
@@ -184,9 +186,9 @@ mod tests {
 
     #[test]
     fn without_a_leader_no_fault_targets_one() {
-        let equals = |names| FaultTable::new(&FaultSelection::parse(names).unwrap(), 5, false, &[]);
-        assert_eq!(equals("kill:leader,partition:leader").kinds(), 0);
-        let mut table = equals("kill,partition");
+        let leaderless = |names| FaultTable::new(&FaultSelection::parse(names).unwrap(), 5, false, &[]);
+        assert_eq!(leaderless("kill:leader,partition:leader").kinds(), 0);
+        let mut table = leaderless("kill,partition");
         let mut rng = Rng::new(1, 0);
         assert!((0..50).all(|_| table.sample(&mut rng, |_| true).unwrap().1.variant != "leader"));
     }

@@ -268,7 +268,7 @@ fn some_pauses_are_as_long_as_an_election_timeout() {
 }
 
 /// The default faults for a system that needs 20 s to fail over and 10 s to recover.
-fn slow_profile() -> FaultSelection {
+fn slow_selection() -> FaultSelection {
     let timing = crate::SystemTiming {
         first_write_ms: 4_000,
         failover_ms: Some(20_000),
@@ -291,7 +291,7 @@ fn slow_schedules(cluster: &ClusterUnderTest, selection: &FaultSelection) -> Vec
 
 #[test]
 fn the_first_fault_of_a_slow_system_waits_for_data_and_outlasts_a_failover() {
-    for schedule in slow_schedules(&ClusterUnderTest::new(3), &slow_profile()) {
+    for schedule in slow_schedules(&ClusterUnderTest::new(3), &slow_selection()) {
         let first = &schedule.faults[0];
         assert!(matches!(first.wait, Some(crate::WaitCondition::Recovery { .. })));
         assert_eq!(first.fault.role(), Some(crate::Role::Leader));
@@ -301,7 +301,7 @@ fn the_first_fault_of_a_slow_system_waits_for_data_and_outlasts_a_failover() {
 
 #[test]
 fn lengths_fall_below_near_and_above_each_timeout() {
-    let mut selection = slow_profile();
+    let mut selection = slow_selection();
     selection.timing.as_mut().unwrap().timeouts_ms = vec![100_000];
     for schedule in slow_schedules(&ClusterUnderTest::new(3), &selection) {
         for timeout_ms in [20_000, 100_000] {
@@ -320,7 +320,7 @@ fn lengths_fall_below_near_and_above_each_timeout() {
 #[test]
 fn each_role_is_hit_alone() {
     let cluster = two_groups(3, 5);
-    for schedule in slow_schedules(&cluster, &slow_profile()) {
+    for schedule in slow_schedules(&cluster, &slow_selection()) {
         for group in &cluster.groups {
             assert!(
                 schedule.faults.iter().any(|timed| timed.group.as_ref() == Some(&group.name)),
@@ -335,7 +335,7 @@ fn without_a_known_leader_each_node_is_cut_off_and_killed_for_longer_than_a_fail
     let cluster =
         ClusterUnderTest { groups: ordalia_node::NodeGroup::all_leaderless(5), ..ClusterUnderTest::new(5) };
     let nodes = ordalia_node::NodeId::all(5);
-    for schedule in slow_schedules(&cluster, &slow_profile()) {
+    for schedule in slow_schedules(&cluster, &slow_selection()) {
         let mut removed = std::collections::BTreeSet::new();
         for timed in schedule.faults.iter().take(10).filter(|timed| timed.for_ms >= 30_000) {
             let injection =
@@ -352,7 +352,7 @@ fn each_group_that_elects_has_a_failover() {
     for group in &mut cluster.groups {
         group.elects = true;
     }
-    for schedule in slow_schedules(&cluster, &slow_profile()) {
+    for schedule in slow_schedules(&cluster, &slow_selection()) {
         let is_failover = |timed: &&crate::TimedFault| {
             timed.fault.role() == Some(crate::Role::Leader) && timed.for_ms >= 30_000
         };
@@ -363,7 +363,7 @@ fn each_group_that_elects_has_a_failover() {
 
 #[test]
 fn most_later_faults_wait_for_the_recovery_and_some_do_not() {
-    let schedule = generate_for(1, &ClusterUnderTest::new(3), 3_600_000, &slow_profile());
+    let schedule = generate_for(1, &ClusterUnderTest::new(3), 3_600_000, &slow_selection());
     let waiting = schedule.faults.iter().filter(|timed| timed.wait.is_some()).count();
     let percent = 100 * waiting / schedule.faults.len();
     assert!((51..90).contains(&percent), "{percent} %");
@@ -372,7 +372,8 @@ fn most_later_faults_wait_for_the_recovery_and_some_do_not() {
 #[test]
 fn the_shortest_load_for_a_failover_has_one() {
     let cluster = ClusterUnderTest::new(3);
-    let selection = FaultSelection { kinds: FaultSelection::new([FaultKind::Kill]).kinds, ..slow_profile() };
+    let selection =
+        FaultSelection { kinds: FaultSelection::new([FaultKind::Kill]).kinds, ..slow_selection() };
     let duration_ms = needed_ms(&cluster, &selection).failover_ms.unwrap();
     for seed in 0..30 {
         let schedule = generate_for(seed, &cluster, duration_ms, &selection);
@@ -395,7 +396,7 @@ fn a_quick_system_always_has_a_failover_with_an_agenda() {
 
 #[test]
 fn a_fixed_duration_is_that_of_every_fault() {
-    for selection in [FaultSelection::default(), slow_profile()] {
+    for selection in [FaultSelection::default(), slow_selection()] {
         let schedule = generate_for(
             1,
             &ClusterUnderTest::new(3),
@@ -443,12 +444,12 @@ fn a_load_that_is_too_short_lacks_the_same_faults_with_every_seed() {
 #[test]
 fn the_order_of_the_requested_faults_does_not_matter() {
     let cluster = two_groups(3, 5);
-    let scope = crate::AllowedFaults::everything().with_groups(cluster.groups.clone());
+    let allowed = crate::AllowedFaults::everything().with_groups(cluster.groups.clone());
     let [first, second] = [0, 1].map(|position| format!("kill:{}", cluster.groups[position].name));
     let schedule = |faults: String| {
         let selection = FaultSelection {
             agenda: GuaranteedFaults::Required,
-            ..FaultSelection::parse_for(&faults, &scope).unwrap()
+            ..FaultSelection::parse_for(&faults, &allowed).unwrap()
         };
         generate_for(1, &cluster, 10_000, &selection)
     };

@@ -45,8 +45,8 @@ impl Injector {
     /// Returns true if this injector can produce all of a fault kind's effects.
     pub fn supports(self, kind: FaultKind) -> bool {
         // `hold` selects messages by type, which a packet queue cannot see.
-        let is_of_messages = self == Self::PacketQueue && kind == FaultKind::Hold;
-        !is_of_messages && kind.effects().iter().all(|effect| self.produces(*effect))
+        let needs_message_types = self == Self::PacketQueue && kind == FaultKind::Hold;
+        !needs_message_types && kind.effects().iter().all(|effect| self.produces(*effect))
     }
 
     /// Returns the fault kinds that at least one of these injectors supports, in [`FaultKind::ALL`] order.

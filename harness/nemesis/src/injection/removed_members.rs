@@ -22,15 +22,17 @@ impl RemovedMembers {
 
     /// Heals a fault for some of its nodes.
     pub fn end(&mut self, fault: u64, nodes: &[NodeId]) {
-        self.faults.entry(fault).and_modify(|(left, _)| left.retain(|node| !nodes.contains(node)));
-        self.faults.retain(|_, (left, _)| !left.is_empty());
+        self.faults.entry(fault).and_modify(|(remaining, _)| remaining.retain(|node| !nodes.contains(node)));
+        self.faults.retain(|_, (remaining, _)| !remaining.is_empty());
     }
 
     /// Returns up to `max_absent` nodes that should not be members. Earlier faults take priority.
     pub fn absent(&self, max_absent: usize) -> BTreeSet<NodeId> {
-        let of_faults = self.faults.values();
+        let faults = self.faults.values();
         let mut absent = BTreeSet::new();
-        for node in of_faults.flat_map(|(left, one_by_one)| if *one_by_one { &left[..1] } else { left }) {
+        for node in
+            faults.flat_map(|(remaining, one_by_one)| if *one_by_one { &remaining[..1] } else { remaining })
+        {
             if absent.len() < max_absent {
                 absent.insert(*node);
             }
@@ -47,28 +49,28 @@ mod tests {
         numbers.iter().copied().map(NodeId::new).collect()
     }
 
-    fn absent(absences: &RemovedMembers) -> Vec<NodeId> {
-        absences.absent(2).into_iter().collect()
+    fn absent(removed: &RemovedMembers) -> Vec<NodeId> {
+        removed.absent(2).into_iter().collect()
     }
 
     #[test]
     fn a_node_that_joins_replaces_the_next_one() {
-        let mut absences = RemovedMembers::default();
-        absences.begin(0, &nodes(&[3, 1]), true);
-        assert_eq!(absent(&absences), nodes(&[3]));
-        absences.end(0, &nodes(&[3]));
-        assert_eq!(absent(&absences), nodes(&[1]));
-        absences.end(0, &nodes(&[1]));
-        assert_eq!(absent(&absences), []);
+        let mut removed = RemovedMembers::default();
+        removed.begin(0, &nodes(&[3, 1]), true);
+        assert_eq!(absent(&removed), nodes(&[3]));
+        removed.end(0, &nodes(&[3]));
+        assert_eq!(absent(&removed), nodes(&[1]));
+        removed.end(0, &nodes(&[1]));
+        assert_eq!(absent(&removed), []);
     }
 
     #[test]
     fn overlapping_faults_add_up_to_the_limit() {
-        let mut absences = RemovedMembers::default();
-        absences.begin(0, &nodes(&[2, 3]), false);
-        absences.begin(1, &nodes(&[1, 2]), false);
-        assert_eq!(absent(&absences), nodes(&[2, 3]));
-        absences.end(0, &nodes(&[2, 3]));
-        assert_eq!(absent(&absences), nodes(&[1, 2]));
+        let mut removed = RemovedMembers::default();
+        removed.begin(0, &nodes(&[2, 3]), false);
+        removed.begin(1, &nodes(&[1, 2]), false);
+        assert_eq!(absent(&removed), nodes(&[2, 3]));
+        removed.end(0, &nodes(&[2, 3]));
+        assert_eq!(absent(&removed), nodes(&[1, 2]));
     }
 }

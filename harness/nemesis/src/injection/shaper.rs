@@ -18,7 +18,7 @@ use crate::LinkState;
 const REORDER_TIMEOUT: Duration = Duration::from_millis(50);
 
 /// The maximum number of packets that a link captures for replay. Keeping only the first few ensures that they are old.
-const REPLAYED: usize = 16;
+const MAX_CAPTURED: usize = 16;
 
 /// The fraction of delayed TCP segments that are split in two, and the time between the parts.
 const SPLIT_PROBABILITY: f64 = 0.2;
@@ -71,7 +71,7 @@ pub struct ShaperStats {
 }
 
 /// A packet's position in the queue: its due time, and a sequence number to break ties.
-type Turn = (Duration, u64);
+type QueueKey = (Duration, u64);
 
 /// The packet queue for one directed link.
 #[derive(Debug)]
@@ -83,11 +83,11 @@ pub struct TrafficShaper<P> {
     /// The interval between the two parts of the last split segment.
     split_gap: Range<Duration>,
     /// The packet that is waiting to be overtaken.
-    postponed: Option<Turn>,
+    postponed: Option<QueueKey>,
     /// The packets captured for replay.
-    kept: Vec<P>,
-    waiting: BTreeMap<Turn, PacketAction<P>>,
-    turns: u64,
+    captured: Vec<P>,
+    waiting: BTreeMap<QueueKey, PacketAction<P>>,
+    sequence: u64,
     rng: ChaCha8Rng,
 }
 
@@ -103,9 +103,9 @@ impl<P: ShaperPacket> TrafficShaper<P> {
             free_at: None,
             split_gap: Range::default(),
             postponed: None,
-            kept: Vec::new(),
+            captured: Vec::new(),
             waiting: BTreeMap::new(),
-            turns: 0,
+            sequence: 0,
             rng,
         }
     }
@@ -116,16 +116,16 @@ impl<P: ShaperPacket> TrafficShaper<P> {
         if state.bandwidth.is_none() {
             self.free_at = None;
             let latest = now + Duration::from_millis(state.delay_ms.saturating_add(state.jitter_ms));
-            for ((_, number), release) in self.waiting.split_off(&(latest, u64::MAX)) {
-                self.waiting.insert((latest, number), release);
+            for ((_, number), action) in self.waiting.split_off(&(latest, u64::MAX)) {
+                self.waiting.insert((latest, number), action);
             }
         }
 
         // Once no replay fault is active, redeliver the captured packets.
         if state.replay == 0.0 {
-            for packet in std::mem::take(&mut self.kept) {
+            for packet in std::mem::take(&mut self.captured) {
                 self.shaped.replayed += u64::from(state.cut.is_none());
-                self.put(now, PacketAction::Copy(packet));
+                self.enqueue(now, PacketAction::Copy(packet));
             }
         }
     }
@@ -138,28 +138,28 @@ impl<P: ShaperPacket> TrafficShaper<P> {
     /// Enqueues an incoming packet.
     pub fn offer(&mut self, packet: P, now: Duration) {
         let jitter = Duration::from_millis(self.state.jitter_ms).mul_f64(self.rng.random());
-        let due = self.carry(packet.size(), now) + Duration::from_millis(self.state.delay_ms) + jitter;
+        let due = self.transmit(packet.size(), now) + Duration::from_millis(self.state.delay_ms) + jitter;
         self.shaped.delayed += u64::from(due > now);
         let due = if due > now { self.split(&packet, due) } else { due };
         let is_whole = !packet.is_fragment();
 
-        let overtaken = self.postponed.take().and_then(|turn| self.waiting.remove(&turn));
+        let overtaken = self.postponed.take().and_then(|key| self.waiting.remove(&key));
         if overtaken.is_none() && self.happens(self.state.reorder) {
-            self.postponed = Some(self.put(due + REORDER_TIMEOUT, PacketAction::Pass(packet.clone())));
+            self.postponed = Some(self.enqueue(due + REORDER_TIMEOUT, PacketAction::Pass(packet.clone())));
         } else {
-            self.put(due, PacketAction::Pass(packet.clone()));
+            self.enqueue(due, PacketAction::Pass(packet.clone()));
         }
-        if let Some(release) = overtaken {
+        if let Some(action) = overtaken {
             self.shaped.overtaken += u64::from(is_whole);
-            self.put(due, release);
+            self.enqueue(due, action);
         }
 
         if self.happens(self.state.duplicate) {
             self.shaped.duplicated += u64::from(is_whole);
-            self.put(due, PacketAction::Copy(packet.clone()));
+            self.enqueue(due, PacketAction::Copy(packet.clone()));
         }
-        if is_whole && self.kept.len() < REPLAYED && self.happens(self.state.replay) {
-            self.kept.push(packet);
+        if is_whole && self.captured.len() < MAX_CAPTURED && self.happens(self.state.replay) {
+            self.captured.push(packet);
         }
     }
 
@@ -174,7 +174,7 @@ impl<P: ShaperPacket> TrafficShaper<P> {
             return due;
         }
         let Some(prefix) = packet.prefix(self.rng.random_range(1..packet.stream_bytes())) else { return due };
-        self.put(due, PacketAction::Copy(prefix));
+        self.enqueue(due, PacketAction::Copy(prefix));
         self.split_gap = due..due + SPLIT_GAP;
         self.split_gap.end
     }
@@ -187,9 +187,9 @@ impl<P: ShaperPacket> TrafficShaper<P> {
     /// Takes the next packet that is due.
     pub fn take_due(&mut self, now: Duration) -> Option<PacketAction<P>> {
         loop {
-            let release = self.waiting.first_entry().filter(|first| first.key().0 <= now)?.remove();
-            match (release, self.state.cut) {
-                (release, None) => return Some(release),
+            let action = self.waiting.first_entry().filter(|first| first.key().0 <= now)?.remove();
+            match (action, self.state.cut) {
+                (action, None) => return Some(action),
                 (PacketAction::Pass(packet) | PacketAction::Drop(packet), Some(_)) => {
                     return Some(PacketAction::Drop(packet));
                 }
@@ -199,7 +199,7 @@ impl<P: ShaperPacket> TrafficShaper<P> {
     }
 
     /// Applies the bandwidth limit, and returns when a packet of this size will have been transmitted.
-    fn carry(&mut self, bytes: usize, now: Duration) -> Duration {
+    fn transmit(&mut self, bytes: usize, now: Duration) -> Duration {
         let Some(bytes_per_s) = self.state.bandwidth else { return now };
         let start = match self.free_at {
             Some(free_at) => free_at.max(now),
@@ -208,10 +208,10 @@ impl<P: ShaperPacket> TrafficShaper<P> {
         *self.free_at.insert(start + Duration::from_secs_f64(bytes as f64 / bytes_per_s.max(1) as f64))
     }
 
-    fn put(&mut self, due: Duration, release: PacketAction<P>) -> Turn {
-        self.turns += 1;
-        self.waiting.insert((due, self.turns), release);
-        (due, self.turns)
+    fn enqueue(&mut self, due: Duration, action: PacketAction<P>) -> QueueKey {
+        self.sequence += 1;
+        self.waiting.insert((due, self.sequence), action);
+        (due, self.sequence)
     }
 
     fn happens(&mut self, probability: f64) -> bool {
@@ -232,9 +232,9 @@ mod tests {
     }
 
     /// A link that received packets 0, 1 and 2, of 100 bytes each, at time 0.
-    struct Test(TrafficShaper<u8>);
+    struct TestLink(TrafficShaper<u8>);
 
-    impl Test {
+    impl TestLink {
         fn under(change: LinkChange) -> Self {
             let mut test = Self(TrafficShaper::new(1, 0));
             test.set(0, &[change]);
@@ -255,16 +255,16 @@ mod tests {
 
     #[test]
     fn a_delay_keeps_the_order_and_jitter_stays_within_its_bound() {
-        let mut test = Test::under(LinkChange::Delay { delay_ms: 10, jitter_ms: 0 });
+        let mut test = TestLink::under(LinkChange::Delay { delay_ms: 10, jitter_ms: 0 });
         assert_eq!([test.until(9), test.until(10)], [vec![], vec![Pass(0), Pass(1), Pass(2)]]);
         assert_eq!(test.0.shaped(), ShaperStats { delayed: 3, ..ShaperStats::default() });
-        let mut test = Test::under(LinkChange::Delay { delay_ms: 10, jitter_ms: 20 });
+        let mut test = TestLink::under(LinkChange::Delay { delay_ms: 10, jitter_ms: 20 });
         assert_eq!([test.until(10).len(), test.until(30).len()], [0, 3]);
     }
 
     #[test]
     fn a_narrow_link_carries_one_packet_after_the_other_and_its_heal_releases_the_rest() {
-        let mut test = Test::under(LinkChange::Jam { bytes_per_s: 1000, jam_ms: 500 });
+        let mut test = TestLink::under(LinkChange::Jam { bytes_per_s: 1000, jam_ms: 500 });
         assert_eq!([test.until(599), test.until(601)], [vec![], vec![Pass(0)]]);
         test.set(610, &[]);
         assert_eq!(test.until(610), [Pass(1), Pass(2)]);
@@ -272,15 +272,15 @@ mod tests {
 
     #[test]
     fn a_packet_is_overtaken_by_the_next_one_or_goes_on_without_it() {
-        let mut test = Test::under(LinkChange::Reorder(1.0));
+        let mut test = TestLink::under(LinkChange::Reorder(1.0));
         assert_eq!([test.until(0), test.until(50)], [vec![Pass(1), Pass(0)], vec![Pass(2)]]);
         assert_eq!(test.0.shaped().overtaken, 1);
     }
 
     #[test]
     fn duplicates_follow_at_once_and_replays_at_the_end() {
-        assert_eq!(Test::under(LinkChange::Duplicate(1.0)).until(0)[..2], [Pass(0), Copy(0)]);
-        let mut test = Test::under(LinkChange::Replay(1.0));
+        assert_eq!(TestLink::under(LinkChange::Duplicate(1.0)).until(0)[..2], [Pass(0), Copy(0)]);
+        let mut test = TestLink::under(LinkChange::Replay(1.0));
         assert_eq!(test.until(100), [Pass(0), Pass(1), Pass(2)]);
         test.set(100, &[]);
         assert_eq!(test.until(100), [Copy(0), Copy(1), Copy(2)]);
@@ -288,7 +288,7 @@ mod tests {
 
     #[test]
     fn a_cut_also_stops_the_packets_that_wait() {
-        let mut test = Test::under(LinkChange::Duplicate(1.0));
+        let mut test = TestLink::under(LinkChange::Duplicate(1.0));
         test.set(0, &[LinkChange::Cut(CutMode::Drop)]);
         assert_eq!(test.until(0), [Drop(0), Drop(1), Drop(2)]);
     }

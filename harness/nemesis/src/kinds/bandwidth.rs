@@ -40,13 +40,13 @@ pub(crate) const INFO: KindInfo = KindInfo {
         Variant::new("jam", 2, "stalls the links at first, so that their queues fill up and then drain"),
     ],
     table: &[weighted("steady", 1, 500, 3000), swept("jam", 1, 1000, 3000)],
-    draw: |variant, draw| {
-        let links = draw.links();
+    sample: |variant, sampler| {
+        let links = sampler.links();
         if variant == "jam" {
-            let jam_ms = draw.one_of(&[100, 300, 800]);
-            return Bandwidth { links, bytes_per_s: draw.one_of(&[64_000, 256_000]), jam_ms }.into();
+            let jam_ms = sampler.one_of(&[100, 300, 800]);
+            return Bandwidth { links, bytes_per_s: sampler.one_of(&[64_000, 256_000]), jam_ms }.into();
         }
-        let bytes_per_s = draw.one_of(&[4_000, 16_000, 64_000, 256_000]);
+        let bytes_per_s = sampler.one_of(&[4_000, 16_000, 64_000, 256_000]);
         Bandwidth { links, bytes_per_s, jam_ms: 0 }.into()
     },
 };

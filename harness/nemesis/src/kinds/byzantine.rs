@@ -55,9 +55,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
         weighted("collude", 1, 500, 2000),
         weighted("forge", 2, 1000, 3000),
     ],
-    draw: |variant, draw| {
+    sample: |variant, sampler| {
         let strategy = serde_json::from_value(variant.into()).unwrap_or(Strategy::Random);
-        Byzantine { targets: Targets::Nodes(draw.byzantine_nodes()), strategy }.into()
+        Byzantine { targets: Targets::Nodes(sampler.byzantine_nodes()), strategy }.into()
     },
 };
 

@@ -61,13 +61,13 @@ pub(crate) const INFO: KindInfo = KindInfo {
         weighted(RESET, 0, 500, 1500),
         weighted(LOST_RESPONSE, 0, 500, 1500),
     ],
-    draw: |variant, draw| {
+    sample: |variant, sampler| {
         let (selection, resets) = match variant {
             RESET => (NodeSelection::All, Some(ConnectionResets::Anytime)),
             LOST_RESPONSE => (NodeSelection::All, Some(ConnectionResets::BeforeResponse)),
             _ => (NodeSelection::named(variant), None),
         };
-        ClientCut { targets: draw.targets(selection), resets }.into()
+        ClientCut { targets: sampler.targets(selection), resets }.into()
     },
 };
 

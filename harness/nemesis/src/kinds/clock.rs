@@ -60,24 +60,24 @@ pub(crate) const INFO: KindInfo = KindInfo {
         weighted("strobe", 0, 500, 2000),
         weighted("far", 0, 500, 2000),
     ],
-    draw: |variant, draw| {
-        let right = Clock { targets: draw.some_targets(), jump_ms: 0, drift_ppm: 0, strobe_ms: 0 };
-        let mut ms = |choices: &[u64]| draw.one_of(choices) as i64;
+    sample: |variant, sampler| {
+        let unskewed = Clock { targets: sampler.some_targets(), jump_ms: 0, drift_ppm: 0, strobe_ms: 0 };
+        let mut ms = |choices: &[u64]| sampler.one_of(choices) as i64;
         Fault::from(match variant {
-            "broken" => Clock { drift_ppm: MIN_DRIFT_PPM, ..right },
-            "back" => Clock { jump_ms: -ms(&[100, 1000, 5000, 60_000]), ..right },
+            "broken" => Clock { drift_ppm: MIN_DRIFT_PPM, ..unskewed },
+            "back" => Clock { jump_ms: -ms(&[100, 1000, 5000, 60_000]), ..unskewed },
             "strobe" => {
-                Clock { jump_ms: ms(&[100, 1000, 2000]), strobe_ms: ms(&[1, 10, 100]) as u64, ..right }
+                Clock { jump_ms: ms(&[100, 1000, 2000]), strobe_ms: ms(&[1, 10, 100]) as u64, ..unskewed }
             }
-            "far" => Clock { jump_ms: ms(&[10_000, 60_000, 3_600_000]), ..right },
+            "far" => Clock { jump_ms: ms(&[10_000, 60_000, 3_600_000]), ..unskewed },
             _ => {
                 let jump_ms = ms(&[0, 0, 20, 100, 300, 1000, 2000]);
                 let percent = ms(&[0, 1, 5, 10, 20]);
-                let drift_ppm = if draw.rng.one_in(2) { percent * 10_000 } else { percent * -10_000 };
+                let drift_ppm = if sampler.rng.one_in(2) { percent * 10_000 } else { percent * -10_000 };
                 Clock {
                     jump_ms: if (jump_ms, drift_ppm) == (0, 0) { 500 } else { jump_ms },
                     drift_ppm,
-                    ..right
+                    ..unskewed
                 }
             }
         })

@@ -99,9 +99,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     traits: &[],
     variants: &[],
     table: &[weighted("", 1, 100, 300), weighted("", 1, 600, 1500)],
-    draw: |_, draw| {
-        let targets = draw.some_targets();
-        Crash::new(targets, draw.one_of(&[0, 1, 2, 3, 4, 6, 10])).into()
+    sample: |_, sampler| {
+        let targets = sampler.some_targets();
+        Crash::new(targets, sampler.one_of(&[0, 1, 2, 3, 4, 6, 10])).into()
     },
 };
 

@@ -49,10 +49,10 @@ pub(crate) const INFO: KindInfo = KindInfo {
     traits: &[Trait::OnRequest, Trait::Declared],
     variants: &[],
     table: &[weighted("", 1, 300, 2500)],
-    draw: |_, draw| {
-        let CustomKind { name, selection, is_event } = draw.custom_kind();
-        let repeats = if is_event && draw.has_bursts { Custom::BURST_REPEATS } else { 0 };
-        Custom { name, targets: draw.targets_in(0, selection), repeats }.into()
+    sample: |_, sampler| {
+        let CustomKind { name, selection, is_event } = sampler.custom_kind();
+        let repeats = if is_event && sampler.repeats_events { Custom::BURST_REPEATS } else { 0 };
+        Custom { name, targets: sampler.targets_in(0, selection), repeats }.into()
     },
 };
 

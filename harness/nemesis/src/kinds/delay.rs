@@ -38,14 +38,14 @@ pub(crate) const INFO: KindInfo = KindInfo {
         ),
     ],
     table: &[weighted("both-ways", 1, 500, 3000), swept("one-way", 2, 500, 3000)],
-    draw: |variant, draw| {
+    sample: |variant, sampler| {
         if variant == "one-way" {
-            let links = draw.links_one_way();
-            return Delay { links, delay_ms: draw.one_of(&[100, 300, 1000]), jitter_ms: 0 }.into();
+            let links = sampler.links_one_way();
+            return Delay { links, delay_ms: sampler.one_of(&[100, 300, 1000]), jitter_ms: 0 }.into();
         }
-        let links = draw.links();
-        let delay_ms = draw.one_of(&[5, 20, 50, 100, 200]);
-        let jitter_ms = draw.one_of(&[0, delay_ms / 2, delay_ms * 2]);
+        let links = sampler.links();
+        let delay_ms = sampler.one_of(&[5, 20, 50, 100, 200]);
+        let jitter_ms = sampler.one_of(&[0, delay_ms / 2, delay_ms * 2]);
         Delay { links, delay_ms, jitter_ms }.into()
     },
 };

@@ -161,35 +161,37 @@ pub(crate) const INFO: KindInfo = KindInfo {
         weighted("brief-full", 0, 1000, 2000),
         weighted("short-write", 0, 1000, 2000),
     ],
-    draw: |variant, draw| {
+    sample: |variant, sampler| {
         let (targets, fault) = match variant {
             "slow" => {
-                let delay_ms = draw.one_of(&[5, 20, 50, 200, 500]);
-                (draw.some_targets(), DiskFault::Slow { delay_ms })
+                let delay_ms = sampler.one_of(&[5, 20, 50, 200, 500]);
+                (sampler.some_targets(), DiskFault::Slow { delay_ms })
             }
             "restart" => {
-                let delay_ms = draw.one_of(&[20, 100, 300]);
-                (draw.some_targets(), DiskFault::Restart { delay_ms })
+                let delay_ms = sampler.one_of(&[20, 100, 300]);
+                (sampler.some_targets(), DiskFault::Restart { delay_ms })
             }
-            "full" => (draw.some_targets(), DiskFault::Full),
+            "full" => (sampler.some_targets(), DiskFault::Full),
             "error" => (
-                draw.some_targets(),
-                if draw.rng.one_in(2) { DiskFault::WriteError } else { DiskFault::SyncError },
+                sampler.some_targets(),
+                if sampler.rng.one_in(2) { DiskFault::WriteError } else { DiskFault::SyncError },
             ),
-            "failed-write" => {
-                (draw.some_targets(), DiskFault::FailedWrite { skip: draw.rng.index(SKIPPED_CALLS) as u64 })
-            }
-            "failed-sync" => {
-                (draw.some_targets(), DiskFault::FailedSync { skip: draw.rng.index(SKIPPED_CALLS) as u64 })
-            }
+            "failed-write" => (
+                sampler.some_targets(),
+                DiskFault::FailedWrite { skip: sampler.rng.index(SKIPPED_CALLS) as u64 },
+            ),
+            "failed-sync" => (
+                sampler.some_targets(),
+                DiskFault::FailedSync { skip: sampler.rng.index(SKIPPED_CALLS) as u64 },
+            ),
             "brief-full" => {
-                (draw.some_targets(), DiskFault::BriefFull { full_ms: draw.one_of(&[20, 100, 250]) })
+                (sampler.some_targets(), DiskFault::BriefFull { full_ms: sampler.one_of(&[20, 100, 250]) })
             }
-            "short-write" => (draw.some_targets(), DiskFault::ShortWrite),
-            "truncate" => (draw.damaged_node(), DiskFault::Truncate),
-            "wipe" => (draw.damaged_node(), DiskFault::Wipe),
-            "rollback" => (draw.damaged_node(), DiskFault::Rollback),
-            _ => (draw.damaged_node(), DiskFault::Flip),
+            "short-write" => (sampler.some_targets(), DiskFault::ShortWrite),
+            "truncate" => (sampler.damaged_node(), DiskFault::Truncate),
+            "wipe" => (sampler.damaged_node(), DiskFault::Wipe),
+            "rollback" => (sampler.damaged_node(), DiskFault::Rollback),
+            _ => (sampler.damaged_node(), DiskFault::Flip),
         };
         Disk { targets, fault }.into()
     },

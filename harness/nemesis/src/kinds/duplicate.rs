@@ -27,7 +27,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     traits: &[],
     variants: &[],
     table: &[weighted("", 1, 500, 3000)],
-    draw: |_, draw| Duplicate { links: draw.links(), probability: draw.percent(&[5, 20, 50]) }.into(),
+    sample: |_, sampler| {
+        Duplicate { links: sampler.links(), probability: sampler.percent(&[5, 20, 50]) }.into()
+    },
 };
 
 impl Definition for Duplicate {

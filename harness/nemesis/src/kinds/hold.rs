@@ -37,9 +37,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     traits: &[],
     variants: &[],
     table: &[weighted("", 1, 200, 1000), weighted("", 1, 1000, 3000)],
-    draw: |_, draw| {
-        let links = draw.links_one_way();
-        Hold { links, nth_type: draw.one_of(&[0, 0, 1, 1, 2, 3]) as u8 }.into()
+    sample: |_, sampler| {
+        let links = sampler.links_one_way();
+        Hold { links, nth_type: sampler.one_of(&[0, 0, 1, 1, 2, 3]) as u8 }.into()
     },
 };
 

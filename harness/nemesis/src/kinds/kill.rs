@@ -37,7 +37,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
         weighted("one", 1, 300, 2500),
         weighted("one", 1, 100, 300),
     ],
-    draw: |variant, draw| Kill { targets: draw.targets(NodeSelection::named(variant)) }.into(),
+    sample: |variant, sampler| Kill { targets: sampler.targets(NodeSelection::named(variant)) }.into(),
 };
 
 impl Definition for Kill {

@@ -27,7 +27,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     traits: &[],
     variants: &[],
     table: &[weighted("", 1, 500, 3000)],
-    draw: |_, draw| Loss { links: draw.links(), probability: draw.percent(&[1, 5, 10, 20, 40]) }.into(),
+    sample: |_, sampler| {
+        Loss { links: sampler.links(), probability: sampler.percent(&[1, 5, 10, 20, 40]) }.into()
+    },
 };
 
 impl Definition for Loss {

@@ -45,13 +45,12 @@ pub(crate) const INFO: KindInfo = KindInfo {
         weighted("majority", 1, 1000, 3000),
         weighted("replace", 2, 600, 3000),
     ],
-    draw: |variant, draw| match variant {
+    sample: |variant, sampler| match variant {
         "replace" => {
-            Membership { targets: Targets::Nodes(draw.some_of_first_group(2)), replaces: true }.into()
+            Membership { targets: Targets::Nodes(sampler.some_of_first_group(2)), replaces: true }.into()
         }
-        _ => {
-            Membership { targets: draw.targets_in(0, NodeSelection::named(variant)), replaces: false }.into()
-        }
+        _ => Membership { targets: sampler.targets_in(0, NodeSelection::named(variant)), replaces: false }
+            .into(),
     },
 };
 

@@ -106,14 +106,14 @@ pub(crate) const INFO: KindInfo = KindInfo {
         swept("unanswered", 2, 300, 2000).on(TimedFault::MESSAGE),
         weighted("busy", 0, 1000, 2500).on(TimedFault::MESSAGE),
     ],
-    draw: |variant, draw| {
+    sample: |variant, sampler| {
         // `unanswered` is a one-way partition with a trigger.
         let shape = PartitionShape::named(variant).unwrap_or(PartitionShape::OneWay);
         let min_nodes =
             VARIANTS.iter().find(|known| known.name == variant).map_or(2, |known| known.min_nodes);
-        let within = draw.divided(min_nodes);
-        let links = shape.cut(&within, &mut draw.rng);
-        let mode = if draw.rng.one_in(5) { CutMode::Reject } else { CutMode::Drop };
+        let within = sampler.divided(min_nodes);
+        let links = shape.cut(&within, &mut sampler.rng);
+        let mode = if sampler.rng.one_in(5) { CutMode::Reject } else { CutMode::Drop };
         let is_free = |node: &NodeId| links.iter().all(|link| link.from != *node);
         let hub = if shape == PartitionShape::Star { within.iter().copied().find(is_free) } else { None };
         Partition { shape, links, mode, hub }.into()

@@ -63,12 +63,13 @@ pub(crate) const INFO: KindInfo = KindInfo {
         swept("one", 2, 270, 640).by_election(),
         weighted(Pause::THREAD, 0, 2000, 3000),
     ],
-    draw: |variant, draw| match variant {
-        Pause::THREAD => {
-            Pause { targets: draw.targets(NodeSelection::All), stall_ms: Some(draw.one_of(&[10, 25, 50])) }
-                .into()
+    sample: |variant, sampler| match variant {
+        Pause::THREAD => Pause {
+            targets: sampler.targets(NodeSelection::All),
+            stall_ms: Some(sampler.one_of(&[10, 25, 50])),
         }
-        _ => Pause::new(draw.targets(NodeSelection::named(variant))).into(),
+        .into(),
+        _ => Pause::new(sampler.targets(NodeSelection::named(variant))).into(),
     },
 };
 

@@ -81,7 +81,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
         weighted("directories", 0, 100, 300),
         weighted("growth", 0, 100, 300),
     ],
-    draw: |variant, draw| {
+    sample: |variant, sampler| {
         let (selection, loses) = match variant {
             "torn" => (NodeSelection::All, UnsyncedDataLoss::Torn),
             "blocks" => (NodeSelection::All, UnsyncedDataLoss::Blocks),
@@ -91,13 +91,13 @@ pub(crate) const INFO: KindInfo = KindInfo {
                 let common_losses = [UnsyncedDataLoss::Suffix, UnsyncedDataLoss::Torn];
                 (
                     NodeSelection::named(variant),
-                    common_losses.get(draw.rng.index(6)).copied().unwrap_or_default(),
+                    common_losses.get(sampler.rng.index(6)).copied().unwrap_or_default(),
                 )
             }
         };
         // A write is lost only if every copy is, so `all` spans every group.
-        let is_all = selection == NodeSelection::All && draw.groups.len() > 1;
-        let targets = if is_all { Targets::Nodes(draw.nodes.clone()) } else { draw.targets(selection) };
+        let is_all = selection == NodeSelection::All && sampler.groups.len() > 1;
+        let targets = if is_all { Targets::Nodes(sampler.nodes.clone()) } else { sampler.targets(selection) };
         PowerLoss { targets, loses, directories: (variant == "directories").then_some(true) }.into()
     },
 };

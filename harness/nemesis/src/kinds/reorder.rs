@@ -27,7 +27,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     traits: &[],
     variants: &[],
     table: &[weighted("", 1, 500, 3000)],
-    draw: |_, draw| Reorder { links: draw.links(), probability: draw.percent(&[5, 20, 50]) }.into(),
+    sample: |_, sampler| {
+        Reorder { links: sampler.links(), probability: sampler.percent(&[5, 20, 50]) }.into()
+    },
 };
 
 impl Definition for Reorder {

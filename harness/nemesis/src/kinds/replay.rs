@@ -31,7 +31,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     traits: &[],
     variants: &[],
     table: &[weighted("", 1, 500, 3000)],
-    draw: |_, draw| Replay { links: draw.links(), probability: draw.percent(&[5, 20, 100]) }.into(),
+    sample: |_, sampler| {
+        Replay { links: sampler.links(), probability: sampler.percent(&[5, 20, 100]) }.into()
+    },
 };
 
 impl Definition for Replay {

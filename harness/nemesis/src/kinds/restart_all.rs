@@ -29,7 +29,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     traits: &[Trait::OnRequest],
     variants: &[],
     table: &[weighted("", 1, 500, 3000)],
-    draw: |_, draw| RestartAll { targets: Targets::Nodes(draw.rng.shuffled(&draw.nodes)) }.into(),
+    sample: |_, sampler| RestartAll { targets: Targets::Nodes(sampler.rng.shuffled(&sampler.nodes)) }.into(),
 };
 
 impl Definition for RestartAll {

@@ -87,10 +87,10 @@ pub(crate) const INFO: KindInfo = KindInfo {
         weighted("idle-restart", 0, 300, 1500),
         weighted("early-restart", 0, 300, 1500),
     ],
-    draw: |variant, draw| {
+    sample: |variant, sampler| {
         let to = match variant {
-            "down" if !draw.upgraded.is_empty() => Some(Version::Old),
-            "up" | "down" if draw.upgraded.len() < draw.nodes.len() => Some(Version::New),
+            "down" if !sampler.upgraded.is_empty() => Some(Version::Old),
+            "up" | "down" if sampler.upgraded.len() < sampler.nodes.len() => Some(Version::New),
             _ => None,
         };
         let when = match variant {
@@ -98,19 +98,19 @@ pub(crate) const INFO: KindInfo = KindInfo {
             "early-restart" => Some(ShutdownMoment::AfterRecovery),
             _ => None,
         };
-        Upgrade { targets: Targets::Nodes(sample_nodes(to, draw)), to, when }.into()
+        Upgrade { targets: Targets::Nodes(sample_nodes(to, sampler)), to, when }.into()
     },
 };
 
 /// Samples some of the nodes not yet running this version, or all nodes for a restart.
-fn sample_nodes(to: Option<Version>, draw: &mut FaultSampler) -> Vec<NodeId> {
-    let mut nodes = draw.rng.shuffled(&draw.nodes);
+fn sample_nodes(to: Option<Version>, sampler: &mut FaultSampler) -> Vec<NodeId> {
+    let mut nodes = sampler.rng.shuffled(&sampler.nodes);
     let Some(to) = to else { return nodes };
-    nodes.retain(|node| draw.upgraded.contains(node) == (to == Version::Old));
-    nodes.truncate(1 + draw.rng.index(nodes.len()));
+    nodes.retain(|node| sampler.upgraded.contains(node) == (to == Version::Old));
+    nodes.truncate(1 + sampler.rng.index(nodes.len()));
     match to {
-        Version::Old => draw.upgraded.retain(|node| !nodes.contains(node)),
-        Version::New => draw.upgraded.extend(&nodes),
+        Version::Old => sampler.upgraded.retain(|node| !nodes.contains(node)),
+        Version::New => sampler.upgraded.extend(&nodes),
     }
     nodes
 }

@@ -285,7 +285,8 @@ impl Nemesis {
         }
         let own = [handle.0];
         for &position in self.series.get(&handle).map_or(&own[..], |series| &series.members) {
-            if let Some(fault) = planned.get_mut(position).filter(|fault| fault.is_ahead() || fault.is_held())
+            if let Some(fault) =
+                planned.get_mut(position).filter(|fault| fault.is_scheduled() || fault.is_held())
             {
                 let earlier = added.partition_point(|added| added.timed.at_ms < fault.timed.at_ms);
                 fault.timed.id = (position + earlier) as u64;
@@ -306,8 +307,8 @@ impl Nemesis {
         let is_between_rounds = series.is_some() && !is_in_round;
         let fault = if is_between_rounds { None } else { self.current(handle) };
         let own = fault.and_then(|fault| fault.listens_for(&self.polling));
-        let of_rounds: &[&str] = if is_in_round { &TimedFault::COUNTED_TRIGGERS } else { &[] };
-        own.into_iter().chain(of_rounds.iter().copied())
+        let round_triggers: &[&str] = if is_in_round { &TimedFault::COUNTED_TRIGGERS } else { &[] };
+        own.into_iter().chain(round_triggers.iter().copied())
     }
 
     /// Returns true if a handle represents a series of rounds. The driver should not wait for the cluster when it
@@ -402,7 +403,7 @@ impl Nemesis {
         // A stage may have opened ahead of its planned time. Sort after every started fault, so that those keep their
         // ids.
         let planned = &self.faults[..self.planned];
-        let begun = planned.iter().filter(|fault| !fault.is_held() && !fault.is_ahead());
+        let begun = planned.iter().filter(|fault| !fault.is_held() && !fault.is_scheduled());
         let planned_ms = begun.map(|fault| fault.timed.at_ms).fold(at_ms, u64::max);
         // Ids are chronological, so the new fault precedes the scheduled faults that start later.
         let later = planned.iter().filter(|fault| fault.timed.at_ms > planned_ms).count();
@@ -435,7 +436,7 @@ impl Nemesis {
 
 /// Returns true if a message is relevant to an injection: its response would cross an affected link, or an affected
 /// node sent it.
-fn concerns(sent: Link, injection: &Injection) -> bool {
+fn is_relevant(sent: Link, injection: &Injection) -> bool {
     match injection {
         Injection::Links { links, .. } => links.contains(&Link { from: sent.to, to: sent.from }),
         other => other.nodes().is_some_and(|nodes| nodes.contains(&sent.from)),

@@ -4,7 +4,7 @@ use ordalia_history::FaultPhase;
 use ordalia_node::NodeId;
 use serde_json::Value;
 
-use super::{Input, NemesisAction, PollingConfig, Step, WakeReason, concerns};
+use super::{Input, NemesisAction, PollingConfig, Step, WakeReason, is_relevant};
 use crate::{
     ClusterView, EvidenceItem, FaultRecord, HealTrigger, Injection, Leader, Link, Outcome,
     RecoveryWaitOutcome, Roles, TimedFault,
@@ -34,7 +34,7 @@ enum State {
     /// Waiting for the fault's stage to open.
     Held,
     /// Waiting for the fault's start time.
-    Ahead,
+    Scheduled,
     /// Ready to start immediately, because the fault was just added or its round is starting.
     Due,
     /// Polling for a role or a trigger. `first_leader` is the leader in the first view, or `None` before the first
@@ -47,30 +47,30 @@ enum State {
     /// The trigger has fired; waiting for the trigger delay.
     Delayed(Injection),
     /// An injector is starting the fault.
-    Beginning(InForce),
+    Beginning(FaultInForce),
     /// Waiting for the heal trigger. `last_leader` is the most recently observed leader, or `None` before the first
     /// poll.
     Awaiting {
-        in_force: InForce,
+        in_force: FaultInForce,
         last_leader: Option<Option<Leader>>,
     },
     /// The heal trigger has fired; waiting for its delay.
-    Released(InForce),
+    Released(FaultInForce),
     /// Waiting until the fault, or its next node, is due to be healed.
-    Active(InForce),
+    Active(FaultInForce),
     /// An injector is healing one of the fault's nodes.
-    EndingPart(InForce),
+    EndingPart(FaultInForce),
     /// An injector is healing the rest of the fault.
-    Ending(InForce),
+    Ending(FaultInForce),
     Over,
 }
 
 /// A fault that has started and is not yet healed.
 #[derive(Debug)]
-struct InForce {
+struct FaultInForce {
     label: String,
     /// The part of the injection that is not yet healed.
-    left: Injection,
+    remaining: Injection,
     /// The outcomes of the parts healed so far.
     ended: Vec<Outcome>,
     /// The node that fired the heal trigger.
@@ -86,7 +86,7 @@ impl Progress {
             start_ms: timed.at_ms,
             timed,
             waited: None,
-            state: State::Ahead,
+            state: State::Scheduled,
             leader_before: None,
             co_leaders: Vec::new(),
             firings: 0,
@@ -104,7 +104,7 @@ impl Progress {
     }
 
     pub(super) fn release(&mut self, start_ms: u64, waited: Option<RecoveryWaitOutcome>) {
-        self.state = State::Ahead;
+        self.state = State::Scheduled;
         self.start_ms = start_ms;
         self.waited = waited;
     }
@@ -132,8 +132,8 @@ impl Progress {
         matches!(self.state, State::Over)
     }
 
-    pub(super) fn is_ahead(&self) -> bool {
-        matches!(self.state, State::Ahead)
+    pub(super) fn is_scheduled(&self) -> bool {
+        matches!(self.state, State::Scheduled)
     }
 
     /// Returns the trigger that the driver must report, if the fault is waiting for one.
@@ -155,7 +155,7 @@ impl Progress {
             | State::Released(in_force)
             | State::Active(in_force)
             | State::EndingPart(in_force)
-            | State::Ending(in_force) => Some((&in_force.label, &in_force.left)),
+            | State::Ending(in_force) => Some((&in_force.label, &in_force.remaining)),
             _ => None,
         }
     }
@@ -182,7 +182,7 @@ impl Progress {
             }
             self.co_leaders.retain(|(node, _)| !view.is_follower(*node));
         }
-        let moment = Moment {
+        let context = TransitionContext {
             timed: &self.timed,
             start_ms: self.start_ms,
             waited: self.waited,
@@ -192,14 +192,14 @@ impl Progress {
             nodes,
             polling,
         };
-        let (state, record, next) = moment.step(state, input);
+        let (state, record, next) = context.step(state, input);
         self.state = state;
         Step { records: Vec::from_iter(record), next }
     }
 }
 
 /// Everything that a transition depends on, other than the state and the input.
-struct Moment<'a> {
+struct TransitionContext<'a> {
     timed: &'a TimedFault,
     start_ms: u64,
     waited: Option<RecoveryWaitOutcome>,
@@ -210,12 +210,12 @@ struct Moment<'a> {
     polling: &'a PollingConfig,
 }
 
-impl Moment<'_> {
+impl TransitionContext<'_> {
     fn step(&self, state: State, input: Input) -> Transition {
         match (state, input) {
             // Wait for the start time.
-            (State::Ahead, Input::Start) => wait(State::Ahead, nanos(self.start_ms)),
-            (State::Ahead, Input::Alarm(WakeReason::Due)) | (State::Due, Input::Start) => self.come_due(),
+            (State::Scheduled, Input::Start) => wait(State::Scheduled, nanos(self.start_ms)),
+            (State::Scheduled, Input::Alarm(WakeReason::Due)) | (State::Due, Input::Start) => self.come_due(),
 
             // Wait for the trigger and the role, and then for the trigger delay.
             (State::Polling { .. }, Input::Alarm(WakeReason::Due)) if self.now_ns >= self.end_ns() => {
@@ -251,7 +251,7 @@ impl Moment<'_> {
                 (state, None, NemesisAction::Observe)
             }
             (State::Awaiting { in_force, last_leader }, Input::View(view)) => {
-                self.look_for_end(in_force, last_leader.unwrap_or(view.leader()), &view)
+                self.check_heal_trigger(in_force, last_leader.unwrap_or(view.leader()), &view)
             }
             (State::Awaiting { in_force, .. }, Input::Fired { node, .. }) if self.ends_at(node) => {
                 self.release(in_force, node)
@@ -270,7 +270,7 @@ impl Moment<'_> {
             // A fault that is stopped before it has begun leaves no record.
             (
                 State::Held
-                | State::Ahead
+                | State::Scheduled
                 | State::Due
                 | State::Polling { .. }
                 | State::Listening
@@ -341,8 +341,8 @@ impl Moment<'_> {
     /// Handles a trigger that the driver reported. Messages that are irrelevant to the injection are ignored.
     fn fire(&self, node: NodeId, receiver: Option<NodeId>, view: &ClusterView) -> Transition {
         let message = receiver.map(|to| Link { from: node, to });
-        let is_concerned = |injection: &Injection| message.is_none_or(|sent| concerns(sent, injection));
-        match self.resolve(Roles { trigger: Some(node), message, ..view.roles() }).filter(is_concerned) {
+        let matches_message = |injection: &Injection| message.is_none_or(|sent| is_relevant(sent, injection));
+        match self.resolve(Roles { trigger: Some(node), message, ..view.roles() }).filter(matches_message) {
             Some(injection) => self.delay(injection),
             None => (State::Listening, None, NemesisAction::Idle),
         }
@@ -362,7 +362,8 @@ impl Moment<'_> {
         let label = self.timed.label(Some(&injection));
         let resolved = serde_json::to_value(&injection).unwrap_or_default();
         let record = FaultRecord { resolved, ..self.first_record(FaultPhase::Start, &label) };
-        let in_force = InForce { label, left: injection.clone(), ended: Vec::new(), ended_by: None };
+        let in_force =
+            FaultInForce { label, remaining: injection.clone(), ended: Vec::new(), ended_by: None };
         (State::Beginning(in_force), Some(record), NemesisAction::Begin(self.timed.id, injection))
     }
 
@@ -370,7 +371,7 @@ impl Moment<'_> {
     fn await_trigger(
         &self,
         record: Option<FaultRecord>,
-        in_force: InForce,
+        in_force: FaultInForce,
         until: &HealTrigger,
     ) -> Transition {
         let next = match self.polling.is_reported(&until.trigger) {
@@ -381,7 +382,12 @@ impl Moment<'_> {
     }
 
     /// Checks a view for the heal trigger. `last_leader` is the most recent leader in earlier views.
-    fn look_for_end(&self, in_force: InForce, last_leader: Option<Leader>, view: &ClusterView) -> Transition {
+    fn check_heal_trigger(
+        &self,
+        in_force: FaultInForce,
+        last_leader: Option<Leader>,
+        view: &ClusterView,
+    ) -> Transition {
         let elected = view.successor(last_leader, self.co_leaders);
         let name = self.timed.until.as_ref().map(|until| until.trigger.as_str());
         let fired_at = match name.and_then(|name| self.polling.trigger(name)) {
@@ -406,7 +412,7 @@ impl Moment<'_> {
     }
 
     /// Handles `node` firing the heal trigger, by healing the fault after the trigger's delay.
-    fn release(&self, mut in_force: InForce, node: NodeId) -> Transition {
+    fn release(&self, mut in_force: FaultInForce, node: NodeId) -> Transition {
         in_force.ended_by = Some(node);
         match self.timed.until.as_ref().map_or(0, |until| until.delay_ms) {
             0 => self.end_awaited(in_force),
@@ -418,7 +424,7 @@ impl Moment<'_> {
     }
 
     /// Ends a fault that has waited for a trigger, and records whether the trigger fired.
-    fn end_awaited(&self, in_force: InForce) -> Transition {
+    fn end_awaited(&self, in_force: FaultInForce) -> Transition {
         let trigger_node = in_force.ended_by;
         let evidence =
             EvidenceItem::HealTrigger { trigger_fired: trigger_node.is_some(), trigger_node }.into();
@@ -427,29 +433,29 @@ impl Moment<'_> {
     }
 
     /// Waits for the next heal step. Steps are evenly spaced, and the last one is at the fault's end time.
-    fn wait_for_end(&self, record: Option<FaultRecord>, in_force: InForce) -> Transition {
-        let steps = u64::from(self.timed.fault.steps_to_end(&in_force.left));
+    fn wait_for_end(&self, record: Option<FaultRecord>, in_force: FaultInForce) -> Transition {
+        let steps = u64::from(self.timed.fault.steps_to_end(&in_force.remaining));
         let until_ns = self.now_ns + self.end_ns().saturating_sub(self.now_ns) / steps;
         (State::Active(in_force), record, NemesisAction::Wait(until_ns, WakeReason::Due))
     }
 
     /// Heals the fault's next node, or the whole fault if only one step remains.
-    fn end_part(&self, mut in_force: InForce) -> Transition {
-        let has_parts = self.timed.fault.steps_to_end(&in_force.left) > 1;
-        if has_parts && let Some(part) = in_force.left.split_first() {
+    fn end_part(&self, mut in_force: FaultInForce) -> Transition {
+        let has_parts = self.timed.fault.steps_to_end(&in_force.remaining) > 1;
+        if has_parts && let Some(part) = in_force.remaining.split_first() {
             return (State::EndingPart(in_force), None, NemesisAction::End(self.timed.id, part));
         }
         self.end(in_force)
     }
 
-    fn end(&self, in_force: InForce) -> Transition {
+    fn end(&self, in_force: FaultInForce) -> Transition {
         let record = self.record(FaultPhase::Heal, &in_force.label, Outcome::default());
-        let next = NemesisAction::End(self.timed.id, in_force.left.clone());
+        let next = NemesisAction::End(self.timed.id, in_force.remaining.clone());
         (State::Ending(in_force), Some(record), next)
     }
 
     /// Produces the fault's last record, combining the outcomes of all its parts.
-    fn finish(&self, mut in_force: InForce, last_outcome: Outcome) -> Transition {
+    fn finish(&self, mut in_force: FaultInForce, last_outcome: Outcome) -> Transition {
         let outcome = if in_force.ended.is_empty() {
             last_outcome
         } else {

@@ -20,7 +20,7 @@ struct Stage {
     /// The planned time between the end of the earlier faults and the first fault, in milliseconds.
     gap_ms: u64,
     /// When all earlier faults were first observed to have ended.
-    calm_since_ns: Option<u64>,
+    quiet_since_ns: Option<u64>,
     /// The actual start of the first fault, in milliseconds, once the stage is open.
     start_ms: Option<u64>,
 }
@@ -44,7 +44,7 @@ impl Stages {
                     wait,
                     planned_ms: timed.at_ms,
                     gap_ms: timed.at_ms.saturating_sub(earlier_end_ms),
-                    calm_since_ns: None,
+                    quiet_since_ns: None,
                     start_ms: None,
                 });
             }
@@ -81,23 +81,23 @@ impl Stages {
             return Decision::Release { start_ms: start_ms.saturating_add(offset_ms), waited: None };
         }
 
-        let look_again_after = |wait_ns: u64| {
+        let retry_after = |wait_ns: u64| {
             Decision::Hold(NemesisAction::Wait(now_ns.saturating_add(wait_ns), WakeReason::Due))
         };
         if position != stage.first {
             // No fault in a closed stage can be due until the gap has elapsed.
-            return look_again_after(stage.gap_ms.saturating_mul(NANOS_PER_MS).max(poll_interval_ns));
+            return retry_after(stage.gap_ms.saturating_mul(NANOS_PER_MS).max(poll_interval_ns));
         }
         if !is_next {
             // The previous stage has not opened yet, so at least its gap must still elapse.
             let earlier_gap_ms = self.0[index - 1].gap_ms;
-            return look_again_after(earlier_gap_ms.saturating_mul(NANOS_PER_MS).max(poll_interval_ns));
+            return retry_after(earlier_gap_ms.saturating_mul(NANOS_PER_MS).max(poll_interval_ns));
         }
-        if stage.calm_since_ns.is_none() && !faults[..position].iter().all(Progress::is_over) {
-            return look_again_after(poll_interval_ns);
+        if stage.quiet_since_ns.is_none() && !faults[..position].iter().all(Progress::is_over) {
+            return retry_after(poll_interval_ns);
         }
 
-        let since_ns = *stage.calm_since_ns.get_or_insert(now_ns);
+        let since_ns = *stage.quiet_since_ns.get_or_insert(now_ns);
         let mut waited = None;
         if let WaitCondition::Recovery { limit_ms } = stage.wait {
             let Input::Recovered(has_recovered) = *input else {
@@ -105,7 +105,7 @@ impl Stages {
             };
             let is_over_limit = now_ns.saturating_sub(since_ns) >= limit_ms.saturating_mul(NANOS_PER_MS);
             if !has_recovered && !is_over_limit {
-                return look_again_after(poll_interval_ns);
+                return retry_after(poll_interval_ns);
             }
             waited = Some(RecoveryWaitOutcome { waited_until_ns: now_ns, has_recovered });
         }

@@ -30,18 +30,18 @@ impl Driver {
             records: Vec::new(),
             log: Vec::new(),
         };
-        driver.tell(0, Input::Start);
+        driver.send(0, Input::Start);
         driver
     }
 
-    fn tell(&mut self, now_ms: u64, input: Input) {
+    fn send(&mut self, now_ms: u64, input: Input) {
         let Step { records, next } = self.nemesis.step(FaultHandle(0), now_ms * MS, input);
         self.records.extend(records);
         let (what, injection) = match next {
             NemesisAction::Wait(until_ns, alarm) => return self.alarms.push((until_ns / MS, alarm)),
-            NemesisAction::Observe => return self.tell(now_ms, Input::View(self.view.clone())),
+            NemesisAction::Observe => return self.send(now_ms, Input::View(self.view.clone())),
             NemesisAction::CheckRecovery { .. } => {
-                return self.tell(now_ms, Input::Recovered(self.view.settled()));
+                return self.send(now_ms, Input::Recovered(self.view.settled()));
             }
             NemesisAction::Request { .. } | NemesisAction::Idle => return,
             NemesisAction::Begin(_, injection) => ("begin", injection),
@@ -52,7 +52,7 @@ impl Driver {
             "{now_ms} {what}{}",
             nodes.iter().map(|node| format!(" {node}")).collect::<String>()
         ));
-        self.tell(now_ms, Input::Done(Outcome::on(nodes, AffectedNodes::Killed)));
+        self.send(now_ms, Input::Done(Outcome::on(nodes, AffectedNodes::Killed)));
     }
 
     /// Delivers all alarms up to this time, in order.
@@ -63,7 +63,7 @@ impl Driver {
                 return self;
             }
             let (at_ms, alarm) = self.alarms.remove(0);
-            self.tell(at_ms, Input::Alarm(alarm));
+            self.send(at_ms, Input::Alarm(alarm));
         }
     }
 
@@ -77,7 +77,7 @@ impl Driver {
         let node = NodeId::new(node);
         let receiver = receiver.map(NodeId::new);
         let view = self.view.clone();
-        self.run_until(now_ms).tell(now_ms, Input::Fired { trigger: String::new(), node, receiver, view });
+        self.run_until(now_ms).send(now_ms, Input::Fired { trigger: String::new(), node, receiver, view });
         self
     }
 
@@ -180,7 +180,7 @@ fn a_fault_that_ends_in_turn_has_the_evidence_of_all_parts() {
 #[test]
 fn a_stop_ends_what_is_left_and_lets_nothing_begin() {
     let mut begun = Driver::new(restart_all());
-    begun.run_until(140).tell(140, Input::Stop);
+    begun.run_until(140).send(140, Input::Stop);
     assert_eq!(begun.run_until(999).log, ["100 begin n1 n2 n3", "130 end n1", "140 end n2 n3"]);
 
     for stop_ms in [50, 105, 115] {
@@ -188,7 +188,7 @@ fn a_stop_ends_what_is_left_and_lets_nothing_begin() {
         if stop_ms > 110 {
             waiting.fire(110, 1, None);
         }
-        waiting.run_until(stop_ms).tell(stop_ms, Input::Stop);
+        waiting.run_until(stop_ms).send(stop_ms, Input::Stop);
         assert!(waiting.fire(120, 1, None).run_until(999).records.is_empty(), "{stop_ms}");
     }
 }
@@ -254,7 +254,7 @@ fn a_successor_in_the_first_view_after_the_start_ends_the_fault() {
         driver.nemesis.step(FaultHandle(0), 100 * MS, Input::Alarm(WakeReason::Due)).next,
         NemesisAction::Observe
     );
-    driver.tell(100, Input::View(before));
+    driver.send(100, Input::View(before));
     assert_eq!(driver.log, ["100 begin n1", "100 end n1"]);
 }
 

@@ -44,7 +44,7 @@ pub struct MoveBuilder<'a> {
     pub cluster: &'a Cluster,
     pub rng: ChaCha8Rng,
     /// If set, every move uses this node as its [actor](Self::actor).
-    aim: Option<NodeId>,
+    fixed_actor: Option<NodeId>,
     /// A node that is often chosen as the actor, so that several moves hit the same node.
     focus: NodeId,
     /// The probable leader.
@@ -61,12 +61,12 @@ impl<'a> MoveBuilder<'a> {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let mode = if rng.random() { CutMode::Drop } else { CutMode::Reject };
         let focus = cluster.nodes[rng.random_range(0..cluster.nodes.len())];
-        Self { cluster, rng, aim: None, focus, leader, favourite: None, mode, faults: Vec::new() }
+        Self { cluster, rng, fixed_actor: None, focus, leader, favourite: None, mode, faults: Vec::new() }
     }
 
     /// Makes this node the actor for all subsequent moves.
-    pub fn aim_at(&mut self, node: NodeId) {
-        self.aim = Some(node);
+    pub fn fix_actor(&mut self, node: NodeId) {
+        self.fixed_actor = Some(node);
     }
 
     /// Finishes a step that lasted `step_ms`, and updates the probable leader.
@@ -96,10 +96,10 @@ impl<'a> MoveBuilder<'a> {
         let election_ms = self.cluster.election_ms;
         // Non-voting nodes usually hold sessions, which only expire during long faults.
         let long_share = if self.cluster.non_voters().is_empty() { 0.04 } else { 0.2 };
-        let drawn: f64 = self.rng.random();
-        if drawn < 0.25 {
+        let sampled: f64 = self.rng.random();
+        if sampled < 0.25 {
             self.log_between(election_ms / 10, election_ms * 3 / 2)
-        } else if drawn < 1.0 - long_share {
+        } else if sampled < 1.0 - long_share {
             self.log_between(election_ms * 3 / 2, election_ms * 5)
         } else {
             self.log_between(election_ms * 5, MIN_LONGEST_MS.max(election_ms * 10))
@@ -113,7 +113,7 @@ impl<'a> MoveBuilder<'a> {
 
     /// Samples the *actor*, the node that a move centres on: the focus node, the leader or a random node.
     pub(super) fn actor(&mut self) -> NodeId {
-        if let Some(node) = self.aim {
+        if let Some(node) = self.fixed_actor {
             return node;
         }
         let nodes = &self.cluster.nodes;
@@ -133,8 +133,9 @@ impl<'a> MoveBuilder<'a> {
     }
 
     /// Randomly decides whether a move targets the leader by role, which is only needed if the leader is unknown.
-    pub(super) fn hits_role(&mut self) -> bool {
-        let is_unknown = self.leader.is_none() && self.aim.is_none() && !self.cluster.voters.is_empty();
+    pub(super) fn targets_leader_role(&mut self) -> bool {
+        let is_unknown =
+            self.leader.is_none() && self.fixed_actor.is_none() && !self.cluster.voters.is_empty();
         is_unknown && self.rng.random_bool(0.35)
     }
 

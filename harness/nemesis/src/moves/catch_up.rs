@@ -57,7 +57,7 @@ impl MoveBuilder<'_> {
 
     /// Makes nodes miss all messages during `span`, by killing or partitioning them.
     fn fall_behind(&mut self, span: Span, nodes: &[NodeId]) {
-        if self.cluster.scope.claimed.contains(&FaultKind::Kill) && self.rng.random_ratio(1, 4) {
+        if self.cluster.allowed.claimed.contains(&FaultKind::Kill) && self.rng.random_ratio(1, 4) {
             self.add(span.with(Kill { targets: Targets::Nodes(nodes.to_vec()) }));
         } else {
             self.lose_messages(span, nodes);

@@ -27,7 +27,7 @@ pub struct Cluster {
     /// True if the system is known to continue without its leader.
     pub fails_over: bool,
     /// The faults that moves may use.
-    pub scope: AllowedFaults,
+    pub allowed: AllowedFaults,
     /// The triggers that moves may wait for, in addition to `new-leader`.
     pub triggers: Vec<String>,
 }
@@ -36,7 +36,8 @@ impl Cluster {
     /// Describes `cluster` for moves, which will use only the faults that `allowed` claims.
     pub fn new(cluster: &ClusterUnderTest, mut allowed: AllowedFaults) -> Self {
         allowed.claimed.retain(|kind| cluster.size() > 1 || !kind.is_of_links());
-        let min_ms = if allowed.support.is_external { MIN_EXTERNAL_ELECTION_MS } else { MIN_ELECTION_MS };
+        let min_ms =
+            if allowed.capabilities.is_external { MIN_EXTERNAL_ELECTION_MS } else { MIN_ELECTION_MS };
         let election_ms = match cluster.election_timeout {
             Some(timeout) => timeout.as_millis().clamp(min_ms, MAX_ELECTION_MS) as u64,
             None => ELECTION_MS,
@@ -46,7 +47,7 @@ impl Cluster {
             voters = NodeGroup::for_clients(&cluster.groups);
         }
         let mut triggers = cluster.triggers.clone();
-        if allowed.support.is_simulated {
+        if allowed.capabilities.is_simulated {
             triggers.extend(TimedFault::SIMULATED_TRIGGERS.map(str::to_owned));
         }
         let allowed = allowed.with_groups(cluster.groups.clone());
@@ -56,7 +57,7 @@ impl Cluster {
             election_ms,
             recovery_ms: 0,
             fails_over: false,
-            scope: allowed,
+            allowed,
             triggers,
         }
     }
@@ -84,7 +85,7 @@ impl Cluster {
 
     /// Returns true if a fault is well formed for this cluster and the system tolerates it.
     pub fn allows(&self, timed: &TimedFault) -> bool {
-        timed.check(timed.id, 0, self.nodes.len() as u16).is_ok() && self.scope.check_fault(timed).is_ok()
+        timed.check(timed.id, 0, self.nodes.len() as u16).is_ok() && self.allowed.check_fault(timed).is_ok()
     }
 
     /// Returns the non-voting nodes, such as proxies or programs that only hold sessions.

@@ -17,9 +17,9 @@ impl MoveBuilder<'_> {
     /// Uses partitions to make a random voter the leader, if possible. Returns the time at which its
     /// leadership starts.
     pub fn install_leader(&mut self, start_ms: u64) -> u64 {
-        let scope = &self.cluster.scope;
-        let has_leader = scope.groups.iter().any(|group| group.elects);
-        if !has_leader || self.cluster.voters.len() < 3 || !scope.claimed.contains(&FaultKind::Partition) {
+        let allowed = &self.cluster.allowed;
+        let has_leader = allowed.groups.iter().any(|group| group.elects);
+        if !has_leader || self.cluster.voters.len() < 3 || !allowed.claimed.contains(&FaultKind::Partition) {
             return start_ms;
         }
         let voters = self.voters_from_leader();

@@ -22,7 +22,11 @@ const TRIGGER_WAIT_MS: u64 = 1_500;
 
 impl MoveBuilder<'_> {
     fn targets(&mut self) -> Targets {
-        if self.hits_role() { Targets::Role(Role::Leader) } else { Targets::Nodes(vec![self.actor()]) }
+        if self.targets_leader_role() {
+            Targets::Role(Role::Leader)
+        } else {
+            Targets::Nodes(vec![self.actor()])
+        }
     }
 
     pub(super) fn restart(&mut self, span: Span) {
@@ -55,7 +59,7 @@ impl MoveBuilder<'_> {
     pub(super) fn at_trigger(&mut self, span: Span) {
         let mut declared = self.cluster.triggers.clone();
         declared.retain(|name| {
-            !(self.cluster.scope.support.is_simulated
+            !(self.cluster.allowed.capabilities.is_simulated
                 && TimedFault::SIMULATED_TRIGGERS.contains(&name.as_str()))
         });
         let Some(trigger) = declared.choose(&mut self.rng) else { return };
@@ -65,11 +69,12 @@ impl MoveBuilder<'_> {
 
         let targets = Targets::Role(Role::Trigger);
         // Never pause an external system: its test has only a few of these faults, and a pause would not test recovery.
-        let scope = &self.cluster.scope;
-        let pauses = !scope.support.is_external
-            && scope.claimed.contains(&FaultKind::Pause)
+        let allowed = &self.cluster.allowed;
+        let pauses = !allowed.capabilities.is_external
+            && allowed.claimed.contains(&FaultKind::Pause)
             && self.rng.random_ratio(1, 3);
-        let extra_ms = self.cluster.recovery_ms + if scope.support.is_external { TRIGGER_WAIT_MS } else { 0 };
+        let extra_ms =
+            self.cluster.recovery_ms + if allowed.capabilities.is_external { TRIGGER_WAIT_MS } else { 0 };
         let span = Span { length_ms: span.length_ms + extra_ms, ..span };
         let fault: Fault = if pauses { Pause::new(targets).into() } else { Kill { targets }.into() };
         let delay_ms = self.log_between(1, 20) - 1;

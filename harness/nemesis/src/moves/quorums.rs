@@ -29,7 +29,7 @@ impl MoveBuilder<'_> {
     }
 
     pub(super) fn isolate(&mut self, span: Span) {
-        if self.hits_role() {
+        if self.targets_leader_role() {
             return self.cut_leader(span);
         }
         let actor = self.actor();
@@ -245,7 +245,7 @@ mod tests {
     fn faults_of(chosen: Move, seed: u64) -> Vec<TimedFault> {
         let cluster = Cluster::with_voters(5);
         let mut builder = MoveBuilder::new(seed, &cluster, Some(LEADER));
-        builder.aim_at(ACTOR);
+        builder.fix_actor(ACTOR);
         builder.make(chosen, SPAN);
         builder.into_faults()
     }

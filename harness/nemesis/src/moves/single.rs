@@ -1,8 +1,8 @@
 //! Generates individual faults of the kinds that a [`FaultSelection`] lists.
 
 use super::Span;
-use crate::fault::definition::Weighted;
-use crate::generate::group_fault::{hit, retarget};
+use crate::fault::definition::TableRow;
+use crate::generate::group_fault::{retarget, set_targets};
 use crate::generate::rng::Rng;
 use crate::generate::sampler::FaultSampler;
 use crate::generate::table::FaultTable;
@@ -13,24 +13,24 @@ pub(crate) struct SingleFaults<'a> {
     cluster: &'a ClusterUnderTest,
     selection: &'a FaultSelection,
     table: FaultTable,
-    draw: FaultSampler,
+    sampler: FaultSampler,
     /// How many more nodes may be taken down permanently.
     lasting_left: usize,
 }
 
 impl<'a> SingleFaults<'a> {
     pub fn new(cluster: &'a ClusterUnderTest, selection: &'a FaultSelection, rng: Rng) -> Self {
-        let mut draw = FaultSampler::new(cluster, rng);
+        let mut sampler = FaultSampler::new(cluster, rng);
         if let Some(nodes) = selection.damaged_nodes {
-            draw.limit_damage(nodes);
+            sampler.limit_damage(nodes);
         }
-        draw.custom.extend(selection.custom.iter().cloned());
-        draw.has_bursts = selection.is_randomized;
-        let nodes = u16::try_from(draw.nodes.len()).unwrap_or(u16::MAX);
-        let table = FaultTable::new(selection, nodes, draw.has_leader, &cluster.groups);
+        sampler.custom.extend(selection.custom.iter().cloned());
+        sampler.repeats_events = selection.is_randomized;
+        let nodes = u16::try_from(sampler.nodes.len()).unwrap_or(u16::MAX);
+        let table = FaultTable::new(selection, nodes, sampler.has_leader, &cluster.groups);
         // Only a minority of the first group may be taken down permanently.
-        let lasting_left = draw.groups.first().map_or(0, |first| first.len().saturating_sub(1) / 2);
-        Self { cluster, selection, table, draw, lasting_left }
+        let lasting_left = sampler.groups.first().map_or(0, |first| first.len().saturating_sub(1) / 2);
+        Self { cluster, selection, table, sampler, lasting_left }
     }
 
     /// Returns the table of faults that are possible in the cluster.
@@ -39,18 +39,18 @@ impl<'a> SingleFaults<'a> {
     }
 
     pub fn rng(&mut self) -> &mut Rng {
-        &mut self.draw.rng
+        &mut self.sampler.rng
     }
 
     /// Samples the next table row from a kind that `accept` allows.
-    pub fn sample(&mut self, accept: impl Fn(FaultKind) -> bool) -> Option<(FaultKind, Weighted)> {
-        self.table.sample(&mut self.draw.rng, accept)
+    pub fn sample(&mut self, accept: impl Fn(FaultKind) -> bool) -> Option<(FaultKind, TableRow)> {
+        self.table.sample(&mut self.sampler.rng, accept)
     }
 
     /// Generates a fault from a table row, scheduled for `span`.
-    pub fn make(&mut self, kind: FaultKind, row: Weighted, span: Span) -> TimedFault {
+    pub fn make(&mut self, kind: FaultKind, row: TableRow, span: Span) -> TimedFault {
         let mut timed = span.with(self.sample_fault(kind, row));
-        timed.group = row.aim.map(|(group, _)| self.cluster.groups[group].name.clone());
+        timed.group = row.group.map(|(group, _)| self.cluster.groups[group].name.clone());
         if self.selection.names_variants_of(kind) {
             timed.variant = Some(row.variant.to_owned());
         }
@@ -61,8 +61,8 @@ impl<'a> SingleFaults<'a> {
     }
 
     /// Replaces a fault's sampled nodes with `targets`.
-    pub fn aim(&self, timed: &mut TimedFault, targets: &Targets) {
-        hit(&mut timed.fault, targets.clone(), &self.draw.nodes);
+    pub fn set_targets(&self, timed: &mut TimedFault, targets: &Targets) {
+        set_targets(&mut timed.fault, targets.clone(), &self.sampler.nodes);
         if let Targets::Nodes(nodes) = targets
             && timed.group.is_some()
         {
@@ -73,7 +73,7 @@ impl<'a> SingleFaults<'a> {
 
     /// Samples a fault from this row. Variants that damage nodes permanently are withdrawn before they can affect a
     /// majority.
-    fn sample_fault(&mut self, kind: FaultKind, row: Weighted) -> Fault {
+    fn sample_fault(&mut self, kind: FaultKind, row: TableRow) -> Fault {
         let info = kind.info();
         let is_lasting = info.variants.iter().any(|variant| variant.name == row.variant && variant.lasting);
         if is_lasting && self.selection.damaged_nodes.is_none() {
@@ -86,9 +86,9 @@ impl<'a> SingleFaults<'a> {
             }
         }
 
-        let mut fault = (info.draw)(row.variant, &mut self.draw);
-        if let Some((group, selection)) = row.aim {
-            retarget(&mut fault, &self.cluster.groups[group], selection, &mut self.draw);
+        let mut fault = (info.sample)(row.variant, &mut self.sampler);
+        if let Some((group, selection)) = row.group {
+            retarget(&mut fault, &self.cluster.groups[group], selection, &mut self.sampler);
         }
         fault
     }

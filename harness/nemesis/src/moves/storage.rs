@@ -83,9 +83,9 @@ impl MoveBuilder<'_> {
     /// count effects.
     pub(super) fn crash_at(&mut self, span: Span, node: NodeId, point: Option<CrashPoint>, after: u64) {
         let mut crash = Crash::new(Targets::Nodes(vec![node]), after);
-        if self.cluster.scope.support.is_external {
+        if self.cluster.allowed.capabilities.is_external {
             crash.point = point;
-            if self.cluster.scope.claimed.contains(&FaultKind::PowerLoss) && self.rng.random_ratio(2, 5) {
+            if self.cluster.allowed.claimed.contains(&FaultKind::PowerLoss) && self.rng.random_ratio(2, 5) {
                 crash.loses = Some(self.sample_loss());
             }
         }

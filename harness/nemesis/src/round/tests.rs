@@ -369,12 +369,12 @@ fn the_script_of_a_run_does_not_wait_for_an_event_that_a_round_has_missed() {
 #[test]
 fn a_target_that_needs_time_between_crashes_gets_none_in_rounds() {
     let crashes = CrashModel::Limited(CrashLimit { nodes: 1, repair_ms: 500 });
-    let scope = AllowedFaults::new(
+    let allowed = AllowedFaults::new(
         FaultKind::ALL,
         SystemAssumptions { crashes, ..SystemAssumptions::ASYNCHRONOUS },
         true,
     );
-    let selection = FaultSelection::parse_for("rounds", &scope).unwrap();
+    let selection = FaultSelection::parse_for("rounds", &allowed).unwrap();
     let schedule = generate_for(1, &ClusterUnderTest::electing(3), 60_000, &selection);
     assert!(schedule.has_rounds());
     assert!(!schedule.faults.iter().any(|timed| timed.fault.kind().crashes()));

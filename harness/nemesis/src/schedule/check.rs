@@ -128,13 +128,13 @@ pub enum ValidationError {
 /// More nodes have damaged data than the target tolerates.
 #[derive(Clone, Debug, Error, PartialEq)]
 #[error(
-    "this would leave corrupt data on up to {damaged} of {nodes} nodes; expected at most {most} (a \
+    "this would leave corrupt data on up to {damaged} of {nodes} nodes; expected at most {max_damaged} (a \
      minority, unless the target file sets `damaged_nodes`)"
 )]
 pub struct CorruptionLimitError {
     damaged: usize,
     nodes: u16,
-    most: u16,
+    max_damaged: u16,
 }
 
 /// The schedule was created for a different cluster size.
@@ -363,7 +363,7 @@ pub(crate) fn check_damage(
         }
         let damaged = (named.len() + roles).min(nodes.into());
         if damaged > max_damaged.into() {
-            return Err((timed, CorruptionLimitError { damaged, nodes, most: max_damaged }));
+            return Err((timed, CorruptionLimitError { damaged, nodes, max_damaged }));
         }
     }
     Ok(())

@@ -126,9 +126,9 @@ impl Input<'_> {
         1 + before.iter().filter(|byte| **byte == b'\n').count()
     }
 
-    /// Wraps a JSON error from a fragment that starts on line `begins`.
-    fn json(&self, begins: usize, expected: &'static str, source: serde_json::Error) -> ScheduleError {
-        let line = begins + source.line().saturating_sub(1);
+    /// Wraps a JSON error from a fragment that starts on line `first_line`.
+    fn json(&self, first_line: usize, expected: &'static str, source: serde_json::Error) -> ScheduleError {
+        let line = first_line + source.line().saturating_sub(1);
         ScheduleError::Json { name: self.name.to_owned(), line, expected, source }
     }
 
@@ -152,8 +152,8 @@ mod tests {
 
     #[test]
     fn a_schedule_without_faults_reads_back_as_written() {
-        let calm = Schedule::empty(3);
-        assert_eq!(Schedule::from_json(&calm.to_json(), "s.json").unwrap(), calm);
+        let empty = Schedule::empty(3);
+        assert_eq!(Schedule::from_json(&empty.to_json(), "s.json").unwrap(), empty);
     }
 
     #[test]
@@ -178,8 +178,8 @@ mod tests {
                 is_event: true,
             }];
             let selection = crate::FaultSelection { custom, ..crate::FaultSelection::new([*kind]) };
-            let drawn = crate::generate(1, 5, 30_000, &selection).to_json();
-            let typo = drawn.replacen("\"kind\":", "\"typo\":1,\"kind\":", 1);
+            let generated = crate::generate(1, 5, 30_000, &selection).to_json();
+            let typo = generated.replacen("\"kind\":", "\"typo\":1,\"kind\":", 1);
             let error = Schedule::from_json(&typo, "s.json").unwrap_err().to_string();
             assert!(error.contains("unknown field `typo`"), "{kind}: {error}");
         }
@@ -257,9 +257,9 @@ mod tests {
 
     #[test]
     fn flips_are_counted_over_the_whole_schedule() {
-        let flip = |id: u64, whom: &str| {
+        let flip = |id: u64, targets: &str| {
             format!(
-                "{{\"id\":{id},\"at_ms\":5,\"for_ms\":9,\"kind\":\"disk\",\"targets\":{whom},\"fault\":\"flip\"}}"
+                "{{\"id\":{id},\"at_ms\":5,\"for_ms\":9,\"kind\":\"disk\",\"targets\":{targets},\"fault\":\"flip\"}}"
             )
         };
         let leader = "{\"role\":\"leader\"}";

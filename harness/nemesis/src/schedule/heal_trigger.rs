@@ -56,13 +56,13 @@ impl HealTrigger {
     }
 
     /// Returns the trigger with two nodes swapped.
-    pub(crate) fn exchanged(&self, one: NodeId, other: NodeId) -> Self {
-        let exchange = |node| match node {
+    pub(crate) fn swapped(&self, one: NodeId, other: NodeId) -> Self {
+        let swap = |node| match node {
             _ if node == one => other,
             _ if node == other => one,
             _ => node,
         };
-        Self { node: self.node.map(exchange), ..self.clone() }
+        Self { node: self.node.map(swap), ..self.clone() }
     }
 }
 

@@ -31,8 +31,8 @@ impl Schedule {
 impl TimedFault {
     /// Swaps two nodes wherever the fault names them.
     pub(crate) fn swap_nodes(&mut self, one: NodeId, other: NodeId) {
-        self.fault = exchanged(&self.fault, one, other);
-        self.until = self.until.as_ref().map(|until| until.exchanged(one, other));
+        self.fault = swapped(&self.fault, one, other);
+        self.until = self.until.as_ref().map(|until| until.swapped(one, other));
         for node in self.leader.iter_mut().chain(&mut self.trigger_node) {
             if *node == one {
                 *node = other;
@@ -44,25 +44,25 @@ impl TimedFault {
 }
 
 /// Returns the fault with two nodes swapped. Operates on the fault's JSON, so new kinds need no extra code.
-pub(crate) fn exchanged(fault: &Fault, one: NodeId, other: NodeId) -> Fault {
+pub(crate) fn swapped(fault: &Fault, one: NodeId, other: NodeId) -> Fault {
     let mut value = serde_json::to_value(fault).unwrap_or_default();
-    exchange(&mut value, &one.to_string(), &other.to_string());
+    swap(&mut value, &one.to_string(), &other.to_string());
     serde_json::from_value(value).unwrap_or_else(|_| fault.clone())
 }
 
-fn exchange(value: &mut Value, one: &str, other: &str) {
+fn swap(value: &mut Value, one: &str, other: &str) {
     match value {
         Value::String(name) if name == one => other.clone_into(name),
         Value::String(name) if name == other => one.clone_into(name),
         Value::Array(items) => {
             for item in items.iter_mut() {
-                exchange(item, one, other);
+                swap(item, one, other);
             }
         }
         // Skip `name`, because a custom fault may be named like a node.
         Value::Object(members) => {
             for (_, member) in members.iter_mut().filter(|(key, _)| *key != "name") {
-                exchange(member, one, other);
+                swap(member, one, other);
             }
         }
         _ => {}

@@ -208,19 +208,19 @@ impl TimedFault {
     /// in a step.
     pub fn simpler(&self) -> Vec<Self> {
         let can_begin = self.trigger.is_some() && self.fault.role() != Some(Role::Trigger);
-        let at_once = can_begin.then(|| Self {
+        let immediate = can_begin.then(|| Self {
             trigger: None,
             trigger_node: None,
             trigger_delay_ms: 0,
             ..self.clone()
         });
         // A round without its trigger would be a different test, rather than a simpler one.
-        let to_its_time =
+        let full_duration =
             (self.until.is_some() && self.round.is_none()).then(|| Self { until: None, ..self.clone() });
         let faults = self.fault.definition().simpler().into_iter();
-        at_once
+        immediate
             .into_iter()
-            .chain(to_its_time)
+            .chain(full_duration)
             .chain(faults.map(|fault| Self { fault, ..self.clone() }))
             .collect()
     }
@@ -286,8 +286,8 @@ mod tests {
     #[test]
     fn a_label_names_the_trigger() {
         assert_eq!(kill_leader().label(None), "kill leader");
-        let at_once = kill_leader().on(TimedFault::NEW_LEADER, 0);
-        assert_eq!(at_once.label(None), "kill leader on new-leader");
+        let immediate = kill_leader().on(TimedFault::NEW_LEADER, 0);
+        assert_eq!(immediate.label(None), "kill leader on new-leader");
         let later = kill_leader().on("append", 70);
         assert_eq!(later.label(None), "kill leader 70 ms after append");
     }

@@ -3,7 +3,7 @@
 use ordalia_node::{NodeGroup, NodeId};
 
 use super::{ScriptStep, StepError, StepStart, plain_mode};
-use crate::generate::group_fault::{hit, retarget};
+use crate::generate::group_fault::{retarget, set_targets};
 use crate::generate::rng::Rng;
 use crate::generate::sampler::FaultSampler;
 use crate::{
@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// A parsed fault name, such as `pause:metadata:leader`.
-struct Name<'a> {
+struct FaultName<'a> {
     kind: FaultKind,
     custom: Option<&'a CustomKind>,
     variant: Option<&'static str>,
@@ -33,18 +33,18 @@ impl Schedule {
         timing: &SystemTiming,
         seed: u64,
     ) -> Result<Self, StepError> {
-        let mut draw = FaultSampler::new(cluster, Rng::new(seed, 1));
-        let nodes = u16::try_from(draw.nodes.len()).unwrap_or(u16::MAX);
+        let mut sampler = FaultSampler::new(cluster, Rng::new(seed, 1));
+        let nodes = u16::try_from(sampler.nodes.len()).unwrap_or(u16::MAX);
         let recovery = WaitCondition::Recovery { limit_ms: timing.wait_limit_ms() };
         let mut faults: Vec<TimedFault> = Vec::new();
         let mut end_ms = 0;
         for step in steps {
-            let refuse = |why: String| StepError { origin: step.origin.clone(), why };
-            let name = Name::parse(&step.fault, &cluster.groups, custom).map_err(refuse)?;
-            let fault = make_fault(step, &name, &mut draw).map_err(refuse)?;
+            let reject = |why: String| StepError { origin: step.origin.clone(), why };
+            let name = FaultName::parse(&step.fault, &cluster.groups, custom).map_err(reject)?;
+            let fault = make_fault(step, &name, &mut sampler).map_err(reject)?;
 
-            check_round_keys(step, &fault, draw.has_leader).map_err(|why| refuse(why.to_owned()))?;
-            let continued_ms = continue_series(step, &faults).map_err(|why| refuse(why.to_owned()))?;
+            check_round_keys(step, &fault, sampler.has_leader).map_err(|why| reject(why.to_owned()))?;
+            let continued_ms = continue_series(step, &faults).map_err(|why| reject(why.to_owned()))?;
             let (from_ms, wait) = match (continued_ms, faults.last(), step.begin) {
                 (Some(at_ms), ..) => (at_ms, None),
                 (_, None, _) | (.., StepStart::AfterRecovery) => (end_ms, Some(recovery)),
@@ -66,7 +66,7 @@ impl Schedule {
                 timed.trigger_node = step.on_node;
             }
 
-            timed.check(timed.id, 0, nodes).map_err(|error| refuse(error.to_string()))?;
+            timed.check(timed.id, 0, nodes).map_err(|error| reject(error.to_string()))?;
             end_ms = end_ms.max(timed.end_ms());
             faults.push(timed);
         }
@@ -134,7 +134,7 @@ fn default_length_ms(step: &ScriptStep, fault: &Fault, timing: &SystemTiming) ->
     if has_trigger { timing.long_fault_ms().saturating_mul(3) } else { timing.long_fault_ms() }
 }
 
-impl<'a> Name<'a> {
+impl<'a> FaultName<'a> {
     /// Parses a fault kind followed by an optional variant, group and node selection, separated by colons.
     fn parse(text: &str, groups: &'a [NodeGroup], custom: &'a [CustomKind]) -> Result<Self, String> {
         let mut parts = text.split(':');
@@ -180,7 +180,7 @@ impl<'a> Name<'a> {
 }
 
 /// Builds a step's fault. It starts from a random fault, so that every unspecified setting has a value.
-fn make_fault(step: &ScriptStep, name: &Name<'_>, draw: &mut FaultSampler) -> Result<Fault, String> {
+fn make_fault(step: &ScriptStep, name: &FaultName<'_>, sampler: &mut FaultSampler) -> Result<Fault, String> {
     require_one_target(step, name)?;
     let info = name.kind.info();
     let single_node = name.kind.variants().find(|variant| *variant == NodeSelection::One.name());
@@ -190,20 +190,20 @@ fn make_fault(step: &ScriptStep, name: &Name<'_>, draw: &mut FaultSampler) -> Re
         Some(known) => known.min_nodes,
         None => 1 + u16::from(name.kind.is_of_links()),
     };
-    if draw.nodes.len() < usize::from(min_nodes) {
+    if sampler.nodes.len() < usize::from(min_nodes) {
         return Err(format!(
             "{} requires at least {min_nodes} nodes, found {}",
             step.fault,
-            draw.nodes.len()
+            sampler.nodes.len()
         ));
     }
     let is_at_leader =
         name.variant == Some(NodeSelection::Leader.name()) || name.selection == Some(NodeSelection::Leader);
-    if is_at_leader && !draw.has_leader {
+    if is_at_leader && !sampler.has_leader {
         return Err(format!("{} requires a leader, but the target does not elect one", step.fault));
     }
-    draw.custom = name.custom.cloned().into_iter().collect();
-    let mut fault = (info.draw)(variant, draw);
+    sampler.custom = name.custom.cloned().into_iter().collect();
+    let mut fault = (info.sample)(variant, sampler);
 
     // A script author expects a plain partition or power loss, not a randomly sampled mode.
     match &mut fault {
@@ -213,12 +213,12 @@ fn make_fault(step: &ScriptStep, name: &Name<'_>, draw: &mut FaultSampler) -> Re
         }
         _ => {}
     }
-    choose_nodes(&mut fault, step, name, draw)?;
+    choose_nodes(&mut fault, step, name, sampler)?;
     with_settings(&fault, step)
 }
 
 /// Rejects a step that selects its nodes in two ways, because one would be ignored.
-fn require_one_target(step: &ScriptStep, name: &Name<'_>) -> Result<(), String> {
+fn require_one_target(step: &ScriptStep, name: &FaultName<'_>) -> Result<(), String> {
     // A node selection always selects nodes. A partition shape or `one-way` selects links, which conflicts only with
     // `nodes`.
     let is_choice = |variant: &str| {
@@ -249,16 +249,16 @@ fn require_one_target(step: &ScriptStep, name: &Name<'_>) -> Result<(), String> 
 fn choose_nodes(
     fault: &mut Fault,
     step: &ScriptStep,
-    name: &Name<'_>,
-    draw: &mut FaultSampler,
+    name: &FaultName<'_>,
+    sampler: &mut FaultSampler,
 ) -> Result<(), String> {
     if !step.nodes.is_empty() {
-        if name.kind.is_of_links() && draw.nodes.iter().all(|node| step.nodes.contains(node)) {
+        if name.kind.is_of_links() && sampler.nodes.iter().all(|node| step.nodes.contains(node)) {
             return Err(
                 "nodes: expected the nodes on one side of the affected links, found all nodes".to_owned()
             );
         }
-        hit(fault, Targets::Nodes(step.nodes.clone()), &draw.nodes);
+        set_targets(fault, Targets::Nodes(step.nodes.clone()), &sampler.nodes);
         return Ok(());
     }
     if name.group.is_none() && name.selection.is_none() {
@@ -267,7 +267,7 @@ fn choose_nodes(
             && name.variant.is_none()
             && let Some(links) = fault.links_mut()
         {
-            *links = all_links(&draw.nodes);
+            *links = all_links(&sampler.nodes);
         }
         return Ok(());
     }
@@ -275,8 +275,8 @@ fn choose_nodes(
     if selection == NodeSelection::Leader && name.kind.is_of_links() && name.kind != FaultKind::Partition {
         return Err("a partition is the only network fault that can target a leader".to_owned());
     }
-    let everyone = NodeGroup::new("", NodeId::all(draw.nodes.len() as u16));
-    retarget(fault, name.group.unwrap_or(&everyone), selection, draw);
+    let everyone = NodeGroup::new("", NodeId::all(sampler.nodes.len() as u16));
+    retarget(fault, name.group.unwrap_or(&everyone), selection, sampler);
     Ok(())
 }
 

@@ -25,7 +25,7 @@ pub struct AllowedFaults {
     /// Whether the target's nodes exchange messages.
     has_links: bool,
     pub(crate) groups: Vec<NodeGroup>,
-    pub(crate) support: FaultCapabilities,
+    pub(crate) capabilities: FaultCapabilities,
 }
 
 /// Why a fault cannot be used with a target.
@@ -43,10 +43,10 @@ pub enum UnsupportedFaultError {
     #[error("this fault requires a leader, but the target does not elect one")]
     NoLeader,
     /// The fault cannot target this group.
-    #[error("{aim}: {why}")]
-    Aim {
+    #[error("{fault}: {why}")]
+    Group {
         /// The fault in `--faults` syntax, or the group's name.
-        aim: String,
+        fault: String,
         /// Why the group cannot be targeted.
         why: &'static str,
     },
@@ -126,15 +126,15 @@ impl AllowedFaults {
             is_beyond: false,
             has_links,
             groups: NodeGroup::all_electing(1),
-            support: FaultCapabilities::default(),
+            capabilities: FaultCapabilities::default(),
         }
     }
 
     /// Allows every fault kind.
     pub fn everything() -> Self {
-        let support =
+        let capabilities =
             FaultCapabilities { versions: UpgradeSupport::UpAndDown, ..FaultCapabilities::default() };
-        Self::new(FaultKind::ALL, SystemAssumptions::ASYNCHRONOUS, true).beyond(true).supporting(support)
+        Self::new(FaultKind::ALL, SystemAssumptions::ASYNCHRONOUS, true).beyond(true).supporting(capabilities)
     }
 
     /// If `beyond` is true, allows all supported kinds, even those that violate the target's assumptions.
@@ -156,24 +156,24 @@ impl AllowedFaults {
 
     /// Sets the details of the target's fault support.
     #[must_use]
-    pub fn supporting(self, support: FaultCapabilities) -> Self {
-        Self { support, ..self }
+    pub fn supporting(self, capabilities: FaultCapabilities) -> Self {
+        Self { capabilities, ..self }
     }
 
     /// Returns the faults that all of these targets allow.
-    pub fn common(scopes: &[&Self]) -> Self {
+    pub fn common(targets: &[&Self]) -> Self {
         let mut common = Self::everything();
-        for scope in scopes {
-            common.possible.retain(|kind| scope.possible.contains(kind));
-            common.claimed.retain(|kind| scope.claimed.contains(kind));
-            common.crash_limit = common.crash_limit.into_iter().chain(scope.crash_limit).min();
+        for allowed in targets {
+            common.possible.retain(|kind| allowed.possible.contains(kind));
+            common.claimed.retain(|kind| allowed.claimed.contains(kind));
+            common.crash_limit = common.crash_limit.into_iter().chain(allowed.crash_limit).min();
         }
         if let Some(first) =
-            scopes.first().filter(|first| scopes.iter().all(|scope| scope.groups == first.groups))
+            targets.first().filter(|first| targets.iter().all(|allowed| allowed.groups == first.groups))
         {
             common.groups.clone_from(&first.groups);
         }
-        let supports = scopes.iter().map(|scope| scope.support.clone());
+        let supports = targets.iter().map(|allowed| allowed.capabilities.clone());
         common.supporting(supports.reduce(|left, right| left.common(&right)).unwrap_or_default())
     }
 
@@ -192,21 +192,21 @@ impl AllowedFaults {
     /// simulated.
     pub(crate) fn is_in_all(&self, kind: FaultKind) -> bool {
         kind != FaultKind::ClientCut
-            && !self.support.on_request.contains(&kind)
-            && (!kind.has(Trait::Declared) || self.support.declared.contains(&kind))
+            && !self.capabilities.on_request.contains(&kind)
+            && (!kind.has(Trait::Declared) || self.capabilities.declared.contains(&kind))
             && (kind != FaultKind::Byzantine || self.tolerates_byzantine())
     }
 
     /// Returns true if sweeps use this kind by default.
     pub fn sweeps(&self, kind: FaultKind) -> bool {
-        kind.is_swept() || self.support.swept.contains(&kind)
+        kind.is_swept() || self.capabilities.swept.contains(&kind)
     }
 
     /// Trims a generated schedule so that it stays within the limit on concurrent crashes and uses only
     /// supported variants.
     pub fn fit(&self, mut schedule: Schedule) -> Schedule {
         for timed in &mut schedule.faults {
-            self.support.variants.fit(&mut timed.fault);
+            self.capabilities.variants.fit(&mut timed.fault);
         }
         match self.crash_limit {
             Some(limit) => schedule.limited(limit),
@@ -225,7 +225,7 @@ impl AllowedFaults {
         for timed in &schedule.faults {
             self.check_fault(timed).map_err(|why| (timed, why))?;
         }
-        let damaged = check_damage(schedule, self.support.damaged_nodes);
+        let damaged = check_damage(schedule, self.capabilities.damaged_nodes);
         damaged.map_err(|(timed, why)| (timed, UnsupportedFaultError::Damage(why.to_string())))?;
         if !self.is_beyond
             && let Some(timed) = schedule.exceeds(&self.assumes)
@@ -238,7 +238,7 @@ impl AllowedFaults {
     /// Checks whether a variant may be requested by name.
     pub(crate) fn check_variant(&self, kind: FaultKind, variant: &str) -> Result<(), UnsupportedFaultError> {
         let known = kind.info().variants.iter().find(|known| known.name == variant);
-        if self.support.is_simulated && known.is_some_and(|known| known.needs_files) {
+        if self.capabilities.is_simulated && known.is_some_and(|known| known.needs_files) {
             return Err(UnsupportedFaultError::NoFiles);
         }
         if known.is_some_and(|known| known.needs_durability) {
@@ -247,36 +247,36 @@ impl AllowedFaults {
         if kind == FaultKind::Pause && variant == Pause::THREAD {
             self.check_supervisor()?;
         }
-        self.support.variants.check_name(kind, variant)?;
+        self.capabilities.variants.check_name(kind, variant)?;
         if kind == FaultKind::Upgrade {
             self.check_versions(UpgradeSupport::from_variant(variant))?;
         }
-        let of_many = kind == FaultKind::PowerLoss && !["one", "leader"].contains(&variant);
+        let hits_several = kind == FaultKind::PowerLoss && !["one", "leader"].contains(&variant);
         let is_over = self.crash_limit.is_some()
             && kind.crashes()
-            && (of_many || ["all", "majority"].contains(&variant));
+            && (hits_several || ["all", "majority"].contains(&variant));
         if is_over { Err(self.too_many()) } else { Ok(()) }
     }
 
     /// Built-in targets support disk faults only if they are durable, but a target file must claim durability
     /// explicitly.
     fn check_durability(&self) -> Result<(), UnsupportedFaultError> {
-        let is_claimed = self.support.declared.iter().any(|kind| kind.is_of_disks());
-        if is_claimed || self.is_beyond || !self.support.is_external {
+        let is_claimed = self.capabilities.declared.iter().any(|kind| kind.is_of_disks());
+        if is_claimed || self.is_beyond || !self.capabilities.is_external {
             return Ok(());
         }
         Err(UnsupportedFaultError::NotDurable)
     }
 
     fn check_supervisor(&self) -> Result<(), UnsupportedFaultError> {
-        if self.support.is_simulated || self.support.is_unsupervised {
+        if self.capabilities.is_simulated || self.capabilities.is_unsupervised {
             return Err(UnsupportedFaultError::NoSupervisor);
         }
         Ok(())
     }
 
     pub(crate) fn check_versions(&self, needed: UpgradeSupport) -> Result<(), UnsupportedFaultError> {
-        match self.support.versions {
+        match self.capabilities.versions {
             versions if versions >= needed => Ok(()),
             UpgradeSupport::One => Err(UnsupportedFaultError::OneVersion),
             _ => Err(UnsupportedFaultError::NoDowngrade),
@@ -302,21 +302,21 @@ impl AllowedFaults {
             && let Some(name) = &timed.group
             && !self.groups.iter().any(|group| group.name == *name && group.has_own_leader())
         {
-            return Err(UnsupportedFaultError::Aim {
-                aim: name.clone(),
+            return Err(UnsupportedFaultError::Group {
+                fault: name.clone(),
                 why: "the target has no group of that name with its own leader",
             });
         }
         self.check(timed.fault.kind())?;
-        self.support.variants.check(&timed.fault)?;
+        self.capabilities.variants.check(&timed.fault)?;
         match &timed.fault {
             Fault::Crash(crash)
-                if !self.support.is_external && (crash.point.is_some() || crash.loses.is_some()) =>
+                if !self.capabilities.is_external && (crash.point.is_some() || crash.loses.is_some()) =>
             {
                 Err(UnsupportedFaultError::NoCrashPoints)
             }
             Fault::Crash(crash) if crash.loses.is_some() => self.check(FaultKind::PowerLoss),
-            Fault::Disk(disk) if self.support.is_simulated && disk.fault.needs_files() => {
+            Fault::Disk(disk) if self.capabilities.is_simulated && disk.fault.needs_files() => {
                 Err(UnsupportedFaultError::NoFiles)
             }
             Fault::Disk(disk) if disk.fault.is_transient() => self.check_durability(),
@@ -325,7 +325,9 @@ impl AllowedFaults {
             Fault::Upgrade(Upgrade { to: Some(Version::Old), .. }) => {
                 self.check_versions(UpgradeSupport::UpAndDown)
             }
-            Fault::Custom(custom) if self.support.custom.iter().all(|known| known.name != custom.name) => {
+            Fault::Custom(custom)
+                if self.capabilities.custom.iter().all(|known| known.name != custom.name) =>
+            {
                 Err(UnsupportedFaultError::NoSuchCustom(custom.name.clone()))
             }
             _ => Ok(()),
@@ -343,7 +345,7 @@ impl AllowedFaults {
         if self.possible.contains(&kind) {
             return Err(UnsupportedFaultError::Beyond { kind, assumes: self.assumes.to_string() });
         }
-        let is_built_in = !self.support.is_external && self.possible.contains(&FaultKind::Crash);
+        let is_built_in = !self.capabilities.is_external && self.possible.contains(&FaultKind::Crash);
         let hint = match kind {
             _ if kind.is_of_disks() && is_built_in => ", because its nodes store nothing",
             _ if kind.is_of_links() && !self.has_links => ", because its nodes exchange no messages",
@@ -359,10 +361,13 @@ impl AllowedFaults {
             FaultKind::Membership if is_built_in => ", because its membership is fixed",
             FaultKind::Membership => ", unless its target file has a [membership] table",
             FaultKind::Custom => ", because they can only be defined in a target file, under [faults.NAME]",
-            FaultKind::ClientCut if self.support.is_simulated => " in the simulator; use ordalia run",
+            FaultKind::ClientCut if self.capabilities.is_simulated => " in the simulator; use ordalia run",
             _ => "",
         };
-        Err(UnsupportedFaultError::Impossible { kind, hint: self.support.missing_kind_hint.unwrap_or(hint) })
+        Err(UnsupportedFaultError::Impossible {
+            kind,
+            hint: self.capabilities.missing_kind_hint.unwrap_or(hint),
+        })
     }
 }
 
@@ -387,7 +392,7 @@ mod tests {
         AllowedFaults::new(FaultKind::ALL, SystemAssumptions::ASYNCHRONOUS, true)
     }
 
-    fn refused(names: &str, allowed: &AllowedFaults) -> String {
+    fn rejection(names: &str, allowed: &AllowedFaults) -> String {
         FaultSelection::parse_for(names, allowed).unwrap_err().to_string()
     }
 
@@ -409,8 +414,8 @@ mod tests {
             Err(FaultSelectionError::Scope(UnsupportedFaultError::NoFiles))
         );
         let kills = AllowedFaults::new(&[FaultKind::Kill], SystemAssumptions::ASYNCHRONOUS, true);
-        assert_eq!(refused("loss", &kills), "loss faults are not supported by this target");
-        assert!(refused("churn", &kills).starts_with("partition faults are not supported"));
+        assert_eq!(rejection("loss", &kills), "loss faults are not supported by this target");
+        assert!(rejection("churn", &kills).starts_with("partition faults are not supported"));
     }
 
     const TRANSIENT: [&str; 4] =
@@ -428,12 +433,12 @@ mod tests {
         for name in TRANSIENT {
             let schedule = crate::generate(1, 1, 10_000, &FaultSelection::parse_for(name, &durable).unwrap());
             assert_eq!(durable.check_schedule(&schedule), Ok(()));
-            for (scope, why) in [
+            for (allowed, why) in [
                 (&external(&[]), UnsupportedFaultError::NotDurable),
                 (&simulated, UnsupportedFaultError::NoFiles),
             ] {
-                assert_eq!(scope.check_schedule(&schedule).unwrap_err().1, why);
-                assert_eq!(FaultSelection::parse_for(name, scope), Err(why.into()));
+                assert_eq!(allowed.check_schedule(&schedule).unwrap_err().1, why);
+                assert_eq!(FaultSelection::parse_for(name, allowed), Err(why.into()));
             }
         }
     }
@@ -453,12 +458,12 @@ mod tests {
             crate::generate(1, 1, 10_000, &FaultSelection::parse_for("pause:thread", &real()).unwrap());
         assert_eq!(real().check_schedule(&schedule), Ok(()));
         let containers = FaultCapabilities { is_unsupervised: true, ..FaultCapabilities::default() };
-        for scope in
-            [containers, FaultCapabilities::for_simulator()].map(|support| real().supporting(support))
+        for allowed in [containers, FaultCapabilities::for_simulator()]
+            .map(|capabilities| real().supporting(capabilities))
         {
-            assert_eq!(scope.check_schedule(&schedule).unwrap_err().1, UnsupportedFaultError::NoSupervisor);
+            assert_eq!(allowed.check_schedule(&schedule).unwrap_err().1, UnsupportedFaultError::NoSupervisor);
             assert_eq!(
-                FaultSelection::parse_for("pause:thread", &scope),
+                FaultSelection::parse_for("pause:thread", &allowed),
                 Err(UnsupportedFaultError::NoSupervisor.into())
             );
         }
@@ -484,17 +489,17 @@ mod tests {
     fn damage_hits_only_so_many_nodes_any_number_of_times() {
         for (nodes, damaged_nodes) in [(1, 1), (5, 3)] {
             let default_variants = [(FaultKind::Disk, vec!["flip", "truncate"])].into();
-            let scope = real().supporting(FaultCapabilities {
+            let allowed = real().supporting(FaultCapabilities {
                 default_variants,
                 damaged_nodes: Some(damaged_nodes),
                 ..FaultCapabilities::default()
             });
             let schedule =
-                crate::generate(1, nodes, 60_000, &FaultSelection::parse_for("disk", &scope).unwrap());
+                crate::generate(1, nodes, 60_000, &FaultSelection::parse_for("disk", &allowed).unwrap());
             assert!(
                 schedule.faults.len() > 20 && schedule.faults.iter().all(|timed| timed.fault.is_lasting())
             );
-            assert_eq!(scope.check_schedule(&schedule), Ok(()));
+            assert_eq!(allowed.check_schedule(&schedule), Ok(()));
             let (_, why) = real().check_schedule(&schedule).unwrap_err();
             assert!(why.to_string().contains(&format!("up to {damaged_nodes} of {nodes} nodes")), "{why}");
         }
@@ -510,12 +515,15 @@ mod tests {
     fn versions_change_only_as_the_target_allows() {
         let with =
             |versions| real().supporting(FaultCapabilities { versions, ..FaultCapabilities::default() });
-        let drawn =
+        let generated =
             |names, versions| FaultSelection::parse_for(names, &with(versions)).map(|it| it.to_string());
-        assert_eq!(drawn("upgrade", UpgradeSupport::One), Err(UnsupportedFaultError::OneVersion.into()));
-        assert_eq!(drawn("upgrade:restart", UpgradeSupport::One).unwrap(), "upgrade:restart");
-        assert_eq!(drawn("upgrade", UpgradeSupport::Up).unwrap(), "upgrade:up");
-        assert_eq!(drawn("upgrade:down", UpgradeSupport::Up), Err(UnsupportedFaultError::NoDowngrade.into()));
+        assert_eq!(generated("upgrade", UpgradeSupport::One), Err(UnsupportedFaultError::OneVersion.into()));
+        assert_eq!(generated("upgrade:restart", UpgradeSupport::One).unwrap(), "upgrade:restart");
+        assert_eq!(generated("upgrade", UpgradeSupport::Up).unwrap(), "upgrade:up");
+        assert_eq!(
+            generated("upgrade:down", UpgradeSupport::Up),
+            Err(UnsupportedFaultError::NoDowngrade.into())
+        );
         let both_ways = crate::generate(1, 3, 30_000, &FaultSelection::parse("upgrade").unwrap());
         assert_eq!(
             with(UpgradeSupport::Up).check_schedule(&both_ways).unwrap_err().1,
@@ -533,30 +541,31 @@ mod tests {
         };
         let custom = vec![kind("compact"), kind("failover")];
         let declared = vec![FaultKind::Custom];
-        let scope = real().supporting(FaultCapabilities { custom, declared, ..FaultCapabilities::default() });
-        let selection = |names| FaultSelection::parse_for(names, &scope).unwrap();
+        let allowed =
+            real().supporting(FaultCapabilities { custom, declared, ..FaultCapabilities::default() });
+        let selection = |names| FaultSelection::parse_for(names, &allowed).unwrap();
         assert_eq!(selection("failover,kill").to_string(), "kill,failover");
-        assert_eq!(FaultSelection::usual(&scope), "kill,partition,custom");
+        assert_eq!(FaultSelection::usual(&allowed), "kill,partition,custom");
         let schedule = crate::generate(1, 3, 30_000, &selection("custom"));
         let names = Vec::from_iter(schedule.faults.iter().take(3).map(|timed| timed.fault.name()));
         assert_eq!(names, ["compact", "failover", "compact"]);
-        assert_eq!(scope.check_schedule(&schedule), Ok(()));
+        assert_eq!(allowed.check_schedule(&schedule), Ok(()));
         assert_eq!(
             real().check_schedule(&schedule).unwrap_err().1,
             UnsupportedFaultError::NoSuchCustom("compact".into())
         );
-        assert!(refused("compacts", &scope).ends_with("compact, failover"));
+        assert!(rejection("compacts", &allowed).ends_with("compact, failover"));
     }
 
     #[test]
     fn faults_of_a_leader_need_a_leader() {
         let one = Kill { targets: Targets::Nodes(NodeId::all(1)) };
         let leader = TimedFault::new(0, 9, Kill { targets: Targets::Role(Role::Leader) });
-        let equals = real().with_groups(NodeGroup::all_leaderless(3));
-        assert_eq!(equals.check_fault(&TimedFault::new(0, 9, one.clone())), Ok(()));
+        let leaderless = real().with_groups(NodeGroup::all_leaderless(3));
+        assert_eq!(leaderless.check_fault(&TimedFault::new(0, 9, one.clone())), Ok(()));
         for fault in [leader, TimedFault::new(0, 9, one).on(TimedFault::NEW_LEADER, 0)] {
             assert_eq!(real().check_fault(&fault), Ok(()));
-            assert_eq!(equals.check_fault(&fault), Err(UnsupportedFaultError::NoLeader));
+            assert_eq!(leaderless.check_fault(&fault), Err(UnsupportedFaultError::NoLeader));
         }
     }
 
@@ -569,7 +578,7 @@ mod tests {
         assert_eq!(usual(&[FaultKind::Loss]), "none");
         let silent = AllowedFaults::new(FaultKind::ALL, SystemAssumptions::ASYNCHRONOUS, false);
         assert_eq!(FaultSelection::usual(&silent), "kill");
-        assert!(refused("loss", &silent).ends_with("because its nodes exchange no messages"));
+        assert!(rejection("loss", &silent).ends_with("because its nodes exchange no messages"));
     }
 
     #[test]
@@ -580,14 +589,14 @@ mod tests {
             delays: TimingModel::Bounded,
             ..SystemAssumptions::ASYNCHRONOUS
         };
-        let scope = AllowedFaults::new(FaultKind::ALL, synchronous, true);
-        assert_eq!(scope.claimed, [FaultKind::Reorder, FaultKind::Clock, FaultKind::Custom]);
-        let why = refused("partition", &scope);
+        let allowed = AllowedFaults::new(FaultKind::ALL, synchronous, true);
+        assert_eq!(allowed.claimed, [FaultKind::Reorder, FaultKind::Clock, FaultKind::Custom]);
+        let why = rejection("partition", &allowed);
         assert!(
             why.contains("partition faults violate the assumptions of this target (crashes without restarts")
         );
         assert!(why.contains("--beyond-assumptions"));
-        let beyond = scope.beyond(true);
+        let beyond = allowed.beyond(true);
         assert!(FaultSelection::parse_for("partition,kill", &beyond).is_ok());
         let schedule = crate::generate(1, 5, 60_000, &FaultSelection::parse("kill,reorder").unwrap());
         assert_eq!(schedule.beyond(&synchronous), [FaultKind::Kill]);

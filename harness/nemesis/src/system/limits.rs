@@ -42,7 +42,7 @@ impl Schedule {
     pub(crate) fn limited(self, limit: CrashLimit) -> Self {
         let mut kept: Vec<TimedFault> = Vec::new();
         for mut fault in self.faults {
-            while is_over(&kept, &fault, limit) && spare_one(&mut fault) {}
+            while is_over(&kept, &fault, limit) && remove_one_target(&mut fault) {}
             if !is_over(&kept, &fault, limit) {
                 kept.push(fault);
             }
@@ -72,7 +72,7 @@ fn nodes_hit<'a>(faults: impl Iterator<Item = &'a TimedFault>) -> usize {
 }
 
 /// Removes one node from a fault's targets. Returns false unless the fault lists several nodes.
-fn spare_one(fault: &mut TimedFault) -> bool {
+fn remove_one_target(fault: &mut TimedFault) -> bool {
     // Pick the node by start time, so that it is not always the last one.
     let choice = fault.at_ms as usize;
     let Some(Targets::Nodes(nodes)) = fault.fault.targets_mut() else { return false };
@@ -104,9 +104,9 @@ mod tests {
     #[test]
     fn drawn_schedules_are_brought_within_the_limit() {
         for seed in 0..20 {
-            let drawn = generate(seed, 5, 30_000, &FaultSelection::default());
-            assert!(drawn.first_over(LIMIT).is_some());
-            let limited = drawn.limited(LIMIT);
+            let generated = generate(seed, 5, 30_000, &FaultSelection::default());
+            assert!(generated.first_over(LIMIT).is_some());
+            let limited = generated.limited(LIMIT);
             assert!(limited.first_over(LIMIT).is_none() && limited.check().is_ok());
             assert!(limited.faults.iter().any(|timed| timed.fault.kind() == FaultKind::Kill));
         }

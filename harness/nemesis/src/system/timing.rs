@@ -7,7 +7,7 @@ pub(crate) const TABLE_FAILOVER_MS: u64 = 2 * ELECTION_MS;
 /// The maximum failover time for which a system [is considered quick](SystemTiming::is_quick).
 const MAX_QUICK_FAILOVER_MS: u64 = 1_000;
 /// Faults up to this duration are never scaled. They model brief outages, such as a restart by a service manager.
-const BLINK_MS: u64 = 300;
+const MAX_UNSCALED_MS: u64 = 300;
 /// The longest duration in the fault tables.
 pub(crate) const TABLE_LONGEST_MS: u64 = 3_000;
 
@@ -81,12 +81,12 @@ impl SystemTiming {
     /// duration maps to just over twice the failover time, because proportional scaling would make it last minutes.
     pub(crate) fn stretched_ms(&self, table_ms: u64) -> u64 {
         let unit_ms = self.unit_ms();
-        if table_ms <= BLINK_MS {
+        if table_ms <= MAX_UNSCALED_MS {
             return table_ms;
         }
         if table_ms <= TABLE_FAILOVER_MS {
-            let above_blink_ms = (table_ms - BLINK_MS).saturating_mul(unit_ms - BLINK_MS);
-            return BLINK_MS + above_blink_ms / (TABLE_FAILOVER_MS - BLINK_MS);
+            let above_unscaled_ms = (table_ms - MAX_UNSCALED_MS).saturating_mul(unit_ms - MAX_UNSCALED_MS);
+            return MAX_UNSCALED_MS + above_unscaled_ms / (TABLE_FAILOVER_MS - MAX_UNSCALED_MS);
         }
         let table_excess_ms = TABLE_LONGEST_MS - TABLE_FAILOVER_MS;
         let longest_excess_ms = unit_ms.saturating_add(table_excess_ms - TABLE_FAILOVER_MS);
@@ -107,7 +107,7 @@ impl SystemTiming {
 
     /// Returns the minimum quiet period between recovering from one fault and starting the next. It lets clients
     /// observe any damage.
-    pub(crate) fn calm_ms(&self) -> u64 {
+    pub(crate) fn min_quiet_ms(&self) -> u64 {
         700 + self.unit_ms() / 20
     }
 

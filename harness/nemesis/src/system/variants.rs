@@ -122,12 +122,12 @@ mod tests {
         for (faults, reason) in
             [("partition", "reset connections"), ("power-loss", "keep part of the unsynced data")]
         {
-            let drawn = generate(1, 3, 300_000, &FaultSelection::parse_for(faults, &limited()).unwrap());
-            let (_, why) = limited().check_schedule(&drawn).unwrap_err();
+            let generated = generate(1, 3, 300_000, &FaultSelection::parse_for(faults, &limited()).unwrap());
+            let (_, why) = limited().check_schedule(&generated).unwrap_err();
             assert!(why.to_string().contains(reason), "{why}");
-            let fitted = limited().fit(drawn.clone());
+            let fitted = limited().fit(generated.clone());
             assert_eq!(limited().check_schedule(&fitted), Ok(()));
-            assert_eq!(fitted.faults.len(), drawn.faults.len());
+            assert_eq!(fitted.faults.len(), generated.faults.len());
         }
     }
 

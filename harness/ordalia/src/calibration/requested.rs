@@ -50,7 +50,7 @@ impl RequestedFaults {
                 });
             }
         }
-        for aim in &selection.aims {
+        for aim in &selection.group_faults {
             for group in groups.iter().filter(|group| group.name == aim.group) {
                 requests.push(Request {
                     kind: aim.kind,
@@ -62,7 +62,7 @@ impl RequestedFaults {
         // The sequences of a preset hit varying parts of the cluster.
         let presets = FaultSelection {
             presets: selection.presets.clone(),
-            mix_scope: selection.mix_scope.clone(),
+            allowed_in_presets: selection.allowed_in_presets.clone(),
             ..FaultSelection::none()
         };
         for kind in presets.all_kinds() {

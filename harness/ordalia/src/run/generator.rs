@@ -135,7 +135,7 @@ impl Generator<'_> {
         let mut selection =
             FaultSelection::parse_for(plan.faults.as_deref().unwrap_or("none"), &self.cluster.scope)
                 .map_err(usage)?;
-        if let Some(scope) = &mut selection.mix_scope {
+        if let Some(scope) = &mut selection.allowed_in_presets {
             scope.claimed.retain(|kind| !(plan.direct && kind.is_of_links()));
         }
 

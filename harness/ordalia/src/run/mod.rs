@@ -124,7 +124,7 @@ fn random_schedule(
         return Err(impossible_faults(plan, schedule.nodes, selection));
     }
     // The other faults of a list would hide a mix that has none.
-    let is_combined = selection.presets.len() + selection.kinds.len() + selection.aims.len() > 1;
+    let is_combined = selection.presets.len() + selection.kinds.len() + selection.group_faults.len() > 1;
     for &preset in selection.presets.iter().filter(|_| is_combined) {
         if generate_for(seed, cluster, span::in_ms(plan.time_limit()), &selection.only(preset))
             .faults

@@ -162,7 +162,8 @@ impl Swarm {
         scope.claimed.retain(|kind| !(nodes > TestPlan::MAX_PROCESSES && kind.is_of_links()));
         let kinds = draws.kinds.iter().copied().filter(|kind| scope.claimed.contains(kind));
         let presets = draws.preset.into_iter().filter(|preset| scope.claims(*preset)).collect();
-        let swept = FaultSelection { presets, mix_scope: Some(scope.clone()), ..FaultSelection::new(kinds) };
+        let swept =
+            FaultSelection { presets, allowed_in_presets: Some(scope.clone()), ..FaultSelection::new(kinds) };
         let interval_ms = plan.fault_interval.map_or(draws.interval_ms, span::in_ms);
         let fixed_ms = plan.fault_duration.map(span::in_ms);
         let mut selection =
