@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clause_names_the_roles_that_nodes_keep() {
+    fn clause_names_groups_except_primary_and_replica() {
         let all = NodeId::all(5);
         let replicated = |name: &str, node: NodeId| NodeGroup {
             elects: true,

@@ -89,14 +89,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_those_of_the_json() {
+    fn names_match_json() {
         for kind in FaultKind::ALL {
             assert_eq!(serde_json::to_string(&kind).unwrap(), format!("\"{kind}\""));
         }
     }
 
     #[test]
-    fn histories_without_effects_are_read_with_those_of_the_kind() {
+    fn unrecorded_effects_default_to_the_kinds_effects() {
         for kind in FaultKind::ALL {
             let unrecorded = FaultEffect::for_unrecorded(kind.name());
             assert!(!kind.effects().is_empty(), "{kind}");
@@ -105,14 +105,14 @@ mod tests {
     }
 
     #[test]
-    fn the_rows_of_a_table_are_the_variants() {
+    fn table_rows_match_variants() {
         for kind in FaultKind::ALL {
             let info = kind.info();
             let known = |name: &str| kind.variants().any(|variant| variant == name);
             let fits = |name: &str| if info.variants.is_empty() { name.is_empty() } else { known(name) };
             assert!(info.table.iter().all(|row| fits(row.variant)), "{kind}");
             let lacks_row = |variant: &&str| info.table.iter().all(|row| row.variant != *variant);
-            assert_eq!(kind.variants().find(lacks_row), None, "{kind} has a variant that is never drawn");
+            assert_eq!(kind.variants().find(lacks_row), None, "{kind} has a variant that is never sampled");
         }
     }
 }

@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn a_star_is_named_by_its_hub() {
+    fn star_label_names_its_hub() {
         let nodes = NodeId::all(9);
         let star = |hub| Partition {
             shape: PartitionShape::Star,

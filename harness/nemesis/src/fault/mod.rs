@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rolling_restart_changes_no_version() {
+    fn rolling_restart_keeps_the_version() {
         let effects =
             |to| Fault::from(Upgrade { targets: Targets::Nodes(NodeId::all(3)), to, when: None }).effects();
         assert_eq!(effects(None), [FaultEffect::EndsProcess]);
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn a_role_waits_until_it_is_known() {
+    fn unknown_role_does_not_resolve() {
         let nodes = NodeId::all(3);
         let kill = Fault::from(Kill { targets: Targets::Role(Role::Leader) });
         assert_eq!(kill.resolve(&Roles::default(), &nodes), None);
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn the_role_trigger_is_not_the_leader() {
+    fn trigger_and_leader_roles_resolve_separately() {
         let nodes = NodeId::all(3);
         let roles = Roles { leader: Some(nodes[1]), trigger: Some(nodes[2]), message: None };
         let full = Fault::from(Disk { targets: Targets::Role(Role::Trigger), fault: DiskFault::Full });

@@ -377,7 +377,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_injection_into_several_nodes_can_be_split() {
+    fn multi_node_injection_can_be_split() {
         let mut kill = Injection::Kill(NodeId::all(2));
         assert_eq!(kill.split_first(), Some(Injection::Kill(vec![NodeId::new(1)])));
         assert_eq!(kill, Injection::Kill(vec![NodeId::new(2)]));

@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn each_partition_meets_a_clock_fault() {
+    fn every_partition_overlaps_a_clock_fault() {
         for seed in 0..20 {
             let schedule = schedule("partition,clock", seed);
             for cut in of_kind(&schedule, FaultKind::Partition) {

@@ -186,21 +186,21 @@ mod tests {
     }
 
     #[test]
-    fn an_aimed_fault_hits_only_its_group() {
+    fn group_fault_hits_only_its_group() {
         for timed in schedule("kill:cache").faults {
             assert_eq!(timed.label(None), "cache: kill n6");
         }
     }
 
     #[test]
-    fn a_fault_can_follow_the_leader_of_a_group() {
+    fn fault_can_target_a_group_leader() {
         for timed in schedule("partition:metadata:leader").faults {
             assert_eq!(timed.label(None), "metadata: partition leader");
         }
     }
 
     #[test]
-    fn a_fault_of_links_lies_between_its_nodes_and_all_others() {
+    fn link_fault_separates_the_group_from_other_nodes() {
         let nodes = NodeId::all(6);
         for timed in schedule("delay:app:all").faults {
             assert_eq!(timed.fault.links(), both_ways(&nodes[..2], &nodes[2..]));
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_that_are_not_aimed_are_drawn_beside_aimed_ones() {
+    fn plain_and_group_faults_are_both_sampled() {
         let faults = schedule("kill,kill:cache").faults;
         assert!(
             faults.iter().any(|timed| timed.group.is_none())
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn every_possible_aim_is_printed_as_it_was_given_and_gives_a_valid_schedule() {
+    fn every_group_fault_round_trips_and_generates_a_valid_schedule() {
         let cluster = ClusterUnderTest { groups: groups(), ..ClusterUnderTest::new(6) };
         for name in FaultKind::ALL.iter().flat_map(|kind| GroupFault::known(*kind, &groups())) {
             let selection = parse(&name).unwrap();
@@ -227,12 +227,12 @@ mod tests {
     }
 
     #[test]
-    fn a_group_without_elections_has_no_leader_to_hit() {
+    fn leaderless_group_rejects_leader_faults() {
         assert!(parse("kill:cache:leader").unwrap_err().contains("no leader of its own"));
     }
 
     #[test]
-    fn an_unknown_group_lists_the_known_ones() {
+    fn unknown_group_error_lists_known_groups() {
         assert!(parse("kill:cahce").unwrap_err().contains("kill:cache"));
     }
 }

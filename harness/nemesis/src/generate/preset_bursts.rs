@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn the_churn_of_a_system_without_failover_has_brief_partitions_with_gaps() {
+    fn churn_without_failover_uses_brief_partitions() {
         let timing = Some(SystemTiming { failover_ms: None, ..SystemTiming::default() });
         let selection = FaultSelection { timing, ..FaultSelection::parse("churn").unwrap() };
         let mut faults = generate_for(1, &ClusterUnderTest::new(3), 60_000, &selection).faults;
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn the_cluster_may_recover_at_least_every_forty_election_timeouts() {
+    fn churn_waits_for_recovery_every_forty_election_timeouts() {
         let faults = minute("churn", 3, &[]);
         let mut waited_ms = 0;
         for timed in &faults {
@@ -267,13 +267,13 @@ mod tests {
     }
 
     #[test]
-    fn a_single_node_gets_the_mixes_that_need_no_links() {
+    fn presets_without_link_faults_work_on_one_node() {
         assert!(minute("blackouts", 1, &[]).len() > 20);
         assert!(minute("crash-points", 1, &[]).len() > 10);
     }
 
     #[test]
-    fn a_mix_that_the_user_names_requires_its_main_kind() {
+    fn requested_preset_requires_its_main_kind() {
         let selection = FaultSelection {
             agenda: GuaranteedFaults::Required,
             ..FaultSelection::parse("crash-points").unwrap()
@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_waits_for_its_trigger_until_a_restarted_node_has_recovered() {
+    fn trigger_wait_outlasts_node_recovery() {
         let timing = Some(SystemTiming { recovery_ms: 10_000, ..SystemTiming::default() });
         let selection = FaultSelection { timing, ..FaultSelection::parse("triggers").unwrap() };
         let faults = generate_for(1, &ClusterUnderTest::electing(3), 60_000, &selection).faults;

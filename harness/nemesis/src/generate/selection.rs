@@ -335,7 +335,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_name_is_parsed_and_printed_again() {
+    fn every_name_round_trips() {
         for name in FaultSelection::known().iter().filter(|name| *name != "all") {
             assert_eq!(FaultSelection::parse(name).unwrap().to_string(), *name);
         }
@@ -351,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn a_kind_alone_means_its_usual_variants() {
+    fn bare_kind_selects_its_default_variants() {
         let some = FaultSelection::parse("kill:leader,kill:all,partition:one-way").unwrap();
         assert_eq!(some.kinds[&FaultKind::Kill], BTreeSet::from(["all", "leader"]));
         assert_eq!(some.kinds[&FaultKind::Partition], BTreeSet::from(["one-way"]));
@@ -360,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_names_list_the_known_ones() {
+    fn unknown_name_error_lists_known_names() {
         for wrong in ["kil", "kill:halves", "partition:all", "loss:one", "kill:"] {
             let error = FaultSelection::parse(&format!("pause,{wrong}")).unwrap_err().to_string();
             assert!(

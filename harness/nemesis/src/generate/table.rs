@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn every_row_is_drawn_according_to_its_weight() {
+    fn rows_are_sampled_by_weight() {
         let rows = FaultKind::Partition.info().table;
         let mut table = table("partition", 5);
         let mut rng = Rng::new(3, 0);
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_star_is_drawn_only_on_request() {
+    fn star_is_sampled_only_on_request() {
         for (names, sampled) in [("partition", false), ("partition:star", true)] {
             let mut table = table(names, 5);
             let mut rng = Rng::new(1, 0);
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_leader_no_fault_targets_one() {
+    fn leaderless_table_has_no_leader_rows() {
         let leaderless = |names| FaultTable::new(&FaultSelection::parse(names).unwrap(), 5, false, &[]);
         assert_eq!(leaderless("kill:leader,partition:leader").kinds(), 0);
         let mut table = leaderless("kill,partition");

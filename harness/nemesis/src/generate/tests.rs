@@ -11,7 +11,7 @@ use crate::{
 };
 
 #[test]
-fn same_arguments_give_the_same_bytes_and_other_seeds_other_schedules() {
+fn schedule_is_determined_by_the_seed() {
     let selection = FaultSelection::parse("all,mixed,figure-8").unwrap();
     let text = |seed| generate_for(seed, &ClusterUnderTest::electing(5), 30_000, &selection).to_json();
     assert_eq!(text(7), text(7));
@@ -51,7 +51,7 @@ fn two_groups(first: u16, all: u16) -> ClusterUnderTest {
 }
 
 #[test]
-fn one_group_is_the_whole_cluster() {
+fn empty_group_does_not_change_the_schedule() {
     let selection = FaultSelection::parse("all,mixed,figure-8,triggers").unwrap();
     for seed in 0..10 {
         let whole = generate_for(seed, &ClusterUnderTest::electing(5), 30_000, &selection);
@@ -60,7 +60,7 @@ fn one_group_is_the_whole_cluster() {
 }
 
 #[test]
-fn a_first_group_without_links_is_not_divided_alone() {
+fn first_group_is_split_only_if_it_has_internal_links() {
     let inner = |within_first| {
         let selection = FaultSelection::parse("partition:halves,partition:one").unwrap();
         let cluster = ClusterUnderTest { within_first, ..two_groups(3, 7) };
@@ -77,7 +77,7 @@ fn a_first_group_without_links_is_not_divided_alone() {
 }
 
 #[test]
-fn each_group_is_targeted_and_of_a_large_one_a_few_nodes_or_all() {
+fn faults_cover_every_group_and_limit_nodes_in_large_ones() {
     let selection = FaultSelection::parse("kill,pause,clock,disk,partition").unwrap();
     let mut hits = [0, 0];
     let mut inner = 0;
@@ -106,7 +106,7 @@ fn each_group_is_targeted_and_of_a_large_one_a_few_nodes_or_all() {
 }
 
 #[test]
-fn flips_leave_a_majority_and_disks_fail_in_every_way() {
+fn disk_faults_vary_and_leave_a_majority_intact() {
     for seed in 0..50 {
         let schedule = generate(seed, 5, 60_000, &FaultSelection::parse("clock,disk").unwrap());
         assert_eq!(schedule.check(), Ok(()));
@@ -122,7 +122,7 @@ fn flips_leave_a_majority_and_disks_fail_in_every_way() {
 }
 
 #[test]
-fn the_triggers_mix_waits_for_each_trigger_of_the_target() {
+fn triggers_preset_waits_for_every_trigger() {
     let cluster = ClusterUnderTest::electing(5);
     let schedule = generate_for(1, &cluster, 60_000, &FaultSelection::parse("triggers").unwrap());
     let awaited = BTreeSet::from_iter(schedule.faults.into_iter().filter_map(|timed| timed.trigger));
@@ -130,7 +130,7 @@ fn the_triggers_mix_waits_for_each_trigger_of_the_target() {
 }
 
 #[test]
-fn the_triggers_mix_requests_the_triggers_of_the_target() {
+fn triggers_preset_requests_the_targets_triggers() {
     let cluster = ClusterUnderTest::electing(5);
     let selection = FaultSelection {
         agenda: GuaranteedFaults::Required,
@@ -167,12 +167,12 @@ fn only_the_agenda_guarantees_a_failover_of_a_slow_system() {
 }
 
 #[test]
-fn the_triggers_mix_is_empty_for_a_target_without_triggers() {
+fn triggers_preset_is_empty_without_triggers() {
     assert_eq!(generate(1, 5, 60_000, &FaultSelection::parse("triggers").unwrap()).faults, []);
 }
 
 #[test]
-fn without_a_leader_no_fault_targets_the_leader() {
+fn leaderless_cluster_gets_no_leader_faults() {
     let cluster = ClusterUnderTest { groups: NodeGroup::all_leaderless(5), ..ClusterUnderTest::electing(5) };
     let selection = FaultSelection::parse("all,triggers,mixed").unwrap();
     for seed in 0..10 {
@@ -183,7 +183,7 @@ fn without_a_leader_no_fault_targets_the_leader() {
 }
 
 #[test]
-fn the_interval_is_kept_in_the_mean() {
+fn mean_interval_matches_the_setting() {
     for faults in ["kill,partition", "kill", "partition", "clock,disk:slow", "all"] {
         for interval_ms in [500, 1500, 4000] {
             let selection = FaultSelection { interval_ms, ..FaultSelection::parse(faults).unwrap() };
@@ -195,7 +195,7 @@ fn the_interval_is_kept_in_the_mean() {
 }
 
 #[test]
-fn the_default_profile_has_all_its_variants_within_30_seconds() {
+fn default_selection_covers_key_variants_in_30_seconds() {
     for seed in 0..50 {
         let schedule = generate(seed, 5, 30_000, &FaultSelection::default());
         let labels: BTreeSet<String> = schedule.faults.iter().map(|timed| timed.fault.label(None)).collect();
@@ -211,7 +211,7 @@ fn the_default_profile_has_all_its_variants_within_30_seconds() {
 }
 
 #[test]
-fn pairs_overlap_and_never_more_than_two() {
+fn at_most_two_faults_overlap() {
     let schedule = generate(3, 5, 600_000, &FaultSelection::default());
     let in_force = |at: u64| schedule.faults.iter().filter(|f| f.at_ms <= at && at < f.end_ms()).count();
     let most = schedule.faults.iter().map(|fault| in_force(fault.at_ms)).max();
@@ -238,7 +238,7 @@ fn swept(kinds: &[FaultKind]) -> Vec<Schedule> {
 }
 
 #[test]
-fn only_sweeps_and_names_have_the_variants_that_other_schedules_lack() {
+fn sweep_variants_appear_only_in_sweeps_or_by_name() {
     let count = |schedules: &[Schedule], test: fn(&TimedFault) -> bool| {
         schedules.iter().flat_map(|schedule| &schedule.faults).filter(|timed| test(timed)).count()
     };
@@ -290,7 +290,7 @@ fn slow_schedules(cluster: &ClusterUnderTest, selection: &FaultSelection) -> Vec
 }
 
 #[test]
-fn the_first_fault_of_a_slow_system_waits_for_data_and_outlasts_a_failover() {
+fn first_fault_waits_for_a_write_and_outlasts_a_slow_failover() {
     for schedule in slow_schedules(&ClusterUnderTest::new(3), &slow_selection()) {
         let first = &schedule.faults[0];
         assert!(matches!(first.wait, Some(crate::WaitCondition::Recovery { .. })));
@@ -300,7 +300,7 @@ fn the_first_fault_of_a_slow_system_waits_for_data_and_outlasts_a_failover() {
 }
 
 #[test]
-fn lengths_fall_below_near_and_above_each_timeout() {
+fn durations_fall_below_near_and_above_each_timeout() {
     let mut selection = slow_selection();
     selection.timing.as_mut().unwrap().timeouts_ms = vec![100_000];
     for schedule in slow_schedules(&ClusterUnderTest::new(3), &selection) {
@@ -318,7 +318,7 @@ fn lengths_fall_below_near_and_above_each_timeout() {
 }
 
 #[test]
-fn each_role_is_hit_alone() {
+fn each_group_is_targeted_separately() {
     let cluster = two_groups(3, 5);
     for schedule in slow_schedules(&cluster, &slow_selection()) {
         for group in &cluster.groups {
@@ -331,7 +331,7 @@ fn each_role_is_hit_alone() {
 }
 
 #[test]
-fn without_a_known_leader_each_node_is_cut_off_and_killed_for_longer_than_a_failover() {
+fn every_node_is_isolated_and_killed_if_the_leader_is_unknown() {
     let cluster =
         ClusterUnderTest { groups: ordalia_node::NodeGroup::all_leaderless(5), ..ClusterUnderTest::new(5) };
     let nodes = ordalia_node::NodeId::all(5);
@@ -347,7 +347,7 @@ fn without_a_known_leader_each_node_is_cut_off_and_killed_for_longer_than_a_fail
 }
 
 #[test]
-fn each_group_that_elects_has_a_failover() {
+fn every_group_with_a_leader_gets_a_failover() {
     let mut cluster = two_groups(3, 6);
     for group in &mut cluster.groups {
         group.elects = true;
@@ -362,7 +362,7 @@ fn each_group_that_elects_has_a_failover() {
 }
 
 #[test]
-fn most_later_faults_wait_for_the_recovery_and_some_do_not() {
+fn most_but_not_all_faults_wait_for_recovery() {
     let schedule = generate_for(1, &ClusterUnderTest::new(3), 3_600_000, &slow_selection());
     let waiting = schedule.faults.iter().filter(|timed| timed.wait.is_some()).count();
     let percent = 100 * waiting / schedule.faults.len();
@@ -370,7 +370,7 @@ fn most_later_faults_wait_for_the_recovery_and_some_do_not() {
 }
 
 #[test]
-fn the_shortest_load_for_a_failover_has_one() {
+fn failover_fits_in_the_reported_minimum_load() {
     let cluster = ClusterUnderTest::new(3);
     let selection =
         FaultSelection { kinds: FaultSelection::new([FaultKind::Kill]).kinds, ..slow_selection() };
@@ -382,7 +382,7 @@ fn the_shortest_load_for_a_failover_has_one() {
 }
 
 #[test]
-fn a_quick_system_always_has_a_failover_with_an_agenda() {
+fn quick_system_is_guaranteed_a_failover() {
     let selection =
         FaultSelection { agenda: GuaranteedFaults::Brief, needs_failover: true, ..FaultSelection::default() };
     for seed in 0..200 {
@@ -395,7 +395,7 @@ fn a_quick_system_always_has_a_failover_with_an_agenda() {
 }
 
 #[test]
-fn a_fixed_duration_is_that_of_every_fault() {
+fn fixed_duration_applies_to_every_fault() {
     for selection in [FaultSelection::default(), slow_selection()] {
         let schedule = generate_for(
             1,
@@ -433,7 +433,7 @@ fn each_requested_kind_is_scheduled_even_in_a_short_load() {
 }
 
 #[test]
-fn a_load_that_is_too_short_lacks_the_same_faults_with_every_seed() {
+fn too_short_load_omits_equally_many_faults_for_every_seed() {
     for seed in 0..20 {
         let schedule =
             generate_for(seed, &ClusterUnderTest::new(3), 500, &requested("kill,partition,pause,delay"));
@@ -457,13 +457,13 @@ fn the_order_of_the_requested_faults_does_not_matter() {
 }
 
 #[test]
-fn a_fault_of_any_one_node_is_aimed_at_the_leader_once() {
+fn kill_one_targets_the_leader_first() {
     let schedule = generate_for(1, &ClusterUnderTest::new(3), 10_000, &requested("kill:one"));
     assert_eq!(schedule.faults[0].fault.role(), Some(crate::Role::Leader));
 }
 
 #[test]
-fn faults_that_cannot_cause_a_failover_request_none() {
+fn no_failover_is_required_if_the_faults_cannot_cause_one() {
     for faults in ["kill:all", "delay"] {
         assert_eq!(
             generate_for(1, &ClusterUnderTest::new(3), 10_000, &requested(faults)).request.unwrap().failovers,
@@ -483,7 +483,7 @@ fn a_requested_partition_cuts_both_directions_at_least_once() {
 }
 
 #[test]
-fn each_of_several_named_variants_is_required_and_scheduled() {
+fn every_named_variant_is_required_and_scheduled() {
     for seed in 0..50 {
         let schedule = generate_for(
             seed,
@@ -498,7 +498,7 @@ fn each_of_several_named_variants_is_required_and_scheduled() {
 }
 
 #[test]
-fn a_fault_of_a_minority_requests_a_failover() {
+fn minority_faults_require_a_failover() {
     for faults in ["kill:minority", "partition:minority", "partition:halves", "partition:majority"] {
         let schedule = generate_for(1, &ClusterUnderTest::new(5), 10_000, &requested(faults));
         assert!(schedule.faults.iter().any(|timed| timed.fault.role().is_some()), "{schedule:?}");
@@ -507,7 +507,7 @@ fn a_fault_of_a_minority_requests_a_failover() {
 }
 
 #[test]
-fn halves_that_follow_the_leader_put_it_on_the_smaller_side() {
+fn halves_put_the_leader_on_the_smaller_side() {
     let schedule = generate_for(1, &ClusterUnderTest::new(5), 10_000, &requested("partition:halves"));
     let timed = schedule.faults.iter().find(|timed| timed.fault.role().is_some()).unwrap();
     let nodes = NodeId::all(5);
@@ -517,7 +517,7 @@ fn halves_that_follow_the_leader_put_it_on_the_smaller_side() {
 }
 
 #[test]
-fn equal_halves_request_no_failover() {
+fn equal_halves_require_no_failover() {
     let schedule = generate_for(1, &ClusterUnderTest::new(4), 10_000, &requested("partition:halves"));
     assert_eq!(schedule.request.unwrap().failovers, []);
 }
@@ -550,14 +550,14 @@ fn searching(faults: &str, failover_ms: u64) -> FaultSelection {
 }
 
 #[test]
-fn a_search_of_a_quick_system_needs_little_time_for_each_kind() {
+fn hurried_test_needs_a_short_load() {
     let selection = searching("kill,restart-all,power-loss", 300);
     let agenda_ms = needed_ms(&ClusterUnderTest::electing(3), &selection).agenda_ms;
     assert!(agenda_ms < 8_000, "{agenda_ms}");
 }
 
 #[test]
-fn a_search_of_a_quick_system_does_not_shorten_its_failover() {
+fn hurried_test_still_outlasts_a_failover() {
     for seed in 0..20 {
         let schedule = generate_for(seed, &ClusterUnderTest::electing(3), 10_000, &searching("kill", 1_000));
         assert!(schedule.faults[0].for_ms >= 3_000, "seed {seed}");

@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_change_is_a_clear_link() {
+    fn link_without_changes_is_clear() {
         assert!(compose(&[]).is_clear());
         assert!(!compose(&[LinkChange::Cut(CutMode::Drop)]).is_clear());
     }
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_add_up() {
+    fn overlapping_changes_are_combined() {
         let state = compose(&[
             LinkChange::Delay { delay_ms: 10, jitter_ms: 5 },
             LinkChange::Loss(0.5),

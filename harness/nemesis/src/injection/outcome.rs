@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_failure_among_several_parts_is_a_failure() {
+    fn one_failed_part_fails_the_outcome() {
         let good = Outcome { effective: Some(true), ..Outcome::default() };
         let none = Outcome::default();
         assert_eq!(Outcome::gather(vec![good.clone(), none.clone()]).effective, Some(true));

@@ -54,7 +54,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_joins_replaces_the_next_one() {
+    fn rejoining_node_replaces_the_next_one() {
         let mut removed = RemovedMembers::default();
         removed.begin(0, &nodes(&[3, 1]), true);
         assert_eq!(absent(&removed), nodes(&[3]));
@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn overlapping_faults_add_up_to_the_limit() {
+    fn overlapping_removals_are_capped() {
         let mut removed = RemovedMembers::default();
         removed.begin(0, &nodes(&[2, 3]), false);
         removed.begin(1, &nodes(&[1, 2]), false);

@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_delay_keeps_the_order_and_jitter_stays_within_its_bound() {
+    fn delay_preserves_order_and_jitter_is_bounded() {
         let mut test = TestLink::under(LinkChange::Delay { delay_ms: 10, jitter_ms: 0 });
         assert_eq!([test.until(9), test.until(10)], [vec![], vec![Pass(0), Pass(1), Pass(2)]]);
         assert_eq!(test.0.shaped(), ShaperStats { delayed: 3, ..ShaperStats::default() });
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn a_narrow_link_carries_one_packet_after_the_other_and_its_heal_releases_the_rest() {
+    fn bandwidth_limit_queues_packets_until_healed() {
         let mut test = TestLink::under(LinkChange::Jam { bytes_per_s: 1000, jam_ms: 500 });
         assert_eq!([test.until(599), test.until(601)], [vec![], vec![Pass(0)]]);
         test.set(610, &[]);
@@ -271,14 +271,14 @@ mod tests {
     }
 
     #[test]
-    fn a_packet_is_overtaken_by_the_next_one_or_goes_on_without_it() {
+    fn reordered_packet_is_overtaken_or_times_out() {
         let mut test = TestLink::under(LinkChange::Reorder(1.0));
         assert_eq!([test.until(0), test.until(50)], [vec![Pass(1), Pass(0)], vec![Pass(2)]]);
         assert_eq!(test.0.shaped().overtaken, 1);
     }
 
     #[test]
-    fn duplicates_follow_at_once_and_replays_at_the_end() {
+    fn duplicates_are_immediate_and_replays_wait_for_the_heal() {
         assert_eq!(TestLink::under(LinkChange::Duplicate(1.0)).until(0)[..2], [Pass(0), Copy(0)]);
         let mut test = TestLink::under(LinkChange::Replay(1.0));
         assert_eq!(test.until(100), [Pass(0), Pass(1), Pass(2)]);
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_also_stops_the_packets_that_wait() {
+    fn cut_drops_queued_packets() {
         let mut test = TestLink::under(LinkChange::Duplicate(1.0));
         test.set(0, &[LinkChange::Cut(CutMode::Drop)]);
         assert_eq!(test.until(0), [Drop(0), Drop(1), Drop(2)]);

@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reached_point_is_named_by_its_rarer_operation() {
+    fn crash_point_is_identified_by_its_rarer_operation() {
         let aim = |text: &str| CrashPointHit { node: NodeId::new(1), point: Some(text.to_owned()) }.aim();
         assert_eq!(aim("after truncate(wal), before rename(a, b)"), Some((CrashPoint::Rename, 0)));
         assert_eq!(aim("after truncate(meta), before write(meta)"), Some((CrashPoint::Truncate, 1)));

@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_majorities_ring_each_node_reaches_a_different_majority() {
+    fn majorities_ring_gives_each_node_a_different_majority() {
         for (nodes, cut) in cuts(PartitionShape::MajoritiesRing) {
             let views = views(&nodes, &cut);
             assert!(!cut.is_empty());
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn with_a_bridge_one_node_reaches_both_halves() {
+    fn bridge_node_reaches_both_halves() {
         for (nodes, cut) in cuts(PartitionShape::Bridge) {
             let views = views(&nodes, &cut);
             let bridges = views.iter().filter(|view| view.len() == nodes.len()).count();
@@ -336,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_star_only_one_node_reaches_all_others() {
+    fn only_the_star_hub_reaches_all_nodes() {
         for (nodes, cut) in cuts(PartitionShape::Star) {
             let mut sizes: Vec<usize> = views(&nodes, &cut).iter().map(BTreeSet::len).collect();
             sizes.sort_unstable();
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn a_busy_partition_cuts_the_way_back_of_a_message() {
+    fn busy_partition_cuts_the_reply_link() {
         let nodes = NodeId::all(3);
         let busy =
             Partition { shape: PartitionShape::Busy, links: Vec::new(), mode: CutMode::Drop, hub: None };
@@ -367,7 +367,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_those_of_the_json_and_of_the_variants() {
+    fn shape_names_match_json_and_variants() {
         for (shape, variant) in PartitionShape::ALL.into_iter().zip(INFO.variants) {
             assert_eq!(serde_json::to_string(&shape).unwrap(), format!("\"{shape}\""));
             assert_eq!(variant.name, shape.name());

@@ -151,7 +151,7 @@ mod tests {
     use crate::{Fault, FaultSelection, generate};
 
     #[test]
-    fn each_drawn_fault_changes_the_version_of_all_its_nodes_and_the_first_one_upgrades() {
+    fn generated_upgrades_track_node_versions() {
         for seed in 0..50 {
             let schedule = generate(seed, 5, 30_000, &FaultSelection::parse("upgrade").unwrap());
             let mut upgraded = BTreeSet::new();

@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_new_leader_is_one_of_a_later_term() {
+    fn new_leader_requires_a_later_term() {
         let a = NodeId::new(1);
         let b = NodeId::new(2);
         assert!(is_new_leader(None, (a, Some(3))));

@@ -163,14 +163,14 @@ mod tests {
     }
 
     #[test]
-    fn a_late_recovery_moves_its_whole_stage() {
+    fn late_recovery_shifts_the_whole_stage() {
         let recovery = Some(WaitCondition::Recovery { limit_ms: 60_000 });
         let faults = vec![kill(100, 100, None), kill(500, 100, recovery), kill(550, 100, None)];
         assert_eq!(times_ms(&starts(faults, 5_000)), [100, 5_300, 5_350]);
     }
 
     #[test]
-    fn a_stage_begins_at_the_limit_of_its_wait_and_records_that() {
+    fn stage_opens_when_its_wait_times_out() {
         let records =
             starts(vec![kill(500, 100, Some(WaitCondition::Recovery { limit_ms: 2_000 }))], u32::MAX.into());
         assert_eq!(times_ms(&records), [2_500]);
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_stage_that_opens_follows_the_leader() {
+    fn only_the_opening_stage_is_retargeted() {
         let recovery = Some(WaitCondition::Recovery { limit_ms: 1_000 });
         let first = TimedFault { leader: Some(NodeId::new(1)), ..kill(0, 10, recovery) };
         let schedule = Schedule::new(3, None, vec![first, kill(20, 10, None), kill(40, 10, recovery)]);

@@ -95,7 +95,7 @@ fn restart_all() -> TimedFault {
 }
 
 #[test]
-fn a_fault_waits_for_its_role_and_has_four_records() {
+fn fault_waits_for_its_role_and_records_each_phase() {
     let mut driver = Driver::new(kill(Role::Leader));
     driver.run_until(115).set(2, "leader", 1).run_until(150);
     assert_eq!(driver.nemesis.in_force().map(|(label, _)| label).collect::<Vec<_>>(), ["kill leader (n2)"]);
@@ -106,7 +106,7 @@ fn a_fault_waits_for_its_role_and_has_four_records() {
 }
 
 #[test]
-fn the_history_has_the_nodes_and_effects_of_a_fault() {
+fn history_event_includes_nodes_and_effects() {
     let mut driver = Driver::new(kill(Role::Leader));
     let first = driver.set(2, "leader", 1).run_until(999).records[0].event();
     assert_eq!(first.value["effects"], serde_json::json!(["ends-process", "keeps-down"]));
@@ -114,7 +114,7 @@ fn the_history_has_the_nodes_and_effects_of_a_fault() {
 }
 
 #[test]
-fn a_fault_is_skipped_without_its_role_its_trigger_or_time_for_its_delay() {
+fn fault_is_skipped_if_it_cannot_start_in_time() {
     let mut drivers =
         [kill(Role::Leader), kill(Role::Trigger).on("append", 0), kill(Role::Trigger).on("append", 50)]
             .map(Driver::new);
@@ -131,7 +131,7 @@ fn a_fault_is_skipped_without_its_role_its_trigger_or_time_for_its_delay() {
 }
 
 #[test]
-fn a_new_leader_is_one_after_the_leader_at_the_time_of_the_fault() {
+fn new_leader_trigger_ignores_the_current_leader() {
     let mut driver = Driver::new(kill(Role::Leader).on(TimedFault::NEW_LEADER, 7));
     driver.set(1, "leader", 1).run_until(125).set(3, "leader", 2);
     assert_eq!(driver.run_until(999).log, ["137 begin n3", "190 end n3"]);
@@ -145,7 +145,7 @@ fn a_slow_election_is_polled_less_often() {
 }
 
 #[test]
-fn a_trigger_is_found_in_the_status_or_reported() {
+fn triggers_are_either_polled_or_reported() {
     let mut polled = Driver::new(kill(Role::Trigger).on("election", 0));
     assert!(!polled.run_until(105).nemesis.is_listening());
     assert_eq!(polled.set(3, "candidate", 1).run_until(999).log, ["110 begin n3", "190 end n3"]);
@@ -160,7 +160,7 @@ fn a_trigger_is_found_in_the_status_or_reported() {
 }
 
 #[test]
-fn a_message_fires_only_the_faults_that_it_concerns() {
+fn message_trigger_ignores_unrelated_messages() {
     let cut = Fault::cut(&[NodeId::new(1)], 3);
     for fault in [cut, Fault::kill(NodeId::new(1))] {
         let mut driver = Driver::new(TimedFault::new(100, 90, fault).on(TimedFault::MESSAGE, 0));
@@ -170,7 +170,7 @@ fn a_message_fires_only_the_faults_that_it_concerns() {
 }
 
 #[test]
-fn a_fault_that_ends_in_turn_has_the_evidence_of_all_parts() {
+fn node_by_node_heal_collects_all_evidence() {
     let mut driver = Driver::new(restart_all());
     assert_eq!(driver.run_until(999).log, ["100 begin n1 n2 n3", "130 end n1", "160 end n2", "190 end n3"]);
     assert_eq!(driver.phases(), ["100 Start", "100 Started", "190 Heal", "190 Healed"]);
@@ -178,7 +178,7 @@ fn a_fault_that_ends_in_turn_has_the_evidence_of_all_parts() {
 }
 
 #[test]
-fn a_stop_ends_what_is_left_and_lets_nothing_begin() {
+fn stop_heals_active_faults_and_cancels_pending_ones() {
     let mut begun = Driver::new(restart_all());
     begun.run_until(140).send(140, Input::Stop);
     assert_eq!(begun.run_until(999).log, ["100 begin n1 n2 n3", "130 end n1", "140 end n2 n3"]);
@@ -194,7 +194,7 @@ fn a_stop_ends_what_is_left_and_lets_nothing_begin() {
 }
 
 #[test]
-fn added_faults_have_the_numbers_of_the_final_schedule() {
+fn added_fault_ids_match_the_final_schedule() {
     let targets = || Targets::Nodes(NodeId::all(1));
     let planned = [10, 20, 30].map(|at_ms| TimedFault::new(at_ms, 5, Kill { targets: targets() }));
     let polling = PollingConfig { interval_ns: MS, triggers: Vec::new() };
@@ -215,7 +215,7 @@ fn pause_until(until: HealTrigger) -> TimedFault {
 }
 
 #[test]
-fn a_fault_ends_when_its_node_leads_again() {
+fn fault_heals_when_the_given_node_is_reelected() {
     let mut driver = Driver::new(pause_until(HealTrigger::at(NodeId::new(2), TimedFault::NEW_LEADER)));
     driver.set(2, "leader", 1).run_until(125).set(3, "leader", 2).run_until(145).set(2, "leader", 3);
     assert_eq!(driver.run_until(999).log, ["100 begin n1", "150 end n1"]);
@@ -223,7 +223,7 @@ fn a_fault_ends_when_its_node_leads_again() {
 }
 
 #[test]
-fn a_fault_ends_after_a_trigger_of_its_node_and_a_delay() {
+fn heal_trigger_respects_its_node_and_delay() {
     let until = |trigger| HealTrigger { delay_ms: 7, ..HealTrigger::at(NodeId::new(3), trigger) };
     let mut reported = Driver::new(pause_until(until("append")));
     assert_eq!(reported.run_until(100).nemesis.listeners("append", u64::MAX), [FaultHandle(0)]);
@@ -235,7 +235,7 @@ fn a_fault_ends_after_a_trigger_of_its_node_and_a_delay() {
 }
 
 #[test]
-fn a_fault_ends_at_its_time_if_its_trigger_does_not_fire() {
+fn fault_heals_on_time_if_its_trigger_never_fires() {
     for trigger in [TimedFault::NEW_LEADER, "append", "election"] {
         let mut driver = Driver::new(pause_until(HealTrigger::at(NodeId::new(2), trigger)));
         assert_eq!(driver.set(2, "leader", 1).run_until(999).log, ["100 begin n1", "190 end n1"]);
@@ -245,7 +245,7 @@ fn a_fault_ends_at_its_time_if_its_trigger_does_not_fire() {
 }
 
 #[test]
-fn a_successor_in_the_first_view_after_the_start_ends_the_fault() {
+fn successor_in_the_first_poll_heals_the_fault() {
     let until = HealTrigger::new(TimedFault::NEW_LEADER);
     let mut driver = Driver::new(pause_until(until));
     let before = driver.set(1, "leader", 1).view.clone();
@@ -259,7 +259,7 @@ fn a_successor_in_the_first_view_after_the_start_ends_the_fault() {
 }
 
 #[test]
-fn the_leader_of_another_shard_is_no_successor() {
+fn other_shard_leader_is_not_a_successor() {
     let until = HealTrigger::new(TimedFault::NEW_LEADER);
     let mut driver = Driver::new(kill(Role::Leader).until(until));
     let status = |role: &str| Some(Status { role: role.into(), ..Status::default() });
@@ -271,7 +271,7 @@ fn the_leader_of_another_shard_is_no_successor() {
 }
 
 #[test]
-fn a_new_leader_is_the_node_that_fires_its_trigger() {
+fn trigger_role_resolves_to_the_new_leader() {
     let mut driver = Driver::new(kill(Role::Trigger).on(TimedFault::NEW_LEADER, 0));
     driver.set(1, "leader", 1).run_until(115).set(2, "leader", 2);
     assert_eq!(driver.run_until(999).log, ["120 begin n2", "190 end n2"]);

@@ -64,7 +64,7 @@ mod tests {
     use crate::{ClusterUnderTest, FaultKind, FaultSelection, generate_for};
 
     #[test]
-    fn from_five_nodes_on_old_answers_wait_for_the_second_election_of_their_receiver() {
+    fn old_responses_are_replayed_on_reelection_with_five_or_more_nodes() {
         for nodes in 3..=9 {
             let schedule = generate_for(
                 1,

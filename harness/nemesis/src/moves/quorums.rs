@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn the_majorities_of_a_pivot_share_only_the_actor() {
+    fn pivot_majorities_share_only_the_actor() {
         for seed in 0..20 {
             let faults = faults_of(Move::Pivot, seed);
             let first = reached(&faults, LEADER, faults[0].at_ms);

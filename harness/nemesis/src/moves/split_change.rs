@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn larger_clusters_have_more_kinds_of_rounds() {
+    fn larger_clusters_use_more_fault_kinds() {
         use FaultKind::{Delay, Kill, Membership, Partition};
         assert_eq!(kinds(3, "split-change"), [Membership, Partition].into());
         assert_eq!(kinds(4, "split-change"), [Membership, Partition, Delay].into());
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn no_node_is_lost_for_good_while_the_members_change() {
+    fn membership_changes_exclude_permanent_damage() {
         let has_lasting = |faults| {
             let schedule = generate_for(
                 5,

@@ -128,7 +128,7 @@ fn all_links_are_held_between_two_rounds() {
 }
 
 #[test]
-fn a_round_counts_its_event() {
+fn round_ends_after_the_trigger_count() {
     let mut driver = Driver::start(vec![round(3, writes(2))]);
     driver.injections();
     driver.fire(5, TimedFault::ACKNOWLEDGED, 1);
@@ -139,14 +139,14 @@ fn a_round_counts_its_event() {
 }
 
 #[test]
-fn a_write_that_was_invoked_in_an_earlier_round_does_not_count() {
+fn write_invoked_in_an_earlier_round_is_ignored() {
     let mut driver = Driver::start(vec![round(3, writes(1)), round(1, writes(1))]);
     driver.fire(5, TimedFault::ACKNOWLEDGED, 1);
     assert_eq!(driver.nemesis.listeners(TimedFault::ACKNOWLEDGED, 4 * MS), []);
 }
 
 #[test]
-fn a_round_without_its_event_ends_at_its_limit() {
+fn round_times_out_if_its_trigger_never_fires() {
     let mut driver = Driver::start(vec![round(3, writes(1))]);
     driver.injections();
     driver.run_until(LIMIT_MS - 1);
@@ -156,7 +156,7 @@ fn a_round_without_its_event_ends_at_its_limit() {
 }
 
 #[test]
-fn a_quorum_that_serves_is_not_kept_waiting_for_an_event_that_may_never_come() {
+fn round_ends_early_once_its_quorum_serves_writes() {
     for trigger in [TimedFault::NEW_LEADER, TimedFault::DISK_WRITE] {
         let mut driver = Driver::start(vec![round(3, HealTrigger::new(trigger))]);
         driver.injections();
@@ -168,7 +168,7 @@ fn a_quorum_that_serves_is_not_kept_waiting_for_an_event_that_may_never_come() {
 }
 
 #[test]
-fn acknowledged_writes_do_not_end_a_count_of_disk_writes() {
+fn acknowledgements_do_not_interrupt_a_disk_write_count() {
     let until = HealTrigger { count: 5, ..HealTrigger::new(TimedFault::DISK_WRITE) };
     let mut driver = Driver::start(vec![round(3, until)]);
     driver.injections();
@@ -198,7 +198,7 @@ fn a_disk_write_reveals_a_new_leader_before_the_next_poll() {
 }
 
 #[test]
-fn a_crashed_node_restarts_during_its_round_and_a_paused_one_resumes_after_it() {
+fn crash_heals_during_the_round_and_pause_after_it() {
     let crash = PowerLoss { targets: only(2), loses: UnsyncedDataLoss::Everything, directories: None };
     let mut driver =
         Driver::start(vec![round(1, writes(1)), companion(crash), companion(Pause::new(only(1)))]);
@@ -209,7 +209,7 @@ fn a_crashed_node_restarts_during_its_round_and_a_paused_one_resumes_after_it() 
 }
 
 #[test]
-fn a_power_loss_that_tears_a_write_follows_the_requests() {
+fn torn_power_loss_starts_after_the_requests() {
     let crash = PowerLoss { targets: only(2), loses: UnsyncedDataLoss::Torn, directories: None };
     let partition = TimedFault { requests: 3, ..led_by(1, round(3, writes(1))) };
     let mut driver = Driver::start(vec![partition, companion(crash)]);
@@ -218,7 +218,7 @@ fn a_power_loss_that_tears_a_write_follows_the_requests() {
 }
 
 #[test]
-fn a_stopped_series_heals_its_round_and_begins_no_other() {
+fn stop_heals_the_current_round_and_skips_the_rest() {
     let mut driver =
         Driver::start(vec![round(1, writes(1)), companion(Pause::new(only(1))), round(2, writes(1))]);
     driver.injections();
@@ -228,7 +228,7 @@ fn a_stopped_series_heals_its_round_and_begins_no_other() {
 }
 
 #[test]
-fn an_alarm_of_an_earlier_round_does_not_end_a_delay() {
+fn stale_alarm_does_not_cut_a_delay_short() {
     let delayed = HealTrigger { delay_ms: 50, ..writes(1) };
     let mut driver = Driver::start(vec![round(3, delayed)]);
     driver.injections();
@@ -238,7 +238,7 @@ fn an_alarm_of_an_earlier_round_does_not_end_a_delay() {
 }
 
 #[test]
-fn later_rounds_follow_the_node_that_a_quorum_has_elected() {
+fn later_rounds_follow_the_elected_leader() {
     let mut driver = Driver::start(vec![led_by(1, round(1, writes(1))), led_by(2, round(2, writes(1)))]);
     driver.injections();
     driver.elect(3, 2);
@@ -247,13 +247,13 @@ fn later_rounds_follow_the_node_that_a_quorum_has_elected() {
 }
 
 #[test]
-fn the_requests_of_a_round_go_to_the_actual_leader() {
+fn round_requests_go_to_the_actual_leader() {
     let mut driver = Driver::start(vec![TimedFault { requests: 8, ..led_by(2, round(2, writes(1))) }]);
     assert_eq!(driver.injections(), "+hold, +cut n1, -hold, 8 to n1");
 }
 
 #[test]
-fn a_leader_outside_the_previous_quorum_does_not_change_the_next_one() {
+fn leader_outside_the_previous_quorum_is_not_swapped() {
     let mut driver = Driver::start(vec![led_by(1, round(1, writes(1))), led_by(2, round(2, writes(1)))]);
     driver.injections();
     driver.run_until(LIMIT_MS);
@@ -261,7 +261,7 @@ fn a_leader_outside_the_previous_quorum_does_not_change_the_next_one() {
 }
 
 #[test]
-fn played_rounds_are_described_with_their_events() {
+fn round_descriptions_name_their_triggers() {
     let crash = PowerLoss { targets: only(2), loses: UnsyncedDataLoss::Everything, directories: None };
     let election = HealTrigger::new(TimedFault::NEW_LEADER);
     let mut driver = Driver::start(vec![round(3, writes(1)), round(1, election), companion(crash)]);
@@ -327,7 +327,7 @@ fn consecutive_quorums_are_bare_majorities_that_share_one_node() {
 }
 
 #[test]
-fn a_round_outlasts_a_failover_that_takes_many_election_timeouts() {
+fn round_outlasts_a_slow_failover() {
     let timing = SystemTiming { failover_ms: Some(6_000), ..SystemTiming::default() };
     let selection = FaultSelection { timing: Some(timing), ..FaultSelection::parse("rounds").unwrap() };
     let mut rounds = generate_for(1, &ClusterUnderTest::electing(3), 60_000, &selection).faults;
@@ -353,7 +353,7 @@ fn a_script_reproduces_generated_rounds() {
 }
 
 #[test]
-fn the_script_of_a_run_does_not_wait_for_an_event_that_a_round_has_missed() {
+fn script_omits_a_trigger_that_never_fired() {
     let election = HealTrigger::new(TimedFault::NEW_LEADER);
     let mut driver = Driver::start(vec![round(3, election), round(2, writes(1))]);
     for now_ms in [5, 6, 7, 20] {
@@ -367,7 +367,7 @@ fn the_script_of_a_run_does_not_wait_for_an_event_that_a_round_has_missed() {
 }
 
 #[test]
-fn a_target_that_needs_time_between_crashes_gets_none_in_rounds() {
+fn rounds_omit_crashes_under_a_crash_limit() {
     let crashes = CrashModel::Limited(CrashLimit { nodes: 1, repair_ms: 500 });
     let allowed = AllowedFaults::new(
         FaultKind::ALL,

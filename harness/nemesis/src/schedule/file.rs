@@ -151,13 +151,13 @@ mod tests {
     }
 
     #[test]
-    fn a_schedule_without_faults_reads_back_as_written() {
+    fn empty_schedule_round_trips() {
         let empty = Schedule::empty(3);
         assert_eq!(Schedule::from_json(&empty.to_json(), "s.json").unwrap(), empty);
     }
 
     #[test]
-    fn invalid_json_is_refused_with_its_line() {
+    fn invalid_json_error_reports_the_line() {
         let cut_off = Schedule::from_json("{\n  \"version\": 1,\n", "s.json").unwrap_err().to_string();
         assert!(cut_off.starts_with("s.json:3: expected a fault schedule such as"), "{cut_off}");
         let unknown = Schedule::from_json("{\"version\":1,\"nodes\":3,\"fautls\":[]}", "s.json").unwrap_err();
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_fields_are_refused_in_every_kind_of_fault() {
+    fn every_fault_kind_rejects_unknown_fields() {
         for kind in crate::FaultKind::ALL {
             let custom = vec![crate::CustomKind {
                 name: "compact".to_owned(),
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_faults_are_refused_with_fault_and_line() {
+    fn invalid_fault_error_reports_id_and_line() {
         let loss = "\"kind\":\"loss\",\"links\":[[\"n1\",\"n2\"]],\"probability\":1.5";
         let cases = [
             (
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn flips_are_counted_over_the_whole_schedule() {
+    fn damage_limit_spans_the_whole_schedule() {
         let flip = |id: u64, targets: &str| {
             format!(
                 "{{\"id\":{id},\"at_ms\":5,\"for_ms\":9,\"kind\":\"disk\",\"targets\":{targets},\"fault\":\"flip\"}}"

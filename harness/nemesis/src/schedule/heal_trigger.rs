@@ -96,14 +96,14 @@ mod tests {
     }
 
     #[test]
-    fn an_end_is_stored_and_its_node_must_exist() {
+    fn heal_trigger_round_trips_and_is_validated() {
         assert_eq!(label(&schedule(3)), "pause n1 until 7 ms after snapshot at n3");
         assert_eq!(Schedule::from_json(&schedule(3).to_json(), "s.json").unwrap(), schedule(3));
         assert!(schedule(4).check().unwrap_err().to_string().contains("refers to node n4"));
     }
 
     #[test]
-    fn its_node_changes_places_like_those_of_the_fault() {
+    fn heal_trigger_follows_node_swaps_and_removals() {
         let led = Schedule { leader: Some(NodeId::new(1)), ..schedule(3) }.led_by(Some(NodeId::new(3)));
         assert_eq!(label(&led), "pause n3 until 7 ms after snapshot at n1");
         assert_eq!(

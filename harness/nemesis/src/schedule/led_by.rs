@@ -75,7 +75,7 @@ mod tests {
     use crate::{AllowedFaults, FaultSelection, generate};
 
     #[test]
-    fn the_assumed_leader_and_the_real_one_change_places() {
+    fn assumed_and_actual_leaders_are_swapped() {
         let text = r#"{"version":1,"nodes":3,"leader":"n1","faults":[
             {"id":0,"at_ms":1,"for_ms":9,"kind":"partition","shape":"one-way","links":[["n1","n2"],["n1","n3"]]},
             {"id":1,"at_ms":2,"for_ms":9,"kind":"kill","targets":{"nodes":["n3"]}}]}"#;
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_stays_valid_and_can_be_changed_back() {
+    fn swap_is_valid_and_reversible_for_every_kind() {
         let selection = FaultSelection::parse_for("all", &AllowedFaults::everything()).unwrap();
         let schedule = Schedule { leader: Some(NodeId::new(1)), ..generate(1, 5, 300_000, &selection) };
         let led = schedule.led_by(Some(NodeId::new(4)));

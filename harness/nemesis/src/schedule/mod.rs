@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn the_trigger_is_written_only_if_there_is_one() {
+    fn trigger_is_serialized_only_if_set() {
         let plain = r#"{"id":0,"at_ms":5,"for_ms":90,"kind":"kill","targets":{"role":"leader"}}"#;
         assert_eq!(serde_json::to_string(&kill_leader()).unwrap(), plain);
         let waits = r#"{"id":0,"at_ms":5,"for_ms":90,"trigger":"new-leader","trigger_delay_ms":7,"kind":"kill","targets":{"role":"leader"}}"#;
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn a_simpler_fault_has_no_trigger_and_smaller_numbers() {
+    fn simpler_drops_the_trigger_or_reduces_parameters() {
         let crash = |after| Crash::new(Targets::Role(Role::Leader), after);
         let timed = |after| TimedFault::new(5, 90, crash(after));
         assert_eq!(timed(5).on("append", 7).simpler(), [timed(5), timed(2).on("append", 7)]);

@@ -54,7 +54,7 @@ mod tests {
     use crate::{AllowedFaults, FaultSelection, generate};
 
     #[test]
-    fn the_last_node_takes_the_name_of_the_removed_one() {
+    fn last_node_takes_over_the_removed_id() {
         let schedule = |text| Schedule::from_json(text, "schedule").unwrap();
         let large = schedule(
             r#"{"version":1,"nodes":4,"leader":"n4","faults":[
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn most_faults_of_every_kind_are_kept() {
+    fn removing_a_node_keeps_most_faults() {
         let large =
             generate(1, 7, 300_000, &FaultSelection::parse_for("all", &AllowedFaults::everything()).unwrap());
         for node in NodeId::all(7) {

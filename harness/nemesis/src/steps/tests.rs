@@ -24,7 +24,7 @@ fn compile(steps: &[ScriptStep]) -> Result<Schedule, StepError> {
 }
 
 #[test]
-fn a_step_begins_when_the_earlier_ones_are_over() {
+fn step_starts_after_earlier_steps_end() {
     let until = HealTrigger::new(TimedFault::NEW_LEADER);
     let cut = ScriptStep { after_ms: 5_000, until: Some(until), ..step("partition:leader") };
     let faults = compile(&[cut, step("kill:cache")]).unwrap().faults;
@@ -35,7 +35,7 @@ fn a_step_begins_when_the_earlier_ones_are_over() {
 }
 
 #[test]
-fn an_unknown_role_is_named_with_its_line_and_the_known_roles() {
+fn unknown_role_error_lists_known_roles() {
     let error = compile(&[step("kill:cash")]).unwrap_err().to_string();
     assert!(
         error.starts_with("faults.toml:3: unknown role \"cash\"") && error.contains("store, cache"),
@@ -44,14 +44,14 @@ fn an_unknown_role_is_named_with_its_line_and_the_known_roles() {
 }
 
 #[test]
-fn an_unknown_setting_is_refused() {
+fn unknown_setting_is_rejected() {
     let mut cut = step("partition");
     cut.settings.insert("mood".to_owned(), "reject".into());
     assert!(compile(&[cut]).unwrap_err().why.contains("unknown field `mood`"));
 }
 
 #[test]
-fn a_step_that_chooses_its_nodes_twice_is_refused() {
+fn conflicting_node_selections_are_rejected() {
     let at_n2 = |fault| ScriptStep { nodes: vec![NodeId::new(2)], ..step(fault) };
     for fault in ["kill:leader", "kill:all", "pause:cache", "partition:bridge", "power-loss:torn:leader"] {
         assert!(compile(&[at_n2(fault)]).unwrap_err().why.contains("use only one"), "{fault}");
@@ -63,13 +63,13 @@ fn a_step_that_chooses_its_nodes_twice_is_refused() {
 }
 
 #[test]
-fn a_fault_for_all_rounds_is_refused_without_a_round() {
+fn round_all_requires_a_following_round() {
     let delay = ScriptStep { round: Some(RoundPart::All), ..step("delay") };
     assert!(compile(&[delay, step("partition")]).unwrap_err().why.contains("round = \"next\""));
 }
 
 #[test]
-fn a_round_cannot_follow_the_leader_of_a_target_without_one() {
+fn leader_key_is_rejected_for_a_leaderless_target() {
     let round =
         ScriptStep { round: Some(RoundPart::Next), leader: Some(NodeId::new(1)), ..step("partition") };
     let mut leaderless = ClusterUnderTest::new(3);
@@ -79,14 +79,14 @@ fn a_round_cannot_follow_the_leader_of_a_target_without_one() {
 }
 
 #[test]
-fn a_pause_in_a_round_cannot_have_its_own_duration() {
+fn pause_in_a_round_cannot_set_a_duration() {
     let round = ScriptStep { round: Some(RoundPart::Next), ..step("partition") };
     let pause = ScriptStep { round: Some(RoundPart::Same), for_ms: Some(10), ..step("pause") };
     assert!(compile(&[round, pause]).unwrap_err().why.contains("ends with its round"));
 }
 
 #[test]
-fn a_delay_for_all_rounds_is_on_all_links_by_default() {
+fn round_all_delay_defaults_to_all_links() {
     let delay = ScriptStep { round: Some(RoundPart::All), ..step("delay") };
     let round = ScriptStep { round: Some(RoundPart::Next), ..step("partition") };
     let steps = [delay, round];
@@ -98,19 +98,19 @@ fn a_delay_for_all_rounds_is_on_all_links_by_default() {
 }
 
 #[test]
-fn a_partition_of_all_nodes_from_none_is_refused() {
+fn partition_that_lists_all_nodes_is_rejected() {
     let partition = ScriptStep { nodes: NodeId::all(4), ..step("partition") };
     assert!(compile(&[partition]).unwrap_err().why.contains("found all nodes"));
 }
 
 #[test]
-fn a_node_that_does_not_exist_is_refused() {
+fn unknown_node_is_rejected() {
     let kill = ScriptStep { nodes: vec![NodeId::all(9)[8]], ..step("kill") };
     assert!(compile(&[kill]).unwrap_err().why.contains("n9"));
 }
 
 #[test]
-fn the_script_of_a_schedule_has_no_links_for_a_cut_of_the_leader() {
+fn leader_cut_decompiles_to_partition_leader() {
     let leader = NodeId::all(4)[1];
     let cut = TimedFault::new(1_000, 2_000, Fault::cut(&[leader], 4));
     let schedule = Schedule { leader: Some(leader), ..Schedule::new(4, None, vec![cut]) };
@@ -119,7 +119,7 @@ fn the_script_of_a_schedule_has_no_links_for_a_cut_of_the_leader() {
 }
 
 #[test]
-fn the_script_of_a_schedule_makes_the_same_injections_at_the_same_times() {
+fn schedule_round_trips_through_a_script() {
     let cluster = ClusterUnderTest { triggers: ClusterUnderTest::electing(4).triggers, ..cluster() };
     let selection = FaultSelection::parse("all,triggers,membership,upgrade:restart,clock:strobe").unwrap();
     let nodes = NodeId::all(4);

@@ -397,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn all_means_all_supported_kinds_and_others_are_refused() {
+    fn all_selects_only_supported_kinds() {
         let all = |allowed: &AllowedFaults| FaultSelection::parse_for("all", allowed).unwrap().kinds;
         let left_out =
             |allowed| Vec::from_iter(FaultKind::ALL.iter().filter(|kind| !all(allowed).contains_key(kind)));
@@ -427,7 +427,7 @@ mod tests {
     }
 
     #[test]
-    fn transient_disk_errors_need_files_and_a_claim_of_durability() {
+    fn transient_disk_errors_require_files_and_durability() {
         let durable = external(&[FaultKind::PowerLoss]);
         let simulated = real().supporting(FaultCapabilities::for_simulator());
         for name in TRANSIENT {
@@ -470,7 +470,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plain_pause_removes_its_nodes_and_a_thread_stall_does_not() {
+    fn pause_is_an_outage_but_thread_stall_is_not() {
         for (selection, outage) in [
             (FaultSelection::parse("pause").unwrap(), Some(crate::Outage::Silence)),
             (FaultSelection::new([FaultKind::Pause]), Some(crate::Outage::Silence)),
@@ -486,7 +486,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_hits_only_so_many_nodes_any_number_of_times() {
+    fn damaged_nodes_limits_nodes_but_not_faults() {
         for (nodes, damaged_nodes) in [(1, 1), (5, 3)] {
             let default_variants = [(FaultKind::Disk, vec!["flip", "truncate"])].into();
             let allowed = real().supporting(FaultCapabilities {
@@ -506,7 +506,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_number_a_majority_is_never_damaged() {
+    fn only_a_minority_is_damaged_by_default() {
         let selection = FaultSelection::parse("disk:flip,disk:wipe,disk:truncate").unwrap();
         assert_eq!(crate::generate(1, 5, 60_000, &selection).faults.len(), 2);
     }
@@ -533,7 +533,7 @@ mod tests {
     }
 
     #[test]
-    fn custom_faults_are_named_like_kinds_and_take_turns() {
+    fn custom_faults_are_selected_by_name_and_alternate() {
         let kind = |name: &str| crate::CustomKind {
             name: name.to_owned(),
             selection: crate::NodeSelection::One,
@@ -558,7 +558,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_of_a_leader_need_a_leader() {
+    fn leader_faults_require_a_leader() {
         let one = Kill { targets: Targets::Nodes(NodeId::all(1)) };
         let leader = TimedFault::new(0, 9, Kill { targets: Targets::Role(Role::Leader) });
         let leaderless = real().with_groups(NodeGroup::all_leaderless(3));

@@ -91,7 +91,7 @@ mod tests {
     const LIMIT: CrashLimit = CrashLimit { nodes: 1, repair_ms: 1_000 };
 
     #[test]
-    fn a_node_counts_until_it_is_repaired() {
+    fn crash_counts_against_the_limit_until_repaired() {
         let kill = |at_ms, node| {
             TimedFault::new(at_ms, 100, Kill { targets: Targets::Nodes(vec![NodeId::new(node)]) })
         };
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn drawn_schedules_are_brought_within_the_limit() {
+    fn generated_schedules_are_trimmed_to_the_limit() {
         for seed in 0..20 {
             let generated = generate(seed, 5, 30_000, &FaultSelection::default());
             assert!(generated.first_over(LIMIT).is_some());

@@ -139,14 +139,14 @@ mod tests {
     }
 
     #[test]
-    fn the_durations_of_the_tables_stay_for_a_quick_system() {
+    fn quick_system_keeps_table_durations() {
         for table_ms in [100, 300, 450, 600, 1_500, 3_000] {
             assert_eq!(failing_over_in(200).stretched_ms(table_ms), table_ms);
         }
     }
 
     #[test]
-    fn a_stretched_duration_stays_on_its_side_of_the_failover_time() {
+    fn stretching_preserves_order_relative_to_failover() {
         let timing = failing_over_in(20_000);
         let stretched = [200, 450, 600, 1_500, 3_000].map(|table_ms| timing.stretched_ms(table_ms));
         assert_eq!(stretched, [200, 10_150, 20_000, 28_175, 41_800]);

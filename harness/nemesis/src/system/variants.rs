@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn a_schedule_is_refused_until_it_is_fitted() {
+    fn fit_replaces_unsupported_variants() {
         for (faults, reason) in
             [("partition", "reset connections"), ("power-loss", "keep part of the unsynced data")]
         {
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn torn_writes_are_refused_by_name() {
+    fn unsupported_variant_is_rejected_by_name() {
         let why = FaultSelection::parse_for("power-loss:torn", &limited()).unwrap_err().to_string();
         assert!(why.contains("a power loss always discards all of it"), "{why}");
     }

@@ -50,7 +50,7 @@ proptest! {
     }
 
     #[test]
-    fn generated_schedules_read_back_as_written(seed: u64, nodes in 1..9_u16, selection in selection()) {
+    fn generated_schedules_round_trip(seed: u64, nodes in 1..9_u16, selection in selection()) {
         let schedule = generate(seed, nodes, 20_000, &selection);
         let text = schedule.to_json();
         let read = Schedule::from_json(&text, "schedule.json").expect("what was written");
@@ -61,14 +61,14 @@ proptest! {
     }
 
     #[test]
-    fn a_profile_reads_back_as_shown(selection in selection()) {
+    fn selection_round_trips_through_display(selection in selection()) {
         let shown = FaultSelection::parse(&selection.to_string()).expect("what was shown");
         prop_assert_eq!(FaultSelection { interval_ms: selection.interval_ms, has_all: selection.has_all, ..shown }, selection);
     }
 }
 
 #[test]
-fn a_schedule_for_another_size_names_the_first_fault_that_does_not_fit() {
+fn size_mismatch_names_the_offending_fault() {
     let schedule = generate(1, 5, 30_000, &FaultSelection::default());
     let error = schedule.check_fits(3).unwrap_err().to_string();
     assert!(error.starts_with("the schedule was created for 5 nodes: fault "), "{error}");
