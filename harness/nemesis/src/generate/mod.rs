@@ -11,8 +11,10 @@
 
 mod agenda;
 mod background;
+mod budget;
 pub(crate) mod group_fault;
 pub(crate) mod interactive;
+mod pacing;
 pub(crate) mod preset_bursts;
 pub(crate) mod presets;
 pub(crate) mod rng;
@@ -91,9 +93,11 @@ fn generate_foreground(
 
     let planned = sparse().with_agenda();
     let request = Some(planned.request());
+
+    // Use the least constrained schedule that covers the request: all random, then with the agenda, then packed.
     if selection.timing.is_none() {
         let random = Schedule { request: request.clone(), ..generate(sparse()) };
-        if planned.is_met_by(&random) && planned.has_roles_in(&random) {
+        if planned.is_met_by(&random) && planned.is_group_coverage_met_by(&random) {
             return random;
         }
     }
@@ -118,7 +122,9 @@ pub struct RequiredLoadTime {
 /// Returns the load duration that a selection's guaranteed faults require.
 pub fn needed_ms(cluster: &ClusterUnderTest, selection: &FaultSelection) -> RequiredLoadTime {
     let foreground = background::split(selection).map(|(foreground, _)| foreground);
-    SparseBursts::new(0, cluster, 0, foreground.as_ref().unwrap_or(selection)).with_agenda().needed()
+    SparseBursts::new(0, cluster, 0, foreground.as_ref().unwrap_or(selection))
+        .with_agenda()
+        .required_load_time()
 }
 
 /// Builds a schedule from `faults` and the selection's presets.
