@@ -10,6 +10,7 @@ pub(crate) mod selection;
 
 use ordalia_history::FaultEffect;
 use ordalia_node::NodeId;
+use serde_json::{Map, Value};
 
 use crate::{Fault, Injection, Role, Roles, Targets, UnsyncedDataLoss, Upgrade};
 
@@ -76,11 +77,19 @@ impl Fault {
 
     /// Returns the number of steps needed to heal the injection: one per node if the fault heals node by node, and
     /// otherwise one.
-    pub(crate) fn steps_to_end(&self, injection: &Injection) -> u32 {
+    pub(crate) fn steps_to_end(&self, injection: &Injection) -> u64 {
         if !self.definition().ends_in_turn() {
             return 1;
         }
-        injection.nodes().map_or(1, |nodes| u32::try_from(nodes.len()).unwrap_or(u32::MAX).max(1))
+        injection.nodes().expect("only node faults heal node by node").len().max(1) as u64
+    }
+
+    /// Returns the fault's fields, as they appear in a schedule file.
+    pub(crate) fn to_json_fields(&self) -> Map<String, Value> {
+        let Ok(Value::Object(fields)) = serde_json::to_value(self) else {
+            unreachable!("a fault serializes to a JSON object")
+        };
+        fields
     }
 
     /// Returns true if the fault damages its nodes, so that they may stay down permanently.

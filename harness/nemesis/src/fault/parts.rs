@@ -285,7 +285,9 @@ impl Injection {
     /// affected in at least one direction. In a two-node cluster both would qualify, so the second is
     /// omitted.
     pub fn removed(&self, cluster: &[NodeId]) -> Vec<NodeId> {
-        let Injection::Links { links, .. } = self else { return self.nodes().unwrap_or_default().to_vec() };
+        let Injection::Links { links, .. } = self else {
+            return self.nodes().expect("every other injection has nodes").to_vec();
+        };
         let is_isolated = |node: &NodeId| {
             let mut others = cluster.iter().copied().filter(|other| other != node);
             others.clone().all(|to| links.contains(&Link { from: *node, to }))

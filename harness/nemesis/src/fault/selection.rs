@@ -47,6 +47,9 @@ impl NodeSelection {
 
     /// Returns the selection for a variant name.
     pub(crate) fn named(variant: &str) -> Self {
-        Self::ALL.into_iter().find(|selection| selection.name() == variant).unwrap_or_default()
+        Self::ALL
+            .into_iter()
+            .find(|selection| selection.name() == variant)
+            .expect("the variant names a node selection")
     }
 }

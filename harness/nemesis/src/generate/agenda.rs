@@ -362,7 +362,7 @@ fn failover(
 
     let mut items = Vec::new();
     for suspect in rng.shuffled(&PossibleLeader::all(&cluster.groups, None)) {
-        let PossibleLeader::Node(node) = suspect else { continue };
+        let PossibleLeader::Node(node) = suspect else { unreachable!("the cluster has no leader") };
         let purpose = if is_required || items.is_empty() { item.purpose } else { Purpose::Depth };
         items.push(Item { targets: Some(Targets::Nodes(vec![node])), purpose, ..item.clone() });
     }
@@ -462,7 +462,7 @@ pub(super) fn is_met(
     timing: &SystemTiming,
     table: &FaultTable,
 ) -> bool {
-    let Some(request) = &schedule.request else { return true };
+    let request = schedule.request.as_ref().expect("a schedule with an agenda has a request");
     for fault in &request.faults {
         let rows = table.rows_of(fault.kind);
         // Some kinds always wait for a trigger, and a kind without rows cannot be scheduled at all.

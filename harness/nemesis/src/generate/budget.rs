@@ -37,6 +37,7 @@ impl Budget {
 
     /// Lowers the minimum durations and the gap so that `items` fit into `available_ms`, if that is possible.
     pub fn pack(&mut self, items: &[Item], available_ms: u64) {
+        assert!(!self.is_packed, "an agenda is packed only once");
         let count = items.len() as u64;
         let failovers = items.iter().filter(|item| item.purpose == Purpose::Failover).count() as u64;
 

@@ -122,7 +122,7 @@ impl BurstSource for PresetBursts<'_> {
     fn next_burst(&mut self, window: Range<u64>) -> Vec<TimedFault> {
         // Retry, because a burst may be impossible in this cluster or too long for the remaining time.
         for _ in 0..2 * self.bag.items().len() {
-            let Some(burst) = self.bag.sample(&mut self.rng, |_| true) else { break };
+            let burst = self.bag.sample(&mut self.rng, |_| true).expect("the bag is not empty");
             let mut faults = burst.faults(
                 &self.cluster,
                 self.leader,

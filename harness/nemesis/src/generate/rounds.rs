@@ -243,6 +243,7 @@ impl<'a> RoundBursts<'a> {
         order.sort_by_key(|node| state.quorum.contains(node));
         order.truncate(self.cluster.voters.len() / 2);
         order.insert(0, pivot);
+        assert_eq!(order.len(), self.cluster.voters.len() / 2 + 1, "a quorum is a bare majority");
         order
     }
 

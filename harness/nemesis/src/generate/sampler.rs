@@ -71,7 +71,7 @@ impl FaultSampler {
     /// Returns the next custom fault. They are used round-robin, so that even a short test includes each one.
     pub(crate) fn custom_kind(&mut self) -> CustomKind {
         let next =
-            self.custom.pop_front().expect("the table has the kind only if the profile has custom faults");
+            self.custom.pop_front().expect("the table has the kind only if the selection has custom faults");
         self.custom.push_back(next.clone());
         next
     }

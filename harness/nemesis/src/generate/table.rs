@@ -98,7 +98,7 @@ impl FaultTable {
     pub(crate) fn mean_ms(&self) -> u64 {
         let mean = |rows: &[TableRow]| {
             let sum: u64 = rows.iter().map(|row| (row.min_ms + row.max_ms) / 2).sum();
-            sum / (rows.len() as u64).max(1)
+            sum / rows.len() as u64
         };
         let sum: u64 = self.rows.iter().map(|(_, rows)| mean(rows.items())).sum();
         sum / (self.rows.len() as u64).max(1)
@@ -111,8 +111,9 @@ impl FaultTable {
         accept: impl Fn(FaultKind) -> bool,
     ) -> Option<(FaultKind, TableRow)> {
         let kind = self.kinds.sample(rng, |kind| accept(*kind))?;
-        let (_, rows) = self.rows.iter_mut().find(|(row_kind, _)| *row_kind == kind)?;
-        Some((kind, rows.sample(rng, |_| true)?))
+        let rows = self.rows.iter_mut().find(|(row_kind, _)| *row_kind == kind);
+        let row = rows.and_then(|(_, rows)| rows.sample(rng, |_| true));
+        Some((kind, row.expect("every listed kind has a row")))
     }
 }
 

@@ -34,6 +34,8 @@ pub(super) fn lay_out(mut source: impl BurstSource) -> Vec<TimedFault> {
     loop {
         let mut burst = source.next_burst(window.clone());
         let Some(end_ms) = burst.iter().map(TimedFault::end_ms).max() else { return faults };
+        assert!(end_ms <= window.end, "a burst ends within its window");
+        assert!(burst.is_sorted_by_key(|timed| timed.at_ms), "a burst starts with its earliest fault");
         burst[0].wait = wait;
         faults.append(&mut burst);
 

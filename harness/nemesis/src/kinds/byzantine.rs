@@ -56,7 +56,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
         weighted("forge", 2, 1000, 3000),
     ],
     sample: |variant, sampler| {
-        let strategy = serde_json::from_value(variant.into()).unwrap_or(Strategy::Random);
+        let strategy = serde_json::from_value(variant.into()).expect("every variant names a strategy");
         Byzantine { targets: Targets::Nodes(sampler.byzantine_nodes()), strategy }.into()
     },
 };

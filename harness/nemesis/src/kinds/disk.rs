@@ -191,7 +191,8 @@ pub(crate) const INFO: KindInfo = KindInfo {
             "truncate" => (sampler.damaged_node(), DiskFault::Truncate),
             "wipe" => (sampler.damaged_node(), DiskFault::Wipe),
             "rollback" => (sampler.damaged_node(), DiskFault::Rollback),
-            _ => (sampler.damaged_node(), DiskFault::Flip),
+            "flip" => (sampler.damaged_node(), DiskFault::Flip),
+            _ => unreachable!("disk:{variant} is not in the table"),
         };
         Disk { targets, fault }.into()
     },

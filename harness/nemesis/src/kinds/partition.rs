@@ -108,10 +108,12 @@ pub(crate) const INFO: KindInfo = KindInfo {
     ],
     sample: |variant, sampler| {
         // `unanswered` is a one-way partition with a trigger.
-        let shape = PartitionShape::named(variant).unwrap_or(PartitionShape::OneWay);
-        let min_nodes =
-            VARIANTS.iter().find(|known| known.name == variant).map_or(2, |known| known.min_nodes);
-        let within = sampler.divided(min_nodes);
+        let shape = match variant {
+            "unanswered" => PartitionShape::OneWay,
+            _ => PartitionShape::named(variant).expect("every other variant names a shape"),
+        };
+        let known = VARIANTS.iter().find(|known| known.name == variant).expect("every row names a variant");
+        let within = sampler.divided(known.min_nodes);
         let links = shape.cut(&within, &mut sampler.rng);
         let mode = if sampler.rng.one_in(5) { CutMode::Reject } else { CutMode::Drop };
         let is_free = |node: &NodeId| links.iter().all(|link| link.from != *node);
@@ -197,6 +199,7 @@ impl PartitionShape {
     /// Samples the links to cut for this shape. `nodes` must have at least the shape's minimum size. Returns no links
     /// for shapes that are resolved when the fault begins.
     pub(crate) fn cut(self, nodes: &[NodeId], rng: &mut Rng) -> Vec<Link> {
+        assert!(nodes.len() >= 2, "a partition needs at least two nodes");
         let order = rng.shuffled(nodes);
         let count = order.len();
         let split = |at: usize| both_ways(&order[..at], &order[at..]);
@@ -225,7 +228,7 @@ fn majorities_ring(ring: &[NodeId]) -> Vec<Link> {
         return both_ways(&ring[..1], &ring[count - 1..]);
     }
     let mut links = all_links(ring);
-    let position = |node: NodeId| ring.iter().position(|at| *at == node).unwrap_or_default();
+    let position = |node: NodeId| ring.iter().position(|id| *id == node).expect("links connect ring members");
     links.retain(|link| {
         let apart = position(link.from).abs_diff(position(link.to));
         apart.min(count - apart) > reach

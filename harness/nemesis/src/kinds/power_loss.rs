@@ -88,6 +88,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
             "growth" => (NodeSelection::All, UnsyncedDataLoss::Growth),
             "directories" => (NodeSelection::All, UnsyncedDataLoss::Everything),
             _ => {
+                // One fault in six loses a suffix, and one tears a write. The rest lose everything.
                 let common_losses = [UnsyncedDataLoss::Suffix, UnsyncedDataLoss::Torn];
                 (
                     NodeSelection::named(variant),

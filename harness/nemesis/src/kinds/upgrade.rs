@@ -107,6 +107,7 @@ fn sample_nodes(to: Option<Version>, sampler: &mut FaultSampler) -> Vec<NodeId> 
     let mut nodes = sampler.rng.shuffled(&sampler.nodes);
     let Some(to) = to else { return nodes };
     nodes.retain(|node| sampler.upgraded.contains(node) == (to == Version::Old));
+    assert!(!nodes.is_empty(), "some node still runs the other version");
     nodes.truncate(1 + sampler.rng.index(nodes.len()));
     match to {
         Version::Old => sampler.upgraded.retain(|node| !nodes.contains(node)),

@@ -92,6 +92,8 @@ impl PollingConfig {
 }
 
 /// Identifies a fault within one [`Nemesis`]. Unlike the fault's id, it does not change when faults are added.
+///
+/// Passing a handle to another nemesis may panic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FaultHandle(usize);
 
@@ -189,7 +191,11 @@ pub struct Listener {
 
 impl Nemesis {
     /// Creates the nemesis for a valid schedule.
+    ///
+    /// # Panics
+    /// Panics if the polling interval is 0.
     pub fn new(schedule: &Schedule, polling: PollingConfig) -> Self {
+        assert!(polling.interval_ns > 0, "the polling interval is nonzero");
         let stages = stages::Stages::new(&schedule.faults);
         let mut faults = Vec::with_capacity(schedule.faults.len());
         for (position, timed) in schedule.faults.iter().cloned().enumerate() {
@@ -295,9 +301,9 @@ impl Nemesis {
     }
 
     /// Returns the fault behind a handle or, if its series is waiting for a trigger, the current round's partition.
-    fn current(&self, handle: FaultHandle) -> Option<&Progress> {
+    fn current(&self, handle: FaultHandle) -> &Progress {
         let partition = self.series.get(&handle).and_then(SeriesProgress::waiting_partition);
-        self.faults.get(partition.unwrap_or(handle.0))
+        &self.faults[partition.unwrap_or(handle.0)]
     }
 
     /// Iterates over the triggers that the driver must report to a fault.
@@ -305,7 +311,7 @@ impl Nemesis {
         let series = self.series.get(&handle);
         let is_in_round = series.is_some_and(|series| series.waiting_partition().is_some());
         let is_between_rounds = series.is_some() && !is_in_round;
-        let fault = if is_between_rounds { None } else { self.current(handle) };
+        let fault = if is_between_rounds { None } else { Some(self.current(handle)) };
         let own = fault.and_then(|fault| fault.listens_for(&self.polling));
         let round_triggers: &[&str] = if is_in_round { &TimedFault::COUNTED_TRIGGERS } else { &[] };
         own.into_iter().chain(round_triggers.iter().copied())
@@ -319,7 +325,7 @@ impl Nemesis {
 
     /// Returns the [assumed leader](TimedFault::leader) for the stage that starts with this fault.
     pub fn assumed_leader(&self, handle: FaultHandle) -> Option<NodeId> {
-        self.faults.get(handle.0)?.timed.leader
+        self.faults[handle.0].timed.leader
     }
 
     /// Retargets the stage that starts with this fault at the actual leader. Call this before [`Input::Recovered`]
@@ -348,7 +354,7 @@ impl Nemesis {
     /// Returns the group that a fault targets. Views for this fault must come from the group's
     /// [voters](ordalia_node::NodeGroup::electing_for).
     pub fn group(&self, handle: FaultHandle) -> Option<&str> {
-        self.faults.get(handle.0)?.timed.group.as_deref()
+        self.faults[handle.0].timed.group.as_deref()
     }
 
     /// Returns a fault's id in its schedule.
@@ -359,7 +365,8 @@ impl Nemesis {
     /// Returns the latest end time of a fault whose stage is open, in milliseconds since the start of the
     /// load.
     pub fn end_ms(&self, handle: FaultHandle) -> u64 {
-        self.current(handle).map_or(0, |fault| fault.start_ms.saturating_add(fault.timed.for_ms))
+        let fault = self.current(handle);
+        fault.start_ms.saturating_add(fault.timed.for_ms)
     }
 
     /// Returns true if any fault is waiting for [`Input::Fired`].
@@ -382,7 +389,7 @@ impl Nemesis {
     pub fn listener(&self, handle: FaultHandle) -> Option<Listener> {
         Some(Listener {
             since_ns: *self.listening.get(&handle)?,
-            timed: self.current(handle)?.timed.clone(),
+            timed: self.current(handle).timed.clone(),
             triggers: self.awaited_triggers(handle).map(str::to_owned).collect(),
         })
     }

@@ -104,6 +104,7 @@ impl Progress {
     }
 
     pub(super) fn release(&mut self, start_ms: u64, waited: Option<RecoveryWaitOutcome>) {
+        assert!(self.is_held(), "only a held fault is released");
         self.state = State::Scheduled;
         self.start_ms = start_ms;
         self.waited = waited;
@@ -111,6 +112,7 @@ impl Progress {
 
     /// Makes the fault start on its next [`Input::Start`], regardless of its planned time.
     pub(super) fn make_due(&mut self, now_ns: u64) {
+        assert!(self.in_force().is_none(), "a fault starts only once");
         self.state = State::Due;
         self.start_ms = now_ns / 1_000_000;
     }
@@ -141,7 +143,7 @@ impl Progress {
         match &self.state {
             State::Listening => self.timed.trigger.as_deref(),
             State::Awaiting { .. } => {
-                let name = self.timed.until.as_ref()?.trigger.as_str();
+                let name = awaited_trigger(&self.timed).trigger.as_str();
                 polling.is_reported(name).then_some(name)
             }
             _ => None,
@@ -360,7 +362,7 @@ impl TransitionContext<'_> {
 
     fn begin(&self, injection: Injection) -> Transition {
         let label = self.timed.label(Some(&injection));
-        let resolved = serde_json::to_value(&injection).unwrap_or_default();
+        let resolved = serde_json::to_value(&injection).expect("an injection serializes to JSON");
         let record = FaultRecord { resolved, ..self.first_record(FaultPhase::Start, &label) };
         let in_force =
             FaultInForce { label, remaining: injection.clone(), ended: Vec::new(), ended_by: None };
@@ -389,15 +391,15 @@ impl TransitionContext<'_> {
         view: &ClusterView,
     ) -> Transition {
         let elected = view.successor(last_leader, self.co_leaders);
-        let name = self.timed.until.as_ref().map(|until| until.trigger.as_str());
-        let fired_at = match name.and_then(|name| self.polling.trigger(name)) {
+        let name = awaited_trigger(self.timed).trigger.as_str();
+        let fired_at = match self.polling.trigger(name) {
             Some(trigger) => view.at(trigger).find(|node| self.ends_at(*node)),
             None => elected.map(|(node, _)| node).filter(|node| self.ends_at(*node)),
         };
         if let Some(node) = fired_at {
             return self.release(in_force, node);
         }
-        let interval_ns = if name == Some(TimedFault::NEW_LEADER) {
+        let interval_ns = if name == TimedFault::NEW_LEADER {
             self.polling.election_interval_ns(self.now_ns.saturating_sub(nanos(self.start_ms)))
         } else {
             self.polling.interval_ns
@@ -408,13 +410,13 @@ impl TransitionContext<'_> {
 
     /// Returns true if the heal trigger counts when this node fires it.
     fn ends_at(&self, node: NodeId) -> bool {
-        self.timed.until.as_ref().is_some_and(|until| until.accepts(node))
+        awaited_trigger(self.timed).accepts(node)
     }
 
     /// Handles `node` firing the heal trigger, by healing the fault after the trigger's delay.
     fn release(&self, mut in_force: FaultInForce, node: NodeId) -> Transition {
         in_force.ended_by = Some(node);
-        match self.timed.until.as_ref().map_or(0, |until| until.delay_ms) {
+        match awaited_trigger(self.timed).delay_ms {
             0 => self.end_awaited(in_force),
             delay_ms => wait(
                 State::Released(in_force),
@@ -434,15 +436,15 @@ impl TransitionContext<'_> {
 
     /// Waits for the next heal step. Steps are evenly spaced, and the last one is at the fault's end time.
     fn wait_for_end(&self, record: Option<FaultRecord>, in_force: FaultInForce) -> Transition {
-        let steps = u64::from(self.timed.fault.steps_to_end(&in_force.remaining));
+        let steps = self.timed.fault.steps_to_end(&in_force.remaining);
         let until_ns = self.now_ns + self.end_ns().saturating_sub(self.now_ns) / steps;
         (State::Active(in_force), record, NemesisAction::Wait(until_ns, WakeReason::Due))
     }
 
     /// Heals the fault's next node, or the whole fault if only one step remains.
     fn end_part(&self, mut in_force: FaultInForce) -> Transition {
-        let has_parts = self.timed.fault.steps_to_end(&in_force.remaining) > 1;
-        if has_parts && let Some(part) = in_force.remaining.split_first() {
+        if self.timed.fault.steps_to_end(&in_force.remaining) > 1 {
+            let part = in_force.remaining.split_first().expect("each remaining step heals one node");
             return (State::EndingPart(in_force), None, NemesisAction::End(self.timed.id, part));
         }
         self.end(in_force)
@@ -504,6 +506,11 @@ impl TransitionContext<'_> {
             error: outcome.error,
         }
     }
+}
+
+/// Returns the heal trigger of a fault in [`State::Awaiting`].
+pub(super) fn awaited_trigger(timed: &TimedFault) -> &HealTrigger {
+    timed.until.as_ref().expect("only a fault with a heal trigger awaits one")
 }
 
 fn wait(state: State, until_ns: u64) -> Transition {

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use ordalia_history::FaultEffect;
 use ordalia_node::NodeId;
 
-use super::progress::Progress;
+use super::progress::{Progress, awaited_trigger};
 use super::{Input, NemesisAction, PollingConfig, Step, WakeReason};
 use crate::{
     ClusterView, CutMode, Fault, FaultRecord, Injection, Link, LinkChange, RoundPart, Series, TimedFault,
@@ -96,6 +96,7 @@ impl Context<'_> {
 impl SeriesProgress {
     pub(super) fn new(series: &Series, faults: &[TimedFault]) -> Self {
         let members = Vec::from_iter(series.faults());
+        assert!(members.is_sorted(), "a series lists its faults in schedule order");
         Self {
             tasks: tasks(series, members[0], faults).into(),
             members,
@@ -151,6 +152,7 @@ impl SeriesProgress {
                 Some(NemesisAction::Wait(context.faults[position].end_ns(), WakeReason::Due))
             }
             (Task::Hold, Input::Start) => {
+                assert!(!self.is_holding, "every round releases the previous hold");
                 self.is_holding = true;
                 Some(NemesisAction::Begin(HOLD, context.hold()))
             }
@@ -196,7 +198,8 @@ impl SeriesProgress {
         previous: Option<usize>,
         faults: &mut [Progress],
     ) {
-        let Some(assumed) = faults[partition].timed.leader else { return };
+        let assumed =
+            faults[partition].timed.leader.expect("only a round that assumes a leader polls for one");
         let between = Link { from: assumed, to: leader };
         if previous.is_some_and(|previous| faults[previous].timed.fault.links().contains(&between)) {
             // Record the actual leader, so that a replay starts from the same state.
@@ -259,11 +262,11 @@ impl SeriesProgress {
 
     /// Translates a fired trigger into an input for the round's partition. Returns `None` if it is irrelevant.
     fn translate(&mut self, fired: Input, partition: &Progress) -> Option<Input> {
-        let Input::Fired { trigger, .. } = &fired else { return None };
+        let Input::Fired { trigger, .. } = &fired else { unreachable!("only fired triggers are translated") };
         if !partition.is_awaiting() {
             return None;
         }
-        let until = partition.timed.until.as_ref()?;
+        let until = awaited_trigger(&partition.timed);
         self.writes += u64::from(trigger == TimedFault::ACKNOWLEDGED);
         self.has_disk_write |= trigger == TimedFault::DISK_WRITE;
         let is_settled = self.writes >= SETTLED_WRITES;

@@ -73,7 +73,8 @@ impl Stages {
         input: &Input,
         poll_interval_ns: u64,
     ) -> Decision {
-        let index = self.0.partition_point(|stage| stage.first <= position).saturating_sub(1);
+        let stages_so_far = self.0.partition_point(|stage| stage.first <= position);
+        let index = stages_so_far.checked_sub(1).expect("a held fault belongs to a stage");
         let is_next = index == 0 || self.0[index - 1].start_ms.is_some();
         let stage = &mut self.0[index];
         if let Some(start_ms) = stage.start_ms {

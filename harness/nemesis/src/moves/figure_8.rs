@@ -48,8 +48,9 @@ impl NodeRoles {
         let quorum = order.len() / 2 + 1;
         let holders = (count - quorum).checked_sub(1).filter(|holders| *holders > 0)?;
         let adopters = quorum - 1 - holders;
-        let (&first_leader, rest) = order.split_first()?;
-        let (&second_leader, rest) = rest.split_last()?;
+        let [first_leader, ref rest @ .., second_leader] = *order else {
+            unreachable!("a cluster with holders has at least five nodes")
+        };
         let (holders, rest) = rest.split_at(holders);
         let (adopters, others) = rest.split_at(adopters);
         let holders = holders.to_vec();

@@ -26,8 +26,7 @@ impl<'a> SingleFaults<'a> {
         }
         sampler.custom.extend(selection.custom.iter().cloned());
         sampler.repeats_events = selection.is_randomized;
-        let nodes = u16::try_from(sampler.nodes.len()).unwrap_or(u16::MAX);
-        let table = FaultTable::new(selection, nodes, sampler.has_leader, &cluster.groups);
+        let table = FaultTable::new(selection, cluster.size(), sampler.has_leader, &cluster.groups);
         // Only a minority of the first group may be taken down permanently.
         let lasting_left = sampler.groups.first().map_or(0, |first| first.len().saturating_sub(1) / 2);
         Self { cluster, selection, table, sampler, lasting_left }

@@ -109,7 +109,7 @@ impl Schedule {
 
 /// Formats one fault as a line of JSON. A NaN probability becomes `null`, which is rejected when the file is read.
 fn fault_line(fault: &TimedFault) -> String {
-    format!("    {}", serde_json::to_string(fault).unwrap_or_else(|_| "null".to_owned()))
+    format!("    {}", serde_json::to_string(fault).expect("a fault serializes to JSON"))
 }
 
 /// The source text and its file name, for error messages.
@@ -121,8 +121,8 @@ struct Input<'a> {
 impl Input<'_> {
     /// Returns the one-based line on which `part` starts. `part` must borrow from the source text.
     fn line_of(&self, part: &RawValue) -> usize {
-        let offset = (part.get().as_ptr() as usize).saturating_sub(self.text.as_ptr() as usize);
-        let before = self.text.as_bytes().get(..offset).unwrap_or_default();
+        let offset = part.get().as_ptr() as usize - self.text.as_ptr() as usize;
+        let before = &self.text.as_bytes()[..offset];
         1 + before.iter().filter(|byte| **byte == b'\n').count()
     }
 

@@ -45,8 +45,9 @@ impl TimedFault {
 
 /// Returns the fault with two nodes swapped. Operates on the fault's JSON, so new kinds need no extra code.
 pub(crate) fn swapped(fault: &Fault, one: NodeId, other: NodeId) -> Fault {
-    let mut value = serde_json::to_value(fault).unwrap_or_default();
+    let mut value = Value::Object(fault.to_json_fields());
     swap(&mut value, &one.to_string(), &other.to_string());
+    // This fails only for a NaN probability, which validation reports.
     serde_json::from_value(value).unwrap_or_else(|_| fault.clone())
 }
 

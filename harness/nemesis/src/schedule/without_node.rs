@@ -11,7 +11,7 @@ impl Schedule {
     #[must_use]
     pub fn without_node(&self, node: NodeId) -> Self {
         let last = NodeId::new(self.nodes);
-        let nodes = self.nodes.saturating_sub(1);
+        let nodes = self.nodes - 1;
         let smaller = |timed: &TimedFault| {
             let mut timed = timed.clone();
             timed.swap_nodes(node, last);
@@ -28,7 +28,7 @@ impl Schedule {
 }
 
 fn without(fault: &Fault, node: NodeId) -> Option<Fault> {
-    let mut value = serde_json::to_value(fault).ok()?;
+    let mut value = Value::Object(fault.to_json_fields());
     remove(&mut value, &Value::from(node.to_string()));
     serde_json::from_value(value).ok()
 }

@@ -34,7 +34,7 @@ impl Schedule {
         seed: u64,
     ) -> Result<Self, StepError> {
         let mut sampler = FaultSampler::new(cluster, Rng::new(seed, 1));
-        let nodes = u16::try_from(sampler.nodes.len()).unwrap_or(u16::MAX);
+        let nodes = cluster.size();
         let recovery = WaitCondition::Recovery { limit_ms: timing.wait_limit_ms() };
         let mut faults: Vec<TimedFault> = Vec::new();
         let mut end_ms = 0;
@@ -117,7 +117,7 @@ fn continue_series(step: &ScriptStep, earlier: &[TimedFault]) -> Result<Option<u
         }
         (RoundPart::Next, Some(_)) => {
             let partition = earlier.iter().rfind(|timed| timed.round == Some(RoundPart::Next));
-            Ok(partition.map(TimedFault::end_ms))
+            Ok(Some(partition.expect("every round starts with a partition").end_ms()))
         }
         _ => Ok(None),
     }
@@ -138,7 +138,7 @@ impl<'a> FaultName<'a> {
     /// Parses a fault kind followed by an optional variant, group and node selection, separated by colons.
     fn parse(text: &str, groups: &'a [NodeGroup], custom: &'a [CustomKind]) -> Result<Self, String> {
         let mut parts = text.split(':');
-        let first = parts.next().unwrap_or_default();
+        let first = parts.next().expect("`split` yields at least one part");
         let built_in = FaultKind::ALL.iter().copied().filter(|kind| *kind != FaultKind::Custom);
         let own = custom.iter().find(|own| own.name == first);
         let Some(kind) =
@@ -184,8 +184,7 @@ fn make_fault(step: &ScriptStep, name: &FaultName<'_>, sampler: &mut FaultSample
     require_one_target(step, name)?;
     let info = name.kind.info();
     let single_node = name.kind.variants().find(|variant| *variant == NodeSelection::One.name());
-    let variant =
-        name.variant.or(single_node).or(info.table.first().map(|row| row.variant)).unwrap_or_default();
+    let variant = name.variant.or(single_node).unwrap_or(info.table[0].variant);
     let min_nodes = match info.variants.iter().find(|known| known.name == variant) {
         Some(known) => known.min_nodes,
         None => 1 + u16::from(name.kind.is_of_links()),
@@ -285,9 +284,7 @@ fn with_settings(fault: &Fault, step: &ScriptStep) -> Result<Fault, String> {
     if step.settings.contains_key("kind") {
         return Err("unknown key `kind`; use the `fault` key to specify the fault kind".to_owned());
     }
-    let mut value = serde_json::to_value(fault).unwrap_or_default();
-    if let Some(members) = value.as_object_mut() {
-        members.extend(step.settings.clone());
-    }
-    serde_json::from_value(value).map_err(|error| format!("{}: {error}", step.fault))
+    let mut fields = fault.to_json_fields();
+    fields.extend(step.settings.clone());
+    serde_json::from_value(fields.into()).map_err(|error| format!("{}: {error}", step.fault))
 }

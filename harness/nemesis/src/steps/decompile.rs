@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use ordalia_history::FaultPhase;
 use ordalia_node::{NodeGroup, NodeId};
-use serde_json::Value;
 
 use super::{ScriptStep, StepStart, plain_mode};
 use crate::fault::links::both_ways;
@@ -100,11 +99,9 @@ fn describe(
         on: timed.trigger.clone().map(|trigger| (trigger, timed.trigger_delay_ms)),
         on_node: timed.trigger_node,
         until: timed.until.clone(),
+        settings: timed.fault.to_json_fields(),
         ..ScriptStep::default()
     };
-    if let Ok(Value::Object(members)) = serde_json::to_value(&timed.fault) {
-        step.settings = members;
-    }
     step.settings.remove("kind");
     step.settings.remove("name");
     match &timed.fault {

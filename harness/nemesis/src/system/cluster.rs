@@ -41,7 +41,8 @@ impl ClusterUnderTest {
 
     /// Returns the number of nodes.
     pub fn size(&self) -> u16 {
-        u16::try_from(self.groups.iter().map(|group| group.nodes.len()).sum::<usize>()).unwrap_or(u16::MAX)
+        let size: usize = self.groups.iter().map(|group| group.nodes.len()).sum();
+        u16::try_from(size).expect("node ids are 16-bit, and each node is in one group")
     }
 
     pub(crate) fn has_leader(&self) -> bool {
