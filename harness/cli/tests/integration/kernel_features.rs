@@ -14,7 +14,9 @@ fn is_supported(name: &str) -> bool {
     }
     assert!(std::env::var_os("ORDALIA_REQUIRE_REAL").is_none(), "{row}");
     // Unlike `eprintln!`, this is not captured by the test harness.
-    io::stderr().write_all(format!("skipped a test, because `ordalia doctor` reports: {row}\n").as_bytes()).unwrap();
+    io::stderr()
+        .write_all(format!("skipped a test, because `ordalia doctor` reports: {row}\n").as_bytes())
+        .unwrap();
     false
 }
 

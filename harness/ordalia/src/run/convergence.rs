@@ -27,16 +27,16 @@ pub(super) fn end_with_partition(schedule: &mut Schedule) {
     if schedule.faults.iter().any(|timed| timed.trigger.is_some() || timed.leader.is_some()) {
         return;
     }
-    let Some(bout) = longest_partition(&schedule.faults) else { return };
-    if !schedule.faults[bout.end..].iter().any(restarts) {
+    let Some(burst) = longest_partition(&schedule.faults) else { return };
+    if !schedule.faults[burst.end..].iter().any(restarts) {
         return;
     }
 
     let end_ms = schedule.end_ms();
-    let (moved, later) = schedule.faults[bout.start..].split_at_mut(bout.len());
+    let (moved, later) = schedule.faults[burst.start..].split_at_mut(burst.len());
     let advance_ms = later[0].at_ms - moved[0].at_ms;
     let delay_ms = end_ms - moved.iter().map(TimedFault::end_ms).max().unwrap_or(end_ms);
-    // A wait belongs to the gap before a fault, and the two bouts exchange their gaps.
+    // A wait belongs to the gap before a fault, and the two bursts exchange their gaps.
     std::mem::swap(&mut moved[0].wait, &mut later[0].wait);
     for timed in later {
         timed.at_ms -= advance_ms;
@@ -51,28 +51,28 @@ fn restarts(timed: &TimedFault) -> bool {
     timed.fault.effects().contains(&FaultEffect::EndsProcess)
 }
 
-/// Returns the positions of the bout without restarts that has the longest partition.
+/// Returns the positions of the burst without restarts that has the longest partition.
 fn longest_partition(faults: &[TimedFault]) -> Option<Range<usize>> {
-    let partition_ms = |bout: &Range<usize>| {
+    let partition_ms = |burst: &Range<usize>| {
         let cuts = |timed: &&TimedFault| timed.fault.effects().contains(&FaultEffect::CutsLinks);
-        faults[bout.clone()].iter().filter(cuts).map(|timed| timed.for_ms).max()
+        faults[burst.clone()].iter().filter(cuts).map(|timed| timed.for_ms).max()
     };
-    let candidates = bouts(faults).into_iter().filter(|bout| !faults[bout.clone()].iter().any(restarts));
-    candidates.filter(|bout| partition_ms(bout).is_some()).max_by_key(partition_ms)
+    let candidates = bursts(faults).into_iter().filter(|burst| !faults[burst.clone()].iter().any(restarts));
+    candidates.filter(|burst| partition_ms(burst).is_some()).max_by_key(partition_ms)
 }
 
-/// Splits the faults into bouts, which are groups of faults that overlap in time.
-fn bouts(faults: &[TimedFault]) -> Vec<Range<usize>> {
-    let mut bouts: Vec<Range<usize>> = Vec::new();
+/// Splits the faults into bursts, which are groups of faults that overlap in time.
+fn bursts(faults: &[TimedFault]) -> Vec<Range<usize>> {
+    let mut bursts: Vec<Range<usize>> = Vec::new();
     let mut end_ms = 0;
     for (position, timed) in faults.iter().enumerate() {
-        match bouts.last_mut() {
-            Some(bout) if timed.at_ms <= end_ms => bout.end += 1,
-            _ => bouts.push(position..position + 1),
+        match bursts.last_mut() {
+            Some(burst) if timed.at_ms <= end_ms => burst.end += 1,
+            _ => bursts.push(position..position + 1),
         }
         end_ms = end_ms.max(timed.end_ms());
     }
-    bouts
+    bursts
 }
 
 #[cfg(test)]

@@ -20,9 +20,9 @@ use crate::script::Script;
 pub(crate) const RANDOMIZED_TIME_LIMIT: Duration = Duration::from_secs(8);
 /// A load with the sequences of a preset lasts so many election timeouts, so that one sequence fits.
 pub(crate) const PRESET_ELECTION_TIMEOUTS: u32 = 20;
-/// A load with a mix lasts this many election timeouts, so that each of its bouts occurs, but at most [`MAX_MIX_TIME`].
+/// A load with a preset lasts this many election timeouts, so that each of its bursts occurs, but at most [`MAX_PRESET_TIME`].
 const MIX_ELECTION_TIMEOUTS: u32 = 64;
-const MAX_MIX_TIME: Duration = Duration::from_secs(24);
+const MAX_PRESET_TIME: Duration = Duration::from_secs(24);
 /// A long test gets a lower rate, so that it has about so many operations. More would only slow its checkers down.
 const OPERATIONS: f64 = 40_000.0;
 /// The rate below which the length of a test does not lower it.
@@ -128,12 +128,12 @@ pub(crate) fn time_limit(
     if !selection.presets.is_empty() {
         limit =
             limit.max(cluster.election_timeout.unwrap_or_default().saturating_mul(PRESET_ELECTION_TIMEOUTS));
-        let bouts = cluster
+        let bursts = cluster
             .election_timeout
             .unwrap_or_default()
             .saturating_mul(MIX_ELECTION_TIMEOUTS)
-            .min(MAX_MIX_TIME);
-        limit = limit.max(whole_seconds(bouts.saturating_add(Duration::from_millis(timing.first_write_ms))));
+            .min(MAX_PRESET_TIME);
+        limit = limit.max(whole_seconds(bursts.saturating_add(Duration::from_millis(timing.first_write_ms))));
     }
     limit
 }

@@ -123,23 +123,23 @@ fn random_schedule(
     if schedule.faults.is_empty() && !selection.is_none() {
         return Err(impossible_faults(plan, schedule.nodes, selection));
     }
-    // The other faults of a list would hide a mix that has none.
+    // The other faults of a list would hide a preset that has none.
     let is_combined = selection.presets.len() + selection.kinds.len() + selection.group_faults.len() > 1;
     for &preset in selection.presets.iter().filter(|_| is_combined) {
         if generate_for(seed, cluster, span::in_ms(plan.time_limit()), &selection.only(preset))
             .faults
             .is_empty()
         {
-            return Err(impossible_mix(plan, schedule.nodes, &selection.only(preset)));
+            return Err(impossible_preset(plan, schedule.nodes, &selection.only(preset)));
         }
     }
     fitting::check_complete(plan, cluster, selection, &schedule)?;
     Ok(schedule)
 }
 
-/// Returns the error for a requested mix that is not possible. The profile contains only that mix.
-fn impossible_mix(plan: &TestPlan, nodes: u16, mix: &FaultSelection) -> Error {
-    impossible_faults(&TestPlan { faults: None, ..plan.clone() }, nodes, mix)
+/// Returns the error for a requested preset that is not possible. The selection contains only that preset.
+fn impossible_preset(plan: &TestPlan, nodes: u16, alone: &FaultSelection) -> Error {
+    impossible_faults(&TestPlan { faults: None, ..plan.clone() }, nodes, alone)
 }
 
 /// Returns the error for a test in which none of the requested faults is possible.

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{
-    ResolvedPlan, check_length, check_schedule, check_value_size, impossible_faults, impossible_mix,
+    ResolvedPlan, check_length, check_schedule, check_value_size, impossible_faults, impossible_preset,
     resolve_simulated, simulated_scope, wrong_faults,
 };
 use crate::Catalog;
@@ -484,11 +484,11 @@ fn check_faults(swarm: &Swarm) -> Result<(), Error> {
     if !has_faults(swarm) {
         return Err(impossible_faults(&swarm.plan, swarm.test(0).nodes(), selection));
     }
-    // The other faults of a list would hide a mix that has none.
+    // The other faults of a list would hide a preset that has none.
     for &preset in &selection.presets {
-        let mix = selection.only(preset);
-        if !has_faults(&Swarm { selection: Some(mix.clone()), ..swarm.clone() }) {
-            return Err(impossible_mix(&swarm.plan, swarm.test(0).nodes(), &mix));
+        let alone = selection.only(preset);
+        if !has_faults(&Swarm { selection: Some(alone.clone()), ..swarm.clone() }) {
+            return Err(impossible_preset(&swarm.plan, swarm.test(0).nodes(), &alone));
         }
     }
     Ok(())

@@ -221,11 +221,11 @@ impl FailingRun {
         let subset = |ranks: &[usize]| ranks.iter().filter_map(|rank| suspects.get(*rank).copied()).collect();
         let mut subsets: Vec<Vec<usize>> = ranks.map(subset).into();
 
-        // The faults of a dense schedule act together, so a part of a bout rarely fails.
-        if let Some(bout) = suspects.first().and_then(|nearest| self.bout_of(*nearest))
-            && bout.len() > 2
+        // The faults of a dense schedule act together, so a part of a burst rarely fails.
+        if let Some(burst) = suspects.first().and_then(|nearest| self.burst_of(*nearest))
+            && burst.len() > 2
         {
-            subsets.insert(0, bout);
+            subsets.insert(0, burst);
         }
         let aimed = suspects.iter().filter_map(|at| self.aimed_crash(*at)).take(AIMED_CRASHES);
         aimed.chain(self.smaller(subsets, Timing::Compact)).collect()
@@ -247,18 +247,18 @@ impl FailingRun {
     }
 
     /// The positions of the faults that form an unbroken series with the fault at this position.
-    fn bout_of(&self, position: usize) -> Option<Vec<usize>> {
-        let mut bouts: Vec<Vec<usize>> = Vec::new();
+    fn burst_of(&self, position: usize) -> Option<Vec<usize>> {
+        let mut bursts: Vec<Vec<usize>> = Vec::new();
         let mut end_ms = 0;
         for at in self.earlier() {
             let timed = &self.test.faults[at].timed;
-            match bouts.last_mut() {
-                Some(bout) if timed.at_ms <= end_ms => bout.push(at),
-                _ => bouts.push(vec![at]),
+            match bursts.last_mut() {
+                Some(burst) if timed.at_ms <= end_ms => burst.push(at),
+                _ => bursts.push(vec![at]),
             }
             end_ms = end_ms.max(timed.end_ms());
         }
-        bouts.into_iter().find(|bout| bout.contains(&position))
+        bursts.into_iter().find(|burst| burst.contains(&position))
     }
 
     /// The tests that lack a half of the faults, a quarter, and so on, as in delta debugging (Zeller and Hildebrandt 2002).
