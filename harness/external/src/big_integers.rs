@@ -1,8 +1,8 @@
-//! Keeps the digits of JSON integers that do not fit into 64 bits, such as identifiers of 128 bits.
+//! Preserves JSON integers that do not fit in 64 bits, such as 128-bit IDs.
 //!
-//! The JSON parser would round them to floats, and different identifiers would look equal. So each is wrapped in an
-//! object, `{"big-integer":"340282366920938463463374607431768211455"}`, before a program's line is parsed. Histories
-//! show that object. It is unwrapped in lines that go back to a program.
+//! The JSON parser would round them to floats, making distinct IDs compare equal. Before a program's output is
+//! parsed, each one is therefore wrapped in an object: `{"big-integer":"340282366920938463463374607431768211455"}`.
+//! Histories store that object, and it is unwrapped in lines that are sent back to a program.
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -10,12 +10,12 @@ use std::ops::Range;
 const OPEN: &str = r#"{"big-integer":""#;
 const CLOSE: &str = r#""}"#;
 
-/// A line of JSON with each big integer wrapped. Broken JSON stays broken.
+/// Wraps each big integer in a line of JSON. Invalid JSON remains invalid.
 pub(crate) fn wrap(line: &str) -> Cow<'_, str> {
     enclose(line, OPEN, CLOSE)
 }
 
-/// A text of JSON with each big integer as a string.
+/// Converts each big integer in a JSON document to a string.
 pub(crate) fn quote(text: &str) -> Cow<'_, str> {
     enclose(text, "\"", "\"")
 }
@@ -30,7 +30,7 @@ fn enclose<'a>(line: &'a str, open: &str, close: &str) -> Cow<'a, str> {
     if wrapped.is_empty() { line.into() } else { (wrapped + &line[copied..]).into() }
 }
 
-/// A line of compact JSON with each wrapped integer as a number again.
+/// Reverses [`wrap`] on a line of compact JSON.
 pub(crate) fn unwrap(line: String) -> String {
     let Some((before, after)) = line.split_once(OPEN) else { return line };
     let mut plain = before.to_owned();
@@ -51,7 +51,7 @@ fn is_big(token: &str) -> bool {
         && token.parse::<i64>().is_err()
 }
 
-/// The positions of the numbers and keywords in JSON. Strings are skipped.
+/// Returns the byte ranges of the numbers and keywords in a line of JSON, skipping strings.
 fn tokens(line: &str) -> impl Iterator<Item = Range<usize>> {
     let is_part = |byte: u8| byte.is_ascii_alphanumeric() || b"+-.".contains(&byte);
     let mut bytes = line.bytes().enumerate().peekable();

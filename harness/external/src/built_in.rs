@@ -16,8 +16,8 @@ pub struct BuiltInFile {
     pub beside: &'static [(&'static str, &'static str)],
 }
 
-/// Writes the files beside a target file to a new directory, which is removed when the result is dropped. It takes the place of
-/// the directory of the target file, so commands and uploads to hosts find them as usual. `None` if there are no files.
+/// Writes the supporting files to a temporary directory, or returns `None` if there are none. The directory stands in
+/// for the target file's directory, so commands and uploads find the files as usual.
 pub(crate) fn unpack(beside: &[(&str, &str)]) -> io::Result<Option<TempDir>> {
     if beside.is_empty() {
         return Ok(None);

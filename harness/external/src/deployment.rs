@@ -25,7 +25,7 @@ use crate::process::{in_directory, run};
 use crate::target::host_of;
 use crate::template::{Values, render};
 
-/// The placeholders of a node, beside lists and options.
+/// The built-in per-node placeholders. Lists and options add more.
 pub(crate) const OF_NODE: &[&str] = &[
     "id",
     "number",
@@ -44,7 +44,7 @@ pub(crate) const OF_NODE: &[&str] = &[
     "node_count",
     "token",
 ];
-/// The placeholders for each node of a list.
+/// The placeholders available in each entry of a list.
 pub(crate) const OF_PEER: &[&str] = &[
     "peer_id",
     "peer_number",
@@ -56,7 +56,7 @@ pub(crate) const OF_PEER: &[&str] = &[
     "peer_extra_port",
 ];
 
-/// The value with another address of a node. It is no placeholder.
+/// The key under which a node's alternative address is stored. The space keeps it from being used as a placeholder.
 const KNOWN_AS: &str = "known as";
 
 pub(crate) struct Deployment {
@@ -67,7 +67,7 @@ pub(crate) struct Deployment {
     /// The first detected mismatch between the programs and the target file. It aborts the run.
     pub protocol_error: Arc<OnceLock<String>>,
     pub etcd: Arc<Shared>,
-    /// The directory of the file, on the controller's machine.
+    /// The target file's directory on the controller's machine.
     directory: String,
     placement: Option<Weak<dyn Placement>>,
 }
@@ -85,9 +85,9 @@ pub(crate) struct Member {
     pub role: Role,
     pub values: Values,
     pub access: Arc<Access>,
-    /// The client program that responds to the node's `client` probes, once one has been sent.
+    /// The client program that handles the node's `client` probes. It is started by the first such probe.
     pub prober: OnceLock<ProbeSender>,
-    /// The length of its log before the run. Only a log in a place of its own has one.
+    /// The log's length before the run started. It is nonzero only for a log in a custom location.
     log_start: u64,
     /// The client proxies that replace the nodes' addresses in lists. Empty except in a proxied member.
     client_proxies: BTreeMap<NodeId, SocketAddr>,
@@ -101,7 +101,7 @@ fn named<const N: usize>(pairs: [(&str, &dyn ToString); N]) -> Values {
     pairs.into_iter().map(|(name, value)| (name.to_owned(), value.to_string())).collect()
 }
 
-/// The names that the user has given to a node. Certificates and redirects have those, and not its IP address.
+/// Returns the names that the user gave a node. Certificates and redirects use these instead of its IP address.
 fn names(site: &Site, node: NodeId) -> Values {
     match site {
         Site::Running(plan) => {
@@ -205,7 +205,7 @@ impl Deployment {
     pub fn launch(&self, member: &Member, command: &Words) -> LaunchSpec {
         let launch = self.launch_in_directory(member, command);
         match command.0.first() {
-            // A container does not have our directory.
+            // The target file's directory does not exist inside a container.
             Some(program) if self.file.compose.is_some() => {
                 LaunchSpec { program: member.render(program).into(), ..launch }
             }
@@ -219,7 +219,7 @@ impl Deployment {
         self.launch_in_directory(&member.on_controller(&self.directory), command)
     }
 
-    /// A word that is a list joined by spaces gives several arguments.
+    /// Builds a launch spec. A word that consists of a space-separated list expands to several arguments.
     fn launch_in_directory(&self, member: &Member, command: &Words) -> LaunchSpec {
         let is_spread = |word: &String| {
             self.file.lists.iter().any(|(name, list)| list.join == " " && *word == format!("{{{name}}}"))
@@ -320,7 +320,8 @@ impl Member {
         member
     }
 
-    /// The node as programs on the controller's machine must see it: with the directories of the file and of the run there.
+    /// Returns the node as seen by programs on the controller's machine, with local paths for the target file's
+    /// directory and the run directory.
     fn on_controller(&self, directory: &str) -> Self {
         let mut member = self.clone();
         member.values.insert("directory".to_owned(), directory.to_owned());
@@ -329,7 +330,7 @@ impl Member {
         member
     }
 
-    /// The node as the workload's clients must see it, with `proxies` in place of all client addresses.
+    /// Returns the node as seen by the workload's clients, with every client address replaced by its proxy.
     fn behind_proxy(
         &self,
         file: &Description,
@@ -349,7 +350,8 @@ impl Member {
             member.values.insert(name.to_owned(), proxy.to_string());
         }
 
-        // The host and the port change together. A command that combines `{host}` with another port keeps both.
+        // `{host}` and the port must change together. If the command combines `{host}` with a different port, leave
+        // both unchanged.
         let words = file.client.command.iter().flat_map(|command| &command.0);
         let mentions = |name: &str| words.clone().any(|word| word.contains(&format!("{{{name}}}")));
         let can_move = ports.iter().any(|name| mentions(name)) && !mentions("extra_port");
@@ -363,7 +365,7 @@ impl Member {
         member
     }
 
-    /// Its log in the directory of the run.
+    /// Returns the path of the node's log in the run directory.
     fn kept_log(&self) -> PathBuf {
         self.place.records.join("log")
     }

@@ -5,16 +5,16 @@ use std::io::{self, ErrorKind};
 use ordalia_store::record::{ACCESS_DENIED, CLIENT_ENDED, MALFORMED_RESPONSE};
 use thiserror::Error;
 
-/// Why a request has no reply, although the network works. It is carried inside an [`io::Error`].
+/// A request failure that is not the network's fault. It is wrapped in an [`io::Error`].
 #[derive(Debug, Error)]
 pub(crate) enum ProtocolError {
-    /// The description asks for something that can never succeed.
+    /// The target file specifies a request that can never succeed.
     #[error("{0}")]
     Impossible(String),
-    /// The server demands credentials, or refuses those that it was given.
+    /// The server requires credentials, or rejected the ones it was given.
     #[error("the server denied access: {0}; check the user, password or token in [client]")]
     Denied(String),
-    /// One side refuses the certificate of the other, or the server has no TLS.
+    /// One side rejected the other's certificate, or the server does not support TLS.
     #[error("[client.tls]: {0}")]
     Tls(String),
     /// A response does not match the protocol or the target file. The runner decides which is at fault.
@@ -29,7 +29,7 @@ impl ProtocolError {
         error.get_ref()?.downcast_ref()
     }
 
-    /// The kind of error in the history.
+    /// Returns the error kind to record in the history.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Impossible(_) => "impossible-request",

@@ -1,4 +1,4 @@
-//! Adds the version of a described system to a fingerprint.
+//! Fingerprints the system that a target file describes, so that stored results are reused only if it is unchanged.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ use crate::sources::{Origin, Sources, words};
 use crate::system::Described;
 use crate::template::{Values, placeholders, render};
 
-/// Adds the target file of a plan, and the programs and files that it refers to with the options of that plan.
+/// Adds a plan's target file, plus the programs and files that it refers to under the plan's options.
 pub(crate) fn add(system: &Described, plan: &TestPlan, fingerprint: &mut Fingerprint) {
     let Ok(file) = system.source.read(&plan.options) else {
         return fingerprint.mark_unverifiable(&plan.target);
@@ -40,7 +40,7 @@ pub(crate) fn add(system: &Described, plan: &TestPlan, fingerprint: &mut Fingerp
         return fingerprint.mark_unverifiable(&format!("any of the many files of {}", plan.target));
     };
 
-    // The fingerprint is taken before the build, so the build's products may be outdated. Their sources stand in for them.
+    // The fingerprint is taken before the build, so build outputs may be stale. Use their sources instead.
     let build = file.build.as_ref().map(|command| command.render(&texts.values).join(" "));
     let products: Vec<PathBuf> =
         words(build.as_deref().unwrap_or_default()).iter().map(|word| system.directory.join(word)).collect();
@@ -58,7 +58,7 @@ pub(crate) fn add(system: &Described, plan: &TestPlan, fingerprint: &mut Fingerp
     }
 }
 
-/// Starts a search with everything that the commands and settings of a description name.
+/// Seeds a source search with everything that the target file's commands and settings refer to.
 fn find_sources(file: &Description, texts: &Texts<'_>) -> Sources {
     let mut roots = vec![texts.directory.to_owned()];
     let mut outputs = Vec::new();
@@ -81,7 +81,7 @@ fn find_sources(file: &Description, texts: &Texts<'_>) -> Sources {
     sources
 }
 
-/// Adds a Compose project: its files, the values of its variables, and the images that it does not build.
+/// Adds a Compose project: its files, its variable values, and any images that it does not build.
 fn add_containers(settings: &ProjectSettings, sources: &mut Sources, fingerprint: &mut Fingerprint) {
     for file in settings.override_file.iter().chain([&settings.file]) {
         sources.add_file(file);
@@ -107,7 +107,7 @@ fn add_containers(settings: &ProjectSettings, sources: &mut Sources, fingerprint
     }
 }
 
-/// Renders the texts of a description with the placeholders that are known before a run.
+/// Renders a target file's strings using only the placeholders that are known before a run.
 struct Texts<'a> {
     values: Values,
     directory: &'a Path,
@@ -115,7 +115,7 @@ struct Texts<'a> {
 
 impl<'a> Texts<'a> {
     fn new(file: &Description, plan: &TestPlan, directory: &'a Path) -> Self {
-        // The real path may have spaces, at which it would be split into words.
+        // Use a relative path, because the real one may contain spaces and would be split into words.
         let mut values = Values::from([("directory".to_owned(), ".".to_owned())]);
         for (name, option) in &file.options {
             values
@@ -124,9 +124,9 @@ impl<'a> Texts<'a> {
         Self { values, directory }
     }
 
-    /// Returns each form that a text has on some node, as in `conf/{id}.conf`.
+    /// Returns every per-node expansion of a string such as `conf/{id}.conf`.
     fn for_all_nodes(&self, text: &str) -> BTreeSet<String> {
-        // Any other placeholder must not vanish, because `{data}/bin` would then name `/bin`.
+        // Give other placeholders a dummy value. If they were empty, `{data}/bin` would become `/bin`.
         let mut values = self.values.clone();
         for (name, _) in placeholders(text) {
             values.entry(name.to_owned()).or_insert_with(|| "-/-/-".to_owned());
@@ -143,7 +143,7 @@ impl<'a> Texts<'a> {
         forms
     }
 
-    /// Returns the absolute paths that a setting has on all nodes.
+    /// Returns the existing absolute paths that a setting expands to on any node.
     fn paths(&self, setting: Option<&str>) -> Vec<PathBuf> {
         let forms = setting.map(|text| self.for_all_nodes(text)).unwrap_or_default();
         forms.iter().map(|form| self.directory.join(form)).filter(|path| path.exists()).collect()

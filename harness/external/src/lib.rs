@@ -1,5 +1,4 @@
-//! Tests any program as a target. A TOML target file describes how to start its nodes and how clients talk to
-//! them.
+//! Runs any program as a target. A TOML target file describes how to start its nodes and how clients talk to them.
 //!
 //! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
 //!
@@ -56,7 +55,7 @@ pub const TEMPLATE: &str = include_str!("../template.toml");
 /// The JSON Schema of a target file, for editors.
 pub const SCHEMA: &str = include_str!("../target.schema.json");
 
-/// The beginning of a text from a program, in one line.
+/// Truncates a program's output to a single line of 200 characters, for use in messages.
 fn excerpt(text: &str) -> String {
     let mut letters = text.trim().chars().map(|letter| if letter.is_whitespace() { ' ' } else { letter });
     let shown: String = letters.by_ref().take(200).collect();

@@ -1,4 +1,4 @@
-//! Reads from programs that cannot be trusted to end their lines.
+//! Size-limited reads from programs that cannot be trusted to terminate their lines.
 
 use std::io::{self, ErrorKind};
 
@@ -9,7 +9,8 @@ use crate::error::malformed;
 /// The maximum size of a line or message, in bytes.
 pub(crate) const LONGEST: usize = 16 << 20;
 
-/// The next line, without its end. Errors: `UnexpectedEof` at the end of the stream, `InvalidData` if it is too long.
+/// Reads a line and strips trailing whitespace. Fails with `UnexpectedEof` at the end of the stream, or `InvalidData`
+/// if the line is too long.
 pub(crate) async fn line(stream: &mut (impl AsyncBufRead + Unpin)) -> io::Result<String> {
     let mut bytes = Vec::new();
     stream.take(LONGEST as u64).read_until(b'\n', &mut bytes).await?;
@@ -20,7 +21,7 @@ pub(crate) async fn line(stream: &mut (impl AsyncBufRead + Unpin)) -> io::Result
     }
 }
 
-/// The next line of a program's standard output, like [`line`], but without the banner of the Antithesis SDK.
+/// Like [`line`], but skips the banner that the Antithesis SDK prints to standard output.
 pub(crate) async fn output_line(stream: &mut (impl AsyncBufRead + Unpin)) -> io::Result<String> {
     let mut follows_banner = false;
     loop {
@@ -32,7 +33,7 @@ pub(crate) async fn output_line(stream: &mut (impl AsyncBufRead + Unpin)) -> io:
     }
 }
 
-/// The whole output of a command, without a leading banner of the Antithesis SDK.
+/// Strips a leading Antithesis SDK banner from a command's output.
 pub(crate) fn without_sdk_banner(output: &str) -> &str {
     match output.split_once('\n') {
         Some((first, rest)) if is_sdk_banner(first) => rest.strip_prefix('\n').unwrap_or(rest),
@@ -40,12 +41,13 @@ pub(crate) fn without_sdk_banner(output: &str) -> &str {
     }
 }
 
-/// The SDK for Python prints this line and an empty one, but only because the harness gives it an assertion file.
+/// Recognizes the line that the Python SDK prints, followed by a blank line, when the harness gives it an assertion
+/// file.
 fn is_sdk_banner(line: &str) -> bool {
     line.starts_with("Assertion output will be sent to: ")
 }
 
-/// So many bytes, and the CRLF after them.
+/// Reads `length` bytes and discards the CRLF that follows them.
 pub(crate) async fn block(stream: &mut (impl AsyncBufRead + Unpin), length: &str) -> io::Result<String> {
     let length = length
         .parse()

@@ -18,7 +18,7 @@ use crate::error::ProtocolError;
 use crate::excerpt;
 use crate::file::Probe;
 
-/// The time limit of a probe that starts a program.
+/// The timeout for `command` probes, which have to start a program.
 const COMMAND_LIMIT: Duration = Duration::from_secs(5);
 
 /// A node's response to a probe.
@@ -60,7 +60,8 @@ impl Deployment {
     pub async fn answers_probes(&self, member: &Member, within: Duration) -> bool {
         let asks = |probe: &&Probe| probe.http.is_some() || probe.redis.is_some() || probe.send.is_some();
         for probe in self.probes_of(member).into_iter().filter(asks).filter(|probe| probe.tcp.is_none()) {
-            // A tunnel accepts the text of `send` and closes the connection, even if nothing is behind it.
+            // A tunnel accepts the `send` string and disconnects even if nothing is behind it, so require a non-empty
+            // response.
             let is_answer =
                 |probed: Probed| probed.passes && (probe.send.is_none() || !probed.text.trim().is_empty());
             if self.probe(member, probe, within).await.is_ok_and(is_answer) {
@@ -70,9 +71,9 @@ impl Deployment {
         false
     }
 
-    /// Whether one of the probes of the node times out.
+    /// Returns whether any of the node's probes times out.
     pub async fn ignores_probes(&self, member: &Member, within: Duration) -> bool {
-        // A client program that hangs says nothing about the node.
+        // A hung client program says nothing about the node.
         for probe in self.probes_of(member).into_iter().filter(|probe| probe.client.is_none()) {
             if matches!(self.probe(member, probe, within).await, Err(ProbeError::Timeout(_))) {
                 return true;
@@ -95,7 +96,7 @@ impl Deployment {
         self.probe_over(&mut None, member, probe, within).await
     }
 
-    /// Like [`probe`](Self::probe). An HTTP probe uses the `kept` connection if it is open, and leaves its connection there.
+    /// Like [`probe`](Self::probe), but an HTTP probe reuses the connection in `kept` and stores it there afterwards.
     pub async fn probe_over(
         &self,
         kept: &mut Option<Http>,
@@ -157,7 +158,7 @@ impl Deployment {
         probe: &Probe,
         address: SocketAddr,
     ) -> io::Result<RawResponse> {
-        // Another address may belong to another program, which must not get the credentials.
+        // A `tcp` address may belong to a different program, which must not receive the credentials.
         let access = if probe.tcp.is_none() { Arc::clone(&member.access) } else { Arc::default() };
         if let Some(path) = &probe.http {
             let headers = member.render_all(&self.file.client.headers);
@@ -177,7 +178,7 @@ impl Deployment {
             });
         }
         if let Some(command) = &probe.command {
-            // The caller has the shorter time limit, so that it can tell a timeout from a failure.
+            // Let the caller's shorter timeout fire first, so that it can distinguish a timeout from a failure.
             let output = self.run(member, command, 2 * COMMAND_LIMIT).await;
             return Ok(output.map_or_else(|error| RawResponse::error(error.to_string()), RawResponse::text));
         }
@@ -200,7 +201,7 @@ impl Deployment {
         let mut stream = TcpStream::connect(address).await?;
         if let Some(text) = &probe.send {
             stream.write_all(member.render(text).as_bytes()).await?;
-            // Until the server closes the connection, or is silent for a moment after it has said something.
+            // Read until the server disconnects, or goes quiet after its first bytes.
             let mut stream = stream.take(1 << 20);
             stream.read_buf(&mut bytes).await?;
             while let Ok(Ok(1..)) = timeout(Duration::from_millis(100), stream.read_buf(&mut bytes)).await {}

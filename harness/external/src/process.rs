@@ -1,4 +1,5 @@
-//! Programs other than nodes: commands and clients. A placement starts them, so they cannot outlive the controller.
+//! Runs programs other than nodes, such as commands and clients. They are started through a placement, so they cannot
+//! outlive the controller.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -12,10 +13,11 @@ use tokio::time::timeout;
 
 use crate::lines::without_sdk_banner;
 
-/// The name of a program that has a placement of its own.
+/// The node ID used for a program that is alone in its placement.
 pub(crate) const ONLY: NodeId = NodeId::new(1);
 
-/// A command that runs in a directory. A program with a relative path is found from there, and a name in `PATH`.
+/// Builds a launch spec for a command that runs in `directory`. A relative program path is resolved against that
+/// directory, and a bare name is looked up in `PATH`.
 pub(crate) fn in_directory(words: impl IntoIterator<Item = String>, directory: &Path) -> LaunchSpec {
     let mut words = words.into_iter();
     let program = words.next().unwrap_or_default();
@@ -31,7 +33,7 @@ pub(crate) fn in_directory(words: impl IntoIterator<Item = String>, directory: &
     }
 }
 
-/// A running program on the controller's machine. Dropping it kills it.
+/// A running program on the controller's machine, which is killed on drop.
 #[derive(Debug)]
 pub(crate) struct Process {
     local: LocalPlacement,
@@ -54,7 +56,7 @@ impl Process {
         self.local.pid(ONLY).is_some()
     }
 
-    /// The last lines of its log, each on a new line, for an error message.
+    /// Returns the last lines of the program's log, indented for use in an error message.
     pub async fn last_words(&self) -> String {
         last_words(&self.local, ONLY, &self.log_file).await
     }
@@ -62,7 +64,7 @@ impl Process {
 
 async fn last_words(placement: &(dyn Placement + 'static), node: NodeId, log: &Path) -> String {
     let mut lines = placement.log_tail(node, log).await;
-    // A command that is repeated says the same each time.
+    // A retried command logs the same lines each time.
     lines.dedup();
     lines.iter().map(|line| format!("\n    {line}")).collect()
 }
@@ -77,8 +79,8 @@ fn not_started(error: PlacementError) -> io::Error {
     }
 }
 
-/// Runs a command to its end on the machine of a node, and returns its output. Fails unless its status is 0.
-/// `redact` is applied to the output that the error quotes.
+/// Runs a command to completion on a node's machine and returns its output. Fails if the exit status is not 0, in
+/// which case `redact` is applied to the output quoted in the error.
 pub(crate) async fn run(
     placement: &(dyn Placement + 'static),
     node: NodeId,

@@ -19,7 +19,7 @@ const EFFECTS: &str = "check that a worker runs the job, and that `effects` retu
 const KEPT: &str = "the data did not survive the kill, so tests with kill faults will report data loss. Store the \
      data in {data}, or omit kill from `faults`";
 
-/// The workload never submits a job with such a high number.
+/// A job number higher than any that the workload submits.
 const JOB: u64 = 2_000_000_000;
 
 fn sample(request: &Value, expected: Result<Value, ErrorCode>, remedy: &'static str) -> SampleRequest {
@@ -36,7 +36,7 @@ pub(crate) fn requests(file: &Description, supports: &[&str]) -> SampleRequests 
     samples.in_order.push(succeeds(&json!({"type": "txn", "txn": [["r", 1, null]]})));
     samples.in_order.retain(|sample| supports.contains(&sample.request.kind()));
     if supports.contains(&"submit") {
-        // The update is repeated, so it must not add to the effects that a sample expects.
+        // This update is sent repeatedly, so it must not add to the effects that a sample expects.
         samples.update = Some(Body::new(&json!({"type": "submit", "key": "k0", "value": JOB + 1})));
     }
     samples.update = samples.update.or_else(|| Some(samples.in_order.first()?.request.clone()));
@@ -74,14 +74,14 @@ fn store_samples(supports: &[&str]) -> SampleRequests {
         outdated: earlier.iter().map(|earlier| earlier.expected.clone()).collect(),
         ..sample
     };
-    // Zero, because many programs take it for nothing.
+    // Write zero, because many programs mistake it for a missing value.
     let mut samples = SampleRequests {
         in_order: vec![
             is_absent("k1"),
             succeeds(&write("k1", 0)),
             after(&[is_absent("k1")], reads(0, VALUE)),
         ],
-        // Twice, for a store that is always one write behind.
+        // Write twice, in case the store always lags one write behind.
         control: vec![succeeds(&write("k3", 0)), succeeds(&write("k3", 0)), holds("k3", 0, VALUE)],
         update: Some(Body::new(&write("k0", 1))),
         after_restart: Some(holds("kept", 2, KEPT)),
@@ -107,7 +107,7 @@ fn store_samples(supports: &[&str]) -> SampleRequests {
         ]);
     }
     if supports.contains(&"scan") {
-        // The keys are written out of order, and there is one on either side of the range.
+        // Write the keys out of order, including one on either side of the scanned range.
         for (key, value) in [("k4c", 3), ("k4a", 1), ("k4d", 4), ("k4b", 2)] {
             samples.in_order.push(succeeds(&write(key, value)));
         }
@@ -122,9 +122,9 @@ fn store_samples(supports: &[&str]) -> SampleRequests {
 }
 
 fn other_samples() -> SampleRequests {
-    /// A system that runs already keeps this lease after the check, so it is far from those that a run grants.
+    /// A lease ID far above those that a run grants, because an already running system keeps it after the check.
     const LEASE: u64 = 2_000_000_000;
-    // Locks are left to the workload. A sample may be repeated, and a second acquire would find its lock held.
+    // Locks are left to the workload, because a retried acquire would find its lock already held.
     let requests = [
         json!({"type": "topology", "topology": {}}),
         json!({"type": "broadcast", "message": 1}),
@@ -151,7 +151,7 @@ fn other_samples() -> SampleRequests {
     let exists = Ok(json!({"type": "read_lease_ok", "exists": true}));
     let read_lease = sample(&json!({"type": "read_lease", "lease": LEASE}), exists, REQUEST);
     let mut in_order: Vec<SampleRequest> = requests.iter().map(succeeds).chain([read_lease]).collect();
-    // A broker may deliver a value only some time after it has acknowledged it.
+    // A broker may acknowledge a value some time before it can deliver it.
     for dequeue in in_order.iter_mut().filter(|sample| sample.request.kind() == "dequeue") {
         dequeue.outdated.push(Err(ErrorCode::KeyDoesNotExist));
         dequeue.is_awaited = true;

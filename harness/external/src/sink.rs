@@ -18,7 +18,7 @@ struct Sink {
     front: Box<dyn ExternalService>,
     /// `None` after a failure, because a late response would be mistaken for the next one.
     redis: Option<redis::Connection>,
-    /// A server that was not running yet when the sink was made.
+    /// The client for an externally managed server, until the first post connects to it.
     unconnected: Option<redis::Client>,
     _server: Option<(Process, PortBlock)>,
 }
@@ -59,7 +59,7 @@ pub fn behind_redis(
         })
         .await?;
 
-        // The server needs a moment until it listens, so connecting is retried until the timeout.
+        // Retry until the server starts listening.
         let client = redis::Client::open(("127.0.0.1", ports.first)).map_err(io::Error::other)?;
         let begun = Instant::now();
         let redis = loop {
@@ -94,7 +94,7 @@ pub fn behind_redis_at(
 }
 
 impl Sink {
-    /// Whether the record is new; `None` if Redis has failed.
+    /// Stores a record and returns whether it is new, or `None` if Redis has failed.
     fn store(&mut self, record: &Value) -> Option<bool> {
         let connect = |client: redis::Client| {
             let redis = client.get_connection_with_timeout(TIMEOUT).ok()?;

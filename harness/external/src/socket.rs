@@ -1,4 +1,4 @@
-//! The TCP connections of clients.
+//! TCP helpers for clients.
 
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
@@ -12,7 +12,7 @@ pub(crate) async fn connect(address: SocketAddr) -> io::Result<BufReader<TcpStre
     Ok(BufReader::new(stream))
 }
 
-/// Whether nothing has arrived since the last response, not even EOF.
+/// Returns whether nothing has arrived since the last response, not even EOF.
 pub(crate) fn is_quiet(stream: &BufReader<TcpStream>) -> bool {
     stream.buffer().is_empty()
         && stream.get_ref().try_read(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)

@@ -14,14 +14,14 @@ use crate::file::{Description, OptionSpec, Source};
 use crate::target::{ENGINE, External};
 use crate::template::Values;
 
-/// The option that every file has.
+/// The built-in `--network` option, available unless the file uses `[compose]` or `[running]`.
 pub(crate) const NETWORK: OptionInfo = OptionInfo::one_of(
     "network",
     &["auto", "proxy", "userns"],
     "whether network faults are injected using TCP proxies or network namespaces",
 );
 
-/// The usual workloads, each with the requests that it sends.
+/// The standard workloads, each with the request types that it sends.
 const WORKLOADS: &[(&str, &[&str])] = &[
     (Programs::WORKLOAD, &[Programs::REQUEST]),
     ("list-append", &["txn"]),
@@ -48,19 +48,19 @@ const WORKLOADS: &[(&str, &[&str])] = &[
     ("echo", &["echo"]),
 ];
 
-/// The workloads in which `read` returns a whole collection. They cannot share a client with a workload that reads keys.
+/// Workloads in which `read` returns a whole collection. They cannot share a client with a workload that reads keys.
 const KEYLESS_READS: [&str; 2] = ["broadcast", "g-set"];
 
 #[derive(Debug)]
 pub(crate) struct Described {
     pub source: Source,
-    /// The directory of the file. For a built-in one, the current directory.
+    /// The target file's directory, or the current directory for a built-in target.
     pub directory: PathBuf,
     /// A built-in target's supporting files. If there are any, they are unpacked into a per-target directory
     /// that replaces `directory`.
     pub beside: &'static [(&'static str, &'static str)],
     pub info: TargetDeclaration,
-    /// The description with the default value of each option, unless [`System::with_options`] selected another.
+    /// The parsed file, with default option values unless [`System::with_options`] selected others.
     description: Description,
     defaults: TestPlan,
 }
@@ -87,7 +87,7 @@ pub fn load(path: &Path) -> Result<Arc<dyn System>, TargetError> {
     };
     let mut directory = std::path::absolute(path).map_err(TargetError::other)?;
     directory.pop();
-    // As in Compose, a file with the usual name is known by its directory.
+    // As in Compose, a file with a default name is named after its directory.
     let name = path
         .file_stem()
         .filter(|stem| *stem != "compose" && *stem != "docker-compose")
@@ -143,7 +143,7 @@ fn defaults(file: &Description, directory: &Path) -> TestPlan {
     }
 }
 
-/// Returns the workload that a file names, or else the usual workloads that together send each of its requests.
+/// Returns the workload that the file names or, failing that, standard workloads that together cover its requests.
 fn workloads(file: &Description) -> Vec<String> {
     if let Some(named) = &file.defaults.0.workload {
         return vec![named.clone()];
@@ -152,13 +152,14 @@ fn workloads(file: &Description) -> Vec<String> {
     names.into_iter().map(str::to_owned).collect()
 }
 
-/// Whether a file lists its requests. A built-in client can send more than the system behind it may support or guarantee.
+/// Returns whether the file lists its requests explicitly. If not, the built-in client may offer requests that the
+/// system does not support or makes no guarantees about.
 fn declares_requests(file: &Description) -> bool {
     file.client.operations.is_some() || !file.requests.is_empty()
 }
 
-/// Selects each workload that sends a request that the earlier ones do not. Unless the `offered` requests are declared, the
-/// later workloads must build on the requests of the earlier ones.
+/// Selects, in order, each supported workload that adds a new request type. If the `offered` requests were not
+/// declared explicitly, each later workload must also share a request type with an earlier one.
 fn covering_workloads(offered: &[String], is_declared: bool) -> Vec<&'static str> {
     let mut names = Vec::new();
     let mut sent: Vec<&str> = Vec::new();

@@ -13,7 +13,7 @@ pub(crate) type Values = BTreeMap<String, String>;
 pub(crate) const ENCODINGS: [&str; 3] = ["json", "base64", "url"];
 const RESERVED_IN_URLS: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
 
-/// The names and encodings of the placeholders in a text.
+/// Returns the name and encoding of each placeholder in `text`.
 pub(crate) fn placeholders(text: &str) -> Vec<(&str, Option<&str>)> {
     let mut found = Vec::new();
     replace(text, |name, encoding| {
@@ -23,12 +23,12 @@ pub(crate) fn placeholders(text: &str) -> Vec<(&str, Option<&str>)> {
     found
 }
 
-/// The text with the values of its placeholders. One that has no value is empty.
+/// Expands the placeholders in `text`. A placeholder without a value expands to an empty string.
 pub(crate) fn render(text: &str, values: &Values) -> String {
     replace(text, |name, encoding| encode(values.get(name).map_or("", String::as_str), encoding))
 }
 
-/// Replaces the placeholders in the path of a URL, and encodes their values for it.
+/// Expands the placeholders in a URL path, percent-encoding their values.
 pub(crate) fn render_path(text: &str, values: &Values) -> String {
     replace(text, |name, encoding| {
         let value =
@@ -37,7 +37,7 @@ pub(crate) fn render_path(text: &str, values: &Values) -> String {
     })
 }
 
-/// The text of a JSON pointer with the values of its placeholders. A `/` in a value does not start another step (RFC 6901).
+/// Expands the placeholders in a JSON pointer, escaping `~` and `/` in their values (RFC 6901).
 pub(crate) fn render_pointer(text: &str, values: &Values) -> String {
     replace(text, |name, encoding| {
         encode(values.get(name).map_or("", String::as_str), encoding).replace('~', "~0").replace('/', "~1")
@@ -77,7 +77,7 @@ fn replace<'t>(mut rest: &'t str, mut value: impl FnMut(&'t str, Option<&'t str>
     done + rest
 }
 
-/// Splits `name}rest`.
+/// Splits `name}rest` into the placeholder name and the remaining text.
 fn name(text: &str) -> Option<(&str, &str)> {
     let (name, rest) =
         text.split_at(text.find(|letter: char| !letter.is_ascii_alphanumeric() && !"_-:".contains(letter))?);

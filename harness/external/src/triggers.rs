@@ -1,4 +1,4 @@
-//! Watches the nodes for the triggers of a target file.
+//! Waits for the triggers that a target file defines.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -11,9 +11,9 @@ use tokio::time::sleep;
 use crate::deployment::{Deployment, Member};
 use crate::file::Probe;
 
-/// The time between two looks at a log. A fault begins at most so much after the line.
+/// The interval at which logs are polled, which bounds the delay before a triggered fault starts.
 const LOG_PERIOD: Duration = Duration::from_millis(2);
-/// The time between two questions to a node, and the time limit of each.
+/// The polling interval for all other probes.
 const PROBE_PERIOD: Duration = Duration::from_millis(20);
 const PROBE_TIMEOUT: Duration = Duration::from_millis(200);
 
@@ -48,18 +48,18 @@ async fn wait_for_text(member: &Member, text: &str) {
     }
 }
 
-/// How far a log was read.
+/// Searches a growing log incrementally.
 struct Tail {
     offset: u64,
-    /// The last bytes that were read, because a text can be written in two parts.
+    /// The end of the previous read, in case the text is split across two writes.
     recent: Vec<u8>,
 }
 
 impl Tail {
-    /// The most that is read at a time, so that a flood of lines does not hold up the clients.
+    /// The maximum size of one read, so that a flood of output cannot stall the clients.
     const MAX_BYTES: u64 = 1 << 20;
 
-    /// Whether the text is among the bytes that the log has got since the last call.
+    /// Returns whether `text` appears in the output appended since the last call.
     fn finds(&mut self, mut log: File, text: &[u8]) -> io::Result<bool> {
         // A program that manages its own log may truncate it on restart.
         if log.metadata()?.len() < self.offset {
@@ -91,6 +91,6 @@ mod tests {
         assert!(!finds(format!("{old}became le")));
         assert!(finds(format!("{old}{old}")));
         assert!(!finds(format!("{old}{old}")));
-        assert!(finds(old.to_owned()), "the log was begun anew");
+        assert!(finds(old.to_owned()), "the log was truncated");
     }
 }

@@ -17,7 +17,7 @@ use crate::deployment::Deployment;
 
 const TIMEOUT: Duration = Duration::from_secs(3);
 const INTERVAL: Duration = Duration::from_millis(100);
-/// The requests that change nothing that a workload could see.
+/// Request types with no side effects that a workload could observe.
 const HARMLESS: [&str; 3] = ["read", "echo", "generate"];
 
 impl Deployment {
@@ -47,7 +47,7 @@ impl Deployment {
                             failures.join("; ")
                         )));
                     }
-                    // The node talks to the client. What its errors mean is for the test to find out.
+                    // At least one node responds, so leave it to the test to interpret the errors.
                     None => break,
                 }
             }
@@ -73,7 +73,7 @@ fn is_past_the_login(reply: &Reply) -> bool {
     reply.is_handled() || matches!(reply, Reply::Lost(error) if error.kind == MALFORMED_RESPONSE)
 }
 
-/// Why a request has no reply; `None` if it has one.
+/// Returns the reason why a request received no response, or `None` if it received one.
 fn failure(reply: &Reply) -> Option<&str> {
     match reply {
         Reply::NotSent(error) | Reply::Lost(error) => Some(error.text.as_ref().unwrap_or(&error.kind)),

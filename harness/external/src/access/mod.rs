@@ -34,7 +34,7 @@ pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 
-/// The credentials for one node. The default has none, and no TLS.
+/// The credentials for one node. The default value has no credentials and no TLS.
 #[derive(Default)]
 pub(crate) struct Access {
     pub user: Option<String>,
@@ -69,7 +69,8 @@ pub(crate) enum AccessError {
     Identity(#[from] tokio_rustls::rustls::Error),
 }
 
-/// A shorter secret could occur in the workload's data by chance, and redacting it there would cause a false alarm.
+/// The minimum length of a secret that is redacted from response data. A shorter one could occur in the workload's
+/// values by chance, and redacting it there would cause a false positive.
 const MIN_BYTES_IN_DATA: usize = 12;
 
 impl Access {
@@ -118,7 +119,7 @@ impl Access {
         header.into_iter().chain(self.password.as_deref()).map(str::to_owned).collect()
     }
 
-    /// Redacts a successful response, except for secrets that are so short that they could be part of the data.
+    /// Redacts a successful response, skipping secrets that are short enough to occur in the data by chance.
     pub fn hide_in_data(&self, text: String) -> String {
         self.data_redactor.get_or_init(|| self.redactor().with_min_length(MIN_BYTES_IN_DATA)).redact(text)
     }
@@ -146,7 +147,8 @@ impl Access {
     }
 }
 
-/// Returns the secrets that can be read before the nodes have addresses. `common` has the options and `{directory}`.
+/// Returns the secrets that can be read before the nodes have addresses. `common` contains the options and
+/// `{directory}`.
 pub(crate) fn early_secrets(file: &Description, common: &Values) -> Vec<String> {
     let Some(secret) = file.client.password.as_ref().or(file.client.token.as_ref()) else {
         return Vec::new();
@@ -157,7 +159,7 @@ pub(crate) fn early_secrets(file: &Description, common: &Values) -> Vec<String> 
         values.insert("id".to_owned(), node.to_string());
         values.insert("number".to_owned(), node.number().to_string());
         values.insert("index".to_owned(), node.index().to_string());
-        // Loading the credentials reports a missing secret later.
+        // A missing secret is reported later, when the credentials are loaded.
         secrets.extend(read_secret("password", secret, &values).ok());
     }
     secrets
@@ -181,7 +183,7 @@ fn read_secret(key: &'static str, secret: &Secret, values: &Values) -> Result<St
     }
 }
 
-/// Reads and parses the file that a key of `[client]` names. The error never quotes the file.
+/// Reads and parses the file named by a `[client]` key. Errors never quote the file's contents.
 fn read_file<T>(
     key: &'static str,
     path: PathBuf,

@@ -20,11 +20,11 @@ use crate::deployment::Member;
 use crate::error::ProtocolError;
 use crate::file::TlsSpec;
 
-/// How long a connection waits for the server to refuse the certificate of the client.
+/// How long to wait after the handshake for the server to reject the client certificate.
 const REFUSAL_WAIT: Duration = Duration::from_millis(100);
 const CERTIFICATES: &str = "certificates in PEM format";
 
-/// The settings of TLS for one node.
+/// The TLS configuration for one node.
 pub(crate) struct Tls {
     connector: TlsConnector,
     /// The name that the node's certificate must match.
@@ -61,15 +61,16 @@ impl Tls {
             )?,
             None => builder.with_no_client_auth(),
         };
-        // A resumed session would skip the certificates.
+        // A resumed session would skip certificate verification.
         config.resumption = Resumption::disabled();
         let name = member.render(spec.server_name.as_deref().unwrap_or("{host}"));
         let server_name = ServerName::try_from(name.clone()).map_err(|_| AccessError::ServerName(name))?;
         Ok(Self { connector: Arc::new(config).into(), server_name })
     }
 
-    /// Performs the handshake. In TLS 1.3 a server refuses the certificate of the client only after the handshake, and a
-    /// request that is sent at once may see just a reset. With `awaits_refusal` it listens for a moment first.
+    /// Performs the handshake. In TLS 1.3, the server rejects a client certificate only after the handshake, so a
+    /// request sent immediately may see nothing but a connection reset. If `awaits_refusal` is set, this waits
+    /// briefly for the rejection.
     pub(super) async fn start(&self, stream: TcpStream, awaits_refusal: bool) -> io::Result<Box<dyn Stream>> {
         let handshake = self.connector.connect(self.server_name.clone(), stream);
         let mut stream = Box::pin(handshake).await.map_err(explain)?;
@@ -80,7 +81,7 @@ impl Tls {
     }
 }
 
-/// Turns a failure of TLS that a wrong certificate causes into a [`ProtocolError`]. Other errors are returned as they are.
+/// Converts a TLS failure caused by misconfiguration into a [`ProtocolError`]. Other errors are returned unchanged.
 pub(crate) fn explain(error: io::Error) -> io::Error {
     let why = match error.get_ref().and_then(|inner| inner.downcast_ref()) {
         Some(Error::InvalidCertificate(why)) => {

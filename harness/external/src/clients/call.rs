@@ -18,7 +18,7 @@ use crate::template::Values;
 #[derive(Debug, PartialEq)]
 pub(super) enum Outcome {
     Done(Reply),
-    /// Nothing happened; the node with this name or address should be asked.
+    /// The request had no effect, and should be resent to the node with this name or address.
     Redirect(String),
 }
 
@@ -33,16 +33,17 @@ pub(super) struct Call<'a> {
     pub member: &'a Member,
 }
 
-/// A connection to one node, with one request at a time.
+/// A connection to one node. It carries one request at a time.
 pub(super) trait Connection: Send {
-    /// False if the other side is known to have closed it.
+    /// Returns false if the peer is known to have closed the connection.
     fn is_open(&mut self) -> BoxedFuture<'_, bool>;
 
-    /// An error leaves the outcome unknown. It may carry a [`ProtocolError`](crate::error::ProtocolError).
+    /// Sends a request and waits for its response. An error makes the outcome indeterminate, and may wrap a
+    /// [`ProtocolError`](crate::error::ProtocolError).
     fn call<'a>(&'a mut self, call: Call<'a>) -> BoxedFuture<'a, io::Result<Outcome>>;
 }
 
-/// A kept connection, unless the other side has closed it.
+/// Returns the cached connection, unless the peer has closed it.
 pub(super) async fn still_open<C: Connection>(kept: Option<C>) -> Option<C> {
     let mut connection = kept?;
     connection.is_open().await.then_some(connection)

@@ -14,7 +14,8 @@ use crate::lock;
 /// `"1.10"` differ.
 const RESULTS: [&str; 7] = ["value", "rows", "messages", "txn", "offset", "offsets", "msgs"];
 
-/// The written values that are not in canonical form, such as the text `"17"`. A checker expects them back as they were.
+/// Remembers written values that are not in canonical form, such as the string `"17"`. Checkers expect reads to
+/// return them exactly as they were written.
 #[derive(Debug, Default)]
 pub(crate) struct Spellings(Mutex<HashMap<Value, Value>>);
 
@@ -30,7 +31,7 @@ impl Spellings {
         }
     }
 
-    /// The value as it was written, or else its canonical form.
+    /// Returns the value as it was originally written, falling back to its canonical form.
     fn restore(&self, value: &Value) -> Value {
         let form = canonical(value.clone());
         let known = lock(&self.0);
@@ -52,7 +53,7 @@ impl Spellings {
     }
 }
 
-/// A client that returns values in the form in which they were written.
+/// Wraps a client so that responses contain values in the form in which they were written.
 pub(crate) struct EqualValues {
     pub client: Box<dyn Client>,
     /// Shared by all clients of a run.

@@ -1,4 +1,4 @@
-//! HTTP/1.1, one request at a time.
+//! An HTTP/1.1 client that sends one request at a time.
 
 use std::io;
 use std::net::SocketAddr;
@@ -20,7 +20,7 @@ use crate::error::{denied, impossible, malformed};
 use crate::lines::LONGEST;
 use crate::template::{Values, render, render_path};
 
-/// A connection. Dropping it closes it.
+/// An HTTP connection, which is closed on drop.
 pub(crate) struct Http {
     sender: SendRequest<Full<Bytes>>,
     host: String,
@@ -33,7 +33,7 @@ pub(crate) struct Http {
 impl Http {
     pub async fn connect(address: SocketAddr, access: &Arc<Access>) -> io::Result<Self> {
         let stream = TokioIo::new(access.open(address).await?);
-        // Small servers often look for `Content-Length` in this spelling only.
+        // Minimal servers often match header names such as `Content-Length` case-sensitively.
         let (sender, connection) =
             Builder::new().title_case_headers(true).handshake(stream).await.map_err(io::Error::other)?;
         let mut task = JoinSet::new();
@@ -52,7 +52,7 @@ impl Http {
         })
     }
 
-    /// Connects unless the `kept` connection is still open.
+    /// Returns the `kept` connection if it is still open, and reconnects otherwise.
     pub async fn reuse(kept: Option<Self>, address: SocketAddr, access: &Arc<Access>) -> io::Result<Self> {
         match still_open(kept).await {
             Some(http) => Ok(http),
@@ -60,7 +60,7 @@ impl Http {
         }
     }
 
-    /// Sends a request, and waits for the head of its response.
+    /// Sends a request and waits for the response headers.
     async fn begin(
         &mut self,
         method: &str,
@@ -133,14 +133,14 @@ impl Http {
     }
 }
 
-/// The lines of a response, as they arrive.
+/// A streamed response body, read line by line.
 pub(crate) struct BodyLines {
     body: Incoming,
     unread: Vec<u8>,
 }
 
 impl BodyLines {
-    /// The next complete line; `None` at the end of the response.
+    /// Returns the next complete line, or `None` at the end of the body.
     pub async fn next(&mut self) -> io::Result<Option<String>> {
         loop {
             if let Some(end) = self.unread.iter().position(|byte| *byte == b'\n') {

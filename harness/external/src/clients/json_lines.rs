@@ -24,7 +24,7 @@ use crate::lines::{line, output_line};
 use crate::process::Process;
 use crate::socket::is_quiet;
 
-/// The time limit for a client program to say that it is ready.
+/// How long a client program may take to print its `ready` message.
 const START_LIMIT: Duration = Duration::from_secs(20);
 
 /// Request types, each with the field that its response must contain.
@@ -55,8 +55,8 @@ pub(crate) fn reply_of(kind: &str, body: &Value) -> Result<Reply, String> {
     }
 }
 
-/// The reply of a client program. A node may leave out an empty result, as the library for Go does. A client may not, because
-/// a forgotten field would look like lost data.
+/// Parses a client program's response. Nodes may omit an empty read result, as Maelstrom's Go library does, but
+/// client programs may not, because a forgotten field would look like data loss.
 fn reply_of_client(kind: &str, body: &Value) -> Result<Reply, String> {
     let has_result = body.get("value").or(body.get("messages")).is_some();
     match reply_of(kind, body)? {
@@ -70,7 +70,7 @@ fn reply_of_client(kind: &str, body: &Value) -> Result<Reply, String> {
     }
 }
 
-/// The reply for an error that the client did not get from the system, but has made from an exception of its own.
+/// Converts an error that was caused by an exception in the client program, not returned by the system under test.
 fn caused_by_exception(refusal: ErrorReply, cause: &Value) -> Result<Reply, String> {
     let kind = match cause.as_str() {
         Some("assertion") => CLIENT_ASSERTION,
@@ -87,7 +87,7 @@ fn caused_by_exception(refusal: ErrorReply, cause: &Value) -> Result<Reply, Stri
     Ok(if refusal.code.is_definite() { Reply::NotSent(error) } else { Reply::Lost(error) })
 }
 
-/// A connection to a node.
+/// A TCP connection to a node that speaks the Maelstrom protocol.
 pub(super) struct Wire {
     stream: BufReader<TcpStream>,
     name: String,
@@ -140,7 +140,7 @@ impl Exec {
         let found = match timeout(START_LIMIT, output_line(&mut exec.output)).await {
             Ok(Ok(first)) => match serde_json::from_str::<Value>(&first).unwrap_or_default() {
                 ready if ready["type"] == "ready" => {
-                    // Clients are older than the versions, so they need not name one.
+                    // The version is optional, because client programs predate protocol versioning.
                     let version = ready.get("version").map_or(Ok(()), crate::programs::check_version);
                     return version.map(|()| exec).map_err(|why| impossible(format!("the client: {why}")));
                 }
@@ -173,7 +173,7 @@ impl Connection for Exec {
 }
 
 impl Exec {
-    /// Sends a request, and reads its response.
+    /// Sends a request and reads its response.
     pub async fn exchange(&mut self, request: &Body) -> io::Result<Reply> {
         self.lines += 1;
         if self.has_more() {

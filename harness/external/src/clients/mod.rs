@@ -49,17 +49,17 @@ use crate::socket::connect;
 /// The maximum number of nodes that one request is sent to.
 const HOPS: usize = 3;
 
-/// The client of one node.
+/// A client bound to one node. It follows redirects, and caches one connection per node that it contacts.
 pub(crate) struct Caller {
     deployment: Arc<Deployment>,
     node: NodeId,
-    /// The node that was asked last.
+    /// The node that received the most recent request.
     last: NodeId,
     name: String,
     connections: BTreeMap<NodeId, Box<dyn Connection>>,
-    /// Why the client program could not be started before a request. The next request reports it.
+    /// The error from starting the client program in advance, if that failed. The next request reports it.
     failed_start: Option<io::Error>,
-    /// Whether it connects to the client proxies instead of the nodes.
+    /// Whether to connect through the client proxies instead of directly to the nodes.
     is_proxied: bool,
 }
 
@@ -70,7 +70,7 @@ impl Client for Caller {
             if deployment.file.client.command.is_none() {
                 return;
             }
-            // The timeout only limits the look at a running program, which does not wait.
+            // The timeout applies only to checking whether a program is still running, which never blocks.
             match self.connection(self.member(&deployment, self.node), Duration::from_secs(1)).await {
                 Ok(connection) => _ = self.connections.insert(self.node, connection),
                 Err(error) => self.failed_start = Some(error),
@@ -106,17 +106,17 @@ impl Caller {
         }
     }
 
-    /// Makes the client connect through the client proxies, which the test must have.
+    /// Routes all connections through the client proxies. The test must have been started with them.
     pub fn through_proxies(self) -> Self {
         Self { is_proxied: true, ..self }
     }
 
-    /// A node, with the addresses that this client must use.
+    /// Looks up a node, with its proxy addresses if this client is proxied.
     fn member<'d>(&self, deployment: &'d Deployment, node: NodeId) -> &'d Member {
         if self.is_proxied { &deployment.proxied_members[&node] } else { &deployment.members[&node] }
     }
 
-    /// Sends a request, and follows redirects.
+    /// Sends a request, following redirects.
     async fn send(&mut self, request: &Body, within: Duration) -> Reply {
         let mut node = self.node;
         let mut hops = 1;

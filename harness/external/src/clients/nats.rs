@@ -1,4 +1,4 @@
-//! The key-value store of NATS JetStream: a stream with one subject for each key.
+//! A client for the NATS JetStream key-value store, which is a stream with one subject per key.
 //!
 //! Sources: the NATS client protocol, and ADR-8 of nats-architecture-and-design.
 
@@ -24,11 +24,11 @@ use crate::socket::{connect, is_quiet};
 
 const STREAM: &str = "KV_ordalia";
 const KEYS: &str = "$KV.ordalia";
-/// Error codes of JetStream.
+/// JetStream error codes.
 const NO_MESSAGE: u64 = 10_037;
 const WRONG_SEQUENCE: u64 = 10_071;
 
-/// The value of a key, and its sequence number.
+/// A key's value and sequence number, or the error from reading it.
 type Entry = Result<(Value, u64), ErrorReply>;
 
 pub(super) struct Nats {
@@ -37,7 +37,8 @@ pub(super) struct Nats {
     sent: u64,
 }
 
-/// Creates the bucket, with up to five replicas. That is possible only after the first election.
+/// Creates the bucket with up to five replicas. This fails until the first election is over, so it retries for up to
+/// `limit`.
 pub(crate) async fn create_bucket(
     address: SocketAddr,
     nodes: usize,
@@ -99,7 +100,7 @@ impl Nats {
         }
     }
 
-    /// Any replica can serve a *direct* get; other gets are served by the stream leader.
+    /// Reads a key. Any replica can serve a *direct* get; other gets are served by the stream leader.
     async fn get(&mut self, key: &Key, is_direct: bool) -> io::Result<Entry> {
         let subject = format!("$JS.API.{}.GET.{STREAM}", if is_direct { "DIRECT" } else { "STREAM.MSG" });
         let (headers, answer) =
@@ -127,7 +128,7 @@ impl Nats {
             None if answer["seq"].is_u64() => {
                 return Ok(Ok(after.map_or(KvResponse::WriteOk, |_| KvResponse::CasOk)));
             }
-            // Nobody listens to the subject.
+            // "No responders": nothing is subscribed to the subject, so the write was not delivered.
             None if headers.starts_with("NATS/1.0 503") => ErrorCode::TemporarilyUnavailable,
             Some(error) if error["err_code"] == WRONG_SEQUENCE => ErrorCode::TxnConflict,
             _ => ErrorCode::Crash,

@@ -14,7 +14,7 @@ use serde_json::Map;
 /// A client whose keys are scoped to one run. The history records the workload's original keys.
 pub(crate) struct OwnKeys {
     pub client: Box<dyn Client>,
-    /// The token of the run: 16 hexadecimal digits.
+    /// The run's token, as 16 hexadecimal digits.
     pub token: String,
 }
 
@@ -22,7 +22,8 @@ fn prefix(token: &str) -> String {
     format!("ordalia-{token}-")
 }
 
-/// A text gets a prefix. A number stays a number, because a client may need that, and stays exact in JavaScript.
+/// Scopes a key to the run. Strings get a prefix. Numbers get an offset instead, because a client may require numeric
+/// keys; the offset is small enough for JavaScript to represent the result exactly.
 fn own(token: &str, key: &Value) -> Value {
     match key.as_u64() {
         Some(number) => {
@@ -43,7 +44,7 @@ fn keys(fields: &mut Map<String, Value>) -> impl Iterator<Item = &mut Value> {
     })
 }
 
-/// The key of a step, or the bounds in the `["range", start, end]` of a predicate read.
+/// Returns a step's key or, for a predicate read, the bounds in its `["range", start, end]`.
 fn keys_of_step(step: &mut Value) -> Vec<&mut Value> {
     let is_range = step[0] == "rp";
     let Some(key) = step.get_mut(1) else { return Vec::new() };
@@ -61,7 +62,8 @@ fn lists_of_rows(fields: &mut Map<String, Value>) -> impl Iterator<Item = &mut V
     })
 }
 
-/// Removes the prefix of the run from the keys of rows. A scan returns keys that its request does not have.
+/// Strips the run's prefix from row keys. A scan returns keys that were not in its request, so they cannot be mapped
+/// back by lookup.
 fn choose_keys_of_rows(token: &str, rows: &mut Value) {
     let prefix = prefix(token);
     for row in rows.as_array_mut().into_iter().flatten() {
@@ -71,7 +73,7 @@ fn choose_keys_of_rows(token: &str, rows: &mut Value) {
     }
 }
 
-/// Removes the prefix of the run from the events of a watch. A watch of a prefix reports keys that its request does not have.
+/// Strips the run's prefix from the keys in watch events. A prefix watch reports keys that were not in its request.
 fn with_chosen_keys(token: &str, answer: Body) -> Body {
     let Ok(RevisionResponse::WatchChangesOk { mut responses }) = answer.read() else { return answer };
     let prefix = prefix(token);
@@ -97,7 +99,7 @@ impl Client for OwnKeys {
                     renamed.push((sent, chosen));
                 }
             }
-            // A node is watched by its name, so only that gets the prefix.
+            // Watches refer to the last path component, so the prefix goes there.
             if request.kind() == "SET"
                 && let Some(Value::String(path)) = fields.get_mut("path")
             {
@@ -138,7 +140,7 @@ mod tests {
 
     use super::*;
 
-    /// Answers with the request, and with a copy of it that is not translated.
+    /// Echoes the request's transaction, and includes the request exactly as it was received under `seen`.
     struct Echo;
 
     impl Client for Echo {

@@ -1,7 +1,7 @@
-//! Sends the probes of one node to a long-running instance of the client program.
+//! Sends one node's probes to a long-running instance of the client program.
 //!
-//! Probes have short timeouts, and many of them expire while a node is down. A task owns the program, so that it can finish an
-//! abandoned request instead of being restarted.
+//! Probes have short timeouts, and many of them expire while a node is down. A separate task owns the program, so
+//! that the program can finish an abandoned request instead of being restarted.
 
 use std::io;
 use std::time::Duration;
@@ -28,7 +28,7 @@ pub(crate) fn start(program: LaunchSpec) -> ProbeSender {
     sender
 }
 
-/// Sends a request of this type. An error response means that the node is unreachable.
+/// Sends a probe request of type `kind`. An error response means that the node is unreachable.
 pub(crate) async fn query(prober: &ProbeSender, kind: &str) -> io::Result<RawResponse> {
     let (sender, response) = oneshot::channel();
     prober.send((Body::new(&json!({"type": kind})), sender)).map_err(|_| ProtocolError::ClientEnded)?;
@@ -52,7 +52,7 @@ async fn serve(program: LaunchSpec, mut requests: mpsc::UnboundedReceiver<ProbeR
             Err(error) => Err(impossible(error.to_string())),
         };
         let must_restart = reply.is_err() && started.is_ok();
-        // The probe may have timed out meanwhile.
+        // The probe may have timed out in the meantime.
         let _ = response.send(reply);
         if must_restart {
             drop(started);

@@ -22,26 +22,28 @@ use crate::error::{denied, impossible, malformed};
 use crate::excerpt;
 use crate::lines::LONGEST;
 
-/// The errors with which Redis refuses a command before it runs.
+/// Errors that Redis returns before executing a command.
 const DEFINITE: [&str; 8] =
     ["READONLY", "LOADING", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN", "NOREPLICAS", "ASK", "BUSY"];
-/// The errors for a command that can never succeed.
+/// Errors that mean a command can never succeed.
 const WRONG: [&str; 4] = ["ERR unknown command", "ERR wrong number", "ERR syntax", "ERR Error compiling"];
-/// The errors for missing or wrong credentials. The last three are for a password that the server does not expect or know.
+/// Errors for missing or invalid credentials. The last three mean that the server did not expect a password, or did
+/// not recognize it.
 const DENIED: [&str; 7] =
     ["NOAUTH", "NOPERM", "WRONGPASS", "DENIED", "ERR AUTH", "ERR Client sent AUTH", "ERR invalid password"];
 
-/// A connection. Dropping it closes it.
+/// A Redis connection, which is closed on drop.
 pub(crate) struct Redis {
     connection: MultiplexedConnection,
     access: Arc<Access>,
-    /// The bytes that have arrived since the last command was sent.
+    /// The number of bytes received since the last command was sent.
     received: Arc<AtomicUsize>,
-    /// The task that drives the connection, and ends with it.
+    /// Drives the connection, and exits when it closes.
     task: JoinSet<()>,
 }
 
-/// A reader that fails when its shared count exceeds [`LONGEST`] bytes. The library would buffer a reply of any length.
+/// A reader that fails once its shared byte count exceeds [`LONGEST`]. Without it, the `redis` crate would buffer a
+/// response of any size.
 struct Capped<R>(R, Arc<AtomicUsize>);
 
 impl<R: AsyncRead + Unpin> AsyncRead for Capped<R> {
@@ -62,7 +64,7 @@ impl<R: AsyncRead + Unpin> AsyncRead for Capped<R> {
 
 impl Redis {
     pub async fn connect(address: SocketAddr, access: &Arc<Access>) -> io::Result<Self> {
-        // The library sends nothing by itself, and leaves time limits to the caller.
+        // Stop the library from sending commands on its own, and leave timeouts to the caller.
         let info = RedisConnectionInfo::default().set_skip_set_lib_name();
         let config = AsyncConnectionConfig::new().set_response_timeout(None);
         let (input, output) = tokio::io::split(access.open(address).await?);
@@ -104,7 +106,7 @@ impl Redis {
 
 fn failed(error: RedisError) -> io::Error {
     match error.kind() {
-        // A node that is killed may have sent only a part of its reply.
+        // A killed node may have sent only part of its response.
         ErrorKind::Parse if error.to_string().to_lowercase().contains("end of input") => {
             io::Error::other("the connection closed in the middle of a response")
         }
@@ -113,7 +115,7 @@ fn failed(error: RedisError) -> io::Error {
     }
 }
 
-/// Converts a reply of RESP2. An error becomes its text.
+/// Converts a RESP2 value to JSON. An error is converted to its message.
 fn to_json(reply: redis::Value) -> io::Result<Value> {
     Ok(match reply {
         redis::Value::Nil => Value::Null,
@@ -144,7 +146,7 @@ impl Connection for Redis {
                 .await?;
             if answer.is_error {
                 match answer.text.split(' ').collect::<Vec<_>>()[..] {
-                    // The file knows its server better than the lists of Redis do.
+                    // The target file's `unknown` patterns take precedence over the built-in lists.
                     _ if call.file.errors.unknown.iter().any(|pattern| answer.is(pattern)) => {}
                     ["MOVED", _, address] => return Ok(Outcome::Redirect(address.to_owned())),
                     [code, ..] if DEFINITE.contains(&code) => {
@@ -180,7 +182,8 @@ mod tests {
     use super::*;
     use crate::error::ProtocolError;
 
-    /// Sends a command to a server that replies with these bytes, and closes the connection.
+    /// Sends a command to a server that responds with `reply` and disconnects. Returns the response text or the error
+    /// kind.
     async fn meaning(reply: &str) -> String {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let mut redis = Redis::connect(listener.local_addr().unwrap(), &Arc::default()).await.unwrap();
@@ -190,7 +193,7 @@ mod tests {
             let mut stream = listener.accept().await.unwrap().0;
             let mut found = [0; 14];
             stream.read_exact(&mut found).await.unwrap();
-            assert_eq!(&found, expected, "the library has sent something by itself");
+            assert_eq!(&found, expected, "the library sent an unexpected command");
             stream.write_all(reply.as_bytes()).await.unwrap();
         };
         match tokio::join!(redis.send(&command), serve).0 {
@@ -212,7 +215,7 @@ mod tests {
                 stream.read_exact(&mut [0; 14]).await?;
                 stream.write_all(format!("${announced}\r\n{part}\r\n").as_bytes()).await?;
             }
-            // Without the cap the client reads all this, and then finds the connection closed.
+            // Without the limit, the client would read all of this before it saw the connection close.
             for _ in 0..8 {
                 stream.write_all(part.as_bytes()).await?;
             }
@@ -224,7 +227,7 @@ mod tests {
         let error = redis.send(&command).await.unwrap_err();
         assert_eq!(error.to_string(), "the response is longer than 16 MB");
         drop(redis);
-        assert!(server.await.unwrap().is_err(), "the client has read the whole reply");
+        assert!(server.await.unwrap().is_err(), "the client read the whole response");
     }
 
     #[tokio::test]

@@ -18,7 +18,7 @@ use crate::excerpt;
 use crate::file::{Errors, Pattern, Pointer, RequestSpec};
 use crate::template::Values;
 
-/// A raw response.
+/// A response that has not been interpreted yet.
 #[derive(Debug, Default)]
 pub(crate) struct RawResponse {
     /// The HTTP status code or Redis integer reply.
@@ -32,13 +32,13 @@ pub(crate) struct RawResponse {
     pub may_be_cut: bool,
 }
 
-/// Whether a text has a part, if white space is ignored. So `"ok":false` is in `{"ok": false}`.
+/// Returns whether `text` contains `part`, ignoring whitespace, so that `"ok":false` matches `{"ok": false}`.
 pub(crate) fn contains(text: &str, part: &str) -> bool {
     let squeezed = |text: &str| text.split_whitespace().collect::<String>();
     if part.is_empty() { text.trim().is_empty() } else { squeezed(text).contains(&squeezed(part)) }
 }
 
-/// A string without its quotes, or else JSON.
+/// Formats a value as JSON, except that strings are not quoted.
 pub(crate) fn plain(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
@@ -68,7 +68,7 @@ impl RawResponse {
         }
     }
 
-    /// What it means for a request of this kind, if one of these errors fits.
+    /// Returns the outcome for a `kind` request if the response matches one of the patterns in `errors`.
     fn listed(&self, kind: &str, errors: &Errors, values: &Values) -> Option<Outcome> {
         let is = |patterns: &[Pattern]| patterns.iter().any(|pattern| self.is(pattern));
         let code = match kind {
@@ -151,7 +151,7 @@ impl RawResponse {
             return self.decoded(kind, spec, result);
         }
 
-        // Only the outer text is parsed here. A key must stay a text, even if it looks like a number.
+        // Parse only the outermost string here. Keys must remain strings even if they look like numbers.
         let parsed: Option<Value> = result.as_str().and_then(|text| serde_json::from_str(text).ok());
         let result = parsed.unwrap_or(result);
         if kind == "txn" {
@@ -178,7 +178,7 @@ impl RawResponse {
                 .map_err(|_| wrong("the value is not base64".to_owned()))?;
             value = String::from_utf8_lossy(&bytes).into();
         }
-        // No workload writes objects or empty texts. To take them for values would give a false alarm.
+        // No workload writes objects or empty strings, so accepting one as a value would cause a false positive.
         match canonical(value.clone()) {
             Value::Object(fields) if kind == "read" || kind == "scan" => Err(wrong(format!(
                 "the value is an object with the fields {:?}",
@@ -190,7 +190,7 @@ impl RawResponse {
             )),
             form if form == "" && kind == "acquire" => Ok(Value::Null),
             form if form == "" => Err(wrong("the value is empty".to_owned())),
-            // Ids are compared only with each other, and as numbers "1.1" and "1.10" would be equal.
+            // IDs are only compared with each other, and "1.1" and "1.10" would be equal as numbers.
             _ if kind == "generate" => Ok(value),
             form => Ok(form),
         }

@@ -1,16 +1,16 @@
-//! The rows of a scan, in the forms in which servers list them.
+//! Parses scan results, which servers return in several formats.
 
 use ordalia_node::Value;
 
 use super::plain;
 
-/// The forms that [`parse`] accepts, for messages.
+/// Describes the formats that [`parse`] accepts, for error messages.
 pub(super) const FORMS: &str =
     r#"an object of keys and values, or a list of [key, value] or of {"key": …, "value": …}"#;
 
-/// The text of each key with its value; `None` if the result has none of the [`FORMS`]. Null stands for no rows.
+/// Returns each row's key and value, or `None` if the result is in none of the [`FORMS`]. Null means no rows.
 ///
-/// A list keeps its order, because that is a part of what is checked. An object has no order, so its rows are sorted.
+/// A list keeps its order, because row order is checked. An object is unordered, so its rows are sorted by key.
 pub(super) fn parse(result: &Value) -> Option<Vec<(String, &Value)>> {
     match result {
         Value::Null => Some(Vec::new()),
@@ -24,7 +24,7 @@ pub(super) fn parse(result: &Value) -> Option<Vec<(String, &Value)>> {
     }
 }
 
-/// Parses a pair, or an object with the members `key` and `value` in any letter case.
+/// Parses a `[key, value]` pair, or an object with case-insensitive `key` and `value` fields.
 fn row(row: &Value) -> Option<(String, &Value)> {
     if let Some([key, value]) = row.as_array().map(Vec::as_slice) {
         return Some((plain(key), value));

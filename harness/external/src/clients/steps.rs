@@ -1,4 +1,4 @@
-//! The results of a transaction, in the forms in which servers list them.
+//! Parses transaction results, which servers return in several formats.
 
 use ordalia_node::Value;
 use ordalia_runner::target::canonical;
@@ -7,10 +7,10 @@ use serde::Deserialize;
 
 use super::{plain, rows};
 
-/// The forms that [`complete`] accepts, for messages.
+/// Describes the formats that [`complete`] accepts, for error messages.
 pub(super) const FORMS: &str = r#"a list with one element per step, which is either the step's result or the completed step, such as ["r", 1, [2]]"#;
 
-/// Fills the reads among the `sent` steps with their results; `None` if `result` has none of the [`FORMS`].
+/// Fills in the results of the reads in `sent`. Returns `None` if `result` is in none of the [`FORMS`].
 pub(super) fn complete(mut sent: Vec<MicroOp>, result: &Value) -> Option<Vec<MicroOp>> {
     let results = result.as_array().filter(|results| results.len() == sent.len())?;
     for (step, result) in sent.iter_mut().zip(results).filter(|(step, _)| !step.writes()) {
@@ -21,7 +21,7 @@ pub(super) fn complete(mut sent: Vec<MicroOp>, result: &Value) -> Option<Vec<Mic
                 .map(|(key, value)| vec![key.into(), value.clone()])
                 .collect::<Vec<Vec<Value>>>()
                 .into(),
-            // No workload writes objects. To take one for a value would give a false alarm.
+            // No workload writes objects, so accepting one as a value would cause a false positive.
             _ if canonical(value.clone()).is_object() => return None,
             _ => value,
         };
@@ -29,7 +29,8 @@ pub(super) fn complete(mut sent: Vec<MicroOp>, result: &Value) -> Option<Vec<Mic
     Some(sent)
 }
 
-/// Extracts what a step has read. No workload writes the name of an operation, so a list cannot be mistaken for a step.
+/// Extracts the value that a step read, from either a completed step or a bare result. The two cannot be confused,
+/// because no workload writes an operation name as a value.
 fn value_read(step: &MicroOp, result: &Value) -> Option<Value> {
     match MicroOp::deserialize(result) {
         Ok(MicroOp(verb, key, value)) => (verb == step.0 && plain(&key) == plain(&step.1)).then_some(value),

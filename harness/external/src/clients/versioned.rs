@@ -11,20 +11,21 @@ use super::Caller;
 use super::call::refused;
 
 impl Caller {
-    /// Whether this request is a cas that needs the version from a read. A cas that creates its key cannot be described.
+    /// Returns whether the request is a cas that must read the key's version first. This excludes a cas that creates
+    /// its key, which a target file cannot express.
     pub(super) fn needs_version(&self, request: &Body) -> bool {
         request.kind() == "cas"
             && self.deployment.file.reads_versions()
             && request.get("create_if_not_exists").is_none()
     }
 
-    /// Reads the key and compares its value. If that is the expected one, sends the cas with the version that was read.
+    /// Reads the key and, if it holds the expected value, sends the cas with the version that was read.
     pub(super) async fn cas_by_version(&mut self, request: &Body, within: Duration) -> Reply {
         let field = |body: &Body, name| body.get(name).cloned().unwrap_or_default();
         let [key, from, to] = ["key", "from", "to"].map(|name| field(request, name));
         let found = match self.send(&Body::new(&json!({"type": "read", "key": key})), within).await {
             Reply::Response(found) => found,
-            // Only a read was sent, so the cas has certainly not happened.
+            // Only the read was sent, so the cas definitely did not happen.
             Reply::Lost(error) => return Reply::NotSent(error),
             other => return other,
         };
@@ -35,7 +36,8 @@ impl Caller {
         }
         let cas = Body::new(&json!({"type": "cas", "key": key, "from": from, "to": to, "version": version}));
         match self.send(&cas, within).await {
-            // Another client may have written the same value again. A failed precondition would claim that the value differs.
+            // Report a conflict. A failed precondition would imply that the value differs, but another client may
+            // have rewritten the same value.
             reply if reply.refusal() == Some(ErrorCode::PreconditionFailed) => refused(
                 ErrorCode::TxnConflict,
                 format!("the key was changed after its version {version} was read"),

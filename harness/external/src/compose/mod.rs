@@ -14,10 +14,10 @@ pub(crate) use section::source;
 pub use starter::{StarterSection, add_section};
 use yaml::Document;
 
-/// The key of the section. Compose ignores keys that begin with `x-`.
+/// The top-level key of Ordalia's section. Compose ignores keys that start with `x-`.
 const SECTION: &str = "x-ordalia";
 
-/// Reads a Compose file. The error names the file and the line.
+/// Reads a Compose file. Syntax errors include the file name and line number.
 pub(crate) fn read(path: &Path) -> Result<Document, TargetError> {
     let text = read_text(path).map_err(TargetError::other)?;
     yaml::parse(&text).map_err(|(line, why)| TargetError::Config(format!("{}:{line}: {why}", path.display())))

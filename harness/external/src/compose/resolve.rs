@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::{SECTION, read, yaml};
 
-/// The files that Compose finds by itself. Only these get an override file.
+/// The file names that Compose discovers automatically. Override files apply only to these.
 const DEFAULT_FILES: [&str; 4] = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
 
 /// The override files, in the order in which Compose looks for them.
@@ -19,7 +19,7 @@ const OVERRIDE_FILES: [&str; 4] = [
     "docker-compose.override.yaml",
 ];
 
-/// The override file that `compose up` would merge into this file.
+/// Returns the override file that `compose up` would merge into `file`, if any.
 pub(crate) fn override_file(file: &Path) -> Option<PathBuf> {
     let name = file.file_name()?.to_str()?;
     if !DEFAULT_FILES.contains(&name) {
@@ -30,7 +30,8 @@ pub(crate) fn override_file(file: &Path) -> Option<PathBuf> {
 
 /// Returns the project as one document without variables, in which a literal `$` is written as `$$`.
 ///
-/// The Compose program does the work. A file that has nothing to resolve needs no engine, so a dry run works anywhere.
+/// Resolution is delegated to Compose. That step is skipped if there is nothing to resolve, so that dry runs work
+/// without a container engine.
 pub(crate) fn resolve(settings: &ProjectSettings) -> Result<Value, TargetError> {
     let mut written = read(&settings.file)?.value;
     if let Some(keys) = written.as_object_mut() {
@@ -70,7 +71,8 @@ fn needs_resolution(document: &Value) -> bool {
         || services.any(|service| service.get("extends").is_some())
 }
 
-/// Compose leaves out a service with profiles, unless one of them is named.
+/// Returns the profiles to activate for the nodes. Compose omits a service with profiles unless one of them is
+/// active.
 fn profiles_of_nodes(document: &Value, settings: &ProjectSettings) -> Vec<String> {
     let mut profiles = Vec::new();
     for node in &settings.nodes {

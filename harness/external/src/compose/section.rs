@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::{Document, SECTION, read};
 use crate::file::Source;
 
-/// The description in a Compose file. Errors in it have the lines of that file.
+/// Converts a Compose file's section to target file source. Errors refer to line numbers in the Compose file.
 pub(crate) fn source(path: &Path) -> Result<Source, TargetError> {
     let document = read(path)?;
     let name = path.display().to_string();
@@ -34,7 +34,7 @@ pub(crate) fn source(path: &Path) -> Result<Source, TargetError> {
     Ok(source)
 }
 
-/// Replaces each node whose service has replicas by those. What is wrong is left for the checks of the description.
+/// Expands each replicated service into its replicas. Invalid entries are left for validation to report.
 fn with_replicas(nodes: Value, document: &Value) -> Value {
     let Value::Array(written) = nodes else { return nodes };
     let mut expanded = Vec::new();
@@ -51,7 +51,7 @@ fn with_replicas(nodes: Value, document: &Value) -> Value {
     expanded.into()
 }
 
-/// Adds a line for each value that is no table.
+/// Appends one dotted-key TOML line per leaf value.
 fn flatten(
     source: &mut Source,
     document: &Document,
@@ -81,7 +81,7 @@ fn add(source: &mut Source, keys: &[String], value: &Value, line: usize) -> Resu
     Ok(())
 }
 
-/// A value in one line of TOML, whose scalars are written as in JSON. `None` if it has a null.
+/// Formats a value as inline TOML, using JSON syntax for scalars. Returns `None` if it contains a null.
 fn inline(value: &Value) -> Option<String> {
     let joined = |parts: Option<Vec<String>>| parts.map(|parts| parts.join(", "));
     Some(match value {

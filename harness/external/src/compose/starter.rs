@@ -49,7 +49,7 @@ const MYSQL: &str = "  setup: [mysql, -e, 'CREATE DATABASE IF NOT EXISTS test; C
     # password: { env: MYSQL_PWD }
 ";
 
-/// The section for an image that says nothing about its protocol. It is refused until the user has chosen one.
+/// The client settings for an unrecognized image. They fail validation until the user chooses a protocol.
 const UNKNOWN: &str = r#"  client:
     # Ordalia does not know which protocol this image uses. Specify http, redis, etcd, zookeeper, nats, postgres or mysql,
     # or exec for a custom client.
@@ -64,10 +64,10 @@ const UNKNOWN: &str = r#"  client:
   # leader: { http: /status, pointer: /role, contains: leader }
 "#;
 
-/// Words in the names of tools that work with a known system, but do not speak its protocol.
+/// Words that identify an image as a companion tool, such as `redis_exporter`, rather than the system itself.
 const TOOLS: [&str; 7] = ["exporter", "commander", "ui", "admin", "operator", "browser", "backup"];
 
-/// A word in the name of an image, the usual port of that system, and how to talk to it.
+/// Recognized systems: a word in the image name, the default port, and the client settings.
 const KNOWN: [(&str, u16, &str); 9] = [
     ("etcd", 2379, ETCD),
     ("zookeeper", 2181, ZOOKEEPER),
@@ -112,7 +112,7 @@ pub fn add_section(path: &Path) -> Result<StarterSection, TargetError> {
 pub struct StarterSection {
     /// The section, as YAML.
     pub text: String,
-    /// False if the user must still fill in the protocol of the services.
+    /// False if the protocol was not recognized, so the user must fill it in.
     pub has_protocol: bool,
 }
 
@@ -144,7 +144,7 @@ fn section(document: &Document) -> Option<StarterSection> {
     Some(StarterSection { text, has_protocol: known(nodes).is_some() })
 }
 
-/// The usual port and the client of a known system, from the name of a service's image or of its program.
+/// Recognizes a system by its image or program name, and returns its default port and client settings.
 fn recognize(service: &Value) -> Option<(u16, &'static str)> {
     let command = service["command"].as_str().or(service["command"][0].as_str());
     let program = command.and_then(|command| command.split_whitespace().next());
@@ -162,7 +162,7 @@ fn recognize(service: &Value) -> Option<(u16, &'static str)> {
     None
 }
 
-/// The first port of a service inside of its container.
+/// Returns the container-side number of a service's first port.
 fn inner_port(service: &Value) -> Option<u16> {
     let first = service.pointer("/ports/0").or(service.pointer("/expose/0"))?;
     let text = crate::clients::plain(first.get("target").unwrap_or(first));

@@ -11,18 +11,18 @@ use serde_json::{Map, Value};
 const DEEPEST: usize = 64;
 const MAX_REPEATED: usize = 1 << 24;
 
-/// A line, from 1, and what is wrong there.
+/// A one-based line number and an error message.
 type Mistake = (usize, String);
 
 #[derive(Debug)]
 pub(crate) struct Document {
     pub value: Value,
-    /// The line of each key, by the keys that lead to it.
+    /// The line number of each key, indexed by its path.
     lines: BTreeMap<Vec<String>, usize>,
 }
 
 impl Document {
-    /// The line of the value with these keys, or with as many of them as possible.
+    /// Returns the line number of the value at `keys`, or of its closest ancestor that exists.
     pub(super) fn line(&self, keys: &[String]) -> usize {
         (1..=keys.len()).rev().find_map(|length| self.lines.get(&keys[..length])).copied().unwrap_or(1)
     }
@@ -56,7 +56,7 @@ impl<'t> Reader<'t> {
         Err((self.line, why.to_owned()))
     }
 
-    /// The next event that is no bound of a document.
+    /// Returns the next event, skipping stream and document markers.
     fn next(&mut self) -> Result<Event<'t>, Mistake> {
         loop {
             let Some(read) = self.parser.next() else { return Ok(Event::StreamEnd) };
@@ -81,7 +81,7 @@ impl<'t> Reader<'t> {
             Event::Alias(anchor) => return self.alias(anchor, keys.len()),
             _ => return self.wrong("expected a value"),
         };
-        // The number of no anchor is 0.
+        // Anchor ID 0 means that the value has no anchor.
         if anchor > 0 {
             self.anchors.insert(anchor, value.clone());
         }
@@ -144,7 +144,8 @@ fn depth(value: &Value) -> usize {
     inner.map(|value| 1 + depth(value)).max().unwrap_or(0)
 }
 
-/// A number that would be written back differently, such as the version 3.10, stays a text. Permissions are octal.
+/// Interprets an unquoted scalar. A number that would not round-trip, such as the version 3.10, remains a string. A
+/// leading zero means octal, as in file permissions.
 fn plain(text: &str) -> Value {
     let octal = text
         .strip_prefix("0o")

@@ -10,10 +10,10 @@ use super::{ClientSpec, Description, Probe, Protocol, RequestSpec, RunningSpec};
 use crate::deployment::{OF_NODE, OF_PEER};
 use crate::template::{ENCODINGS, placeholders};
 
-/// The offset in the file, and what is wrong there.
+/// A byte offset in the file, and the error message for that position.
 pub(super) type Mistake = (usize, String);
 
-/// A value in the file. The elements of an array have its keys.
+/// A value in the file, with its key path. Array elements share their array's path.
 struct Entry<'a> {
     keys: Vec<&'a str>,
     at: usize,
@@ -25,7 +25,7 @@ struct Check<'a> {
     entries: Vec<Entry<'a>>,
 }
 
-/// Checks a description, and notes which placeholders its nodes are given.
+/// Validates a target file, and fills in the fields that are derived from its text.
 pub(super) fn all(file: &mut Description, root: &DeTable<'_>) -> Result<(), Mistake> {
     if let Some(defaults) = root.get("defaults") {
         file.defaults.0.check_conflicts().map_err(|error| (defaults.span().start, error.why))?;
@@ -36,14 +36,14 @@ pub(super) fn all(file: &mut Description, root: &DeTable<'_>) -> Result<(), Mist
         gather(&[key.get_ref()], value, &mut entries);
     }
 
-    // Note the placeholders that reach a node through its command, its environment or its files.
+    // Collect the placeholders that reach a node through its command, environment or files.
     let given = entries
         .iter()
         .filter(|entry| matches!(entry.keys[..], ["node" | "roles", "command" | "env" | "files", ..]));
     file.given_to_nodes =
         given.flat_map(|entry| placeholders(entry.text)).map(|(name, _)| name.to_owned()).collect();
 
-    // Note the texts that are used on the machines of the nodes. The files that they name are uploaded to remote hosts.
+    // Collect the strings used on the nodes' machines. Any files that they name are uploaded to remote hosts.
     let on_nodes = entries.iter().filter(|entry| match entry.keys[..] {
         ["client" | "requests" | "workload" | "model" | "checkers", ..] => false,
         ["setup"] | ["membership" | "upgrade" | "faults", ..] | ["node" | "roles", "env" | "reset", ..] => {
@@ -54,7 +54,7 @@ pub(super) fn all(file: &mut Description, root: &DeTable<'_>) -> Result<(), Mist
     });
     file.words_on_nodes = on_nodes.map(|entry| entry.text.to_owned()).collect();
 
-    // Note the texts whose files belong to the version of the system. The nodes write their data and their logs.
+    // Collect the strings that may name files to fingerprint. Data and log paths are outputs, so skip them.
     let references = entries.iter().filter(|entry| match entry.keys[..] {
         ["defaults", key] => key == "schedule",
         ["name" | "about" | "install" | "directory" | "options" | "requests" | "errors", ..] => false,
@@ -64,7 +64,7 @@ pub(super) fn all(file: &mut Description, root: &DeTable<'_>) -> Result<(), Mist
     });
     file.references = references.map(|entry| entry.text.to_owned()).collect();
 
-    // Only the first mistake is reported, so the order of the checks decides what the user sees.
+    // Only the first error is reported, so the order of the checks determines what the user sees.
     let check = Check { file, entries };
     check.names()?;
     check.elsewhere()?;
@@ -83,8 +83,8 @@ pub(super) fn all(file: &mut Description, root: &DeTable<'_>) -> Result<(), Mist
     check.reports()?;
     check.roles()?;
 
-    // A system that is already running must have keys of its own for the test. For other systems, the reason is kept
-    // until it is known whether their data outlasts a run.
+    // A system that is already running may hold other data, so the test's keys must be isolated. For other systems,
+    // save the error until it is known whether their data outlives a run.
     match shared {
         Some(mistake) if file.running.is_some() => return Err(mistake),
         shared => file.shares_data = shared.map(|(_, why)| why),
@@ -119,7 +119,7 @@ fn is_name(name: &str) -> bool {
 }
 
 impl Check<'_> {
-    /// Fails at the value with these keys, or with as many of them as possible.
+    /// Fails unless `holds` is true. The error points at `keys`, or at its closest ancestor that exists in the file.
     fn demand(&self, holds: bool, keys: &[&str], why: impl Into<String>) -> Result<(), Mistake> {
         let nearest = self
             .entries
@@ -171,7 +171,7 @@ impl Check<'_> {
         let of_node = || OF_NODE.iter().copied().chain(self.file.lists.keys().map(String::as_str));
         let mut known: Vec<&str> = match entry.keys[..] {
             ["about" | "directory" | "install" | "options", ..] => return Ok(()),
-            // Braces in a regular expression count repetitions.
+            // These are regular expressions, in which braces are repetition counts.
             ["leader", "term" | "commit_index"]
             | ["roles", "leader", "term" | "commit_index"]
             | ["state", "index" | "hash"]
@@ -211,7 +211,7 @@ impl Check<'_> {
                 Some(encoding) if !ENCODINGS.contains(&encoding) => unknown("encoding", encoding, ENCODINGS),
                 _ => continue,
             };
-            // In a text of several lines, this comes near the placeholder.
+            // Point near the placeholder, which matters in a multi-line string.
             let within = entry.text.find(&format!("{{{name}")).map_or(0, |at| at + name.len() + 2);
             return Err((entry.at + within, why));
         }
@@ -251,7 +251,7 @@ impl Check<'_> {
              as in port = 8080";
         self.demand(is_told || is_listed || needs_none, &[table, "command"], why)?;
 
-        // Check the files, the probes and the name of each role.
+        // Check each role's files, probes and name.
         for role in roles {
             for name in role.files.keys() {
                 self.demand(
@@ -263,7 +263,7 @@ impl Check<'_> {
             self.probe(role.ready.as_ref(), &[table, "ready"])?;
             self.probe(role.healthy.as_ref(), &[table, "healthy"])?;
             self.probe(role.leader.as_ref(), &[table, "leader"])?;
-            // In `kill:NAME`, these words select nodes. `leader` is also the status of a node that leads.
+            // Node selectors, as in `kill:leader`, share a namespace with role names.
             let is_reserved =
                 ordalia_nemesis::NodeSelection::ALL.iter().any(|selection| selection.name() == role.name);
             self.demand(
@@ -296,7 +296,7 @@ impl Check<'_> {
         self.probe(leader.as_ref(), &["leader"])
     }
 
-    /// Checks a description that lists its nodes. Nothing about their processes can be changed then.
+    /// Checks `upload`, and the tables that list nodes whose processes Ordalia does not launch itself.
     fn elsewhere(&self) -> Result<(), Mistake> {
         let Description { compose, running, port, upload, .. } = self.file;
         let is_within = |name: &String| !name.starts_with('/') && name.split('/').all(|part| part != "..");
@@ -320,7 +320,7 @@ impl Check<'_> {
         )?;
         self.demand((1..=99).contains(&count), &[table], format!("expected 1 to 99 nodes, found {count}"))?;
 
-        // Reject each key that has no effect on nodes that are placed in this way.
+        // Reject keys that would have no effect on such nodes.
         for Entry { keys, .. } in &self.entries {
             let has_meaning = match keys[..] {
                 [
@@ -337,7 +337,7 @@ impl Check<'_> {
             self.demand(has_meaning, keys, format!("{} does not apply to {what}", keys.join(".")))?;
         }
 
-        // Each node of [compose] needs a port for the clients, and a service of its own.
+        // Each Compose node needs a client port and a distinct service.
         let Some(services) = compose.as_ref().map(|compose| &compose.nodes) else { return Ok(()) };
         let has_ports = port.is_some() || services.iter().all(|service| service.port.is_some());
         self.demand(has_ports, &[table], "expected `port`, the client port inside the containers")?;
@@ -362,14 +362,14 @@ impl Check<'_> {
         self.demand(cut.is_some() == heal.is_some() && cut.is_some() == reaches.is_some(), &["running"], why)
     }
 
-    /// Checks that the requests can keep a run apart from data that is there already.
+    /// Checks that the requests can isolate a run from existing data.
     fn own_keys(&self) -> Result<(), Mistake> {
         let Description { requests, roles, client, .. } = self.file;
         let is_reset = roles.iter().any(|role| role.reset.is_some());
         for (kind, fields, _) in
             RequestSpec::TYPES.iter().filter(|request_type| requests.contains_key(request_type.0))
         {
-            // The read of a set or a counter has no key.
+            // Sets and counters have no key, so their requests must use the run's token instead.
             let name = match *kind {
                 "add" | "read"
                     if requests.contains_key("add")

@@ -16,18 +16,18 @@ use super::{Probe, Words};
 #[derive(Debug, Default)]
 pub(crate) struct Faults {
     pub kinds: Option<Vec<FaultKind>>,
-    /// The kinds that count as listed, without restricting the others.
+    /// Kinds that are treated as listed, without excluding any others.
     pub add: Vec<FaultKind>,
     pub custom: BTreeMap<String, CustomSpec>,
 }
 
 impl Faults {
-    /// Whether the file names this kind, and so claims that the system tolerates it.
+    /// Returns whether the file lists this kind, thereby claiming that the system tolerates it.
     pub fn lists(&self, kind: FaultKind) -> bool {
         self.kinds.iter().flatten().chain(&self.add).any(|listed| *listed == kind)
     }
 
-    /// Whether the file does not exclude this kind.
+    /// Returns whether the file permits this kind, either by listing it or by having no `kinds` list.
     pub fn allows(&self, kind: FaultKind) -> bool {
         self.kinds.is_none() || self.lists(kind)
     }
@@ -104,7 +104,7 @@ pub(crate) struct UpgradeSpec {
     pub version: Option<Probe>,
 }
 
-// An untagged enum would lose the lines of errors, and the names of unknown keys.
+// Implemented by hand, because errors from an untagged enum omit line numbers and the names of unknown keys.
 impl<'de> Deserialize<'de> for Faults {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_any(Self::default())

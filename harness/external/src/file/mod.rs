@@ -108,7 +108,7 @@ pub(crate) struct Description {
     #[serde(default)]
     pub node: Role,
     /// The node roles, in startup order. A role inherits any keys that it does not set from `node`.
-    // After reading, there is at least one.
+    // Never empty after parsing.
     #[serde(default)]
     pub roles: Vec<Role>,
     /// A probe that passes only on the leader.
@@ -133,10 +133,10 @@ pub(crate) struct Description {
     /// Programs that check the history.
     #[serde(default)]
     pub checkers: BTreeMap<String, programs::JudgeSpec>,
-    /// The placeholders in the commands, files and environments of the nodes.
+    /// The placeholders used in the nodes' commands, files and environments.
     #[serde(skip)]
     pub given_to_nodes: BTreeSet<String>,
-    /// The texts of all commands and environments that are used on the machine of a node.
+    /// Every command and environment value that is used on a node's machine.
     #[serde(skip)]
     pub words_on_nodes: Vec<String>,
     /// All strings that may refer to one of the system's programs or files.
@@ -361,7 +361,7 @@ impl Description {
         self.defaults.0.claim.iter().chain(&self.level).cloned().collect()
     }
 
-    /// Returns what the probes report about the nodes in addition to their roles.
+    /// Returns the status fields that the probes report in addition to each node's role.
     pub fn reported(&self) -> Vec<ReportedStatusField> {
         let of_leader =
             |has: fn(&Probe) -> bool| self.roles.iter().filter_map(|role| self.leader_probe(role)).any(has);
@@ -373,7 +373,7 @@ impl Description {
         parts.into_iter().filter_map(|(part, is_reported)| is_reported.then_some(part)).collect()
     }
 
-    /// The number of nodes, if the description lists them.
+    /// Returns the number of nodes if `[compose]` or `[running]` lists them.
     pub fn listed_nodes(&self) -> Option<usize> {
         match (&self.compose, &self.running) {
             (Some(compose), _) => Some(compose.nodes.len()),
@@ -389,7 +389,7 @@ impl Description {
         (counts.fold(0, u16::saturating_add), self.roles.iter().any(|role| role.count.is_none()))
     }
 
-    /// Each role with its nodes.
+    /// Assigns the nodes of a cluster of this size to roles, in the order in which the roles are declared.
     pub fn cast(&self, nodes: u16) -> Vec<(&Role, Vec<NodeId>)> {
         let rest = nodes.saturating_sub(self.counted().0);
         let mut unassigned = NodeId::all(nodes).into_iter();
@@ -397,20 +397,20 @@ impl Description {
         self.roles.iter().map(|role| (role, unassigned.by_ref().take(count(role)).collect())).collect()
     }
 
-    /// Whether the nodes are given an address for peers, and another one for clients.
+    /// Returns whether the nodes use separate addresses for peers and clients.
     pub fn has_peer_port(&self) -> bool {
         let uses = |names: [&str; 2]| names.iter().any(|name| self.given_to_nodes.contains(*name));
         uses(["listen", "port"]) && uses(["client", "client_port"])
     }
 
-    /// Whether the nodes are given a list with one of these placeholders.
+    /// Returns whether the nodes are given a list whose entries use one of these placeholders.
     pub fn lists_any(&self, names: &[&str]) -> bool {
         let used = self.lists.iter().filter(|(name, _)| self.given_to_nodes.contains(*name));
         used.flat_map(|(_, list)| crate::template::placeholders(&list.each))
             .any(|(name, _)| names.contains(&name))
     }
 
-    /// Whether the client program is given a list with the peer addresses of several nodes, at which they also serve clients.
+    /// Returns whether the client program is given a list of peer addresses that also serve clients.
     pub fn lists_nodes_to_clients(&self) -> bool {
         let words = self.client.command.iter().flat_map(|command| &command.0);
         let lists = words
@@ -425,7 +425,7 @@ impl Description {
         self.start_timeout.map_or(StartupTimeout::default().start, |span| span.0)
     }
 
-    /// Whether a read returns the version of its key, which a cas compares.
+    /// Returns whether reads return a key's version, for use by a version-based cas.
     pub fn reads_versions(&self) -> bool {
         self.requests.get("read").is_some_and(|read| read.version.is_some())
     }

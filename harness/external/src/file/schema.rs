@@ -1,5 +1,5 @@
-//! Generates `target.schema.json` from the types that parse a target file. Only the tests compile this, so the program does not
-//! depend on `schemars`.
+//! Generates `target.schema.json` from the target file types. This module is test-only, so the binary does not depend
+//! on `schemars`.
 
 use std::borrow::Cow;
 
@@ -43,7 +43,7 @@ fn the_published_schema_is_that_of_the_types() {
     let mut schema = Value::from(generator.into_root_schema_for::<Description>());
     schema["title"] = "Ordalia target file".into();
     schema["description"] = "Describes how Ordalia starts a system and sends requests to it.".into();
-    // These tables are merged into the others before the types see them.
+    // `[when]` tables are merged before deserialization, so no type describes them.
     schema["properties"]["when"] = json!({
         "description": "Overrides that apply when an option has a given value, written as [when.OPTION.VALUE] \
              tables.",

@@ -9,10 +9,10 @@ use super::Description;
 use super::check::{self, Mistake};
 use crate::template::Values;
 
-/// The keys that are needed before the options are known.
+/// Keys that `[when]` cannot override, because they are read before the options are known.
 const FIXED_KEYS: [&str; 3] = ["name", "directory", "options"];
 
-/// The text of a file.
+/// The unparsed text of a target file.
 #[derive(Clone, Debug)]
 pub(crate) struct Source {
     /// The file's path, for error messages.
@@ -98,7 +98,8 @@ fn check_overridable(changes: &DeTable<'_>) -> Result<(), Mistake> {
     Ok(())
 }
 
-/// Removes the defaults that `changes` replaces, as a flag would: the same setting in either spelling, and conflicting ones.
+/// Removes the defaults that `changes` overrides, as a flag would: the same setting under either spelling, and any
+/// settings that conflict with it.
 fn remove_overridden_defaults(root: &mut DeTable<'_>, changes: &DeTable<'_>) {
     let Some(DeValue::Table(defaults)) = root.get_mut("defaults").map(toml::Spanned::get_mut) else { return };
     let Some(DeValue::Table(overrides)) = changes.get("defaults").map(toml::Spanned::get_ref) else { return };
@@ -121,7 +122,8 @@ fn merge<'i>(into: &mut DeTable<'i>, changes: &DeTable<'i>) {
     }
 }
 
-/// Whether a key is one of the whole file. Written after the header of a table, it becomes a key of that table.
+/// Returns whether `key` is a top-level key. Placing one after a table header is a common mistake, because TOML then
+/// assigns it to that table.
 fn belongs_at_the_top(key: &str) -> bool {
     let alone = format!("{key} = 0");
     DeTable::parse(&alone).is_ok_and(|root| {
@@ -130,7 +132,8 @@ fn belongs_at_the_top(key: &str) -> bool {
     })
 }
 
-/// Serde writes ``unknown field `a`, expected one of `b`, `c` ``. This adds the most similar name.
+/// Rewrites a TOML error to be more helpful, for example by suggesting the closest name. Serde's messages have the
+/// form ``unknown field `a`, expected one of `b`, `c` ``.
 fn mistake(error: &toml::de::Error) -> Mistake {
     let message = error.message();
     let mut names = message.split('`').skip(1).step_by(2);

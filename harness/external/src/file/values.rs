@@ -137,7 +137,7 @@ impl Selector {
         }
     }
 
-    /// The value as a number, which is decimal unless it begins with `0x`.
+    /// Returns the selected value as a number, which is decimal unless it starts with `0x`.
     pub fn number(&self, answer: &str, values: &Values) -> Option<u64> {
         let text = self.text(answer, values)?;
         text.strip_prefix("0x").map_or_else(|| text.parse(), |digits| u64::from_str_radix(digits, 16)).ok()

@@ -1,4 +1,4 @@
-//! Tests of which files belong to the version of a system.
+//! Tests which files affect a system's fingerprint.
 
 use std::fs;
 
@@ -8,7 +8,7 @@ use super::*;
 
 const CLIENT: &str = "client = { protocol = 'exec', command = 'python3 client.py' }";
 
-/// A directory with the target file `system.toml` and other files.
+/// A temporary directory that contains `system.toml` and its supporting files.
 struct Project(tempfile::TempDir);
 
 impl Project {
@@ -35,7 +35,7 @@ impl Project {
         fingerprint
     }
 
-    /// Appends a line to a file, which need not exist, and returns true if that changes the fingerprint.
+    /// Appends a line to a file, creating it if necessary, and returns whether the fingerprint changed.
     fn notices(&self, name: &str) -> bool {
         let before = self.fingerprint();
         let text = fs::read_to_string(self.0.path().join(name)).unwrap_or_default();

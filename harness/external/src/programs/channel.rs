@@ -19,36 +19,37 @@ use super::protocol::{Ready, Request, Response, VERSION, check_version};
 use crate::big_integers::wrap;
 use crate::{excerpt, lock};
 
-/// The time limit for the first line. `go run` and the like compile their program before it.
+/// The timeout for the `ready` message. It is generous because commands such as `go run` compile the program first.
 const START_LIMIT: Duration = Duration::from_secs(60);
 
-/// How long a program may take for its last words.
+/// How long to wait for a failed program's remaining standard error.
 const GRACE: Duration = Duration::from_secs(2);
 
-/// How often a wait for a response checks for Ctrl-C.
+/// How often to check for Ctrl-C while waiting for a response.
 const INTERRUPT_PERIOD: Duration = Duration::from_millis(100);
 
 /// The maximum response size, in bytes.
 const LONGEST: u64 = 1 << 30;
 
-/// How many bytes of the standard error are kept, from its end.
+/// The number of trailing bytes of standard error to keep.
 const TAIL: usize = 6_000;
 
-/// Dropping it kills the program and its children. Each error names the program, and has the end of its standard error.
+/// A connection to a running program. Dropping it kills the program and its children. Errors name the program and
+/// include the tail of its standard error.
 pub(super) struct Channel {
-    /// Its role and command, as the beginning of an error.
+    /// The program's role and command, used as a prefix in error messages.
     name: String,
     child: Child,
-    /// Its standard input and output. Unlike a pipe, a socket has time limits.
+    /// The program's standard input and output. This is a socket because pipes do not support timeouts.
     stream: BufReader<UnixStream>,
     errors: Arc<Mutex<Vec<u8>>>,
-    /// It is disconnected when the standard error has ended.
+    /// Disconnects when standard error reaches EOF.
     errors_ended: Receiver<()>,
     line: String,
 }
 
 impl Channel {
-    /// Starts a program in a role such as `model`, and reads its first line.
+    /// Starts a program and reads its `ready` message. `role` names it in error messages, as in `model`.
     pub fn start(role: &str, program: &Program) -> Result<(Self, Ready), TargetError> {
         let name = format!("the {role} `{program}`");
         let mut channel = Self::spawn(name.clone(), program)
@@ -149,7 +150,7 @@ impl Channel {
     fn lost(&mut self, error: &io::Error, expected: &str, limit: Duration) -> TargetError {
         let what = match error.kind() {
             ErrorKind::WouldBlock | ErrorKind::TimedOut => {
-                // At this signal Go, the JVM and our package for Python print where they are.
+                // SIGQUIT makes Go, the JVM and Ordalia's Python package print a stack trace.
                 self.signal(Signal::SIGQUIT);
                 format!(
                     "it printed nothing within {limit:?}; it is either hanging or not flushing its \
@@ -176,7 +177,7 @@ impl Channel {
         ))
     }
 
-    /// The child is not waited for before the channel is dropped, so its id still names its group.
+    /// Signals the program's process group. The child is not reaped until drop, so its PID cannot have been reused.
     fn signal(&self, signal: Signal) {
         let _ = killpg(Pid::from_raw(self.child.id().cast_signed()), signal);
     }
@@ -189,12 +190,12 @@ impl Drop for Channel {
     }
 }
 
-/// Each line of a text on a new line, below an error.
+/// Indents each line of `text`, for appending to an error message.
 pub(super) fn indented(text: &str) -> String {
     text.trim_end().lines().flat_map(|line| ["\n    ", line]).collect()
 }
 
-/// A socket refuses a time limit of zero.
+/// Clamps a timeout to at least 1 ms, because sockets reject a zero timeout.
 fn at_least_a_moment(limit: Duration) -> Option<Duration> {
     Some(limit.max(Duration::from_millis(1)))
 }

@@ -27,7 +27,7 @@ const NOTHING_OBSERVED: &str = "nothing-observed";
 pub struct CustomChecker {
     name: String,
     program: Program,
-    /// What the program declared when it was first started. Clones share it.
+    /// The eventual findings that the program declared when it first started. Shared between clones.
     eventual: Arc<OnceLock<Eventual>>,
     failure: OnceLock<String>,
 }
@@ -38,7 +38,7 @@ impl CustomChecker {
         Self { name: name.to_owned(), program, eventual: Arc::default(), failure: OnceLock::new() }
     }
 
-    /// Starts the program, and returns it with the description of its property.
+    /// Starts the program, and returns its channel and the description of the property that it checks.
     pub(super) fn start(&self) -> Result<(Channel, Option<String>), TargetError> {
         let (channel, ready) = Channel::start("checker", &self.program)?;
         self.eventual.get_or_init(|| ready.eventual);
@@ -71,7 +71,7 @@ impl CustomChecker {
     }
 }
 
-/// The finding with the facts of its operations, from which the report takes its picture and its faults.
+/// Converts a reported finding, citing its operations so that the report can plot them and list the related faults.
 fn finding(reported: &Reported, history: &[Operation]) -> Result<Finding, String> {
     let unknown =
         |index| format!("a finding cites operation {index}, but the history contains only {}", history.len());
@@ -98,7 +98,7 @@ fn finding(reported: &Reported, history: &[Operation]) -> Result<Finding, String
     ))
 }
 
-/// The first findings of each kind, violations before the others. The last one of a kind counts those that are left out.
+/// Keeps the first few findings of each kind, with violations first. The last one kept records how many were omitted.
 fn first_of_each_kind(mut findings: Vec<Finding>) -> Vec<Finding> {
     findings.sort_by_key(|finding| Reverse(finding.valid));
     let mut kept = Vec::<Finding>::new();

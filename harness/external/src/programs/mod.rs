@@ -83,9 +83,9 @@ impl Judged {
     }
 }
 
-#[deny(clippy::missing_trait_methods, reason = "a default would replace the method of the workload inside")]
+#[deny(clippy::missing_trait_methods, reason = "a default method would hide the inner workload's override")]
 impl Workload for Judged {
-    /// A program that cannot even start is noticed before the test, and not after it.
+    /// Starts each program once, so that a broken one is reported before the test rather than after it.
     fn prepare(&self) -> Result<(), BoxError> {
         let mut names = Vec::from_iter(self.checkers().iter().map(|checker| checker.name().to_owned()));
         names.extend(ordalia_judge::JUDGEMENTS.map(|(name, _)| name.to_owned()));
@@ -107,7 +107,8 @@ impl Workload for Judged {
         self.with_own(self.workload.checkers())
     }
 
-    /// A model that takes the place of the built-in one says what the system claims, so there is nothing to choose.
+    /// Returns the claims that do not conflict with a custom checker. A custom model that replaces the default
+    /// claim's checker defines the claim itself, which leaves nothing to choose.
     fn claims(&self) -> Vec<ClaimInfo> {
         let own_checkers = self.with_own(Vec::new());
         let collides = |claim: &ClaimInfo| own_checkers.iter().any(|own| claim.has_checker(own.name()));
@@ -120,7 +121,7 @@ impl Workload for Judged {
     }
 
     fn tests_claim(&self, claim: &str) -> bool {
-        // A claim of the workload that is missing here was replaced by a model or a checker of the user.
+        // Also accept the inner workload's claims that a custom model or checker has replaced.
         self.workload.tests_claim(claim) || self.workload.claims().iter().any(|known| known.has_name(claim))
     }
 
@@ -209,7 +210,7 @@ impl Workload for Judged {
     }
 }
 
-/// The judgement of a checker whose program has failed.
+/// Returns an unknown judgement for a checker whose program failed.
 fn not_judged(why: &str) -> Judgement {
     let mut judgement = Judgement::new(Verdict::Unknown);
     judgement.unknown("program-failed", why);

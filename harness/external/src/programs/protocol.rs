@@ -1,19 +1,20 @@
-//! The messages of the protocol. `harness/docs/reference/protocol.schema.json` is generated from these types.
+//! The messages exchanged with external programs. `harness/docs/reference/protocol.schema.json` is generated from
+//! these types.
 
 use std::collections::BTreeSet;
 
 use ordalia_history::{Event, EventType, Operation, Outcome, Process, Value};
 use serde::{Deserialize, Deserializer, Serialize};
 
-/// The only version of the protocol so far.
+/// The current protocol version.
 pub(super) const VERSION: u64 = 1;
 
-/// Go writes an empty slice as `null`.
+/// Deserializes `null` as the default value, because Go encodes an empty slice as `null`.
 fn empty_if_null<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(from: D) -> Result<T, D::Error> {
     Option::deserialize(from).map(Option::unwrap_or_default)
 }
 
-/// Checks the version in the first line of a program. The error says what was expected.
+/// Checks the version in a program's `ready` message. The error describes what was expected.
 pub(crate) fn check_version(found: &Value) -> Result<(), String> {
     match *found == VERSION {
         true => Ok(()),
@@ -91,7 +92,7 @@ pub(super) struct Ready {
     /// The protocol version, which must be 1.
     #[expect(
         dead_code,
-        reason = "it is checked before the other fields, which another version may not have"
+        reason = "checked before deserialization, because other versions may have different fields"
     )]
     pub version: u64,
     /// Models only: the initial state of each object. Defaults to null.
@@ -183,14 +184,14 @@ pub(super) enum Response {
     },
     /// The operation took effect.
     #[cfg(test)]
-    #[expect(dead_code, reason = "clients have their own reader, for all types of request")]
+    #[expect(dead_code, reason = "only in the schema; client responses are parsed elsewhere")]
     InvokeOk {
         /// The operation's return value, or null.
         result: Value,
     },
     /// The operation did not succeed. Only clients send this message.
     #[cfg(test)]
-    #[expect(dead_code, reason = "clients have their own reader, for all types of request")]
+    #[expect(dead_code, reason = "only in the schema; client responses are parsed elsewhere")]
     Error {
         /// The error code: 11 or 14 if the operation definitely had no effect, or 13 if its outcome is
         /// indeterminate.
@@ -379,7 +380,7 @@ fn completed_ns(operation: &Operation) -> Option<u64> {
 }
 
 impl Completed {
-    /// The completion in an event of the history; `None` for an invocation.
+    /// Extracts the completion from a history event. Returns `None` for an invocation.
     pub fn new(event: &Event) -> Option<Self> {
         let (outcome, result) = match event.kind {
             EventType::Invoke => return None,
@@ -431,7 +432,7 @@ impl<'a> CheckedOperation<'a> {
 mod tests {
     use super::*;
 
-    /// One line of the protocol of Ordalia for workloads, clients, models and checkers, version 1.
+    /// One line of Ordalia's protocol for workloads, clients, models and checkers, version 1.
     #[derive(schemars::JsonSchema)]
     #[serde(untagged)]
     #[expect(dead_code)]

@@ -13,7 +13,7 @@ const FEW: usize = 30;
 /// Requires the usual number of responses for each frequent operation type, and one for every other type, on
 /// most keys. The model or checker decides whether anything was observed.
 pub(super) struct OwnStats {
-    /// The kinds that need not succeed at all.
+    /// Operation types that are not required to succeed.
     pub rare: BTreeSet<String>,
 }
 

@@ -1,14 +1,14 @@
-//! The keys that a workload program has used, and operations that visit each of them again.
+//! Tracks the keys that a workload program has used, so that the final phase can revisit them.
 
 use std::collections::{BTreeSet, HashMap};
 
 use ordalia_generator::Op;
 use ordalia_history::Value;
 
-/// The keys of a load, each with its last operation of each kind. A load without keys has the one key `None`.
+/// The latest operation of each type on each key. Operations without a key are grouped under `None`.
 #[derive(Default)]
 pub(super) struct UsedKeys {
-    /// The operations of each key, the latest last. The keys are in the order of their first use.
+    /// Each key's operations, oldest first. Keys are in order of first use.
     operations: Vec<Vec<Op>>,
     positions: HashMap<Option<Value>, usize>,
 }
@@ -28,11 +28,11 @@ impl UsedKeys {
         self.operations.iter().filter_map(|operations| operations[0].key.clone()).collect()
     }
 
-    /// One operation for each key. It is a read if the load had any, and otherwise preferably one without arguments, whose result
-    /// is the most likely to show the state.
+    /// Returns one operation per key, choosing the one most likely to reveal its state: a read if possible, and
+    /// otherwise an operation without arguments.
     pub fn revisits(&self, reads: &BTreeSet<String>) -> Vec<Op> {
         let is_read = |op: &&Op| reads.contains(op.f);
-        // The arguments of a read may be meant for its own key alone.
+        // Only a read without arguments can be reused on another key.
         let any_read = self.operations.iter().flatten().find(|op| is_read(op) && op.value.is_null());
         let mut revisits = Vec::new();
         for operations in &self.operations {

@@ -38,20 +38,20 @@ use crate::lock;
 pub struct CustomWorkload {
     programs: Programs,
     settings: WorkloadSettings,
-    /// The running program. Each test that is prepared gets a new one.
+    /// The running program, which is restarted each time a test is prepared.
     source: Mutex<Option<Arc<Mutex<Source>>>>,
 }
 
-/// A running workload program, with what it has given.
+/// A running workload program and the operations that it has generated.
 struct Source {
     worker: Worker,
     operations: Operations,
-    /// What the load has taken.
+    /// The keys used during the load phase.
     used: UsedKeys,
     final_operations: FinalOperations,
 }
 
-/// Where the operations of the load come from.
+/// How the program generates operations for the load phase.
 enum Operations {
     Stream(Stream),
     Scripts(Scripts),
@@ -64,7 +64,8 @@ enum FinalOperations {
 }
 
 impl CustomWorkload {
-    /// The program's final operations. There are none if it has failed, and the run then ends without a verdict.
+    /// Returns the program's final operations. The list is empty if the program failed, in which case the run ends
+    /// without a verdict.
     fn final_operations(&self) -> Vec<Op> {
         let Some(source) = self.source() else { return Vec::new() };
         match &lock(&source).final_operations {
@@ -110,7 +111,8 @@ impl Source {
         }
     }
 
-    /// Asks for the final operations once, and returns whether there is nothing more to wait for.
+    /// Requests the final operations on the first call. Returns true once they have arrived or the program has
+    /// failed.
     fn poll_final_operations(&mut self, model: Option<&Program>) -> bool {
         if matches!(self.final_operations, FinalOperations::NotAsked) {
             let used = std::mem::take(&mut self.used);
@@ -127,8 +129,9 @@ impl Source {
     }
 }
 
-/// The final operations of the program. If it has none, each key gets one of its operations again, so that data which a fault
-/// has destroyed is noticed. That needs a model, because a checker may rely on the operations that the workload has chosen.
+/// Requests the program's final operations. If it defines none, one operation per key is repeated to detect data
+/// loss. This fallback requires a model, because a custom checker may expect only the operations that the workload
+/// chose.
 fn final_operations(
     channel: &mut Channel,
     used: &UsedKeys,
@@ -143,7 +146,7 @@ fn final_operations(
     Ok(used.revisits(&ready.reads))
 }
 
-/// The operations of the program. Their keys are noted for the final phase.
+/// The load generator. It records each operation's key for the final phase.
 struct Load(Arc<Mutex<Source>>);
 
 impl Generator for Load {
@@ -161,7 +164,7 @@ impl Generator for Load {
     }
 }
 
-/// Whether all operations are known to change nothing, so that each node can be sent all of them.
+/// Returns whether all operations are known to be read-only, and can therefore be sent to every node.
 fn are_reads(operations: &[Op]) -> bool {
     operations.iter().all(|op| op.f == "get" || only_reads(op.f, &op.value))
 }
@@ -193,7 +196,7 @@ impl Workload for CustomWorkload {
         let mut source = lock(&shared);
         match &mut source.operations {
             Operations::Stream(_) => self.settings.paced(load),
-            // Scripts keep to the rate by themselves, because their waits must also end between two turns.
+            // Scripts apply the rate limit themselves, because their waits can expire between two turns.
             Operations::Scripts(scripts) => {
                 scripts.begin(&self.settings);
                 Box::new(load)
@@ -216,7 +219,8 @@ impl Workload for CustomWorkload {
         if are_reads(&operations) { operations } else { Vec::new() }
     }
 
-    /// The meaning of a result is unknown, so only its comparison with other nodes can show that a node lags. A list may be a set.
+    /// Results are opaque, so a lagging node can be detected only by comparing it with other nodes. Lists are sorted
+    /// first, because they may represent sets.
     fn backlog(&self, _: &Op, result: &Value) -> FinalReadBacklog {
         let sorted = result.as_array().cloned().map(|mut elements| {
             elements.sort_by_cached_key(Value::to_string);
@@ -225,7 +229,8 @@ impl Workload for CustomWorkload {
         FinalReadBacklog { state: sorted, ..FinalReadBacklog::default() }
     }
 
-    /// A model rejects any stale result, but a checker of the user may expect that the replicas have caught up.
+    /// Waits for replicas to converge only if there is no model. A model rejects stale results anyway, whereas a
+    /// custom checker may assume that the replicas have caught up.
     fn agreement(&self, _: Option<&str>) -> ReplicaAgreement {
         if self.programs.model.is_some() { ReplicaAgreement::Ignored } else { ReplicaAgreement::Awaited }
     }

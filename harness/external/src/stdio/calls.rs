@@ -11,7 +11,7 @@ use tokio::sync::oneshot;
 use super::switch::OWN_CLIENT;
 use crate::clients::reply_of;
 
-/// A node and the number of its start.
+/// A node and the number of times it has been started.
 pub(super) type Incarnation = (NodeId, u32);
 
 /// The minimum number of recent requests to remember. Late responses to older requests are dropped unchecked.
@@ -25,10 +25,10 @@ struct Call {
     answered_by: Option<Incarnation>,
 }
 
-/// The requests. The `msg_id` of each is its number, from 1.
+/// The requests sent so far. They are numbered from 1, and each request's number is its `msg_id`.
 #[derive(Default)]
 pub(super) struct Calls {
-    /// The latest requests, and those for which a client still waits.
+    /// Recent requests, plus any older ones that a client is still waiting for.
     remembered: BTreeMap<u64, Call>,
     count: u64,
     /// Whether a fault has duplicated a message, in which case a forwarded request may receive two responses.
@@ -92,7 +92,7 @@ impl Calls {
             return Err(format!("it responded twice to the {} request with msg_id {id}", call.kind));
         }
         let reply = match reply_of(&call.kind, body) {
-            // The runner decides whether the program has never understood this request, or has broken its own format.
+            // The runner decides whether this is a setup error or a bug in the program.
             Err(why) if client != OWN_CLIENT => {
                 let text = format!("{why}, found {}", crate::excerpt(&body.to_string()));
                 Reply::Lost(OpError::with_text(MALFORMED_RESPONSE, text))
@@ -119,7 +119,7 @@ impl Calls {
     }
 
     pub fn note_end(&mut self, reply: &Reply) {
-        // A failed cas or a missing key describes the data. A system that aborts transactions is not available for them.
+        // A failed cas or a missing key counts as served, but an aborted transaction does not.
         let is_aborted = reply.refusal() == Some(ErrorCode::TxnConflict);
         self.ended += 1;
         self.served += u64::from(reply.is_handled() && !is_aborted);

@@ -1,11 +1,11 @@
-//! Maelstrom programs: nodes that read messages on their standard input, and print those that they send.
+//! Runs Maelstrom programs: nodes that receive messages on standard input and send them on standard output.
 //!
 //! Source: `doc/protocol.md` and `doc/services.md` of Maelstrom 0.2.
 //!
-//! The *hub* holds the pipes of all nodes. It carries each message between nodes through the proxy of its link, so all link
-//! faults apply. This file has its tasks; `switch.rs` decides where each line goes.
+//! The *hub* owns every node's pipes. It forwards each node-to-node message through that link's proxy, so all link
+//! faults apply. This file contains the hub's tasks, and `switch.rs` routes each line.
 //!
-//! Maelstrom counts nodes from n0, and programs rely on that. So a program knows our last node as n0.
+//! Maelstrom numbers nodes from n0, and programs rely on that, so our last node is presented to them as n0.
 
 mod calls;
 mod services;
@@ -41,12 +41,12 @@ const QUEUE: usize = 100_000;
 
 type Queue = mpsc::Sender<String>;
 
-/// Holds the pipes of all nodes, and carries their messages. Its tasks end with the runtime.
+/// Owns every node's pipes and forwards their messages. Its tasks run until the runtime shuts down.
 pub(crate) struct Hub {
     settings: Settings,
     switch: Mutex<Switch>,
     links: BTreeMap<(NodeId, NodeId), Queue>,
-    /// For each node, the task that serves its incarnations one after the other.
+    /// For each node, a channel to the task that serves its successive incarnations.
     incarnations: BTreeMap<NodeId, mpsc::UnboundedSender<Pipes>>,
     protocol_error: Arc<OnceLock<String>>,
 }
@@ -79,9 +79,9 @@ impl Hub {
         Ok(hub)
     }
 
-    /// Takes the pipes of a node's next incarnation.
+    /// Attaches the pipes of a node's next incarnation.
     pub fn attach(&self, node: NodeId, pipes: Pipes) {
-        // The task that receives them ends only with the runtime.
+        // The receiving task runs until the runtime shuts down.
         let _ = self.incarnations[&node].send(pipes);
     }
 
@@ -115,7 +115,7 @@ impl Hub {
         lock(&self.switch).trace.close();
     }
 
-    /// Serves one incarnation, until it ends or breaks the protocol.
+    /// Serves one incarnation until it exits or violates the protocol.
     async fn attend(&self, node: NodeId, input: Sender, output: Receiver) {
         let (queue, mut waiting) = mpsc::channel(QUEUE);
         let mut output = BufReader::new(output);
@@ -130,10 +130,10 @@ impl Hub {
             if let Err(why) = handled {
                 self.protocol_error
                     .get_or_init(|| format!("{node}, line {number} of its standard output: {why}"));
-                // Its pipes stay open until the run ends. Otherwise it would die, and that would hide the cause.
+                // Keep the pipes open until the run ends. Closing them would crash the node and hide the cause.
                 return std::future::pending().await;
             }
-            // Lines come from a buffer, so a busy node would never let other tasks run.
+            // Buffered reads never yield, so a busy node would starve other tasks.
             tokio::task::consume_budget().await;
         }
         lock(&self.switch).down(node);
@@ -160,7 +160,7 @@ impl Hub {
         Ok(())
     }
 
-    /// Gives a node what comes out of its links.
+    /// Accepts a node's incoming links and delivers their messages.
     async fn listen(self: Arc<Self>, node: NodeId, listener: TcpListener) {
         while let Ok((stream, _)) = listener.accept().await {
             let hub = Arc::clone(&self);
@@ -174,13 +174,13 @@ impl Hub {
     }
 }
 
-/// The queue of a link. It connects when it is first used.
+/// Spawns the task for a link and returns its queue. The task connects on first use.
 fn link(address: SocketAddr) -> Queue {
     let (queue, mut waiting) = mpsc::channel(QUEUE);
     tokio::spawn(async move {
         while let Some(first) = waiting.recv().await {
             if let Ok(stream) = TcpStream::connect(address).await {
-                // After an error, the next line connects again.
+                // After an error, the next line triggers a reconnect.
                 let _ = stream.set_nodelay(true);
                 let _ = write_all(Some(first), &mut waiting, stream).await;
             }
@@ -205,7 +205,7 @@ async fn write_all(
     Ok(())
 }
 
-/// The client of one node.
+/// A client that sends requests to one node through the hub.
 pub(crate) struct Caller {
     hub: Arc<Hub>,
     node: NodeId,
@@ -213,7 +213,7 @@ pub(crate) struct Caller {
 }
 
 impl Caller {
-    /// `name` is `c` and the number of the thread.
+    /// Creates a client. `name` is `c` followed by the thread number.
     pub fn new(hub: &Arc<Hub>, node: NodeId, name: &str) -> Self {
         Self { hub: Arc::clone(hub), node, thread: name.trim_start_matches('c').parse().unwrap_or_default() }
     }

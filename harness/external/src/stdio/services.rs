@@ -1,11 +1,11 @@
-//! The services that every node can send requests to. Faults do not reach them.
+//! Maelstrom's built-in services, which every node can send requests to. Faults do not affect them.
 //!
 //! | name | guarantee |
 //! |---|---|
 //! | `lin-kv` | linearizable |
-//! | `seq-kv` | sequentially consistent: a node may see an old state, but never an older one than before |
-//! | `lww-kv` | two replicas that are merged now and then; the write with the higher Lamport time wins |
-//! | `lin-tso` | each `ts` is higher than all before |
+//! | `seq-kv` | sequentially consistent: reads may be stale, but never go back in time |
+//! | `lww-kv` | two replicas that merge at random; the write with the higher Lamport time wins |
+//! | `lin-tso` | a timestamp oracle: `ts` is strictly increasing |
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
@@ -13,7 +13,7 @@ use ordalia_node::{ErrorCode, NodeId, Value};
 use rand::{Rng, RngExt};
 use serde_json::json;
 
-/// The number of old states of `seq-kv` that can still be seen.
+/// The number of past states that a `seq-kv` read can observe.
 const OLD_STATES: usize = 32;
 
 #[derive(Default)]
@@ -27,19 +27,20 @@ pub(super) struct Services {
 #[derive(Default)]
 struct Sequential {
     newest: HashMap<Value, Value>,
-    /// The number of changes so far, and the key and former value of the last ones, the newest first.
+    /// The total number of changes so far.
     changes: usize,
+    /// The key and previous value of each recent change, newest first.
     undo: VecDeque<(Value, Option<Value>)>,
-    /// The changes that each node has seen.
+    /// The number of changes that each node has observed.
     seen: BTreeMap<NodeId, usize>,
 }
 
 #[derive(Default)]
 struct Replica {
     clock: u64,
-    /// Each value with its time and its replica.
+    /// Each key's value, tagged with its Lamport time and the replica that wrote it.
     values: HashMap<Value, ((u64, usize), Value)>,
-    /// The keys that were written since the last merge.
+    /// The keys written since the last merge.
     news: Vec<Value>,
 }
 
@@ -47,7 +48,7 @@ fn error(code: ErrorCode, text: &str) -> Value {
     json!({"type": "error", "code": code, "text": text})
 }
 
-/// Returns the response to a request for a key with this value, and the value to write.
+/// Applies a request to a key that holds `value`. Returns the response and the new value, if any.
 fn apply(request: &Value, value: Option<&Value>) -> (Value, Option<Value>) {
     let swapped = || (json!({"type": "cas_ok"}), Some(request["to"].clone()));
     match (request["type"].as_str().unwrap_or_default(), value) {
@@ -116,7 +117,8 @@ impl Replica {
 }
 
 impl Sequential {
-    /// A request that would change nothing in some old state takes effect there. Others take effect in the newest one.
+    /// Serves a request from a random past state if it would change nothing there, and from the latest state
+    /// otherwise.
     fn answer(&mut self, node: NodeId, request: &Value, rng: &mut impl Rng) -> Value {
         let key = &request["key"];
         let seen = self.seen.entry(node).or_default();
@@ -145,7 +147,7 @@ mod tests {
 
     use super::*;
 
-    /// What n2 reads after each of n1's writes 0, 1, … 199, and then a hundred times more.
+    /// Returns what n2 reads after each of n1's 200 writes, followed by 100 further reads.
     fn reads(service: &str) -> Vec<Option<u64>> {
         let mut services = Services::default();
         let mut rng = rand_chacha::ChaCha8Rng::seed_from_u64(1);

@@ -11,9 +11,9 @@ use crate::template::Values;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Settings {
     mean_latency: Duration,
-    /// Turns a uniform number from 0 to 1 into a multiple of the mean.
+    /// Maps a uniform sample in [0, 1) to a multiple of the mean latency.
     distribution: fn(f64) -> f64,
-    /// Whether two of so many nodes are neighbours. The first is the lower one.
+    /// Returns whether two nodes are neighbours, given the lower index, the higher index and the node count.
     are_near: fn(usize, usize, usize) -> bool,
     /// The fraction of requests that must be served.
     pub availability: f64,
@@ -54,7 +54,7 @@ impl Settings {
         self.mean_latency.mul_f64((self.distribution)(rng.random()))
     }
 
-    /// The neighbours of each node, by the names that programs know.
+    /// Returns each node's neighbours, using Maelstrom's node names.
     pub(super) fn topology(&self, nodes: usize) -> Value {
         let near = |node: usize| {
             (0..nodes).filter(move |other| {

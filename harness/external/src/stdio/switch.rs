@@ -22,29 +22,30 @@ use super::trace::{Trace, summary};
 use super::{Queue, Settings};
 use crate::big_integers;
 
-/// A node floods if it prints so many lines or bytes within this time, and more than a hundred lines for each request.
+/// A node is flooding if, within `FLOOD_TIME`, it prints `FLOOD_LINES` lines at over 100 lines per request, or more
+/// than `FLOOD_BYTES` bytes.
 const FLOOD_LINES: u64 = 100_000;
 const FLOOD_BYTES: usize = 1 << 30;
 const FLOOD_TIME: Duration = Duration::from_secs(15);
-/// So many of the latest messages between nodes are remembered.
+/// The number of recent node-to-node messages to remember.
 const REMEMBERED: usize = 1 << 20;
 /// The sender of the hub's own requests.
 pub(super) const OWN_CLIENT: &str = "c9999";
 const TOPOLOGY: &str = "topology";
-/// Requests that Maelstrom does not count as operations: there, one is part of the set-up, and the other of a poll.
+/// Requests that Maelstrom does not count as operations, because it treats them as part of setup and of a poll.
 const NOT_OPERATIONS: [&str; 2] = [TOPOLOGY, "commit_offsets"];
 
-/// What is left to do with a line.
+/// Where to forward a line after routing.
 pub(super) enum Onward {
     Nothing,
-    /// Send this over the link to a peer.
+    /// Send the line over the link to a peer.
     Peer(NodeId, String),
-    /// Give this to the same node, after so many trips through the network.
+    /// Deliver the line to the sending node, after this many network delays.
     Back(String, u32),
 }
 
 struct Slot {
-    /// The name that programs know.
+    /// The node's Maelstrom name.
     name: String,
     input: Option<Queue>,
     starts: u32,
@@ -56,7 +57,7 @@ struct Slot {
     output: Meter,
 }
 
-/// What a node has printed since some time, and the number of requests at that time.
+/// A node's output volume in the current window, and the request count when that window started.
 struct Meter {
     since: Instant,
     calls: u64,
@@ -71,11 +72,11 @@ pub(super) struct Switch {
     pub trace: Trace,
     pub traffic: Traffic,
     services: Services,
-    /// The sender of each of the latest messages between nodes, and whether it has arrived.
+    /// For each recent node-to-node message, its sender and whether it has been delivered.
     sent: VecDeque<(NodeId, bool)>,
-    /// The number of the messages before those.
+    /// The number of older messages that have been evicted from `sent`.
     forgotten: usize,
-    /// The request that each incarnation gets once, from when a client first makes it.
+    /// The topology request, which is sent once to each incarnation. `None` until a client first requests it.
     topology: Option<Body>,
     token: String,
     rng: ChaCha8Rng,
@@ -183,7 +184,7 @@ impl Switch {
         (id, answer)
     }
 
-    /// Tells the topology to the nodes that have no client, or that were restarted.
+    /// Sends the topology to ready nodes that lack it, because they have no client or were restarted.
     fn spread_topology(&mut self) {
         for node in NodeId::all(self.slots.len() as u16) {
             let slot = &self.slots[node.index()];
@@ -196,7 +197,7 @@ impl Switch {
         }
     }
 
-    /// Sends the request of a client.
+    /// Sends a client's request to a node.
     pub fn ask(&mut self, thread: usize, node: NodeId, request: &Body) -> (u64, oneshot::Receiver<Reply>) {
         let topology =
             || Body::new(&json!({"type": TOPOLOGY, TOPOLOGY: self.settings.topology(self.slots.len())}));
@@ -265,7 +266,7 @@ impl Switch {
                     message: number as u64,
                     text: summary(body),
                 });
-                // The proxies tell messages apart by the beginning of their body, so the type must come first.
+                // Proxies classify messages by the start of their body, so the type must come first.
                 let body = Body::deserialize(body).map_or_else(|_| body.to_string(), |body| body.to_string());
                 let body = big_integers::unwrap(body);
                 Ok(Onward::Peer(
@@ -323,7 +324,7 @@ impl Switch {
         }
         let message: u64 = number.parse().ok()?;
         let Some(position) = (message as usize).checked_sub(self.forgotten) else {
-            // It may have arrived before.
+            // The message is too old to track, so assume that it may be a duplicate.
             self.calls.has_duplicates = true;
             return self.give(node, text.to_owned()).then_some(());
         };

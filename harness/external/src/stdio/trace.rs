@@ -15,13 +15,13 @@ use crate::excerpt;
 const MAX_EVENTS: u64 = 200_000;
 
 pub(super) struct Trace {
-    /// `None` when it is full, closed or broken. The verdict does not depend on it.
+    /// `None` once the trace is full or closed, or a write has failed. The verdict does not depend on the trace.
     file: Option<BufWriter<File>>,
     begun: Instant,
     events: u64,
 }
 
-/// The type of a body, and the beginning of its fields.
+/// Formats a message body as its type followed by its fields, truncated to one line.
 pub(super) fn summary(body: &Value) -> String {
     let fields = body.as_object().into_iter().flatten().filter(|(name, _)| *name != "type");
     let fields: Vec<String> = fields.map(|(name, value)| format!("{name}: {value}")).collect();

@@ -13,10 +13,10 @@ use crate::excerpt;
 use crate::file::{CustomSpec, MembershipSpec, Probe, Words};
 use crate::probe::{ProbeError, Probed};
 
-/// The time limit of each command. One that hangs because of another fault is repeated.
+/// The timeout for each command. A command that hangs because of another fault is retried.
 const LIMIT: Duration = Duration::from_secs(10);
 
-/// The same for the list of the members, which is asked of all of them.
+/// The timeout for listing members, which is shorter because every member is queried.
 const LIST_LIMIT: Duration = Duration::from_secs(5);
 
 impl External {
@@ -42,7 +42,8 @@ impl External {
             .ok_or_else(|| TargetError::Config(format!("the target file has no [faults.{name}] table")))
     }
 
-    /// Asks a probe for a value. With a pointer and without `contains`, it passes if there is any value.
+    /// Runs a probe and returns its response. A probe with `pointer` but no `contains` passes if it finds any value
+    /// other than `false`.
     pub(super) async fn look(&self, node: NodeId, probe: &Probe) -> Result<FaultProbeResult, TargetError> {
         let member = &self.deployment().members[&node];
         let is_of_value = probe.pointer.is_some() && probe.contains.is_none();
@@ -77,7 +78,7 @@ impl MembershipAdmin for External {
             let MembershipSpec { list, listed_as, .. } = self.membership()?;
             let listing = self.run(&self.deployment().with_peer(node, via), list, LIST_LIMIT).await?;
             let name = |node: NodeId| self.deployment().members[&node].render(listed_as);
-            // A pipeline can succeed without any output. A member knows at least of itself.
+            // A shell pipeline can succeed without printing anything, so require the member to list at least itself.
             match (has_word(&listing, &name(via)), node != via && name(node) == name(via)) {
                 (_, true) => Err(TargetError::Config(
                     "`listed_as` is the same for all nodes; expected a per-node value such as {id}"
@@ -138,7 +139,7 @@ impl CustomFaults for External {
     }
 }
 
-/// Whether a text has a part that is not within a longer word or number. So `n1` is not in `n10`.
+/// Returns whether `text` contains `word` as a whole word, so that `n1` does not match `n10`.
 fn has_word(text: &str, word: &str) -> bool {
     text.match_indices(word).any(|(at, _)| {
         let is_joined = |left: Option<char>, right: Option<char>| {

@@ -1,4 +1,4 @@
-//! The faults that a description supports.
+//! Determines which faults a target file supports.
 
 use ordalia_history::FaultEffect;
 use ordalia_nemesis::{CustomKind, FaultCapabilities, FaultKind, Injector, UpgradeSupport};
@@ -7,7 +7,8 @@ use ordalia_runner::target::Transport;
 use crate::file::{Description, RunningSpec};
 use crate::template::{Values, render};
 
-/// The faults that the file allows and that are possible. `transport` is absent if the links can have no faults.
+/// Returns the fault kinds that the file allows and that can be injected. `transport` is `None` if link faults are
+/// unavailable.
 pub(super) fn kinds(file: &Description, transport: Option<Transport>) -> Vec<FaultKind> {
     let mut injectors = vec![Injector::Processes];
     if !file.client.stdio {
@@ -38,7 +39,7 @@ pub(super) fn kinds(file: &Description, transport: Option<Transport>) -> Vec<Fau
     Injector::kinds(&injectors).into_iter().filter(is_allowed).filter(has_commands).collect()
 }
 
-/// Whether a running system has the commands for all effects of a kind of fault.
+/// Returns whether `[running]` defines the commands needed for all of a fault kind's effects.
 fn has_commands(running: &RunningSpec, kind: FaultKind) -> bool {
     kind.effects().iter().all(|effect| match effect {
         FaultEffect::CutsClients | FaultEffect::Custom => true,
@@ -48,8 +49,10 @@ fn has_commands(running: &RunningSpec, kind: FaultKind) -> bool {
     })
 }
 
-/// Not every program stores data or reads its clock, and a fault without an effect makes a run unknown. So such faults are in
-/// `all` and among the default faults only if the file declares them. `options` has the values of all options.
+/// Returns the target's fault capabilities. `options` contains every option's value.
+///
+/// Not every program stores data or reads its clock, and a fault that has no effect makes the verdict unknown. Such
+/// faults are therefore included in `all` and in the defaults only if the file declares them.
 pub(super) fn support(file: &Description, options: &Values) -> FaultCapabilities {
     let has_program = |program: &String| !render(program, options).is_empty();
     let versions =

@@ -1,4 +1,4 @@
-//! A description with its options, as the runner sees it.
+//! Implements the runner's [`Target`] for a target file with a given set of options.
 
 mod commands;
 mod faults;
@@ -39,14 +39,14 @@ use crate::stdio::{self, Hub};
 use crate::system::{Described, NETWORK};
 use crate::template::Values;
 
-/// The time limit of `build`, `reset` and `setup`.
+/// The timeout for `build`, `reset` and `setup`.
 const COMMAND_LIMIT: Duration = Duration::from_secs(600);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
-/// A log that takes more space ends the run before the disk is full. On most file systems the cap prevents that.
+/// The run is aborted if a log uses more disk space than this. On most file systems, the log size cap prevents that.
 const LONGEST_LOG: u64 = 1 << 30;
 
-/// The directories and commands of the builds that this process has done. A second build could replace a program while another
-/// test starts it.
+/// The builds that this process has already run, by directory and command. Rebuilding could replace a program while
+/// another test is starting it.
 static BUILT: tokio::sync::Mutex<BTreeSet<(String, Vec<String>)>> =
     tokio::sync::Mutex::const_new(BTreeSet::new());
 
@@ -59,16 +59,16 @@ pub(crate) struct External {
     deployment: OnceLock<Arc<Deployment>>,
     hub: OnceLock<Arc<Hub>>,
     spellings: Arc<Spellings>,
-    /// Whether a leader has given its term. From then on, the description is taken to be right.
+    /// Whether a leader has ever reported a term, which shows that the `term` selector is correct.
     has_seen_term: AtomicBool,
     is_deterministic: bool,
-    /// Whether each node serves several connections at a time, as far as that was tried.
+    /// Whether each node tested so far can serve several connections concurrently.
     concurrent_nodes: Mutex<BTreeMap<NodeId, bool>>,
-    /// The `{directory}` of a built-in file that has files beside it. It is removed with the target.
+    /// The temporary `{directory}` that holds a built-in target's supporting files.
     _unpacked: Option<TempDir>,
 }
 
-/// Completes the files of a run when it ends.
+/// Saves the nodes' logs and closes the trace when the run ends.
 struct Keeper(Arc<Deployment>, Option<Arc<Hub>>);
 
 impl Drop for Keeper {
@@ -121,7 +121,7 @@ impl External {
         let name = system.info.name.clone();
         let options = given.clone();
         let mut faults = faults::kinds(&file, transport);
-        // A stopped node must be noticed and killed within milliseconds.
+        // A node stopped at a crash point must be killed within milliseconds, which is possible only locally.
         faults.retain(|kind| *kind != FaultKind::Crash || site.is_here());
         let info = TargetInfo {
             settings: TargetSettings { name, options, bugs: Vec::new() },
@@ -178,7 +178,7 @@ impl External {
         self.deployment.get().expect("the runner starts the companion before the nodes")
     }
 
-    /// Runs the build command, and stores its log in the run.
+    /// Runs the build command and stores its log in the run directory.
     async fn run_build(&self, command: LaunchSpec, run_directory: &Path) -> io::Result<()> {
         // The build may generate the secrets, so its log is staged until it has finished.
         let scratch = self.has_secrets().then(ScratchDirectory::new).transpose()?;
@@ -194,8 +194,8 @@ impl External {
         built.map(drop)
     }
 
-    /// The command that starts a node in the version that `environment` names. A node that has joined the cluster also gets the
-    /// `arguments` of `[membership]`.
+    /// Returns the command that starts a node at the version given in `environment`. A node that joined the cluster
+    /// also gets the `arguments` from `[membership]`.
     fn command(&self, member: &Member, environment: &NodeEnvironment) -> Option<Words> {
         let mut command = member.role.command.clone()?;
         if environment.version == Version::New
@@ -252,7 +252,7 @@ impl Setup for External {
         environments: &[NodeEnvironment],
         placement: Option<Weak<dyn Placement>>,
     ) -> io::Result<Option<CompanionHandle>> {
-        // In a dry run, nothing can listen at the addresses of the nodes.
+        // A dry run has no placement, and cannot bind the nodes' addresses.
         let stdio = if placement.is_some() { self.stdio } else { None };
         let deployment =
             Arc::new(Deployment::new(&self.file, &self.common, &self.info.site, environments, placement));
@@ -333,7 +333,7 @@ impl Probes for External {
         Box::pin(async move {
             let member = &self.deployment().members[&node];
             self.hub.get().map(|hub| hub.is_ready(member.place.node)).transpose()?;
-            // The caller has checked that the process runs, and nothing more is known about such a worker.
+            // The caller has checked that the process is running, which is all that can be known without a port.
             if member.role.ready.is_none() && member.role.is_portless() {
                 return Ok(());
             }
@@ -410,7 +410,7 @@ impl ProtocolMonitor for External {
         if let Some(deployment) = self.deployment.get() {
             secrets.extend(deployment.members.values().flat_map(|member| member.access.secrets()));
         }
-        // The credentials have not been loaded yet, or loading them has failed.
+        // Fall back to the early secrets if the credentials are not loaded yet or failed to load.
         if secrets.is_empty() { early_secrets(&self.file, &self.common) } else { secrets }
     }
 

@@ -5,20 +5,20 @@ use ordalia_runner::target::{TargetError, Transport};
 
 use crate::file::{Description, Network};
 
-/// The note for [`Links::OfClients`].
+/// The note shown to the user for [`Links::OfClients`].
 pub(super) const CLIENT_LINKS: &str = "the nodes are not told their peers, so link faults only separate the clients of each node from the other nodes";
 
-/// Whether the links between the nodes can have faults.
+/// Whether, and how, faults can be injected into the links between nodes.
 pub(super) enum Links {
-    /// They can, and their traffic takes this way.
+    /// Link faults are available, using this transport.
     Controlled(Transport),
-    /// Only the clients know several nodes. A client reaches the others over the proxied links of its own node.
+    /// Only clients talk to several nodes. A client reaches other nodes over its own node's proxied links.
     OfClients,
-    /// They cannot, for this reason.
+    /// Link faults are unavailable, for this reason.
     Direct(String),
 }
 
-/// The links for this value of `--network`. The error says why that value is not possible.
+/// Chooses the links for a `--network` value. Fails if that value cannot be used with this target.
 pub(super) fn choose(
     file: &Description,
     site: &Site,

@@ -1,4 +1,4 @@
-//! Where the nodes of a description run.
+//! Determines where the nodes run: locally, on remote hosts, in containers, or in an existing cluster.
 
 use std::collections::BTreeSet;
 use std::net::{SocketAddr, ToSocketAddrs};
@@ -16,14 +16,14 @@ use ordalia_store::plan::{Command, TestPlan};
 use crate::file::{ComposeSpec, Description, RunningSpec, Words};
 use crate::template::{Values, render};
 
-/// The option of every description with containers.
+/// The built-in `--engine` option for targets that run in containers.
 pub(crate) const ENGINE: OptionInfo = OptionInfo::one_of(
     "container-engine",
     &["auto", "docker", "podman"],
     "the container engine to use; auto selects Docker if it is available",
 );
 
-/// Decides where the nodes of a description run under this plan. `common` has the values of the options and `{directory}`.
+/// Chooses where the nodes run under `plan`. `common` contains the options and `{directory}`.
 pub(super) fn from_description(
     file: &Description,
     common: &Values,
@@ -58,7 +58,7 @@ pub(super) fn from_description(
     }
 }
 
-/// Says which faults a running system cannot have, and why.
+/// Returns a note that lists the faults for which `[running]` defines no commands.
 pub(super) fn missing_commands(file: &Description) -> Option<String> {
     let RunningSpec { stop, cut, .. } = file.running.as_ref()?;
     let needs =
@@ -68,7 +68,8 @@ pub(super) fn missing_commands(file: &Description) -> Option<String> {
     (!missing.is_empty()).then(|| format!("in [running], {}", missing.join(", and ")))
 }
 
-/// The files in `upload`, and those beside the description that its commands name. Some exist only after its `build`.
+/// Returns the files to copy to remote hosts: those in `upload`, plus any in the target file's directory that the
+/// nodes' commands refer to. Some of them exist only after `build` has run.
 pub(super) fn uploads(file: &Description, common: &Values) -> Vec<Upload> {
     let directory = Path::new(&common["directory"]);
     let within = |text: &str| {
@@ -166,7 +167,7 @@ fn already_running(
     })
 }
 
-/// The host in an address such as `db1:5432` or `[::1]:5432`.
+/// Returns the host part of an address such as `db1:5432` or `[::1]:5432`.
 pub(crate) fn host_of(address: &str) -> &str {
     address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']'])
 }
@@ -184,7 +185,7 @@ fn placeholders(prefix: &str, node: NodeId, address: &str) -> [(String, String);
     values.map(|(name, value)| (format!("{prefix}{name}"), value.to_string()))
 }
 
-/// Not every client can use IPv6, so an IPv4 address comes first.
+/// Resolves an address, preferring IPv4 because not every client supports IPv6.
 fn resolve(address: &str) -> Result<SocketAddr, TargetError> {
     let wrong = |why: &dyn std::fmt::Display| {
         format!("[running]: expected an address such as db1:5432, found {address:?}: {why}")

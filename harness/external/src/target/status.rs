@@ -15,11 +15,11 @@ use crate::file::{Probe, Protocol};
 use crate::probe::Probed;
 use crate::{excerpt, lock};
 
-/// The time that a probe command is given in the deterministic engine. Computing takes no time there, so the harness would
-/// otherwise start many times as many commands as it does natively.
+/// The virtual time charged for a probe command in the deterministic engine. Computation takes no time there, so the
+/// harness would otherwise run far more commands than it does natively.
 const VIRTUAL_COMMAND_TIME: Duration = Duration::from_millis(150);
 
-/// The connections that one status request leaves for the next.
+/// Connections that are cached between status polls.
 #[derive(Default)]
 struct Connections {
     client: Option<Etcd>,
@@ -27,7 +27,7 @@ struct Connections {
 }
 
 impl External {
-    /// Requests the status over the connections of the last poll.
+    /// Requests a node's status, reusing the previous poll's connections if possible.
     pub(super) async fn poll(
         &self,
         kept: &mut CachedConnection,
@@ -46,7 +46,7 @@ impl External {
                     return Ok(status);
                 }
                 Err(why) if begun.elapsed() >= within => return Err(why),
-                // A server may close an idle connection at any moment.
+                // The server may have closed an idle connection, so retry on a new one.
                 Err(_) => {}
             }
         }
@@ -59,7 +59,8 @@ impl External {
         Ok(status)
     }
 
-    /// Whether a node responds on a second connection while the caller holds one. If not, an idle connection would block it.
+    /// Returns whether a node responds on a second connection while the caller holds one open. If not, caching an
+    /// idle connection would block the node.
     async fn is_concurrent(&self, member: &Member, within: Duration) -> bool {
         let node = member.place.node;
         if let Some(&known) = lock(&self.concurrent_nodes).get(&node) {
@@ -101,7 +102,7 @@ impl External {
         if let Some(term) = &probe.term {
             status.term = term.number(&whole, &member.values);
         }
-        // A number from another question would be from another moment.
+        // Discard the protocol's commit index, which was read at a different instant than the probe's role and term.
         status.fields.remove(Status::COMMIT_INDEX);
         let commit_index = probe.commit_index.as_ref().and_then(|index| index.number(&whole, &member.values));
         status.fields.extend(commit_index.map(|index| (Status::COMMIT_INDEX.to_owned(), index.into())));
@@ -125,7 +126,7 @@ impl External {
         Ok(())
     }
 
-    /// Checks that exactly one of these nodes passes the probe with this name.
+    /// Checks that exactly one of `members` passes the leader probe. `name` identifies the probe in errors.
     async fn check_one_leader(
         &self,
         members: &[&Member],
@@ -146,7 +147,7 @@ impl External {
         }
         let needs_term = probe.term.is_some();
         let found = match &leaders[..] {
-            // Later, a missing term must not look like a cluster that has not recovered.
+            // Blame the selector only if it has never worked, so that a bad one is caught before any faults.
             [(node, None)] if needs_term && !self.has_seen_term.load(Ordering::Relaxed) => {
                 return Err(TargetError::Unavailable(format!(
                     "{name}: `term` does not select a number in the response from {node}"

@@ -24,7 +24,8 @@ impl Etcd {
         }
     }
 
-    /// The reply is a stream, so its status is 200 even with an error. A lease that has ended has no time to live.
+    /// Renews a lease. The endpoint streams its response, so the HTTP status is 200 even on error. The response for
+    /// an expired lease has no TTL.
     async fn keep_alive(&mut self, lease: u64) -> Result<LeaseResponse, Failure> {
         let reply = self.ask("/v3/lease/keepalive", &json!({"ID": lease})).await?;
         let refusal = match reply.get("result") {

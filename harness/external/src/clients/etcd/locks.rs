@@ -12,7 +12,7 @@ use serde_json::json;
 use super::{Etcd, Failure, field, name, revision};
 use crate::lock;
 
-/// The time of a lease, in seconds. It is the shortest that etcd grants with its default election timeout.
+/// The lease TTL in seconds: the minimum that etcd grants with its default election timeout.
 const LEASE_S: u64 = 2;
 
 impl Etcd {
@@ -43,15 +43,16 @@ impl Etcd {
         }
     }
 
-    /// Waits for the lock. The reply has its key.
+    /// Waits until the lock is acquired. The response contains the lock's key.
     async fn lock(&mut self, key: &Key) -> Result<Value, Failure> {
         let granted = self.ask("/v3/lease/grant", &json!({"TTL": LEASE_S})).await;
-        // Whether or not there is a lease now, nobody asks for the lock with it.
+        // The lock has not been requested yet, so the failure is definite even if the lease was granted.
         let granted = granted.map_err(|failure| failure.with_code(ErrorCode::TemporarilyUnavailable))?;
         self.ask("/v3/lock/lock", &json!({"name": name(key), "lease": granted["ID"]})).await
     }
 
-    /// The revision that created the key of a lock. Holders follow each other in this order, so it is a fencing token.
+    /// Returns the revision that created a lock's key. Holders acquire the lock in this order, so the revision serves
+    /// as a fencing token.
     async fn creation(&mut self, held: &Value) -> Result<u64, Failure> {
         let range = self.ask("/v3/kv/range", &json!({"key": held})).await?;
         let pair =
@@ -59,8 +60,8 @@ impl Etcd {
         Ok(field(pair, "create_revision")?)
     }
 
-    /// Removes the key of a lock, and says whether it was still held. Without a token that is assumed, because the lock
-    /// service gives the same reply in both cases.
+    /// Deletes a lock's key and returns whether the lock was still held. Without a token it always returns true,
+    /// because the lock service responds identically in both cases.
     async fn unlock(&mut self, held: &Value, token: Option<u64>) -> Result<bool, Failure> {
         let Some(token) = token else {
             return self.ask("/v3/lock/unlock", &json!({"key": held})).await.map(|_| true);

@@ -40,10 +40,10 @@ pub(crate) struct Etcd {
     http: Http,
     access: Arc<Access>,
     shared: Arc<Shared>,
-    /// Whether the connection cannot be used again: it has carried a watch, or the server has refused its token. A server
-    /// forgets all tokens when it restarts.
+    /// Set when the connection must not be reused, because it has carried a watch or the server has rejected its auth
+    /// token. A server forgets all tokens when it restarts.
     is_spent: bool,
-    /// The names of the members by their ids, as of the last request for them.
+    /// Member names by ID, cached from the last member list.
     names: BTreeMap<String, String>,
 }
 
@@ -60,7 +60,7 @@ impl From<io::Error> for Failure {
 }
 
 impl Failure {
-    /// Replaces the code of a refusal.
+    /// Replaces the error code if the server rejected the request.
     fn with_code(self, code: ErrorCode) -> Self {
         match self {
             Self::Refused(refusal) => Self::Refused(ErrorReply { code, ..refusal }),
@@ -89,7 +89,7 @@ pub(crate) async fn status(
 }
 
 impl Etcd {
-    /// Connects, and logs in unless a token of this server is known.
+    /// Connects and, if a user is configured, authenticates. A cached token for this server is reused.
     pub async fn connect(member: &Member, shared: Arc<Shared>) -> io::Result<Self> {
         let access = &member.access;
         let http = Http::connect(member.place.listen, access).await?;
@@ -109,7 +109,7 @@ impl Etcd {
 
     async fn post(&mut self, path: &str, body: &Value) -> io::Result<(i64, Value)> {
         let answer = self.http.send("POST", path, &[].into(), Some(body.to_string())).await?;
-        // Errors from before the gateway are plain text.
+        // Errors raised before the request reaches the gateway are plain text.
         let json: Value =
             serde_json::from_str(&answer.text).unwrap_or_else(|_| json!({"error": answer.text.trim()}));
         if let Some(text) =
@@ -124,7 +124,7 @@ impl Etcd {
         Ok((answer.number.unwrap_or_default(), json))
     }
 
-    /// The reply to a request, unless it is an error.
+    /// Posts a request and returns the response body. Any status other than 200 is a failure.
     async fn ask(&mut self, path: &str, body: &Value) -> Result<Value, Failure> {
         match self.post(path, body).await? {
             (200, answer) => Ok(answer),
@@ -187,7 +187,8 @@ impl Etcd {
                     .insert(member["ID"].to_string(), member["name"].as_str().unwrap_or_default().to_owned());
             }
         }
-        // Members may have other names than ours. A term without a leader would look like an election.
+        // Fail if the leader is unknown, because a term without a leader would look like an election. Member names
+        // need not match our node IDs, in which case neither leader nor term is reported.
         let leader =
             self.names.get(&leader_id).ok_or_else(|| io::Error::other("it has no leader"))?.parse().ok();
         let shown = |(theirs, ours): (&str, &str)| Some((ours.to_owned(), number(&status[theirs])?.into()));
@@ -223,17 +224,17 @@ fn typed<R: serde::de::DeserializeOwned>(request: &Body) -> io::Result<R> {
     request.read().map_err(|error| impossible(error.to_string()))
 }
 
-/// The gateway writes numbers of 64 bits as text.
+/// Parses a 64-bit integer, which the gateway encodes as a string.
 fn number(text: &Value) -> Option<u64> {
     text.as_str()?.parse().ok()
 }
 
-/// A number that a reply must have.
+/// Parses a required integer field.
 fn field(object: &Value, name: &str) -> io::Result<u64> {
     number(&object[name]).ok_or_else(|| malformed(format!("expected {name} in {object}")))
 }
 
-/// The revision of the store when it gave this reply.
+/// Returns the store's revision at the time of the response.
 fn revision(answer: &Value) -> io::Result<u64> {
     field(&answer["header"], "revision")
 }
@@ -246,8 +247,8 @@ fn put(key: &Key, value: &Value) -> Value {
     json!({"key": name(key), "value": BASE64_STANDARD.encode(value.to_string().as_bytes())})
 }
 
-/// A transaction that puts the value if the register has the expected one, and reads it otherwise. If `create`, an
-/// absent register is created.
+/// Builds a compare-and-set transaction, which writes `to` if the key holds `from` and reads the key otherwise. If
+/// `create` is set, it also writes a missing key.
 fn exchange(key: &Key, from: &Value, to: &Value, create: bool) -> Value {
     let expected = BASE64_STANDARD.encode(from.to_string().as_bytes());
     let holds = json!({"key": name(key), "target": "VALUE", "result": "EQUAL", "value": expected});
@@ -262,7 +263,7 @@ fn exchange(key: &Key, from: &Value, to: &Value, create: bool) -> Value {
     json!({"compare": [holds], "success": [put_it], "failure": [otherwise]})
 }
 
-/// Parses a reply with status 200. Fields that are false, 0 or empty are absent.
+/// Parses a successful response. The gateway omits fields that are false, zero or empty.
 fn parse_reply(request: &KvRequest, answer: &Value) -> io::Result<Served> {
     let absent = || ErrorReply::new(ErrorCode::KeyDoesNotExist, "no such key");
     let succeeded = |txn: &Value| txn["succeeded"].as_bool().unwrap_or_default();
@@ -289,19 +290,19 @@ fn parse_reply(request: &KvRequest, answer: &Value) -> io::Result<Served> {
     })
 }
 
-/// Parses the value in the reply to a range request for one key.
+/// Parses the value from a single-key range response.
 fn value(range: &Value) -> io::Result<Option<Value>> {
     range["kvs"].get(0).map(stored).transpose()
 }
 
-/// Parses the key in a pair of a key and its value.
+/// Decodes the key of a key-value pair.
 fn key_of_pair(pair: &Value) -> io::Result<Key> {
     let bytes = pair["key"].as_str().and_then(|text| BASE64_STANDARD.decode(text).ok());
     let text = bytes.and_then(|bytes| String::from_utf8(bytes).ok());
     text.map(Key).ok_or_else(|| malformed(format!("the key is not a base64-encoded string: {pair}")))
 }
 
-/// Parses the value of a key.
+/// Decodes the value of a key-value pair.
 fn stored(pair: &Value) -> io::Result<Value> {
     let bytes = pair["value"].as_str().and_then(|text| BASE64_STANDARD.decode(text).ok());
     let read = bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok());

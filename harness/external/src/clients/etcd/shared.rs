@@ -1,22 +1,22 @@
-//! The state that outlives a connection: the locks that are held, and what watches have reported.
+//! State that outlives a connection: held locks, and the events that watches have reported.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use ordalia_node::{Key, Value};
 
-/// What all clients of a run know. A later request of an owner may go over another connection, or to another node.
+/// State shared by all clients in a run, because an owner's next request may use a different connection or node.
 #[derive(Debug, Default)]
 pub(crate) struct Shared {
     pub(super) locks: HeldLocks,
     pub(super) logs: WatchLogs,
 }
 
-/// The key that stands for each held lock, by the name of the lock and its owner.
+/// The etcd key of each held lock, indexed by lock name and owner.
 #[derive(Debug, Default)]
 pub(super) struct HeldLocks(pub Mutex<BTreeMap<(Key, String), Value>>);
 
-/// What the watch of one owner has reported about one key.
+/// The events that one owner's watch has reported for one key.
 #[derive(Clone, Debug)]
 pub(super) struct Log {
     /// The revision from which the watch is resumed.
@@ -24,6 +24,6 @@ pub(super) struct Log {
     pub versions: Vec<u64>,
 }
 
-/// The logs by key and owner.
+/// Watch logs, indexed by key and owner.
 #[derive(Debug, Default)]
 pub(super) struct WatchLogs(pub Mutex<BTreeMap<(Key, String), Log>>);

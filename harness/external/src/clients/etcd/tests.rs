@@ -1,4 +1,4 @@
-//! The client against a gateway that gives prepared replies.
+//! Tests the client against a fake gateway with scripted responses.
 
 use ordalia_vocabulary::lock::LockResponse;
 use ordalia_vocabulary::recipes::RecipeResponse;
@@ -7,10 +7,10 @@ use tokio::net::TcpListener;
 
 use super::*;
 
-/// The path that a request must have, a text that its body must contain, and the reply.
+/// The expected request path, a substring of the expected body, and the response to send.
 type Exchange = (&'static str, &'static str, String);
 
-/// A client whose gateway expects these requests. After the last one it closes the connection.
+/// Connects a client to a fake gateway that plays `script` and then closes the connection.
 async fn client(shared: &Arc<Shared>, script: Vec<Exchange>) -> Etcd {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
@@ -33,7 +33,7 @@ async fn client(shared: &Arc<Shared>, script: Vec<Exchange>) -> Etcd {
     Etcd { http, access, shared: Arc::clone(shared), is_spent: false, names: BTreeMap::new() }
 }
 
-/// The answer, or the code of the refusal.
+/// Reduces a rejection to its error code. Panics on an I/O error.
 fn outcome<T>(result: Result<T, Failure>) -> Result<T, ErrorCode> {
     result.map_err(|failure| match failure {
         Failure::Refused(refusal) => refusal.code,
@@ -45,7 +45,7 @@ fn step(path: &'static str, part: &'static str, reply: &Value) -> Exchange {
     (path, part, reply.to_string())
 }
 
-/// The lock service grants the lock at revision 9. `then` are the exchanges after that.
+/// Connects a client to a gateway that grants the lock at revision 9 and then plays `then`.
 async fn locking(shared: &Arc<Shared>, then: &[Exchange]) -> Etcd {
     let granted = [
         step("lease/grant", "TTL", &json!({"ID": "77"})),
@@ -104,7 +104,7 @@ async fn a_keep_alive_succeeds_only_with_a_time_to_live() {
     }
 }
 
-/// A watch that is set, and then sends these messages.
+/// Scripts a watch that is created and then sends `results`.
 fn watch(part: &'static str, results: &[Value]) -> Exchange {
     let results = std::iter::once(json!({"created": true})).chain(results.iter().cloned());
     ("watch", part, results.map(|result| json!({"result": result}).to_string() + "\n").collect())
@@ -116,7 +116,7 @@ async fn served(request: Value, exchange: Exchange) -> Result<Value, ErrorCode> 
     outcome(answer).map(|answer| json!(answer))
 }
 
-/// The gateway ends the watch long before its time.
+/// Builds a request for a ten-minute watch, which the fake gateway closes early.
 fn watch_request() -> Value {
     json!({"type": "watch_changes", "key": "a", "is_prefix": true, "from": 2, "for_ms": 600_000, "asks_progress": false})
 }

@@ -15,7 +15,7 @@ use super::watches::Message;
 use super::{Etcd, Failure, field, name, put, revision};
 use crate::lock;
 
-/// The parent of the paths that the workload sets. It watches them by their names.
+/// The workload writes to paths under this prefix, but identifies each watch by the last path component only.
 const PARENT: &str = "/w/";
 
 #[derive(Deserialize)]
@@ -62,7 +62,7 @@ impl Etcd {
         Ok(RecipeResponse::Seen { versions: log.versions })
     }
 
-    /// Adds what the watch reports, at least up to the revision `latest`.
+    /// Resumes the watch, and appends its events to `log` until it has reached revision `latest`.
     async fn resume(&mut self, path: &Key, log: &mut Log, latest: u64) -> Result<(), Failure> {
         let create = json!({"key": name(path), "start_revision": log.next});
         let mut watch = self.open_watch(&create, false).await?;

@@ -1,4 +1,5 @@
-//! Changes with their revisions, compactions, and watches. The gateway sends one line of JSON for each message of a watch.
+//! Requests that deal in revisions: changes, compactions and watches. The gateway streams each watch message as one
+//! line of JSON.
 
 use std::io;
 use std::time::Duration;
@@ -16,17 +17,17 @@ use crate::clients::http::BodyLines;
 use crate::error::malformed;
 use crate::excerpt;
 
-/// A message of a watch.
+/// A message in a watch stream.
 pub(super) enum Message {
     Created,
     Events(Vec<Value>),
     /// All changes up to this revision have been reported.
     Progress(u64),
-    /// The server has ended the watch.
+    /// The server has canceled the watch.
     Ended(ErrorReply),
 }
 
-/// The messages of a watch, as they arrive.
+/// An open watch stream.
 pub(super) struct Watch(BodyLines);
 
 impl Watch {
@@ -62,16 +63,16 @@ impl Etcd {
             step.0 == KeyChangeKind::Put
                 || answer["responses"][at]["response_delete_range"].get("deleted").is_some()
         };
-        // Otherwise the revision in the reply belongs to an earlier change.
+        // If nothing changed, the revision in the response belongs to an earlier change.
         if !txn.iter().enumerate().any(has_changed) {
             return Err(Failure::Refused(ErrorReply::new(ErrorCode::KeyDoesNotExist, "no such key")));
         }
         Ok(RevisionResponse::ChangeOk { revision: revision(&answer)? })
     }
 
-    /// Sets a watch with this request to create one.
+    /// Opens a watch and waits until the server confirms it. `create` is the body of the create request.
     pub(super) async fn open_watch(&mut self, create: &Value, asks_progress: bool) -> Result<Watch, Failure> {
-        // Only the end of its connection ends a watch.
+        // The only way to cancel the watch is to close its connection.
         self.is_spent = true;
         let progress = if asks_progress { r#"{"progress_request":{}}"# } else { "" };
         let body = format!("{}{progress}", json!({"create_request": create}));
@@ -83,13 +84,14 @@ impl Etcd {
                 Message::Events(_) => {
                     return Err(malformed("a watch reported events before it was created").into());
                 }
-                // It can come first, and is not yet about this watch.
+                // A progress notification may arrive before the watch exists, in which case it does not apply.
                 Message::Progress(_) => {}
             }
         }
     }
 
-    /// What a watch has reported counts, however it ends. It fails only if it was not set, or was ended without a report.
+    /// Watches for the requested duration and returns everything received, even if the stream ends early. The request
+    /// is rejected if the server cancels the watch before it has reported anything.
     async fn listen(&mut self, request: &WatchRequest) -> Result<RevisionResponse, Failure> {
         let mut watch = self.open_watch(&creation(request), request.asks_progress).await?;
         let end = Instant::now() + Duration::from_millis(request.for_ms);
@@ -109,12 +111,12 @@ impl Etcd {
     }
 }
 
-/// The request that creates a watch.
+/// Builds the body of a watch's create request.
 fn creation(request: &WatchRequest) -> Value {
     let mut create =
         json!({"key": name(&request.key), "start_revision": request.from.unwrap_or(0), "prev_kv": true});
     if request.is_prefix {
-        // No text has this byte, so the range has all keys with the prefix.
+        // 0xff never occurs in UTF-8, so this range covers every key with the prefix.
         create["range_end"] = BASE64_STANDARD.encode([request.key.0.as_bytes(), &[0xff]].concat()).into();
     }
     create
@@ -126,7 +128,7 @@ fn message(line: &str) -> io::Result<Message> {
     let result = match (message.get("result"), &message["error"]) {
         (Some(result), _) => result,
         (None, Value::Null) => return Err(wrong()),
-        // An error within a stream is an object, and one before it is a text.
+        // An error is an object once the stream has started, and a string before that.
         (None, Value::Object(error)) => {
             return Ok(Message::Ended(ErrorReply::new(ErrorCode::Crash, json!(error).to_string())));
         }

@@ -21,14 +21,14 @@ use serde_json::json;
 use super::call::{Call, Connection, Outcome, refused};
 use crate::error::{impossible, malformed};
 
-/// An error of the server: its SQLSTATE, and its text.
+/// A server error: its SQLSTATE and message.
 pub(super) struct SqlError(String, String);
 
-/// The rows in the result of a statement, each with the texts of its columns. The text of NULL is empty.
+/// The rows that a statement returned, with each column as a string. NULL becomes an empty string.
 type Queried = io::Result<Result<Vec<Vec<String>>, SqlError>>;
 
 pub(super) trait Database: Send {
-    /// The end of an `INSERT` that sets `v` if the key exists.
+    /// The clause that makes an `INSERT` update the row if the key already exists.
     const UPSERT: &str;
 
     fn is_open(&self) -> bool;
@@ -42,13 +42,13 @@ fn quoted(text: &str) -> String {
     format!("'{}'", text.replace('\'', "''"))
 }
 
-/// The value that a text in the column `v` stands for.
+/// Decodes the contents of the `v` column.
 fn stored(text: &str) -> Value {
     let json = text.strip_prefix(',').map_or_else(|| text.to_owned(), |list| format!("[{list}]"));
     serde_json::from_str(&json).unwrap_or_else(|_| text.into())
 }
 
-/// The text in a column of a row; empty if there is no such column.
+/// Returns a row's column, or an empty string if the column does not exist.
 fn column(row: &[String], position: usize) -> &str {
     row.get(position).map_or("", String::as_str)
 }
@@ -66,7 +66,7 @@ impl<D: Database> Sql<D> {
         Ok(Ok(rows.iter().map(|row| json!([column(row, 0), stored(column(row, 1))])).collect()))
     }
 
-    /// Executes a step, and puts what it has read into it. A write of null deletes the row.
+    /// Executes a step and stores any read result in it. Writing null deletes the row.
     async fn step(&mut self, step: &mut MicroOp) -> io::Result<Result<(), SqlError>> {
         if step.0 == MicroOpType::Rp {
             let range = step.range().ok_or_else(|| impossible(EXPECTED_RANGE))?;
@@ -92,7 +92,8 @@ impl<D: Database> Sql<D> {
         Ok(self.0.query(&statement).await?.map(drop))
     }
 
-    /// `None` if it has committed. An error before the commit is definite.
+    /// Runs the steps in one transaction. Returns `None` if it committed, and the failure otherwise. Server errors
+    /// before the commit are definite.
     async fn transact(&mut self, steps: &mut [MicroOp], call: Call<'_>) -> io::Result<Option<Outcome>> {
         let mut result = self.0.query("BEGIN").await?.map(drop);
         for step in steps {
@@ -102,7 +103,7 @@ impl<D: Database> Sql<D> {
         let ended = self.0.query(if result.is_ok() { "COMMIT" } else { "ROLLBACK" }).await?;
         let Err(SqlError(state, text)) = result.and(ended) else { return Ok(None) };
         let code = match state.as_str() {
-            // A standby refuses writes and serializable transactions. The next node may be the primary.
+            // A standby rejects writes and serializable transactions. Try the next node, which may be the primary.
             "25006" | "0A000" => {
                 return Ok(Some(Outcome::Redirect(
                     (usize::from(call.member.place.node.number()) % call.member.place.nodes.len() + 1)

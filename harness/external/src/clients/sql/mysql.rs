@@ -1,4 +1,5 @@
-//! MySQL and MariaDB, with the text protocol. By default the user is `root`, and the database is `ordalia`.
+//! A MySQL and MariaDB client that uses the text protocol. The user defaults to `root`, and the database to
+//! `ordalia`.
 
 use std::io;
 
@@ -12,10 +13,10 @@ use crate::deployment::Member;
 use crate::error::{ProtocolError, denied};
 use crate::file::{ClientSpec, TlsSpec};
 
-/// "Record has changed since last read", which has no SQLSTATE of its own.
+/// The error code for "Record has changed since last read", which has no dedicated SQLSTATE.
 const CHANGED: u16 = 1020;
-/// The errors that refuse a login: no right to the database, a wrong password, no such database, a host that is not allowed,
-/// a missing password, and a connection without TLS.
+/// Error codes for a rejected login: no access to the database, wrong password, unknown database, host not allowed,
+/// missing password, and TLS required.
 const DENIED: [u16; 6] = [1044, 1045, 1049, 1130, 1698, 3159];
 
 pub(in crate::clients) struct Mysql(Conn);
@@ -27,7 +28,7 @@ impl Mysql {
         let options = OptsBuilder::default()
             .ip_or_hostname(address.ip().to_string())
             .tcp_port(address.port())
-            // A Unix socket would go around the faults of the network.
+            // A Unix socket would bypass network faults.
             .prefer_socket(false)
             .user(Some(access.user.as_deref().unwrap_or("root")))
             .pass(access.password.as_deref())
@@ -44,7 +45,7 @@ impl Mysql {
     }
 }
 
-/// The library cannot be given a stream, so it gets the files.
+/// Passes the certificate files to the library, which cannot use an existing TLS stream.
 fn tls_options(spec: &TlsSpec, member: &Member) -> SslOpts {
     let identity = spec.certificate.as_ref().zip(spec.key.as_ref()).map(|(certificate, key)| {
         ClientIdentity::new(member.path(certificate).into(), member.path(key).into())
@@ -59,7 +60,8 @@ fn tls_options(spec: &TlsSpec, member: &Member) -> SslOpts {
 impl Database for Mysql {
     const UPSERT: &str = "ON DUPLICATE KEY UPDATE";
 
-    /// The library notices a closed connection only when it uses it. So the first request after a kill has an unknown outcome.
+    /// The library detects a closed connection only when it next uses it, so the first request after a kill is
+    /// indeterminate.
     fn is_open(&self) -> bool {
         !self.0.is_disconnected()
     }
@@ -78,7 +80,7 @@ impl Database for Mysql {
     }
 }
 
-/// The texts in the columns of a row.
+/// Returns a row's columns as strings.
 fn columns(row: &Row) -> Vec<String> {
     let text = |position: usize| match row.as_ref(position) {
         Some(Value::Bytes(bytes)) => String::from_utf8_lossy(bytes).into_owned(),

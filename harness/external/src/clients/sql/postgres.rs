@@ -1,4 +1,4 @@
-//! PostgreSQL, with simple queries. By default the user and the database are `postgres`.
+//! A PostgreSQL client that uses the simple query protocol. The user and the database both default to `postgres`.
 
 use std::error::Error as _;
 use std::io;
@@ -18,10 +18,10 @@ use crate::error::{ProtocolError, denied};
 use crate::file::ClientSpec;
 use crate::socket::connect;
 
-/// The message `SSLRequest`: its length, and the code 80877103.
+/// The `SSLRequest` message: its length, followed by the code 80877103.
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f];
 
-/// A connection. Dropping it closes it.
+/// A PostgreSQL connection, which is closed on drop.
 pub(in crate::clients) struct Postgres {
     client: Client,
     _task: JoinSet<()>,
@@ -36,7 +36,7 @@ impl Postgres {
         if let Some(password) = &access.password {
             config.password(password);
         }
-        // The stream has TLS already, so that all protocols verify certificates and name their errors alike.
+        // We set up TLS ourselves, so that certificate checks and error messages match the other protocols.
         config.ssl_mode(SslMode::Disable);
         let stream = open(member.place.listen, access).await?;
         let (client, connection) =
@@ -61,7 +61,7 @@ async fn open(address: SocketAddr, access: &Access) -> io::Result<Box<dyn Stream
     access.secure(stream).await
 }
 
-/// The message of the server, or else the cause of the error.
+/// Returns the server's message if there is one, and otherwise the error with its cause.
 fn describe(error: &Error) -> String {
     match (error.as_db_error(), error.source()) {
         (Some(error), _) => error.message().to_owned(),
@@ -72,7 +72,7 @@ fn describe(error: &Error) -> String {
 
 fn not_logged_in(error: &Error) -> io::Error {
     let text = describe(error);
-    // The class 28 of SQLSTATE is an invalid authorization.
+    // SQLSTATE class 28 is "invalid authorization specification".
     let is_denied = |state: &SqlState| {
         state.code().starts_with("28")
             || [SqlState::INVALID_CATALOG_NAME, SqlState::INSUFFICIENT_PRIVILEGE].contains(state)
@@ -97,7 +97,7 @@ impl Database for Postgres {
                 Ok(messages) => return Ok(Ok(messages.iter().filter_map(columns).collect())),
                 Err(error) => error,
             };
-            // After any other severity the server closes the connection, perhaps in the middle of a commit.
+            // At a higher severity, the server closes the connection, possibly in the middle of a commit.
             match error.as_db_error().filter(|error| error.parsed_severity() == Some(Severity::Error)) {
                 Some(error) => Ok(Err(SqlError(error.code().code().to_owned(), error.message().to_owned()))),
                 None => Err(io::Error::other(describe(&error))),
@@ -106,7 +106,7 @@ impl Database for Postgres {
     }
 }
 
-/// The texts in the columns of a row; `None` for any other message.
+/// Returns a row's columns as strings, or `None` if the message is not a row.
 fn columns(message: &SimpleQueryMessage) -> Option<Vec<String>> {
     let SimpleQueryMessage::Row(row) = message else { return None };
     let text = |position: usize| row.try_get(position).ok().flatten().unwrap_or_default().to_owned();

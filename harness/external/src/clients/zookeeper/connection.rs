@@ -1,8 +1,8 @@
-//! A session with a ZooKeeper server, on one connection.
+//! A ZooKeeper session over a single connection.
 //!
-//! ZooKeeper handles the requests of a session in order. So several requests can be in flight, and their replies
-//! arrive in the same order (ZooKeeper Programmer's Guide, "Consistency Guarantees"). After an error the connection is
-//! dropped together with its session, so a late reply cannot be mistaken for another one.
+//! ZooKeeper processes a session's requests in order, so several can be in flight and their replies arrive in the
+//! same order (ZooKeeper Programmer's Guide, "Consistency Guarantees"). After an error, the connection and its
+//! session are dropped, so a late reply cannot be matched to the wrong request.
 
 use std::io;
 use std::net::SocketAddrV4;
@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout};
 
 use super::jute::{MalformedMessage, Reader, Writer};
 
-/// The maximum length of a message: node data of 1 MiB and the rest of the message.
+/// The maximum message size in bytes, which leaves ample room for 1 MiB of znode data.
 const MAX_MESSAGE: usize = 4 << 20;
 
 /// The reason a request received no reply.
@@ -52,41 +52,41 @@ impl ConnectionError {
 pub struct Code(pub i32);
 
 impl Code {
-    /// The node does not exist.
+    /// The znode does not exist.
     pub const NO_NODE: Code = Code(-101);
     /// The znode's version does not match the expected version.
     pub const BAD_VERSION: Code = Code(-103);
-    /// The node already exists.
+    /// The znode already exists.
     pub const NODE_EXISTS: Code = Code(-110);
 }
 
-/// A request. `version` is the expected version.
+/// A ZooKeeper request.
 #[derive(Clone, Copy, Debug)]
 pub enum Op<'a> {
     /// Creates a persistent znode with an open ACL.
     Create {
-        /// The path of the node.
+        /// The znode's absolute path.
         path: &'a str,
-        /// The data of the new node.
+        /// The znode's initial data.
         data: &'a [u8],
     },
-    /// Removes a node.
+    /// Deletes a znode, regardless of its version.
     Delete {
-        /// The path of the node.
+        /// The znode's absolute path.
         path: &'a str,
     },
-    /// Reads the data of a node.
+    /// Reads a znode's data and version.
     Get {
-        /// The path of the node.
+        /// The znode's absolute path.
         path: &'a str,
     },
-    /// Sets the data of a node.
+    /// Replaces a znode's data.
     Set {
-        /// The path of the node.
+        /// The znode's absolute path.
         path: &'a str,
         /// The new data.
         data: &'a [u8],
-        /// The expected version; `None` for any.
+        /// The expected version, or `None` to write unconditionally.
         version: Option<i32>,
     },
 }
@@ -96,7 +96,7 @@ pub enum Op<'a> {
 pub enum Outcome {
     /// Success without data.
     Done,
-    /// A node's data and its version.
+    /// A znode's data and version.
     Data(Vec<u8>, i32),
     /// The server rejected the operation with this error code.
     Refused(Code),
@@ -109,7 +109,7 @@ impl Op<'_> {
         match self {
             Op::Create { path, data } => {
                 writer.int(1).bytes(path.as_bytes()).bytes(data);
-                // One entry of access control: all rights for world:anyone. Flags 0: persistent.
+                // A single ACL entry that grants all permissions to world:anyone, then flags 0 (persistent).
                 writer.int(1).int(31).bytes(b"world").bytes(b"anyone").int(0)
             }
             Op::Delete { path } => writer.int(2).bytes(path.as_bytes()).int(-1),
@@ -124,7 +124,7 @@ impl Op<'_> {
     fn outcome(&self, mut reader: Reader<'_>) -> Result<Outcome, MalformedMessage> {
         let Op::Get { .. } = self else { return Ok(Outcome::Done) };
         let data = reader.bytes()?.to_vec();
-        // Skip two transactions and two times of the node's stat, before the version.
+        // In the stat, the version follows two zxids and two timestamps.
         for _ in 0..4 {
             reader.long()?;
         }
@@ -164,7 +164,7 @@ impl Connection {
         stream.set_nodelay(true)?;
         let requested_ms = i32::try_from(session_timeout.as_millis()).unwrap_or(i32::MAX);
         let mut hello = Writer::default();
-        // Protocol 0, no transaction seen, the timeout, no session, no password, no read-only server.
+        // Protocol version 0, last zxid 0, the timeout, no session ID, an empty password, and not read-only.
         hello.int(0).long(0).int(requested_ms).long(0).bytes(&[0; 16]).flag(false);
         stream.write_all(&hello.frame()).await?;
         let answer = read_frame(&mut stream).await?;
@@ -182,7 +182,7 @@ impl Connection {
         self.last_used.elapsed() > self.session_timeout / 2
     }
 
-    /// Sends all requests at once, and waits for all replies.
+    /// Pipelines the requests and waits for all replies.
     ///
     /// # Errors
     /// Fails if there is no valid reply. After an error, or if the future is dropped, the connection must be dropped.
@@ -190,7 +190,7 @@ impl Connection {
         let first = self.last_xid;
         let mut frames = Vec::new();
         for op in &ops {
-            // Negative numbers have special meanings.
+            // Negative xids are reserved.
             self.last_xid = self.last_xid.checked_add(1).unwrap_or(1);
             frames.extend(op.frame(self.last_xid));
         }
@@ -238,7 +238,7 @@ mod tests {
 
     const TIMEOUT: Duration = Duration::from_secs(20);
 
-    /// The result of a read from a server that grants this timeout and answers with these bytes.
+    /// Reads from a fake server that grants a session timeout of `granted_ms` and responds with `answer`.
     async fn read(granted_ms: i32, answer: &[u8]) -> Result<Outcome, ConnectionError> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let SocketAddr::V4(address) = listener.local_addr().unwrap() else { panic!("expected IPv4") };

@@ -10,7 +10,7 @@ use thiserror::Error;
 #[error("a ZooKeeper message is too long or truncated")]
 pub struct MalformedMessage;
 
-/// Writes a message.
+/// Encodes a message.
 #[derive(Debug, Default)]
 pub struct Writer(Vec<u8>);
 
@@ -62,7 +62,7 @@ impl Writer {
     }
 }
 
-/// Reads a message.
+/// Decodes a message from the front of a byte slice.
 #[derive(Debug)]
 pub struct Reader<'a>(pub &'a [u8]);
 

@@ -1,4 +1,4 @@
-//! Registers on ZooKeeper: the key k is the node /k, and its value is the data of the node, as JSON.
+//! Registers on ZooKeeper. Key `k` is stored in the znode `/k`, with its value as JSON.
 
 use std::net::SocketAddrV4;
 use std::time::Duration;
@@ -13,23 +13,24 @@ use tokio::time::timeout;
 use super::connection::{Code, Connection, ConnectionError, Op, Outcome};
 use crate::clients::call::{Served, refused};
 
-/// The requested session timeout. Nothing depends on it, because registers are persistent nodes.
+/// The requested session timeout. Its value is not important, because registers are persistent znodes.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How often a write is tried if other clients create and remove the node at the same time.
+/// The maximum number of attempts for a write that races with other clients creating and deleting the znode.
 const WRITE_TRIES: usize = 3;
 
-/// A node that never exists, because no key has a slash. Deleting it changes nothing, but the failure is committed by a quorum.
-/// ZooKeeper's `sync` involves no quorum, and on the leader it does not even wait for earlier commits to be applied.
+/// A znode that never exists, because keys cannot contain slashes. Deleting it changes nothing, but the failed delete
+/// is still committed by a quorum, so it acts as a read barrier. ZooKeeper's `sync` would not do: it involves no
+/// quorum, and on the leader it does not even wait for earlier commits to be applied.
 const BARRIER: &str = "/ordalia/barrier";
 
-/// Creates a client that stores each register in a znode. If `confirms_reads` is set, a write that fails precedes each read,
-/// which makes the read linearizable.
+/// Creates a client that stores each register in a znode. If `confirms_reads` is set, each read is preceded by a
+/// no-op quorum write, which makes the read linearizable.
 pub fn client(server: SocketAddrV4, confirms_reads: bool) -> Box<dyn Client> {
     Box::new(Registers { server, confirms_reads, connection: None })
 }
 
-/// A client of a server.
+/// A register client for one server.
 #[derive(Debug)]
 pub(crate) struct Registers {
     pub(crate) server: SocketAddrV4,
@@ -45,7 +46,7 @@ impl Client for Registers {
                 Ok(request) => request,
                 Err(error) => return refused(ErrorCode::MalformedRequest, error.to_string()),
             };
-            // After a timeout the connection is dropped with the future.
+            // On timeout, the connection is dropped along with the future.
             match timeout(within, self.serve(&request, within)).await {
                 Ok(Ok(Ok(answer))) => Reply::Response(Body::new(&answer)),
                 Ok(Ok(Err(refusal))) => Reply::Refused(refusal),
@@ -98,7 +99,7 @@ impl Registers {
         }
     }
 
-    /// Reads the value and the version of a register.
+    /// Reads a register's value and version.
     async fn read(
         &self,
         connection: &mut Connection,
@@ -106,7 +107,7 @@ impl Registers {
     ) -> Result<Result<(Value, i32), ErrorReply>, ConnectionError> {
         let get = Op::Get { path };
         let outcome = if self.confirms_reads {
-            // A server executes the requests of a session in order.
+            // The server executes a session's requests in order, so the read follows the barrier.
             match connection.call([Op::Delete { path: BARRIER }, get]).await? {
                 [Outcome::Refused(code), _] if code != Code::NO_NODE => Outcome::Refused(code),
                 [_, got] => got,
@@ -125,7 +126,7 @@ impl Registers {
         })
     }
 
-    /// Reads the register, and then sets it with the same expected version, so the value cannot have changed.
+    /// Reads the register and then writes it conditionally on the version that was read.
     async fn cas(
         &self,
         connection: &mut Connection,
@@ -146,7 +147,7 @@ impl Registers {
             Err(refusal) => return Ok(Err(refusal)),
         };
         Ok(match connection.call([op]).await? {
-            // The new value is not known, so this is not reported as a failed precondition.
+            // The current value is unknown, so report a conflict instead of a failed precondition.
             [Outcome::Refused(Code::BAD_VERSION | Code::NODE_EXISTS)] => {
                 refuse(ErrorCode::TxnConflict, "the value was changed at the same time")
             }
@@ -187,7 +188,7 @@ fn refuse(code: ErrorCode, text: &str) -> Served {
     Err(ErrorReply::new(code, text))
 }
 
-/// Converts an error of ZooKeeper. Unknown errors are indefinite.
+/// Converts a ZooKeeper error code. Unknown errors are indefinite.
 fn refusal(code: Code) -> ErrorReply {
     let (own, text) = match code {
         Code::NO_NODE => (ErrorCode::KeyDoesNotExist, "no node"),

@@ -48,20 +48,21 @@ pub struct CustomModelChecker {
 #[derive(Default)]
 struct Shared {
     table: Mutex<Option<Table>>,
-    /// Why there are no more transitions. From then on every step is illegal, so the searches end soon, and their result is void.
+    /// Why the table stopped, if it has. Every later step is illegal, so the searches finish quickly and their result
+    /// is discarded.
     stop: OnceLock<Stop>,
 }
 
-/// The model as the searches see it.
+/// Adapts the transition table to the [`Model`] trait that the searches use.
 struct Cached(Arc<Shared>);
 
-/// Checks that the program of a model starts.
+/// Checks that a model's program starts.
 pub(super) fn try_to_start(program: &Program) -> Result<(), TargetError> {
     Channel::start("model", program).map(drop)
 }
 
 impl Shared {
-    /// Uses the table, unless it has stopped.
+    /// Runs `work` on the table. Returns `None` if the table has stopped, or if `work` stops it.
     fn with<T>(&self, work: impl FnOnce(&mut Table) -> Result<T, Stop>) -> Option<T> {
         let mut table = lock(&self.table);
         if self.stop.get().is_some() {
@@ -70,7 +71,7 @@ impl Shared {
         match work(table.as_mut()?) {
             Ok(result) => Some(result),
             Err(stop) => {
-                // If a reason is already set, the first one is kept.
+                // Keep the first reason.
                 let _ = self.stop.set(stop);
                 None
             }
@@ -85,7 +86,7 @@ impl CustomModelChecker {
         Self { program, search: Linearizable::new(Cached(Arc::clone(&shared))), shared }
     }
 
-    /// `None` if the table has stopped.
+    /// Checks the operations. Returns `None` if the table stops.
     fn try_to_examine(
         &self,
         operations: Operations<'_>,
@@ -116,7 +117,7 @@ impl CustomModelChecker {
                 never
             );
             finding.message.extend(hint.parts);
-            // One of these may have taken effect, so the system cannot be blamed.
+            // One of those operations may have taken effect, so the system cannot be blamed.
             for finding in &mut judgement.findings {
                 finding.valid = Verdict::Unknown;
             }
@@ -204,7 +205,7 @@ impl Cached {
     }
 }
 
-/// An operation with its arguments: `put 5`.
+/// Formats an operation with its arguments, as in `put 5`.
 fn call(op: &ModelOperation) -> String {
     if op.value.is_null() { op.f.clone() } else { format!("{} {}", op.f, op.value) }
 }
@@ -249,7 +250,7 @@ impl Model for Cached {
         op.is_completed
     }
 
-    /// A text is shown as it is, so that a program can use the notation of its language for its states.
+    /// Shows string states unquoted, so that a program can use its own language's notation.
     fn show_state(&self, state: &StateId, _: &ValueInterner) -> String {
         let show = |state: &Value| state.as_str().map_or_else(|| state.to_string(), str::to_owned);
         self.0.with(|table| Ok(show(table.state(*state)))).unwrap_or_default()

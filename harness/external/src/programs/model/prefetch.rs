@@ -12,17 +12,17 @@ use std::sync::Arc;
 
 use super::table::{Call, Known, StateId, Step, Stop, Table};
 
-/// The calls of the first attempt, and of each later one.
+/// The number of calls in the first window, and in each later window.
 const CALLS: (usize, usize) = (128, 2_048);
 
-/// The most round trips of one attempt.
+/// The maximum number of round trips per window.
 const ROUNDS: usize = 32;
 
 /// The maximum number of states to which one call is applied. At 12, a register with five busy clients
 /// appeared not to converge.
 const STATES: usize = 32;
 
-/// How far apart, in order of invocation, two calls can be that follow each other.
+/// The maximum distance, in invocation order, between a call and its successors.
 const REACH: usize = 24;
 
 pub(super) fn prefetch(table: &mut Table) -> Result<(), Stop> {
@@ -39,7 +39,7 @@ pub(super) fn prefetch(table: &mut Table) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Passes states on from call to call. Returns whether they have converged.
+/// Propagates states from each call to its successors. Returns whether the states converged.
 fn propagate(table: &mut Table, calls: &[Call]) -> Result<bool, Stop> {
     let successors = successors(calls);
     let mut tried = vec![vec![StateId::INIT]; calls.len()];
@@ -69,7 +69,8 @@ fn propagate(table: &mut Table, calls: &[Call]) -> Result<bool, Stop> {
     Ok(false)
 }
 
-/// Each update in the states that it leads to. The search asks for that when it looks for orders that it can skip.
+/// Returns the steps that apply each call again to its own resulting state. The search needs these to prune redundant
+/// orderings.
 fn repeated(table: &Table, calls: &[Call], tried: &[Vec<StateId>]) -> Vec<Step> {
     let steps =
         calls.iter().zip(tried).flat_map(|(call, states)| states.iter().map(|state| (*state, call.op)));
@@ -80,7 +81,8 @@ fn repeated(table: &Table, calls: &[Call], tried: &[Vec<StateId>]) -> Vec<Step> 
     steps.filter_map(again).collect()
 }
 
-/// For each call, those that real time allows directly after it. A crashed call counts as if it had ended soon.
+/// Returns, for each call, the calls that real-time order allows to come directly after it. An indeterminate call is
+/// treated as if it had completed shortly after its invocation.
 fn successors(calls: &[Call]) -> Vec<Vec<usize>> {
     let end = |at: usize| {
         calls[at].complete.unwrap_or_else(|| calls.get(at + REACH / 4).map_or(u64::MAX, |call| call.invoke))

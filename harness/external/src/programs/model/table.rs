@@ -17,17 +17,16 @@ use crate::programs::protocol::{Ended, ModelOperation, Ready, Request, Response,
 /// The maximum number of steps per request.
 const BATCH: usize = 4_096;
 
-/// When a step is missing, the steps for this many calls before and after its operation are requested with
-/// it.
+/// On a cache miss, the steps for this many calls on either side of the operation are also requested.
 const NEIGHBOURS: usize = 3;
 
-/// The number of steps requested again at the end, and the maximum size of their states in bytes.
+/// Limits for the determinism check: the number of steps to re-evaluate, and the total size of their states in bytes.
 const REPEATED: (usize, usize) = (2_000, 4 << 20);
 
 /// The memory used by a transition, or by a state excluding its text.
 const ENTRY_BYTES: usize = 48;
 
-/// The number of a state.
+/// The ID of an interned state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct StateId(u32);
 
@@ -35,7 +34,7 @@ impl StateId {
     pub const INIT: Self = Self(0);
 }
 
-/// The number of an operation with its result. Equal ones have one number.
+/// The ID of an interned operation. Operations with equal arguments and results share an ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct OpId {
     number: u32,
@@ -43,28 +42,28 @@ pub(super) struct OpId {
     pub is_completed: bool,
 }
 
-/// An operation that is applied to a state.
+/// An operation applied to a state.
 pub(super) type Step = (StateId, OpId);
 
-/// What the program has said about a step.
+/// The program's response for a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Known {
     Illegal,
     Next(StateId),
-    /// It has failed. The step is asked for again if its traceback is needed.
+    /// The program raised an error. The step is requested again if the traceback is needed.
     Failed,
 }
 
-/// Why a table gives no more transitions.
+/// Why a table can provide no more transitions.
 #[derive(Debug)]
 pub(super) enum Stop {
-    /// The program has failed. The text is for the user.
+    /// The program failed, with this user-facing message.
     Failed(String),
-    /// The table has used up the memory of the budget.
+    /// The table exceeded the memory budget.
     Full,
 }
 
-/// An operation in its place in the history.
+/// One occurrence of an operation in the history.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Call {
     pub op: OpId,
@@ -73,21 +72,21 @@ pub(super) struct Call {
     pub complete: Option<u64>,
 }
 
-/// A running model, and all that it has said.
+/// A running model program and a cache of its responses.
 pub(super) struct Table {
     channel: Channel,
     ready: Ready,
     budget: Budget,
-    /// Each state with the length of its text.
+    /// Each state, with its serialized length.
     states: Vec<(Arc<Value>, usize)>,
     state_numbers: HashMap<Arc<Value>, StateId>,
     operations: Vec<Arc<ModelOperation>>,
     op_numbers: HashMap<Arc<ModelOperation>, OpId>,
     transitions: HashMap<(StateId, u32), Known>,
     bytes: usize,
-    /// The calls of each key, in order of invocation.
+    /// Each key's calls, in invocation order.
     pub keys: Arc<[Vec<Call>]>,
-    /// For each operation, the key and the position of its first call.
+    /// For each operation, the key index and position of its first call.
     places: Vec<(usize, usize)>,
 }
 
@@ -112,7 +111,7 @@ impl Table {
         Ok(table)
     }
 
-    /// Numbers the operations of a history, and sorts them by key.
+    /// Interns a history's operations and groups them by key.
     pub fn load(&mut self, history: Operations<'_>) -> Result<(), Stop> {
         let mut keys = Vec::<Vec<Call>>::new();
         let mut numbers = HashMap::<Option<Value>, usize>::default();
@@ -135,7 +134,7 @@ impl Table {
             false
         });
         self.keys = keys.into();
-        // The searches never see these, so they would not notice an update that is listed as a read.
+        // The searches ignore indeterminate reads, so check here that none is really an update mislabeled as a read.
         self.fetch(crashed_reads.clone())?;
         for (state, op) in crashed_reads {
             if self.known((state, op)) != Some(Known::Failed) {
@@ -184,7 +183,7 @@ impl Table {
             let length = state.as_str().map_or_else(|| state.to_string().len(), str::len);
             let id = StateId(self.states.len() as u32);
             let state = Arc::new(state);
-            // The program may keep the state too, and a tree of values is larger than its text.
+            // Overestimate, because parsed values are larger than their text and the program may keep a copy too.
             self.bytes += ENTRY_BYTES + 8 * length;
             self.states.push((Arc::clone(&state), length));
             self.state_numbers.insert(state, id);
@@ -204,7 +203,7 @@ impl Table {
         self.transitions.get(&(state, op.number)).copied()
     }
 
-    /// The state after an operation; `None` if it is illegal.
+    /// Returns the state after applying `op`, or `None` if the step is illegal.
     pub fn step(&mut self, state: StateId, op: OpId) -> Result<Option<StateId>, Stop> {
         loop {
             match self.known((state, op)) {
@@ -235,7 +234,7 @@ impl Table {
         near.into_iter().flatten().chain([op]).map(|op| (state, op)).collect()
     }
 
-    /// Requests any steps that are not cached yet from the program.
+    /// Requests any uncached steps from the program.
     pub fn fetch(&mut self, mut steps: Vec<Step>) -> Result<(), Stop> {
         steps.retain(|step| self.known(*step).is_none());
         steps.sort_unstable();
@@ -321,7 +320,7 @@ impl Table {
     pub fn confirm(&mut self) -> Result<usize, Stop> {
         let ops = HashMap::from_iter(self.op_numbers.values().map(|op| (op.number, *op)));
         let mut bytes = 0;
-        // The order of a hash table is random enough.
+        // Hash map iteration order is random enough for a sample.
         let steps = self.transitions.keys().map(|(state, op)| (*state, ops[op]));
         let sample = Vec::from_iter(steps.cycle().take(REPEATED.0).take_while(|(state, _)| {
             bytes += self.states[state.0 as usize].1;
@@ -372,7 +371,7 @@ impl Table {
     }
 }
 
-/// The states or operations of one request, each once.
+/// The deduplicated states or operations in one request.
 #[derive(Default)]
 struct Positions {
     list: Vec<u32>,

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::*;
 
-/// A model in Python without our package. `STEP` is an expression of `state` and `op`.
+/// A Python model that does not use the Ordalia package. `STEP` is replaced by an expression in `state` and `op`.
 const MODEL: &str = r#"
 import json, random, sys
 print('{"type": "ready", "version": 1, "init": 0, "reads": ["get"]}', flush=True)
@@ -20,7 +20,7 @@ for line in sys.stdin:
 const COUNTER: &str =
     r#"[True, state + op["value"]] if op["f"] == "add" else [op["result"] == state, state]"#;
 
-/// A history of one operation after the other: name, value and result. An operation without a result has crashed.
+/// Builds a sequential history from (name, value, result) triples. An operation without a result is indeterminate.
 fn history(operations: &[(&str, Value, Option<Value>)]) -> History {
     let mut events = Vec::new();
     for (process, (f, value, result)) in (0..).zip(operations) {

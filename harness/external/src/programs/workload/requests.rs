@@ -25,7 +25,7 @@ pub(super) enum Step<T = Op> {
     Wait { ms: u64 },
 }
 
-/// Sends the settings of the test. Returns whether each client has a script.
+/// Sends the test's settings. Returns whether the workload uses per-client scripts.
 pub(super) fn start(channel: &mut Channel, settings: &WorkloadSettings) -> Result<bool, TargetError> {
     let WorkloadSettings { seed, threads: clients, nodes, shape, .. } = *settings;
     let request = Request::Start { seed, clients, nodes, keys: shape.keys };
@@ -35,7 +35,7 @@ pub(super) fn start(channel: &mut Channel, settings: &WorkloadSettings) -> Resul
     })
 }
 
-/// Asks a workload without scripts for up to `count` operations. The result has at least one.
+/// Requests between one and `count` operations from a workload that does not use scripts.
 pub(super) fn next(channel: &mut Channel, count: usize) -> Result<Vec<Op>, TargetError> {
     let invocations = channel.ask(&Request::Next { count }, ("next_ok", LIMIT), |answer| match answer {
         Response::NextOk { operations } => Some(operations),
@@ -49,7 +49,7 @@ pub(super) fn next(channel: &mut Channel, count: usize) -> Result<Vec<Op>, Targe
     ops(channel, invocations)
 }
 
-/// Asks the script of a client for its next step. `completion` is absent at the first step, and after a wait.
+/// Requests the next step of a client's script. `completion` is `None` for the first step and after a wait.
 pub(super) fn resume(
     channel: &mut Channel,
     client: Thread,
@@ -67,7 +67,7 @@ pub(super) fn resume(
     }
 }
 
-/// Asks for the operations that follow the heal. `keys` are those that the load has used.
+/// Requests the operations to run after all faults are healed. `keys` lists the keys used during the load phase.
 pub(super) fn final_operations(channel: &mut Channel, keys: &[Value]) -> Result<Vec<Op>, TargetError> {
     let invocations = channel.ask(&Request::Final { keys }, ("final_ok", LIMIT), |answer| match answer {
         Response::FinalOk { operations } => Some(operations),
@@ -81,7 +81,7 @@ fn ops(channel: &mut Channel, invocations: Vec<Invocation>) -> Result<Vec<Op>, T
 }
 
 fn op(Invocation { f, key, value }: Invocation) -> Result<Op, String> {
-    // Operations have static names. Each of the few is allocated once, for all tests of this process.
+    // `Op` needs a static name, so leak each distinct name once per process.
     static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
     let mut names = lock(&NAMES);
     let f: &'static str = match names.get(f.as_str()) {

@@ -14,15 +14,15 @@ use super::worker::{POLL_NS, Worker};
 use crate::programs::channel::Channel;
 use crate::programs::protocol::Completed;
 
-/// Where one script is. Times are in nanoseconds on the clock of the load.
+/// The state of one script. Times are in nanoseconds since the load phase started.
 enum State {
-    /// The program has been asked for the next step.
+    /// Waiting for the program to return the next step.
     Asked(Receiver<Step>),
-    /// The script is resumed at this time.
+    /// Sleeping until the given time.
     Waiting { until_ns: u64 },
-    /// The operation needs a turn.
+    /// Waiting for the rate limit to allow the operation.
     Ready { op: Op, since_ns: u64 },
-    /// The operation is in progress.
+    /// Waiting for the operation to complete.
     Invoked,
 }
 
@@ -41,19 +41,19 @@ impl State {
     }
 }
 
-/// The scripts of all threads.
+/// A generator that runs one script per client thread.
 pub(super) struct Scripts {
     worker: Worker,
     /// The state of each thread's script.
     states: Vec<State>,
-    /// A load with the rate of the test. Each of its operations is a turn for one script.
+    /// The rate limiter. Each operation that it yields gives one script a turn.
     turns: Box<dyn Generator>,
-    /// The time of the last call of [`Generator::next`], in nanoseconds on the clock of the load.
+    /// The time of the last [`Generator::next`] call, in nanoseconds since the load phase started.
     now_ns: u64,
 }
 
 impl Scripts {
-    /// Waits for the first step of each script, and then hands the program to a worker. Fails if the program does.
+    /// Waits for each script's first step, and then hands the program over to a worker.
     pub fn start(mut channel: Channel, clients: usize) -> Result<(Self, Worker), TargetError> {
         let mut states = Vec::new();
         for client in 0..clients {
@@ -80,7 +80,7 @@ impl Scripts {
         self.now_ns = 0;
     }
 
-    /// Takes the steps that have arrived, and resumes the scripts whose wait is over.
+    /// Collects any steps that have arrived, and resumes scripts whose wait has expired.
     fn advance(&mut self, now_ns: u64) {
         self.now_ns = now_ns;
         for (client, state) in self.states.iter_mut().enumerate() {
@@ -97,7 +97,7 @@ impl Scripts {
         }
     }
 
-    /// The earliest time at which [`Scripts::advance`] may have something to do; `None` if only a completion changes that.
+    /// Returns when [`Scripts::advance`] should next run, or `None` if only a completion can make progress.
     fn wake_ns(&self) -> Option<u64> {
         let wake_ns = |state: &State| match state {
             State::Asked(_) => Some(self.now_ns.saturating_add(POLL_NS)),
@@ -107,7 +107,7 @@ impl Scripts {
         self.states.iter().filter_map(wake_ns).min()
     }
 
-    /// Of these threads, the one whose operation has been ready for the longest time. The result is that time, and the thread.
+    /// Returns the free thread whose operation has been ready the longest, as a pair of ready time and thread.
     fn longest_ready(&self, free: &[Thread]) -> Option<(u64, Thread)> {
         let ready = |thread: &Thread| match self.states.get(*thread) {
             Some(State::Ready { since_ns, .. }) => Some((*since_ns, *thread)),
@@ -133,14 +133,15 @@ impl Generator for Scripts {
         let State::Ready { op, .. } = std::mem::replace(&mut self.states[thread], State::Invoked) else {
             unreachable!("`longest_ready` has chosen this thread")
         };
-        // An operation cannot be late before it exists. Otherwise the waits of a script would count as latency of the system.
+        // An operation cannot be due before it is ready. Otherwise, a script's waits would be measured as system
+        // latency.
         NextOp::Op { op, thread, intended: due_ns.max(since_ns) }
     }
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {
         let Process::Client(process) = event.process else { return };
         let Some(completion) = Completed::new(event) else { return };
-        // After each unknown outcome, the process of a thread grows by the number of threads.
+        // After each indeterminate outcome, a thread's process number increases by the number of threads.
         let client = process as Thread % context.threads;
         if let Some(state) = self.states.get_mut(client)
             && matches!(state, State::Invoked)

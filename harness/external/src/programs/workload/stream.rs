@@ -19,25 +19,25 @@ const BATCH: usize = 256;
 /// passed to the load.
 const FETCH_TIME: Duration = Duration::from_millis(5);
 
-/// The operations that the program has given, and that no thread has taken yet.
+/// A generator that buffers the program's operations until a thread is free.
 pub(super) struct Stream {
     worker: Worker,
     ahead: VecDeque<Op>,
-    /// The operations that are being fetched, if any are.
+    /// The pending fetch, if any.
     fetching: Option<Receiver<Vec<Op>>>,
-    /// The thread that gets the next operation if it is free.
+    /// The next thread in round-robin order.
     turn: Thread,
 }
 
 impl Stream {
-    /// Waits for the first operations, and then hands the program to a worker. Fails if the program does.
+    /// Waits for the first batch of operations, and then hands the program over to a worker.
     pub fn start(mut channel: Channel) -> Result<(Self, Worker), TargetError> {
         let ahead = VecDeque::from(requests::next(&mut channel, BATCH)?);
         let worker = Worker::start(channel)?;
         Ok((Self { worker: worker.clone(), ahead, fetching: None, turn: 0 }, worker))
     }
 
-    /// Takes the operations that have arrived, and asks for more if few are left.
+    /// Collects any operations that have arrived, and requests more if the buffer is running low.
     fn refill(&mut self) {
         if let Some(fetching) = &self.fetching
             && let Ok(operations) = fetching.try_recv()
@@ -66,7 +66,7 @@ impl Generator for Stream {
         let Some(op) = self.ahead.pop_front() else {
             return NextOp::Pending { until: Some(context.time.saturating_add(POLL_NS)) };
         };
-        // Threads prefer different nodes, so all of them must get operations.
+        // Threads prefer different nodes, so distribute operations round-robin.
         let thread = context.free.iter().copied().find(|free| *free >= self.turn).unwrap_or(context.free[0]);
         self.turn = thread + 1;
         NextOp::Op { op, thread, intended: context.time }

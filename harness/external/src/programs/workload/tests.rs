@@ -1,4 +1,4 @@
-//! Workload programs in the shell, with an interpreter whose clock the test sets.
+//! Tests that drive shell-script workloads through an interpreter with a manual clock.
 
 use std::time::{Duration, Instant};
 
@@ -10,11 +10,11 @@ use super::*;
 
 const MILLISECOND: u64 = 1_000_000;
 
-/// Each operation has the request that has asked for it as its value.
+/// A shell command that responds with an operation whose value is the request it received.
 const ECHO: &str =
     r#"echo "{\"type\": \"resume_ok\", \"operation\": {\"f\": \"echo\", \"key\": \"k\", \"value\": $line}}""#;
 
-/// A prepared workload with scripts. `cases` are branches of a `case` on the request, which come before [`ECHO`].
+/// Prepares a scripted workload. `cases` are shell `case` branches on the request; anything else gets [`ECHO`].
 fn scripts(cases: &str, threads: usize, rate: Option<f64>) -> CustomWorkload {
     let text = format!(
         r#"echo '{{"type": "ready", "version": 1}}'
@@ -41,19 +41,19 @@ fn begin(workload: &CustomWorkload) -> Interpreter<'static> {
     interpreter
 }
 
-/// Repeats an attempt until the program has answered.
+/// Retries `attempt` until it returns a value, for up to a minute.
 fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
     let begun = Instant::now();
     loop {
         if let Some(found) = attempt() {
             return found;
         }
-        assert!(begun.elapsed() < Duration::from_secs(60), "the program does not answer");
+        assert!(begun.elapsed() < Duration::from_secs(60), "the program did not respond");
         std::thread::yield_now();
     }
 }
 
-/// The next invocation, while the clock stands still.
+/// Waits for the next invocation without advancing the clock.
 fn invoked(interpreter: &mut Interpreter<'_>, now_ns: u64) -> Invocation {
     eventually(|| match interpreter.poll(now_ns) {
         InterpreterAction::Invoke(invocation) => Some(*invocation),
@@ -79,7 +79,7 @@ fn each_script_gets_the_outcomes_of_its_own_operations() {
     assert_eq!((retry.thread, retry.process), (1, 3));
     assert_eq!(retry.op.value["completion"], json!({"outcome": "info", "result": null, "error": "timeout"}));
 
-    // The thread has a new process now, and still the same script.
+    // The thread now has a new process number, but keeps its script.
     interpreter.complete(0, 1, Completion::ok(json!(7)));
     let completion = json!({"outcome": "ok", "result": 7, "error": null});
     let expected = json!({"type": "resume", "client": 1, "completion": completion});

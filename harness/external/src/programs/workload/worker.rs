@@ -16,7 +16,8 @@ pub(super) const POLL_NS: u64 = 1_000_000;
 
 type Job = Box<dyn FnOnce(&mut Channel) -> Result<(), TargetError> + Send>;
 
-/// A program that gets its questions in the order in which they were submitted. It is ended after the last clone is dropped.
+/// A handle to the worker thread, which sends requests in submission order. The program is killed after the last
+/// clone is dropped.
 #[derive(Clone)]
 pub(super) struct Worker {
     jobs: Sender<Job>,
@@ -24,7 +25,7 @@ pub(super) struct Worker {
 }
 
 impl Worker {
-    /// Starts the thread, or returns a message explaining why it could not be started.
+    /// Spawns the worker thread.
     pub fn start(mut channel: Channel) -> Result<Self, TargetError> {
         let (jobs, submitted) = mpsc::channel::<Job>();
         let failure = Arc::<OnceLock<String>>::default();
@@ -55,7 +56,7 @@ impl Worker {
             let _ = sender.send(answer);
             Ok(())
         });
-        // The thread has ended only if the program has failed, which `failure` reports.
+        // Sending fails only if the program has failed, which `failure` reports.
         let _ = self.jobs.send(job);
         receiver
     }
