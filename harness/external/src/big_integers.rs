@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_else_stays_as_it_is() {
+    fn other_values_are_unchanged() {
         for line in [
             "[18446744073709551615,-9223372036854775808,-0,1e300]",
             "[0.18446744073709551616,18446744073709551616.5,018446744073709551616]",

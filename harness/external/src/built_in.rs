@@ -41,7 +41,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_program_beside_a_built_in_file_exists_as_long_as_its_target_and_goes_to_hosts() {
+    fn supporting_files_are_uploaded_and_removed_with_target() {
         let text = r#"node.command = "python3 {directory}/programs/server.py {listen}"
             client.protocol = "maelstrom""#;
         let file = BuiltInFile { name: "store", text, beside: &[("programs/server.py", "print()")] };

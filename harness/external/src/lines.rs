@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn only_the_banner_of_the_sdk_is_skipped() {
+    async fn only_sdk_banner_is_skipped() {
         let output = "Assertion output will be sent to: \"/a\"\n\nready\n\n";
         assert_eq!(without_sdk_banner(output), "ready\n\n");
         let mut stream = output.as_bytes();

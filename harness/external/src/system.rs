@@ -286,17 +286,17 @@ mod tests {
     }
 
     #[test]
-    fn transactions_do_not_hide_the_other_declared_operations() {
+    fn declared_operations_are_covered_alongside_transactions() {
         assert_eq!(selected("read write cas delete txn", true), ["list-append", "register", "store"]);
     }
 
     #[test]
-    fn a_built_in_client_does_not_declare_unrelated_operations() {
+    fn undeclared_operations_select_only_related_workloads() {
         assert_eq!(selected("read write cas delete acquire release", false), ["register", "store"]);
     }
 
     #[test]
-    fn a_read_of_a_key_is_not_taken_for_a_read_of_a_set() {
+    fn register_read_does_not_select_set_workload() {
         assert_eq!(selected("read write add", true), ["plain-register"]);
     }
 }

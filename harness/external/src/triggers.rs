@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_new_text_is_found_even_if_it_comes_in_parts() {
+    fn log_tail_finds_only_new_text_even_across_writes() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("log");
         let old = "became leader\n";

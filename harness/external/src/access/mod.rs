@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_status_blames_the_credentials_only_before_they_were_accepted() {
+    fn http_401_blames_credentials_only_before_first_login() {
         let access = with_token(Duration::from_secs(3600));
         assert_eq!([401, 403, 500].map(|status| access.is_refused_by(status)), [true, false, false]);
         access.is_accepted.store(true, Ordering::Relaxed);
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn secrets_are_removed_from_messages() {
+    fn secrets_are_redacted_from_messages() {
         let access = Access { password: Some("hunter2".to_owned()), ..with_token(Duration::ZERO) };
         assert_eq!(access.hide("Bearer s3cret, hunter2".to_owned()), "Bearer ***, ***");
     }

@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn results_are_made_canonical_and_ids_are_not() {
+    fn results_are_canonicalized_but_ids_are_not() {
         let answer =
             json!({"type": "ok", "txn": [["r", 1.0, ["2", 3.0]]], "msgs": {"1": [[0.0, "5"]]}, "id": "1.10"});
         let expected =
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn a_written_text_that_looks_like_a_number_comes_back_as_that_text() {
+    fn numeric_strings_are_returned_as_written() {
         let spellings = Spellings::default();
         for text in ["17", "3.1", "3.10"] {
             spellings.note(&Body::new(&json!({"type": "write", "key": "k", "value": text})));

@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_system_sees_keys_of_the_run_and_the_workload_its_own() {
+    async fn keys_are_scoped_in_requests_and_restored_in_responses() {
         let mut client = OwnKeys { client: Box::new(Echo), token: "ffffffffffffffff".to_owned() };
         let txn = json!([["r", 1, null], ["w", "k", 1]]);
         let request = Body::new(&json!({"type": "txn", "txn": txn}));
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_bounds_of_a_range_get_the_prefix_and_its_rows_lose_it() {
+    async fn range_bounds_are_prefixed_and_row_keys_are_restored() {
         let mut client = OwnKeys { client: Box::new(Echo), token: "ff".to_owned() };
         let txn = json!([["rp", ["range", "a", "c"], [["ordalia-ff-b", 1]]]]);
         let request = Body::new(&json!({"type": "txn", "txn": txn}));
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_name_of_a_node_that_is_set_gets_the_prefix() {
+    async fn set_prefixes_last_path_component() {
         let mut client = OwnKeys { client: Box::new(Echo), token: "ff".to_owned() };
         let request = Body::new(&json!({"type": "SET", "path": "/w/k1"}));
         let Reply::Response(answer) = client.call(&request, Duration::ZERO).await else { panic!() };
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn the_events_of_a_watch_have_the_keys_of_the_workload() {
+    fn watch_event_keys_are_restored() {
         let answer = |key: &str| {
             let events = json!([{"revision": 2, "key": key, "type": "delete"}]);
             Body::new(&json!({"type": "watch_changes_ok", "responses": [{"events": events}]}))

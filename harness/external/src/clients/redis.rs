@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn each_reply_may_have_16_mb_and_an_endless_one_is_cut_off() {
+    async fn size_limit_applies_per_response() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let mut redis = Redis::connect(listener.local_addr().unwrap(), &Arc::default()).await.unwrap();
         let mut stream = listener.accept().await.unwrap().0;
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_broken_connection_is_told_from_a_wrong_answer() {
+    async fn lost_connection_is_distinguished_from_malformed_response() {
         for (reply, expected) in [
             ("*3\r\n+OK\r\n:7\r\n$-1\r\n", r#"["OK",7,null]"#),
             ("-MOVED 7 127.0.0.1:1\r\n", "MOVED 7 127.0.0.1:1"),

@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn the_rows_of_a_scan_are_read_in_each_form() {
+    fn scan_rows_are_parsed_in_every_format() {
         for rows in [
             r#"{"b": 2, "a": "1"}"#,
             r#"[["a", 1], ["b", 2]]"#,

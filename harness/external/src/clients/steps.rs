@@ -49,7 +49,7 @@ mod tests {
     }
 
     #[test]
-    fn the_results_are_read_in_each_form() {
+    fn results_are_parsed_in_every_format() {
         let sent = json!([["append", 1, 3], ["r", 1, null], ["r", 2, null]]);
         let expected = json!([["append", 1, 3], ["r", 1, [1, 2, 3]], ["r", 2, null]]);
         for result in [&expected, &json!(["ok", [1, 2, 3], null])] {
@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn a_range_is_read_like_a_scan() {
+    fn predicate_read_is_parsed_like_scan() {
         let sent = json!([["rp", ["range", "a", "c"], null]]);
         assert_eq!(
             completed(sent, &json!([{"b": 1}])),
@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn results_that_do_not_fit_the_steps_are_malformed() {
+    fn mismatched_results_are_rejected() {
         for result in [json!([]), json!([1, 2]), json!([["r", 2, 7]]), json!([{"value": 7}]), json!("ok")] {
             assert_eq!(completed(json!([["r", 1, null]]), &result), None, "{result}");
         }

@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_file_with_a_default_name_has_an_override_file() {
+    fn override_file_applies_only_to_default_file_names() {
         let directory = tempfile::tempdir().unwrap();
         let overriding = directory.path().join("compose.override.yaml");
         std::fs::write(&overriding, "").unwrap();
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn variables_and_other_files_need_compose() {
+    fn variables_and_extends_require_resolution() {
         let needs = |service: Value| needs_resolution(&json!({"services": {"db": service}}));
         assert!(needs(json!({"volumes": ["$DATA:/data"]})));
         assert!(needs(json!({"extends": "base"})));

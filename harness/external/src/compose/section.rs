@@ -110,14 +110,14 @@ mod tests {
     }
 
     #[test]
-    fn each_replica_of_a_node_is_a_node() {
+    fn replicated_service_expands_to_one_node_per_replica() {
         let document = serde_json::json!({"services": {"db": {"scale": 2}, "web": {}}});
         let nodes = super::with_replicas(serde_json::json!(["db:81", "web"]), &document);
         assert_eq!(nodes, serde_json::json!(["db-1:81", "db-2:81", "web"]));
     }
 
     #[test]
-    fn mistakes_have_the_lines_of_the_compose_file() {
+    fn errors_report_compose_file_line_numbers() {
         assert_eq!(error("  port: 1\n  client:\n    protocol: etcd\n"), "");
         assert!(error("  port: 1\n  client:\n    protocol: etdc\n").starts_with(":7: "));
         assert!(error("  client: {protocol: etcd}\n").starts_with(":4: expected `port`"));

@@ -174,7 +174,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_unknown_protocol_is_not_guessed() {
+    fn unknown_protocol_is_not_guessed() {
         for image in ["mongo:7", "postgrest/postgrest", "redis/agent", "redis_exporter"] {
             let directory = tempfile::tempdir().unwrap();
             let file = directory.path().join("compose.yml");
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn each_section_is_a_description_of_the_services_that_are_alike() {
+    fn known_images_generate_valid_sections() {
         for (image, port) in KNOWN.map(|(word, port, _)| (word, port)) {
             let directory = tempfile::tempdir().unwrap();
             let file = directory.path().join("compose.yml");

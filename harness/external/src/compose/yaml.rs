@@ -168,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn own_keys_win_over_merged_ones_and_scalars_keep_their_meaning() {
+    fn merge_keys_and_scalars_are_parsed_like_compose() {
         let text = "base: &base {image: db, restart: no}\nnode:\n  image: '1'\n  <<: *base\n  rest: [0440, 3.10, 0.5, 80:80, ~, 0]\n";
         let document = parse(text).unwrap();
         assert_eq!(
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_have_their_line_and_no_file_takes_all_memory() {
+    fn invalid_and_oversized_documents_are_rejected() {
         let line = |text: &str| parse(text).unwrap_err().0;
         assert_eq!(["a: 1\na: 2", "a: 1\nb: *c", "a: 1\n---\nb: 2", "a:\n  <<: 1"].map(line), [2, 2, 3, 3]);
         let doubled = (1..60).map(|at| format!("k{at}: &a{at} [*a{0}, *a{0}]\n", at - 1));

@@ -38,7 +38,7 @@ impl JsonSchema for Faults {
 }
 
 #[test]
-fn the_published_schema_is_that_of_the_types() {
+fn published_schema_is_up_to_date() {
     let generator = SchemaSettings::draft07().into_generator();
     let mut schema = Value::from(generator.into_root_schema_for::<Description>());
     schema["title"] = "Ordalia target file".into();

@@ -149,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_is_selected_from_json_or_from_text() {
+    fn selector_extracts_number_from_json_or_text() {
         let number = |selector: &str, answer| {
             Selector::try_from(selector.to_owned()).unwrap().number(answer, &Values::new())
         };

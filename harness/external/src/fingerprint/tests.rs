@@ -54,7 +54,7 @@ impl Project {
 }
 
 #[test]
-fn the_files_that_commands_and_options_name_count() {
+fn includes_files_named_by_commands_and_options() {
     let target = r#"options.mode = { default = "@mode.txt" }
         node.command = "python3 {directory}/server.py {listen} {mode} --conf=conf/{id}.json"
         checkers.order.command = ["python3", "my checker.py"]"#;
@@ -63,7 +63,7 @@ fn the_files_that_commands_and_options_name_count() {
 }
 
 #[test]
-fn what_a_script_imports_reads_or_starts_counts() {
+fn includes_files_that_scripts_import_read_or_run() {
     let files = [
         ("run.sh", "exec python3 \"$(dirname \"$0\")/app/server.py\""),
         ("app/server.py", "import storage\nfrom raft.log import Log\nsettings = open('settings.json')"),
@@ -74,14 +74,14 @@ fn what_a_script_imports_reads_or_starts_counts() {
 }
 
 #[test]
-fn a_file_that_a_compiled_program_names_counts() {
+fn includes_files_named_inside_binaries() {
     let project =
         Project::new("node.command = './server {listen}'", &[("server", "\0listeningserver.confinvalid")]);
     project.assert_notices(&["server", "server.conf"], &["other.conf"]);
 }
 
 #[test]
-fn what_a_test_writes_does_not_count() {
+fn excludes_test_output() {
     let target = r#"node.command = "go run . {listen} --log server.log --dir {data}"
         node.data = "state/{id}""#;
     let project = Project::new(target, &[("state/n1/wal", ""), ("ci-results/kv/1/run.json", "")]);
@@ -91,27 +91,27 @@ fn what_a_test_writes_does_not_count() {
 }
 
 #[test]
-fn the_sources_of_a_build_count_in_place_of_its_product() {
+fn includes_build_sources_instead_of_build_output() {
     let target = "build = 'cc -o server main.c'\nnode.command = './server {listen}'";
     Project::new(target, &[("server", "\0")]).assert_notices(&["main.c", "include/log.h"], &["server"]);
 }
 
 #[test]
-fn an_installed_program_counts_only_on_this_machine() {
+fn installed_programs_are_not_portable() {
     let fingerprint = Project::new("node.command = 'sleep {port}'", &[]).fingerprint();
     assert!(serde_json::to_string(&fingerprint).unwrap().contains("/sleep"));
     assert!(fingerprint.portable().keys().all(|name| name.ends_with("system.toml")), "{fingerprint:?}");
 }
 
 #[test]
-fn the_history_of_a_conda_environment_stands_in_for_its_libraries() {
+fn includes_conda_history_instead_of_conda_libraries() {
     let files = [("env/conda-meta/history", ""), ("env/bin/server", "\0../lib"), ("env/lib/libicu.so", "\0")];
     let project = Project::new("node.command = 'env/bin/server {listen}'", &files);
     project.assert_notices(&["env/bin/server", "env/conda-meta/history"], &["env/lib/libicu.so"]);
 }
 
 #[test]
-fn the_build_context_and_the_mounts_of_a_compose_file_count() {
+fn includes_compose_build_context_and_mounts() {
     let services = "services: {db: {build: ./db, volumes: ['./db.json:/db.json:ro']}}";
     let project = Project::new(
         "port = 1\ncompose = { file = 'compose.yaml', nodes = ['db'] }",
@@ -121,13 +121,13 @@ fn the_build_context_and_the_mounts_of_a_compose_file_count() {
 }
 
 #[test]
-fn a_running_system_never_matches_stored_state() {
+fn already_running_system_is_unverifiable() {
     let fingerprint = Project::new("running.addresses = ['127.0.0.1:1']", &[]).fingerprint();
     assert!(matches!(fingerprint.check(&fingerprint), Err(StaleReason::Unverifiable(_))));
 }
 
 #[test]
-fn modules_on_a_search_path_outside_of_the_project_count() {
+fn includes_modules_on_external_search_path() {
     let library = Project::new("", &[]);
     let relative = Path::new("..").join(library.0.path().file_name().unwrap()).join(".");
     for path in [library.0.path(), &relative] {
@@ -141,14 +141,14 @@ fn modules_on_a_search_path_outside_of_the_project_count() {
 }
 
 #[test]
-fn a_file_counts_if_its_directory_and_its_name_are_separate_words() {
+fn includes_file_whose_path_is_built_from_parts() {
     let files = [("server.py", "open(os.path.join('config', 'settings.json'))")];
     Project::new("node.command = 'python3 server.py {listen}'", &files)
         .assert_notices(&["config/settings.json"], &["config/baseline.json"]);
 }
 
 #[test]
-fn a_program_counts_even_if_it_keeps_its_data_beside_it() {
+fn includes_program_inside_its_data_directory() {
     Project::new("node = { count = 1, command = 'python3 server.py {listen}', data = '.' }", &[])
         .assert_notices(&["server.py"], &[]);
 }

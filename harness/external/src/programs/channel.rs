@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn each_way_to_break_the_protocol_is_named() {
+    fn protocol_violations_have_specific_errors() {
         let first = r#"expected {"type": "ready", "version": 1} first, but"#;
         assert_eq!(error_of("echo oh no >&2"), format!("{first} it exited\n    oh no"));
         assert_eq!(error_of("echo hello; read line"), format!("{first} it printed hello"));
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_of_another_type_or_with_an_unknown_field_is_refused() {
+    fn wrong_response_type_or_unknown_field_is_rejected() {
         let of_other_type =
             error_of(&format!(r#"{READY}; echo '{{"type": "start_ok"}}'; read one; read two"#));
         assert!(of_other_type.ends_with(r#"but it printed {"type": "start_ok"}"#), "{of_other_type}");

@@ -222,7 +222,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_path_or_a_command_names_a_program() {
+    fn paths_and_commands_parse_as_programs() {
         let words = |text| named(text).map(|program| program.words);
         assert_eq!(words("cas-register"), None);
         assert_eq!(words("./model").unwrap(), ["./model"]);

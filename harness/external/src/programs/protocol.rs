@@ -442,7 +442,7 @@ mod tests {
     }
 
     #[test]
-    fn the_published_schema_is_that_of_the_types() {
+    fn published_schema_is_up_to_date() {
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/protocol.schema.json");
         let schema = format!("{:#}\n", Value::from(schemars::schema_for!(Line<'_>)));
         if std::env::var_os("UPDATE_GOLDEN").is_some() {

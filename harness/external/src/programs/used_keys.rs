@@ -60,12 +60,12 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_was_only_written_is_read() {
+    fn write_only_key_is_revisited_with_read() {
         assert_eq!(revisits(&["get"]), [r#"get "a""#, r#"get "b""#]);
     }
 
     #[test]
-    fn without_known_reads_each_key_gets_an_operation_that_it_has_had() {
+    fn earlier_operation_is_repeated_if_no_reads_are_declared() {
         assert_eq!(revisits(&[]), [r#"get "a""#, r#"put "b""#]);
     }
 }

@@ -138,7 +138,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn old_requests_are_forgotten_unless_a_client_waits() {
+    fn old_requests_are_evicted_unless_awaited() {
         let mut calls = Calls::default();
         let node = NodeId::new(1);
         let (awaited, mut reply) = calls.open("c0", node, "write");

@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn each_store_is_as_weak_as_its_name_and_not_weaker() {
+    fn each_store_provides_exactly_its_consistency_level() {
         let [lin, seq, lww] = ["lin-kv", "seq-kv", "lww-kv"].map(reads);
         assert!(lin.iter().copied().eq((0..300).map(|value| Some(value.min(199)))));
         assert!(seq != lin && seq.is_sorted() && seq.last() == lin.last());

@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_topology_has_its_shape() {
+    fn topologies_have_expected_neighbours() {
         for (name, of_n2) in [
             ("grid", "n1 n5"),
             ("line", "n1 n3"),

@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_member_is_not_found_within_the_name_of_another() {
+    fn member_names_match_whole_words_only() {
         assert!(has_word("n10,n1", "n1") && has_word("at http://a:70/x", "//a:70"));
         assert!(!has_word("n10 xn1", "n1") && !has_word("http://a:701", "//a:70"));
     }

@@ -122,7 +122,7 @@ mod tests {
     const CUSTOM: &str = "faults.compact = { start = 'compact', proof.log = 'compacted' }";
 
     #[test]
-    fn the_default_faults_and_all_have_what_the_file_declares() {
+    fn declared_faults_are_included_in_defaults_and_all() {
         let all = |keys| FaultSelection::parse_for("all", &scope(keys)).unwrap().to_string();
         assert_eq!(all(""), "kill,pause,partition,delay,bandwidth,crash,restart-all");
         assert_eq!(all("durable = true"), all("") + ",power-loss");
@@ -147,12 +147,12 @@ mod tests {
     }
 
     #[test]
-    fn adding_a_kind_excludes_no_other() {
+    fn adding_fault_kind_does_not_exclude_others() {
         assert_eq!(scope("faults.add = ['clock']").possible, scope("").possible);
     }
 
     #[test]
-    fn mistakes_in_the_tables_of_faults_have_their_line() {
+    fn invalid_fault_tables_are_rejected() {
         for (keys, error) in [
             ("\nfaults.kill = { start = 'x', proof.log = 'y' }", "t.toml:2: \"kill\" is already in use"),
             ("[faults.x]\nstart = 'x'", "expected either a `proof`"),

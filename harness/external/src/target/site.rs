@@ -205,7 +205,7 @@ mod tests {
     use crate::file::Source;
 
     #[test]
-    fn requests_that_would_share_data_are_refused_where_data_outlasts_the_run() {
+    fn unscoped_requests_are_rejected_if_data_persists() {
         let directory = tempfile::tempdir().unwrap();
         let error = |mount: &str, read: &str| {
             let requests = format!(
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_gets_the_files_that_commands_name_and_no_others() {
+    fn only_listed_or_referenced_files_are_uploaded() {
         let directory = tempfile::tempdir().unwrap();
         fs::create_dir(directory.path().join("lib")).unwrap();
         for name in ["server.py", "a.conf", "lib/b.py", "client.py", "secret"] {

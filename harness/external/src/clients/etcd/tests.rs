@@ -63,13 +63,13 @@ fn release(token: u64) -> LockRequest {
 }
 
 #[tokio::test]
-async fn a_fenced_client_refuses_a_lock_whose_key_is_gone() {
+async fn fenced_acquire_fails_if_lock_key_is_gone() {
     let mut etcd = locking(&Arc::default(), &[step("kv/range", "bC80ZA==", &json!({}))]).await;
     assert_eq!(outcome(etcd.serve_lock(acquire(), true).await), Err(ErrorCode::PreconditionFailed));
 }
 
 #[tokio::test]
-async fn a_fenced_release_at_any_node_says_whether_the_lock_was_still_held() {
+async fn fenced_release_on_another_connection_reports_lost_lock() {
     let kept = Ok(LockResponse::Released);
     let lost = Err(ErrorCode::PreconditionFailed);
     for (reply, expected) in [(json!({"succeeded": true}), kept), (json!({}), lost)] {
@@ -83,14 +83,14 @@ async fn a_fenced_release_at_any_node_says_whether_the_lock_was_still_held() {
 }
 
 #[tokio::test]
-async fn an_unfenced_client_believes_the_lock_service() {
+async fn unfenced_client_trusts_lock_service() {
     let mut etcd = locking(&Arc::default(), &[step("lock/unlock", "bC80ZA==", &json!({}))]).await;
     assert_eq!(outcome(etcd.serve_lock(acquire(), false).await), Ok(LockResponse::Acquired { token: 9 }));
     assert_eq!(outcome(etcd.serve_lock(release(9), false).await), Ok(LockResponse::Released));
 }
 
 #[tokio::test]
-async fn a_keep_alive_succeeds_only_with_a_time_to_live() {
+async fn keep_alive_succeeds_only_if_response_has_ttl() {
     for (reply, expected) in [
         (
             json!({"result": {"ID": "7", "TTL": "2"}}),
@@ -122,7 +122,7 @@ fn watch_request() -> Value {
 }
 
 #[tokio::test]
-async fn a_watch_keeps_what_it_has_reported_until_its_end() {
+async fn canceled_watch_returns_events_received_so_far() {
     let one = json!({"key": "YQ==", "create_revision": "2", "mod_revision": "2", "value": "MQ=="});
     let two = json!({"key": "YQ==", "create_revision": "2", "mod_revision": "3", "value": "Mg=="});
     let results = [
@@ -141,13 +141,13 @@ async fn a_watch_keeps_what_it_has_reported_until_its_end() {
 }
 
 #[tokio::test]
-async fn a_watch_from_a_compacted_revision_is_refused() {
+async fn watch_from_compacted_revision_is_rejected() {
     let compacted = watch(r#""start_revision":2"#, &[json!({"canceled": true, "compact_revision": "9"})]);
     assert_eq!(served(watch_request(), compacted).await, Err(ErrorCode::PreconditionFailed));
 }
 
 #[tokio::test]
-async fn a_delete_of_nothing_has_no_revision() {
+async fn deleting_missing_key_fails() {
     let delete = |range: Value| {
         let reply = json!({"header": {"revision": "7"}, "responses": [{"response_delete_range": range}]});
         served(json!({"type": "change", "txn": [["delete", "a", null]]}), step("kv/txn", "YQ==", &reply))
@@ -157,7 +157,7 @@ async fn a_delete_of_nothing_has_no_revision() {
 }
 
 #[tokio::test]
-async fn a_log_begins_at_its_first_request_and_goes_on_over_other_connections() {
+async fn watch_log_resumes_across_connections() {
     let shared = Arc::default();
     let pair =
         |revision: u64| json!({"mod_revision": revision.to_string(), "version": (revision - 1).to_string()});
@@ -184,7 +184,7 @@ fn code(served: Served) -> ErrorCode {
 }
 
 #[test]
-fn absent_fields_count_as_false() {
+fn omitted_fields_are_treated_as_false_or_empty() {
     let read = KvRequest::Read { key: Key::new("k") };
     assert_eq!(code(parse_reply(&read, &json!({})).unwrap()), ErrorCode::KeyDoesNotExist);
     let held = json!({"kvs": [{"key": "aw==", "value": "Mg=="}]});
@@ -205,7 +205,7 @@ fn unknown_errors_are_indefinite() {
 }
 
 #[tokio::test]
-async fn a_scan_sends_both_bounds_and_decodes_its_rows() {
+async fn scan_sends_both_bounds_and_decodes_rows() {
     let reply = json!({"kvs": [{"key": "Yg==", "value": "Nw=="}]});
     let script = vec![step("kv/range", r#""key":"YQ==","range_end":"Yw==""#, &reply)];
     let mut etcd = client(&Arc::default(), script).await;

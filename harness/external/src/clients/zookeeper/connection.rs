@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn replies_and_refusals_are_parsed() {
+    async fn data_and_error_replies_are_parsed() {
         let mut found = reply(1, 0);
         found.bytes(b"5").long(1).long(2).long(3).long(4).int(6);
         assert_eq!(read(4000, &found.frame()).await.unwrap(), Outcome::Data(b"5".to_vec(), 6));
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_errors_in_opening_a_session_are_definite() {
+    async fn only_handshake_errors_are_definite() {
         let error = read(0, &[]).await.unwrap_err();
         assert!(error.is_definite(), "{error}");
         for (answer, said) in [

@@ -120,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn written_values_can_be_read() {
+    fn values_round_trip() {
         let mut writer = Writer::default();
         writer.int(-2).long(1 << 40).bytes("día".as_bytes()).flag(true);
         let frame = writer.frame();
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn the_length_of_a_list_is_checked() {
+    fn list_length_is_validated() {
         let mut writer = Writer::default();
         writer.texts(&["a".to_owned(), "bc".to_owned()]).flag(true);
         let frame = writer.frame();
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn the_length_of_a_string_is_checked() {
+    fn string_length_is_validated() {
         for wrong in [&[0, 0, 0, 9, 1][..], &[0xff, 0, 0, 0], &[0, 0], &[0x7f, 0xff, 0xff, 0xff]] {
             assert_eq!(Reader(wrong).bytes(), Err(MalformedMessage), "{wrong:?}");
         }

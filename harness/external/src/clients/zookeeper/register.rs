@@ -205,7 +205,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_that_are_not_valid_node_names_are_refused() {
+    fn invalid_znode_names_are_rejected() {
         assert_eq!(path_of(&Key::new("k7")), Ok("/k7".to_owned()));
         for wrong in ["", "a/b", ".", "..", "zookeeper", "a b", "\u{0}", "é"] {
             assert_eq!(path_of(&Key::new(wrong)).unwrap_err().code, ErrorCode::MalformedRequest, "{wrong:?}");

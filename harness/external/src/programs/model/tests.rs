@@ -53,14 +53,14 @@ fn check(step: &str, history: &History) -> (Judgement, Option<String>) {
 
 #[needs("python3")]
 #[test]
-fn a_crashed_operation_may_or_may_not_have_taken_effect() {
+fn indeterminate_operation_may_or_may_not_take_effect() {
     let verdicts = [2, 5, 3, 0].map(|total| check(COUNTER, &counted(total)).0.valid);
     assert_eq!(verdicts, [Verdict::Valid, Verdict::Valid, Verdict::Invalid, Verdict::Invalid]);
 }
 
 #[needs("python3")]
 #[test]
-fn a_violation_names_crashed_operations_that_the_model_never_allows() {
+fn verdict_is_unknown_if_model_never_allows_indeterminate_operation() {
     const HINT: &str = "the model never allowed an indeterminate (info) add";
     let reasons = |step: &str, total| check(step, &counted(total)).0.reasons().join("\n");
     assert!(reasons(&format!(r#"False if op["outcome"] == "info" else {COUNTER}"#), 5).contains(HINT));
@@ -71,7 +71,7 @@ fn a_violation_names_crashed_operations_that_the_model_never_allows() {
 
 #[needs("python3")]
 #[test]
-fn null_is_an_empty_list() {
+fn null_is_accepted_as_empty_list() {
     let script =
         MODEL.replace("STEP", COUNTER).replace(r#""reads": ["get"]"#, r#""reads": null, "refusals": null"#);
     let words = vec!["python3".to_owned(), "-c".to_owned(), script];
@@ -81,7 +81,7 @@ fn null_is_an_empty_list() {
 
 #[needs("python3")]
 #[test]
-fn a_model_that_allows_everything_has_observed_nothing() {
+fn verdict_is_unknown_if_model_allows_everything() {
     let (judgement, _) = check("[True, state]", &counted(2));
     assert_eq!(
         (judgement.valid, judgement.findings[0].kind.as_str()),
@@ -91,7 +91,7 @@ fn a_model_that_allows_everything_has_observed_nothing() {
 
 #[needs("python3")]
 #[test]
-fn a_model_that_fails_gives_no_verdict() {
+fn verdict_is_unknown_if_model_fails() {
     for (step, expected) in [
         ("1 / 0", "ZeroDivisionError"),
         (r#"{"error": "my traceback"}"#, "it failed:\n    my traceback"),
@@ -108,14 +108,14 @@ fn a_model_that_fails_gives_no_verdict() {
 
 #[needs("python3")]
 #[test]
-fn a_crashed_update_that_is_listed_as_a_read_is_noticed() {
+fn indeterminate_update_declared_as_read_is_detected() {
     let history = history(&[("get", json!(1), None), ("add", json!(2), Some(Value::Null))]);
     assert!(check(r#"[True, state + op["value"]]"#, &history).1.unwrap().contains("it changed the state"));
 }
 
 #[needs("python3")]
 #[test]
-fn a_model_that_hangs_gives_no_verdict() {
+fn verdict_is_unknown_if_model_hangs() {
     let budget = Budget { time: Duration::from_millis(500), ..Budget::default() };
     let (judgement, failure) = check_within("sys.stdin.read()", &counted(3), &budget);
     assert_eq!(judgement.valid, Verdict::Unknown);
@@ -124,7 +124,7 @@ fn a_model_that_hangs_gives_no_verdict() {
 
 #[needs("python3")]
 #[test]
-fn a_failure_on_a_step_that_no_search_needs_does_not_matter() {
+fn error_in_unused_step_is_ignored() {
     let step = format!(
         r#"{{"error": "too early"}} if op["f"] == "add" and op["value"] == 3 and state == 0 else {COUNTER}"#
     );
@@ -134,7 +134,7 @@ fn a_failure_on_a_step_that_no_search_needs_does_not_matter() {
 
 #[needs("python3")]
 #[test]
-fn a_full_table_is_unknown_and_no_violation() {
+fn verdict_is_unknown_if_table_exceeds_memory_budget() {
     let budget = Budget { memory_bytes: 100, ..Budget::default() };
     let (judgement, failure) = check_within(COUNTER, &counted(5), &budget);
     assert_eq!(
@@ -145,7 +145,7 @@ fn a_full_table_is_unknown_and_no_violation() {
 
 #[needs("python3")]
 #[test]
-fn operations_with_and_without_keys_are_refused() {
+fn mixing_keyed_and_keyless_operations_is_rejected() {
     let mut history = counted(2);
     history.operations[0].key = Some(json!("k1"));
     assert!(check(COUNTER, &history).1.unwrap().contains("add has no key while other operations do"));

@@ -66,7 +66,7 @@ fn timed_out() -> Completion {
 }
 
 #[test]
-fn each_script_gets_the_outcomes_of_its_own_operations() {
+fn each_script_receives_its_own_completions() {
     let workload = scripts("", 2, None);
     let mut interpreter = begin(&workload);
     for client in 0..2 {
@@ -87,7 +87,7 @@ fn each_script_gets_the_outcomes_of_its_own_operations() {
 }
 
 #[test]
-fn a_wait_delays_the_next_operation_and_does_not_make_it_late() {
+fn wait_delays_next_operation_without_adding_latency() {
     let workload = scripts(r#"*info*) echo '{"type": "wait", "ms": 5000}' ;;"#, 1, Some(1e6));
     let mut interpreter = begin(&workload);
     invoked(&mut interpreter, MILLISECOND);
@@ -104,7 +104,7 @@ fn a_wait_delays_the_next_operation_and_does_not_make_it_late() {
 }
 
 #[test]
-fn the_scripts_share_the_rate() {
+fn scripts_share_one_rate_limit() {
     let workload = scripts("", 100, Some(10.0));
     let mut interpreter = begin(&workload);
     let mut invocations = 0;
@@ -115,7 +115,7 @@ fn the_scripts_share_the_rate() {
 }
 
 #[test]
-fn nothing_waits_for_a_program_that_hangs() {
+fn hung_program_does_not_block_interpreter() {
     let workload = scripts("*info*) read -r line; read -r line ;;", 2, None);
     let mut interpreter = begin(&workload);
     invoked(&mut interpreter, 0);
@@ -127,7 +127,7 @@ fn nothing_waits_for_a_program_that_hangs() {
 }
 
 #[test]
-fn a_script_that_fails_is_reported_with_its_standard_error() {
+fn script_failure_includes_stderr() {
     let workload = scripts("*info*) echo no retry >&2; exit ;;", 1, None);
     let mut interpreter = begin(&workload);
     invoked(&mut interpreter, 0);
@@ -138,7 +138,7 @@ fn a_script_that_fails_is_reported_with_its_standard_error() {
 }
 
 #[test]
-fn the_final_operations_follow_from_the_keys_of_the_scripts() {
+fn final_request_lists_keys_used_by_scripts() {
     let answer = r#"{\"type\": \"final_ok\", \"operations\": [{\"f\": \"echo\", \"value\": $line}]}"#;
     let workload = scripts(&format!(r#"*final*) echo "{answer}" ;;"#), 1, None);
     let mut interpreter = begin(&workload);
