@@ -17,16 +17,16 @@ use ordalia_runner::target::{NodeEnvironment, TargetError};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::access::Access;
-use crate::clients::etcd::Shared;
+use crate::clients::etcd::SharedState;
 use crate::error::ProtocolError;
 use crate::excerpt;
-use crate::file::{Description, List, Role, Words};
+use crate::file::{List, Role, TargetFile, Words};
 use crate::process::{in_directory, run};
 use crate::target::host_of;
 use crate::template::{Values, render};
 
 /// The built-in per-node placeholders. Lists and options add more.
-pub(crate) const OF_NODE: &[&str] = &[
+pub(crate) const NODE_PLACEHOLDERS: &[&str] = &[
     "id",
     "number",
     "index",
@@ -45,7 +45,7 @@ pub(crate) const OF_NODE: &[&str] = &[
     "token",
 ];
 /// The placeholders available in each entry of a list.
-pub(crate) const OF_PEER: &[&str] = &[
+pub(crate) const PEER_PLACEHOLDERS: &[&str] = &[
     "peer_id",
     "peer_number",
     "peer_index",
@@ -60,13 +60,13 @@ pub(crate) const OF_PEER: &[&str] = &[
 const KNOWN_AS: &str = "known as";
 
 pub(crate) struct Deployment {
-    pub file: Arc<Description>,
+    pub file: Arc<TargetFile>,
     pub members: BTreeMap<NodeId, Member>,
     /// The members as seen through their client proxies. Empty if the test has none.
     pub proxied_members: BTreeMap<NodeId, Member>,
     /// The first detected mismatch between the programs and the target file. It aborts the run.
     pub protocol_error: Arc<OnceLock<String>>,
-    pub etcd: Arc<Shared>,
+    pub etcd: Arc<SharedState>,
     /// The target file's directory on the controller's machine.
     directory: String,
     placement: Option<Weak<dyn Placement>>,
@@ -81,7 +81,7 @@ pub(crate) type ProbeSender = mpsc::UnboundedSender<ProbeRequest>;
 /// One node of a deployment, with the values of its placeholders.
 #[derive(Clone)]
 pub(crate) struct Member {
-    pub place: NodeEnvironment,
+    pub environment: NodeEnvironment,
     pub role: Role,
     pub values: Values,
     pub access: Arc<Access>,
@@ -109,8 +109,8 @@ fn names(site: &Site, node: NodeId) -> Values {
             named([("host", &host_of(address)), (KNOWN_AS, address)])
         }
         Site::Containers(project) => {
-            let own = &project.settings.nodes[node.index()];
-            named([(KNOWN_AS, &format!("{}:{}", own.service, own.port.unwrap_or_default()))])
+            let service = &project.settings.nodes[node.index()];
+            named([(KNOWN_AS, &format!("{}:{}", service.service, service.port.unwrap_or_default()))])
         }
         Site::Here | Site::Hosts(_) => Values::new(),
     }
@@ -120,15 +120,15 @@ impl Deployment {
     /// Creates a deployment. `common` contains the options and `{directory}`. Errors in loading credentials
     /// are reported by [`Self::check`].
     pub fn new(
-        file: &Arc<Description>,
+        file: &Arc<TargetFile>,
         common: &Values,
         site: &Site,
         environments: &[NodeEnvironment],
         placement: Option<Weak<dyn Placement>>,
     ) -> Self {
-        let cast = file.cast(environments.len() as u16);
+        let assignment = file.assign_roles(environments.len() as u16);
         let roles: BTreeMap<NodeId, &Role> =
-            cast.iter().flat_map(|(role, nodes)| nodes.iter().map(|node| (*node, *role))).collect();
+            assignment.iter().flat_map(|(role, nodes)| nodes.iter().map(|node| (*node, *role))).collect();
         let protocol_error = Arc::<OnceLock<String>>::default();
         let member = |environment: &NodeEnvironment| {
             let mut member = Member::new(
@@ -168,9 +168,9 @@ impl Deployment {
     }
 
     /// Aborts the run if a request or probe failed in a way that rules out any later success.
-    pub fn note(&self, member: &Member, request: &dyn Display, error: &io::Error) {
-        let node = member.place.node;
-        let why = match ProtocolError::within(error) {
+    pub fn abort_if_fatal(&self, member: &Member, request: &dyn Display, error: &io::Error) {
+        let node = member.environment.node;
+        let why = match ProtocolError::find_in(error) {
             Some(ProtocolError::Impossible(_)) => {
                 format!("{} to {node}: {error}", excerpt(&request.to_string()))
             }
@@ -179,7 +179,7 @@ impl Deployment {
             }
             _ => return,
         };
-        self.protocol_error.get_or_init(|| member.access.hide(why));
+        self.protocol_error.get_or_init(|| member.access.redact(why));
     }
 
     /// Resolves a name, number, address or URL to a node. Proxy addresses are also recognized.
@@ -191,13 +191,14 @@ impl Deployment {
             .next()?
             .trim()
             .replace("localhost", "127.0.0.1");
-        let own = self.members.iter().find(|(_, member)| {
+        let matching = self.members.iter().find(|(_, member)| {
             ["id", "number", "client", "listen", KNOWN_AS]
                 .iter()
                 .any(|name| member.values.get(*name) == Some(&text))
         });
-        let mut proxies = self.members.values().flat_map(|member| &member.place.peers);
-        own.map(|(node, _)| *node)
+        let mut proxies = self.members.values().flat_map(|member| &member.environment.peers);
+        matching
+            .map(|(node, _)| *node)
             .or_else(|| Some(*proxies.find(|(_, address)| address.to_string() == text)?.0))
     }
 
@@ -231,10 +232,10 @@ impl Deployment {
         let directory = member.path(member.role.working_directory.as_deref().unwrap_or_default());
         LaunchSpec {
             env: member.render_all(&member.role.env),
-            data_directory: member.place.data.clone(),
-            log_file: member.place.log.with_file_name("commands.log"),
+            data_directory: member.environment.data.clone(),
+            log_file: member.environment.log.with_file_name("commands.log"),
             // The `log` setting may move a node's log out of the run, but its assertions must stay there.
-            assertion_directory: member.place.log.parent().map(Path::to_owned),
+            assertion_directory: member.environment.log.parent().map(Path::to_owned),
             not_as_root: self.file.not_as_root,
             ..in_directory(words, &directory)
         }
@@ -244,9 +245,9 @@ impl Deployment {
     /// are never members.
     pub fn among(&self, member: &Member, members: &[NodeId]) -> Member {
         let mut member = member.clone();
-        let is_there = |node: &NodeId| members.contains(node) || !self.members[node].role.takes_clients();
-        member.place.addresses.retain(|node, _| is_there(node));
-        let nodes = Vec::from_iter(member.place.addresses.keys().map(NodeId::to_string));
+        let is_present = |node: &NodeId| members.contains(node) || !self.members[node].role.takes_clients();
+        member.environment.addresses.retain(|node, _| is_present(node));
+        let nodes = Vec::from_iter(member.environment.addresses.keys().map(NodeId::to_string));
         member.values.extend(named([("nodes", &nodes.join(",")), ("node_count", &nodes.len())]));
         member.add_lists(
             &self.file,
@@ -269,8 +270,8 @@ impl Deployment {
             .as_ref()
             .and_then(Weak::upgrade)
             .ok_or_else(|| io::Error::other("the run has ended"))?;
-        let redact = |text| member.access.hide(text);
-        run(placement.as_ref(), member.place.node, self.launch(member, command), limit, redact).await
+        let redact = |text| member.access.redact(text);
+        run(placement.as_ref(), member.environment.node, self.launch(member, command), limit, redact).await
     }
 }
 
@@ -304,7 +305,7 @@ impl Member {
         values.extend(named([("nodes", &nodes.join(",")), ("node_count", &nodes.len())]));
         values.extend(named([("data", &environment.data.display()), ("log", &environment.log.display())]));
         let mut member = Self {
-            place: environment.clone(),
+            environment: environment.clone(),
             role: role.clone(),
             values,
             access: Arc::default(),
@@ -312,9 +313,9 @@ impl Member {
             log_start: 0,
             client_proxies: BTreeMap::new(),
         };
-        for (name, own) in [("data", &role.data), ("log", &role.log)] {
-            let own = own.as_ref().map(|own| (name.to_owned(), member.path(own).display().to_string()));
-            member.values.extend(own);
+        for (name, path) in [("data", &role.data), ("log", &role.log)] {
+            let value = path.as_ref().map(|path| (name.to_owned(), member.path(path).display().to_string()));
+            member.values.extend(value);
         }
         member.log_start = member.log_bytes();
         member
@@ -325,21 +326,21 @@ impl Member {
     fn on_controller(&self, directory: &str) -> Self {
         let mut member = self.clone();
         member.values.insert("directory".to_owned(), directory.to_owned());
-        member.place.data = self.place.records.join("data");
-        member.place.log = self.kept_log();
+        member.environment.data = self.environment.records.join("data");
+        member.environment.log = self.stored_log();
         member
     }
 
     /// Returns the node as seen by the workload's clients, with every client address replaced by its proxy.
     fn behind_proxy(
         &self,
-        file: &Description,
+        file: &TargetFile,
         roles: &BTreeMap<NodeId, &Role>,
         proxies: &BTreeMap<NodeId, SocketAddr>,
     ) -> Self {
-        let proxy = proxies[&self.place.node];
+        let proxy = proxies[&self.environment.node];
         let mut member = Self { client_proxies: proxies.clone(), ..self.clone() };
-        member.place.listen = proxy;
+        member.environment.listen = proxy;
         let mut addresses = vec!["client"];
         let mut ports = vec!["client_port"];
         if !file.has_peer_port() {
@@ -355,7 +356,7 @@ impl Member {
         let words = file.client.command.iter().flat_map(|command| &command.0);
         let mentions = |name: &str| words.clone().any(|word| word.contains(&format!("{{{name}}}")));
         let can_move = ports.iter().any(|name| mentions(name)) && !mentions("extra_port");
-        if can_move || self.place.listen.ip() == proxy.ip() {
+        if can_move || self.environment.listen.ip() == proxy.ip() {
             member.values.insert("host".to_owned(), proxy.ip().to_string());
             for name in ports {
                 member.values.insert(name.to_owned(), proxy.port().to_string());
@@ -366,17 +367,17 @@ impl Member {
     }
 
     /// Returns the path of the node's log in the run directory.
-    fn kept_log(&self) -> PathBuf {
-        self.place.records.join("log")
+    fn stored_log(&self) -> PathBuf {
+        self.environment.records.join("log")
     }
 
     /// Returns the running node's log on the controller's machine. A remote host's log is continuously copied
     /// to the run.
     fn live_log(&self) -> PathBuf {
-        if self.place.host_directory.is_some() { self.kept_log() } else { self.path("{log}") }
+        if self.environment.host_directory.is_some() { self.stored_log() } else { self.path("{log}") }
     }
 
-    fn add_lists(&mut self, file: &Description, roles: &BTreeMap<NodeId, &Role>) {
+    fn add_lists(&mut self, file: &TargetFile, roles: &BTreeMap<NodeId, &Role>) {
         let lists = file
             .lists
             .iter()
@@ -387,15 +388,17 @@ impl Member {
     fn list(&self, list: &List, roles: &BTreeMap<NodeId, &Role>, has_peer_port: bool) -> String {
         let has_role =
             |peer| list.role.is_none() || list.role.as_ref() == roles.get(peer).map(|role| &role.name);
-        let peers = self.place.addresses.keys();
-        let listed = peers.filter(|peer| has_role(*peer) && (list.with_self || **peer != self.place.node));
+        let peers = self.environment.addresses.keys();
+        let listed =
+            peers.filter(|peer| has_role(*peer) && (list.with_self || **peer != self.environment.node));
         let parts = listed.map(|peer| render(&list.each, &self.with_peer(*peer, has_peer_port)));
         parts.collect::<Vec<_>>().join(&list.join)
     }
 
     fn with_peer(&self, peer: NodeId, has_peer_port: bool) -> Values {
-        let client = self.place.addresses[&peer];
-        let address = self.place.peers.get(&peer).copied().unwrap_or(shifted(client, has_peer_port.into()));
+        let client = self.environment.addresses[&peer];
+        let address =
+            self.environment.peers.get(&peer).copied().unwrap_or(shifted(client, has_peer_port.into()));
         let mut values = self.values.clone();
         values.extend(named([
             ("peer_id", &peer),
@@ -443,10 +446,10 @@ impl Member {
     }
 
     /// Copies a log from its custom location into the run directory.
-    pub fn keep_log(&self) -> io::Result<()> {
-        if self.live_log() != self.kept_log() {
-            fs::create_dir_all(&self.place.records)?;
-            copy_log(&self.open_log()?, &mut File::create(self.kept_log())?)?;
+    pub fn store_log(&self) -> io::Result<()> {
+        if self.live_log() != self.stored_log() {
+            fs::create_dir_all(&self.environment.records)?;
+            copy_log(&self.open_log()?, &mut File::create(self.stored_log())?)?;
         }
         Ok(())
     }

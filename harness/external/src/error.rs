@@ -25,7 +25,7 @@ pub(crate) enum ProtocolError {
 }
 
 impl ProtocolError {
-    pub fn within(error: &io::Error) -> Option<&Self> {
+    pub fn find_in(error: &io::Error) -> Option<&Self> {
         error.get_ref()?.downcast_ref()
     }
 

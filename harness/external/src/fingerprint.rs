@@ -9,13 +9,13 @@ use ordalia_runner::target::System;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{Fingerprint, Portability, read_text};
 
-use crate::file::{Description, Role};
+use crate::file::{Role, TargetFile};
 use crate::sources::{Origin, Sources, words};
-use crate::system::Described;
+use crate::system::ExternalSystem;
 use crate::template::{Values, placeholders, render};
 
 /// Adds a plan's target file, plus the programs and files that it refers to under the plan's options.
-pub(crate) fn add(system: &Described, plan: &TestPlan, fingerprint: &mut Fingerprint) {
+pub(crate) fn add(system: &ExternalSystem, plan: &TestPlan, fingerprint: &mut Fingerprint) {
     let Ok(file) = system.source.read(&plan.options) else {
         return fingerprint.mark_unverifiable(&plan.target);
     };
@@ -28,8 +28,8 @@ pub(crate) fn add(system: &Described, plan: &TestPlan, fingerprint: &mut Fingerp
         fingerprint.mark_unverifiable("a program on another host");
     }
 
-    let texts = Texts::new(&file, plan, &system.directory);
-    let mut sources = find_sources(&file, &texts);
+    let renderer = Renderer::new(&file, plan, &system.directory);
+    let mut sources = find_sources(&file, &renderer);
     if file.compose.is_some() {
         match system.target(plan).map(|target| target.info().site) {
             Ok(Site::Containers(project)) => add_containers(&project.settings, &mut sources, fingerprint),
@@ -41,14 +41,14 @@ pub(crate) fn add(system: &Described, plan: &TestPlan, fingerprint: &mut Fingerp
     };
 
     // The fingerprint is taken before the build, so build outputs may be stale. Use their sources instead.
-    let build = file.build.as_ref().map(|command| command.render(&texts.values).join(" "));
-    let products: Vec<PathBuf> =
+    let build = file.build.as_ref().map(|command| command.render(&renderer.values).join(" "));
+    let build_outputs: Vec<PathBuf> =
         words(build.as_deref().unwrap_or_default()).iter().map(|word| system.directory.join(word)).collect();
     // Names must not depend on where the project is checked out, because shards compare them.
     let shown_directory = Path::new(&plan.target).with_file_name(file.directory.clone().unwrap_or_default());
     for (path, origin) in files {
         let portability = match origin {
-            Origin::Binary if products.iter().any(|product| path.starts_with(product)) => continue,
+            Origin::Binary if build_outputs.iter().any(|output| path.starts_with(output)) => continue,
             Origin::Binary if build.is_some() => Portability::Local,
             Origin::Binary | Origin::Source => Portability::Portable,
             Origin::Installed => Portability::Local,
@@ -59,24 +59,24 @@ pub(crate) fn add(system: &Described, plan: &TestPlan, fingerprint: &mut Fingerp
 }
 
 /// Seeds a source search with everything that the target file's commands and settings refer to.
-fn find_sources(file: &Description, texts: &Texts<'_>) -> Sources {
-    let mut roots = vec![texts.directory.to_owned()];
+fn find_sources(file: &TargetFile, renderer: &Renderer<'_>) -> Sources {
+    let mut roots = vec![renderer.directory.to_owned()];
     let mut outputs = Vec::new();
     for Role { working_directory, data, log, .. } in &file.roles {
-        roots.extend(texts.paths(working_directory.as_deref()));
-        outputs.extend(texts.paths(data.as_deref()));
-        outputs.extend(texts.paths(log.as_deref()));
+        roots.extend(renderer.paths(working_directory.as_deref()));
+        outputs.extend(renderer.paths(data.as_deref()));
+        outputs.extend(renderer.paths(log.as_deref()));
     }
     let mut sources = Sources::new(roots, outputs);
     for text in &file.references {
-        for rendered in texts.for_all_nodes(text) {
+        for rendered in renderer.for_all_nodes(text) {
             sources.add_command(&rendered);
             // An element of an array is a single argument, which may be a path with spaces.
-            sources.add_file(&texts.directory.join(rendered));
+            sources.add_file(&renderer.directory.join(rendered));
         }
     }
     if file.build.is_some() {
-        sources.add_directory(texts.directory);
+        sources.add_directory(renderer.directory);
     }
     sources
 }
@@ -108,18 +108,19 @@ fn add_containers(settings: &ProjectSettings, sources: &mut Sources, fingerprint
 }
 
 /// Renders a target file's strings using only the placeholders that are known before a run.
-struct Texts<'a> {
+struct Renderer<'a> {
     values: Values,
     directory: &'a Path,
 }
 
-impl<'a> Texts<'a> {
-    fn new(file: &Description, plan: &TestPlan, directory: &'a Path) -> Self {
+impl<'a> Renderer<'a> {
+    fn new(file: &TargetFile, plan: &TestPlan, directory: &'a Path) -> Self {
         // Use a relative path, because the real one may contain spaces and would be split into words.
         let mut values = Values::from([("directory".to_owned(), ".".to_owned())]);
         for (name, option) in &file.options {
-            values
-                .extend(plan.options.get(name).or(option.usual()).map(|value| (name.clone(), value.clone())));
+            values.extend(
+                plan.options.get(name).or(option.default_value()).map(|value| (name.clone(), value.clone())),
+            );
         }
         Self { values, directory }
     }

@@ -57,7 +57,7 @@ pub const SCHEMA: &str = include_str!("../target.schema.json");
 
 /// Truncates a program's output to a single line of 200 characters, for use in messages.
 fn excerpt(text: &str) -> String {
-    let mut letters = text.trim().chars().map(|letter| if letter.is_whitespace() { ' ' } else { letter });
-    let shown: String = letters.by_ref().take(200).collect();
-    shown + letters.next().map_or("", |_| "…")
+    let mut chars = text.trim().chars().map(|c| if c.is_whitespace() { ' ' } else { c });
+    let shown: String = chars.by_ref().take(200).collect();
+    shown + chars.next().map_or("", |_| "…")
 }

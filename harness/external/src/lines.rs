@@ -7,16 +7,16 @@ use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncReadExt};
 use crate::error::malformed;
 
 /// The maximum size of a line or message, in bytes.
-pub(crate) const LONGEST: usize = 16 << 20;
+pub(crate) const MAX_MESSAGE_BYTES: usize = 16 << 20;
 
 /// Reads a line and strips trailing whitespace. Fails with `UnexpectedEof` at the end of the stream, or `InvalidData`
 /// if the line is too long.
 pub(crate) async fn line(stream: &mut (impl AsyncBufRead + Unpin)) -> io::Result<String> {
     let mut bytes = Vec::new();
-    stream.take(LONGEST as u64).read_until(b'\n', &mut bytes).await?;
+    stream.take(MAX_MESSAGE_BYTES as u64).read_until(b'\n', &mut bytes).await?;
     match bytes.last() {
         Some(b'\n') => Ok(String::from_utf8_lossy(bytes.trim_ascii_end()).into_owned()),
-        _ if bytes.len() == LONGEST => Err(malformed("a line is longer than 16 MB")),
+        _ if bytes.len() == MAX_MESSAGE_BYTES => Err(malformed("a line is longer than 16 MB")),
         _ => Err(io::Error::new(ErrorKind::UnexpectedEof, "the other side closed the connection")),
     }
 }
@@ -52,7 +52,7 @@ pub(crate) async fn block(stream: &mut (impl AsyncBufRead + Unpin), length: &str
     let length = length
         .parse()
         .ok()
-        .filter(|length| *length <= LONGEST)
+        .filter(|length| *length <= MAX_MESSAGE_BYTES)
         .ok_or_else(|| malformed("expected a length of at most 16 MB"))?;
     let mut bytes = vec![0; length + 2];
     stream.read_exact(&mut bytes).await?;

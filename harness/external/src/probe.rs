@@ -19,17 +19,17 @@ use crate::excerpt;
 use crate::file::Probe;
 
 /// The timeout for `command` probes, which have to start a program.
-const COMMAND_LIMIT: Duration = Duration::from_secs(5);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A node's response to a probe.
-pub(crate) struct Probed {
+pub(crate) struct ProbeResponse {
     pub passes: bool,
     /// The response, or the part of it that the probe selects.
     pub text: String,
     /// The complete response.
-    pub whole: String,
+    pub full_text: String,
     /// Whether the response was successful and contained the selected part.
-    pub is_found: bool,
+    pub has_value: bool,
 }
 
 /// Why a probe received no response.
@@ -48,7 +48,7 @@ pub(crate) enum ProbeError {
 impl From<ProbeError> for TargetError {
     fn from(error: ProbeError) -> Self {
         match error {
-            ProbeError::Timeout(within) => Self::Timeout(within),
+            ProbeError::Timeout(time_limit) => Self::Timeout(time_limit),
             error => Self::other(error),
         }
     }
@@ -57,14 +57,18 @@ impl From<ProbeError> for TargetError {
 impl Deployment {
     /// Returns whether the node itself passes one of its probes. Probes that query a program, a log or
     /// another address are ignored.
-    pub async fn answers_probes(&self, member: &Member, within: Duration) -> bool {
-        let asks = |probe: &&Probe| probe.http.is_some() || probe.redis.is_some() || probe.send.is_some();
-        for probe in self.probes_of(member).into_iter().filter(asks).filter(|probe| probe.tcp.is_none()) {
+    pub async fn answers_probes(&self, member: &Member, time_limit: Duration) -> bool {
+        let queries_node =
+            |probe: &&Probe| probe.http.is_some() || probe.redis.is_some() || probe.send.is_some();
+        for probe in
+            self.probes_of(member).into_iter().filter(queries_node).filter(|probe| probe.tcp.is_none())
+        {
             // A tunnel accepts the `send` string and disconnects even if nothing is behind it, so require a non-empty
             // response.
-            let is_answer =
-                |probed: Probed| probed.passes && (probe.send.is_none() || !probed.text.trim().is_empty());
-            if self.probe(member, probe, within).await.is_ok_and(is_answer) {
+            let is_response = |probe_response: ProbeResponse| {
+                probe_response.passes && (probe.send.is_none() || !probe_response.text.trim().is_empty())
+            };
+            if self.probe(member, probe, time_limit).await.is_ok_and(is_response) {
                 return true;
             }
         }
@@ -72,10 +76,10 @@ impl Deployment {
     }
 
     /// Returns whether any of the node's probes times out.
-    pub async fn ignores_probes(&self, member: &Member, within: Duration) -> bool {
+    pub async fn ignores_probes(&self, member: &Member, time_limit: Duration) -> bool {
         // A hung client program says nothing about the node.
         for probe in self.probes_of(member).into_iter().filter(|probe| probe.client.is_none()) {
-            if matches!(self.probe(member, probe, within).await, Err(ProbeError::Timeout(_))) {
+            if matches!(self.probe(member, probe, time_limit).await, Err(ProbeError::Timeout(_))) {
                 return true;
             }
         }
@@ -91,31 +95,32 @@ impl Deployment {
         &self,
         member: &Member,
         probe: &Probe,
-        within: Duration,
-    ) -> Result<Probed, ProbeError> {
-        self.probe_over(&mut None, member, probe, within).await
+        time_limit: Duration,
+    ) -> Result<ProbeResponse, ProbeError> {
+        self.probe_over(&mut None, member, probe, time_limit).await
     }
 
-    /// Like [`probe`](Self::probe), but an HTTP probe reuses the connection in `kept` and stores it there afterwards.
+    /// Like [`probe`](Self::probe), but an HTTP probe reuses the connection in `cached` and stores it there afterwards.
     pub async fn probe_over(
         &self,
-        kept: &mut Option<Http>,
+        cached: &mut Option<Http>,
         member: &Member,
         probe: &Probe,
-        within: Duration,
-    ) -> Result<Probed, ProbeError> {
+        time_limit: Duration,
+    ) -> Result<ProbeResponse, ProbeError> {
         let address = member.render(probe.tcp.as_deref().unwrap_or("{client}"));
         let address: SocketAddr = address.parse().map_err(|_| ProbeError::Address(address))?;
-        let within = if probe.command.is_some() { COMMAND_LIMIT } else { within };
-        let answer = timeout(within, self.ask(kept, member, probe, address)).await.map_err(|_| {
-            if probe.client.is_some() {
-                ProbeError::ClientTimeout(within)
-            } else {
-                ProbeError::Timeout(within)
-            }
-        })?;
-        let answer = answer.inspect_err(|error| self.note(member, &"a probe", error));
-        let RawResponse { text, is_error, .. } = answer.map_err(|error| ProbeError::Io(address, error))?;
+        let time_limit = if probe.command.is_some() { COMMAND_TIMEOUT } else { time_limit };
+        let response =
+            timeout(time_limit, self.query(cached, member, probe, address)).await.map_err(|_| {
+                if probe.client.is_some() {
+                    ProbeError::ClientTimeout(time_limit)
+                } else {
+                    ProbeError::Timeout(time_limit)
+                }
+            })?;
+        let response = response.inspect_err(|error| self.abort_if_fatal(member, &"a probe", error));
+        let RawResponse { text, is_error, .. } = response.map_err(|error| ProbeError::Io(address, error))?;
         let part = probe
             .pointer
             .as_ref()
@@ -124,36 +129,36 @@ impl Deployment {
             (Some(part), wanted) => part.as_deref() == Some(wanted.as_deref().unwrap_or("true")),
             (None, wanted) => wanted.is_none_or(|wanted| contains(&text, &wanted)),
         };
-        let is_found = !is_error && part != Some(None);
-        Ok(Probed {
+        let has_value = !is_error && part != Some(None);
+        Ok(ProbeResponse {
             passes: passes && !is_error,
             text: part.flatten().unwrap_or_else(|| text.clone()),
-            whole: text,
-            is_found,
+            full_text: text,
+            has_value,
         })
     }
 
     /// Requires the named probe to pass. The error explains why it failed.
-    pub async fn demand(
+    pub async fn require_probe(
         &self,
         member: &Member,
         (name, probe): (&str, &Probe),
-        within: Duration,
+        time_limit: Duration,
     ) -> Result<(), TargetError> {
-        let Probed { passes, text, .. } = self.probe(member, probe, within).await?;
+        let ProbeResponse { passes, text, .. } = self.probe(member, probe, time_limit).await?;
         let wanted =
             probe.contains.as_ref().map_or(String::new(), |wanted| format!("expected {wanted:?}, found "));
         if passes {
             Ok(())
         } else {
-            let text = member.access.hide(text);
+            let text = member.access.redact(text);
             Err(TargetError::Unavailable(format!("the `{name}` probe failed: {wanted}{}", excerpt(&text))))
         }
     }
 
-    async fn ask(
+    async fn query(
         &self,
-        kept: &mut Option<Http>,
+        cached: &mut Option<Http>,
         member: &Member,
         probe: &Probe,
         address: SocketAddr,
@@ -162,24 +167,24 @@ impl Deployment {
         let access = if probe.tcp.is_none() { Arc::clone(&member.access) } else { Arc::default() };
         if let Some(path) = &probe.http {
             let headers = member.render_all(&self.file.client.headers);
-            let mut http = Http::reuse(kept.take(), address, &access).await?;
-            let answer = http.send("GET", &member.render(path), &headers, None).await?;
-            *kept = Some(http);
-            return Ok(if answer.is_error { RawResponse::error(answer.to_string()) } else { answer });
+            let mut http = Http::reuse(cached.take(), address, &access).await?;
+            let response = http.send("GET", &member.render(path), &headers, None).await?;
+            *cached = Some(http);
+            return Ok(if response.is_error { RawResponse::error(response.to_string()) } else { response });
         }
         if let Some(command) = &probe.redis {
             return Redis::connect(address, &access).await?.send(&command.render(&member.values)).await;
         }
         if let Some((kind, program)) = probe.client.as_ref().zip(self.file.client.command.as_ref()) {
             let prober = member.prober.get_or_init(|| prober::start(self.launch_here(member, program)));
-            return prober::query(prober, kind).await.map_err(|error| match ProtocolError::within(&error) {
+            return prober::query(prober, kind).await.map_err(|error| match ProtocolError::find_in(&error) {
                 Some(_) => error,
-                None => io::Error::other(member.access.hide(error.to_string())),
+                None => io::Error::other(member.access.redact(error.to_string())),
             });
         }
         if let Some(command) = &probe.command {
             // Let the caller's shorter timeout fire first, so that it can distinguish a timeout from a failure.
-            let output = self.run(member, command, 2 * COMMAND_LIMIT).await;
+            let output = self.run(member, command, 2 * COMMAND_TIMEOUT).await;
             return Ok(output.map_or_else(|error| RawResponse::error(error.to_string()), RawResponse::text));
         }
         let mut bytes = Vec::new();

@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use crate::lines::without_sdk_banner;
 
 /// The node ID used for a program that is alone in its placement.
-pub(crate) const ONLY: NodeId = NodeId::new(1);
+pub(crate) const SOLE_NODE: NodeId = NodeId::new(1);
 
 /// Builds a launch spec for a command that runs in `directory`. A relative program path is resolved against that
 /// directory, and a bare name is looked up in `PATH`.
@@ -47,22 +47,22 @@ impl Process {
         let local = LocalPlacement::new().map_err(io::Error::other)?;
         tracing::debug!("starting {}", spec.command_line());
         let spec = LaunchSpec { piped: true, ..spec };
-        let (_, pipes) = local.start(ONLY, &spec).await.map_err(not_started)?;
+        let (_, pipes) = local.start(SOLE_NODE, &spec).await.map_err(not_started)?;
         let (input, output) = pipes.ok_or(io::ErrorKind::BrokenPipe)?;
         Ok((Self { local, log_file: spec.log_file }, input, output))
     }
 
     pub fn is_alive(&self) -> bool {
-        self.local.pid(ONLY).is_some()
+        self.local.pid(SOLE_NODE).is_some()
     }
 
     /// Returns the last lines of the program's log, indented for use in an error message.
-    pub async fn last_words(&self) -> String {
-        last_words(&self.local, ONLY, &self.log_file).await
+    pub async fn log_tail(&self) -> String {
+        log_tail(&self.local, SOLE_NODE, &self.log_file).await
     }
 }
 
-async fn last_words(placement: &(dyn Placement + 'static), node: NodeId, log: &Path) -> String {
+async fn log_tail(placement: &(dyn Placement + 'static), node: NodeId, log: &Path) -> String {
     let mut lines = placement.log_tail(node, log).await;
     // A retried command logs the same lines each time.
     lines.dedup();
@@ -92,14 +92,14 @@ pub(crate) async fn run(
     let log = spec.log_file.clone();
     let command = spec.command_line();
     tracing::debug!("running {command}");
-    let late = |_| io::Error::other(format!("{name} did not finish within {limit:?}"));
+    let timed_out = |_| io::Error::other(format!("{name} did not finish within {limit:?}"));
     let (exit, text) =
-        timeout(limit, placement.exec(node, spec)).await.map_err(late)?.map_err(not_started)?;
+        timeout(limit, placement.exec(node, spec)).await.map_err(timed_out)?.map_err(not_started)?;
     tracing::debug!("{command}: {exit}");
     if exit.code == Some(0) {
         return Ok(without_sdk_banner(&text).to_owned());
     }
     let output = crate::excerpt(&redact(text));
-    let errors = redact(last_words(placement, node, &log).await);
+    let errors = redact(log_tail(placement, node, &log).await);
     Err(io::Error::other(format!("{name} {exit}: {output}{errors}")))
 }

@@ -4,7 +4,7 @@ use ordalia_node::{Body, ErrorCode, Value};
 use ordalia_runner::target::{SampleRequest, SampleRequests};
 use serde_json::json;
 
-use crate::file::{Description, Protocol};
+use crate::file::{Protocol, TargetFile};
 
 const ABSENT: &str = "if this response means that the key does not exist, list it under `absent` in [errors], and make \
      sure that nothing under `unknown` matches it";
@@ -16,14 +16,14 @@ const VALUE: &str = "check that the write sends {value}, that the read uses the 
 const ROWS: &str =
     "a scan must return the rows from {start_key} (inclusive) to {end_key} (exclusive), in key order";
 const EFFECTS: &str = "check that a worker runs the job, and that `effects` returns the numbers that jobs have recorded under this key";
-const KEPT: &str = "the data did not survive the kill, so tests with kill faults will report data loss. Store the \
+const DATA_LOST: &str = "the data did not survive the kill, so tests with kill faults will report data loss. Store the \
      data in {data}, or omit kill from `faults`";
 
 /// A job number higher than any that the workload submits.
 const JOB: u64 = 2_000_000_000;
 
 fn sample(request: &Value, expected: Result<Value, ErrorCode>, remedy: &'static str) -> SampleRequest {
-    let expected = expected.map(|answer| Body::new(&answer));
+    let expected = expected.map(|response| Body::new(&response));
     SampleRequest { request: Body::new(request), expected, outdated: Vec::new(), is_awaited: false, remedy }
 }
 
@@ -31,7 +31,7 @@ fn succeeds(request: &Value) -> SampleRequest {
     sample(request, Ok(json!({"type": format!("{}_ok", Body::new(request).kind())})), REQUEST)
 }
 
-pub(crate) fn requests(file: &Description, supports: &[&str]) -> SampleRequests {
+pub(crate) fn requests(file: &TargetFile, supports: &[&str]) -> SampleRequests {
     let mut samples = if supports.contains(&"write") { store_samples(supports) } else { other_samples() };
     samples.in_order.push(succeeds(&json!({"type": "txn", "txn": [["r", 1, null]]})));
     samples.in_order.retain(|sample| supports.contains(&sample.request.kind()));
@@ -52,7 +52,7 @@ pub(crate) fn requests(file: &Description, supports: &[&str]) -> SampleRequests 
         samples.advice.push(advice.to_owned());
     }
     let tables = [("membership", file.membership.is_some()), ("upgrade", file.upgrade.is_some())];
-    let described = tables.into_iter().filter_map(|(name, is_there)| is_there.then_some(name));
+    let described = tables.into_iter().filter_map(|(name, is_present)| is_present.then_some(name));
     samples.advice.extend(described.chain(file.faults.custom.keys().map(String::as_str)).map(|name| {
         format!(
             "the commands for the {name} fault were not exercised; to try them, run a test with \
@@ -84,7 +84,7 @@ fn store_samples(supports: &[&str]) -> SampleRequests {
         // Write twice, in case the store always lags one write behind.
         control: vec![succeeds(&write("k3", 0)), succeeds(&write("k3", 0)), holds("k3", 0, VALUE)],
         update: Some(Body::new(&write("k0", 1))),
-        after_restart: Some(holds("kept", 2, KEPT)),
+        after_restart: Some(holds("kept", 2, DATA_LOST)),
         ..SampleRequests::default()
     };
     if supports.contains(&"cas") {

@@ -61,12 +61,12 @@ pub fn behind_redis(
 
         // Retry until the server starts listening.
         let client = redis::Client::open(("127.0.0.1", ports.first)).map_err(io::Error::other)?;
-        let begun = Instant::now();
+        let started_at = Instant::now();
         let redis = loop {
             match client.get_connection_with_timeout(TIMEOUT) {
                 Ok(redis) => break redis,
-                Err(error) if begun.elapsed() > TIMEOUT => {
-                    let log = server.last_words().await;
+                Err(error) if started_at.elapsed() > TIMEOUT => {
+                    let log = server.log_tail().await;
                     return Err(io::Error::other(format!("Redis: {error}{log}")));
                 }
                 Err(_) => tokio::time::sleep(Duration::from_millis(10)).await,

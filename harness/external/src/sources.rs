@@ -67,7 +67,7 @@ fn file_name_bytes(path: &Path) -> &[u8] {
 
 /// Splits a text into everything that could be a path or the name of a module.
 pub(crate) fn words(text: &str) -> BTreeSet<&str> {
-    let words = text.split(|letter: char| !letter.is_alphanumeric() && !"_-+./".contains(letter));
+    let words = text.split(|c: char| !c.is_alphanumeric() && !"_-+./".contains(c));
     words.filter(|word| word.len() < 256 && word.contains(char::is_alphanumeric)).collect()
 }
 

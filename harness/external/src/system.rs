@@ -10,8 +10,8 @@ use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{Fingerprint, Programs};
 
 use crate::built_in::BuiltInFile;
-use crate::file::{Description, OptionSpec, Source};
-use crate::target::{ENGINE, External};
+use crate::file::{OptionSpec, Source, TargetFile};
+use crate::target::{ENGINE, ExternalTarget};
 use crate::template::Values;
 
 /// The built-in `--network` option, available unless the file uses `[compose]` or `[running]`.
@@ -52,7 +52,7 @@ const WORKLOADS: &[(&str, &[&str])] = &[
 const KEYLESS_READS: [&str; 2] = ["broadcast", "g-set"];
 
 #[derive(Debug)]
-pub(crate) struct Described {
+pub(crate) struct ExternalSystem {
     pub source: Source,
     /// The target file's directory, or the current directory for a built-in target.
     pub directory: PathBuf,
@@ -61,7 +61,7 @@ pub(crate) struct Described {
     pub beside: &'static [(&'static str, &'static str)],
     pub info: TargetDeclaration,
     /// The parsed file, with default option values unless [`System::with_options`] selected others.
-    description: Description,
+    file: TargetFile,
     defaults: TestPlan,
 }
 
@@ -72,8 +72,8 @@ pub(crate) struct Described {
 /// Fails if the target file is invalid. The error includes the line number.
 pub fn from_built_in(file: &BuiltInFile) -> Result<Arc<dyn System>, TargetError> {
     let source = Source::new(format!("{}.toml", file.name), file.text.to_owned());
-    let system = Described::new(source, file.name, std::env::current_dir().unwrap_or_default())?;
-    Ok(Arc::new(Described { beside: file.beside, ..system }))
+    let system = ExternalSystem::new(source, file.name, std::env::current_dir().unwrap_or_default())?;
+    Ok(Arc::new(ExternalSystem { beside: file.beside, ..system }))
 }
 
 /// Loads a target file or Compose file, and validates it with every value of every option.
@@ -93,8 +93,8 @@ pub fn load(path: &Path) -> Result<Arc<dyn System>, TargetError> {
         .filter(|stem| *stem != "compose" && *stem != "docker-compose")
         .or(directory.file_name());
     let name = name.unwrap_or_default().to_string_lossy().into_owned();
-    let system = Described::new(source, &name, directory)?;
-    for (name, option) in &system.description.options {
+    let system = ExternalSystem::new(source, &name, directory)?;
+    for (name, option) in &system.file.options {
         for value in &option.values {
             system.source.read(&[(name.clone(), value.clone())].into())?;
         }
@@ -102,39 +102,39 @@ pub fn load(path: &Path) -> Result<Arc<dyn System>, TargetError> {
     Ok(Arc::new(system))
 }
 
-impl Described {
+impl ExternalSystem {
     fn new(source: Source, name: &str, directory: PathBuf) -> Result<Self, TargetError> {
-        let description = source.read(&Values::new())?;
-        let directory = description.directory.iter().fold(directory, |own, other| own.join(other));
+        let file = source.read(&Values::new())?;
+        let directory = file.directory.iter().fold(directory, |base, other| base.join(other));
         let option = |(name, option): (&String, &OptionSpec)| DeclaredOption {
             name: name.clone(),
             values: option.values.clone(),
-            default: option.usual().cloned().unwrap_or_default(),
+            default: option.default_value().cloned().unwrap_or_default(),
             about: option.about.clone(),
         };
-        let supports = description.operations();
-        let site_option = match (&description.compose, &description.running) {
+        let supports = file.operations();
+        let site_option = match (&file.compose, &file.running) {
             (None, None) => Some(NETWORK.into()),
             (compose, _) => compose.as_ref().map(|_| ENGINE.into()),
         };
         let info = TargetDeclaration {
-            name: description.name.as_deref().unwrap_or(name).to_owned(),
-            about: description.about.clone().unwrap_or_default(),
+            name: file.name.as_deref().unwrap_or(name).to_owned(),
+            about: file.about.clone().unwrap_or_default(),
             supports,
-            options: description.options.iter().map(option).chain(site_option).collect(),
+            options: file.options.iter().map(option).chain(site_option).collect(),
             bugs: &[],
         };
-        let defaults = defaults(&description, &directory);
-        Ok(Self { source, directory, beside: &[], defaults, info, description })
+        let defaults = defaults(&file, &directory);
+        Ok(Self { source, directory, beside: &[], defaults, info, file })
     }
 }
 
 /// Returns the `[defaults]` table, adding a node count and, if one fits, a workload. `directory` contains the
 /// file.
-fn defaults(file: &Description, directory: &Path) -> TestPlan {
+fn defaults(file: &TargetFile, directory: &Path) -> TestPlan {
     let given = &file.defaults.0;
-    let (counted, has_rest) = file.counted();
-    let default_nodes = if has_rest { counted.saturating_add(1).max(3) } else { counted };
+    let (counted, has_open_role) = file.fixed_node_count();
+    let default_nodes = if has_open_role { counted.saturating_add(1).max(3) } else { counted };
     TestPlan {
         workload: workloads(file).into_iter().next(),
         nodes: file.listed_nodes().map(|count| count as u16).or(given.nodes).or(Some(default_nodes)),
@@ -144,7 +144,7 @@ fn defaults(file: &Description, directory: &Path) -> TestPlan {
 }
 
 /// Returns the workload that the file names or, failing that, standard workloads that together cover its requests.
-fn workloads(file: &Description) -> Vec<String> {
+fn workloads(file: &TargetFile) -> Vec<String> {
     if let Some(named) = &file.defaults.0.workload {
         return vec![named.clone()];
     }
@@ -154,7 +154,7 @@ fn workloads(file: &Description) -> Vec<String> {
 
 /// Returns whether the file lists its requests explicitly. If not, the built-in client may offer requests that the
 /// system does not support or makes no guarantees about.
-fn declares_requests(file: &Description) -> bool {
+fn declares_requests(file: &TargetFile) -> bool {
     file.client.operations.is_some() || !file.requests.is_empty()
 }
 
@@ -176,7 +176,7 @@ fn covering_workloads(offered: &[String], is_declared: bool) -> Vec<&'static str
     names
 }
 
-impl System for Described {
+impl System for ExternalSystem {
     fn info(&self) -> &TargetDeclaration {
         &self.info
     }
@@ -186,54 +186,54 @@ impl System for Described {
     }
 
     fn with_options(&self, options: &Values) -> Result<Option<Arc<dyn System>>, TargetError> {
-        let description = self.source.read(options)?;
-        let info = TargetDeclaration { supports: description.operations(), ..self.info.clone() };
+        let file = self.source.read(options)?;
+        let info = TargetDeclaration { supports: file.operations(), ..self.info.clone() };
         Ok(Some(Arc::new(Self {
             source: self.source.clone(),
             directory: self.directory.clone(),
             beside: self.beside,
-            defaults: defaults(&description, &self.directory),
+            defaults: defaults(&file, &self.directory),
             info,
-            description,
+            file,
         })))
     }
 
     fn workloads(&self) -> Vec<String> {
-        workloads(&self.description)
+        workloads(&self.file)
     }
 
     fn required_requests(&self) -> Vec<String> {
-        let has_named_workload = self.description.defaults.0.workload.is_some();
-        if has_named_workload || !declares_requests(&self.description) {
+        let has_named_workload = self.file.defaults.0.workload.is_some();
+        if has_named_workload || !declares_requests(&self.file) {
             return Vec::new();
         }
-        self.description.operations()
+        self.file.operations()
     }
 
     fn is_resizable(&self) -> bool {
-        let file = &self.description;
+        let file = &self.file;
         let lists_peers =
             file.given_to_nodes.iter().any(|name| name == "peers" || file.lists.contains_key(name));
         lists_peers
             && file.defaults.0.nodes.is_none()
-            && file.counted() == (0, true)
+            && file.fixed_node_count() == (0, true)
             && file.listed_nodes().is_none()
     }
 
     fn missing(&self) -> Option<String> {
-        if let Some(why) = self.description.client.missing_feature() {
+        if let Some(why) = self.file.client.missing_feature() {
             return Some(why);
         }
-        let is_there = |name: &str| {
+        let is_present = |name: &str| {
             if name.contains('/') {
                 self.directory.join(name).exists()
             } else {
                 installed_program(name).is_some()
             }
         };
-        let absent = self.description.requires.iter().find(|name| !is_there(name))?;
+        let absent = self.file.requires.iter().find(|name| !is_present(name))?;
         let remedy = self
-            .description
+            .file
             .install
             .as_ref()
             .map_or(String::new(), |command| format!("; install it with: {command}"));
@@ -241,12 +241,12 @@ impl System for Described {
     }
 
     fn check_size(&self, nodes: u16) -> Result<(), ClusterSizeError> {
-        if let Some(listed) = self.description.listed_nodes().filter(|listed| *listed != usize::from(nodes)) {
+        if let Some(listed) = self.file.listed_nodes().filter(|listed| *listed != usize::from(nodes)) {
             return Err(ClusterSizeError::Unsupported(format!(
                 "expected a node count of {listed}, found {nodes}"
             )));
         }
-        match self.description.counted() {
+        match self.file.fixed_node_count() {
             _ if nodes > 99 => {
                 Err(ClusterSizeError::Unsupported(format!("expected at most 99 nodes, found {nodes}")))
             }
@@ -262,7 +262,7 @@ impl System for Described {
     }
 
     fn target(&self, plan: &TestPlan) -> Result<Box<dyn Target>, TargetError> {
-        Ok(Box::new(External::new(self, plan)?))
+        Ok(Box::new(ExternalTarget::new(self, plan)?))
     }
 
     fn add_to_fingerprint(&self, plan: &TestPlan, fingerprint: &mut Fingerprint) {
@@ -271,7 +271,7 @@ impl System for Described {
 
     fn samples(&self) -> SampleRequests {
         crate::samples::requests(
-            &self.description,
+            &self.file,
             &self.info.supports.iter().map(String::as_str).collect::<Vec<_>>(),
         )
     }

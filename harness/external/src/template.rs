@@ -79,9 +79,8 @@ fn replace<'t>(mut rest: &'t str, mut value: impl FnMut(&'t str, Option<&'t str>
 
 /// Splits `name}rest` into the placeholder name and the remaining text.
 fn name(text: &str) -> Option<(&str, &str)> {
-    let (name, rest) =
-        text.split_at(text.find(|letter: char| !letter.is_ascii_alphanumeric() && !"_-:".contains(letter))?);
-    if !name.starts_with(|letter: char| letter.is_ascii_alphabetic()) {
+    let (name, rest) = text.split_at(text.find(|c: char| !c.is_ascii_alphanumeric() && !"_-:".contains(c))?);
+    if !name.starts_with(|c: char| c.is_ascii_alphabetic()) {
         return None;
     }
     Some((name, rest.strip_prefix('}')?))

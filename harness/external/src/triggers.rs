@@ -25,7 +25,7 @@ impl Deployment {
                 Some(text) => wait_for_text(member, &member.render(text)).await,
                 None => self.wait_for_pass(member, probe).await,
             }
-            member.place.node
+            member.environment.node
         };
         select_all(self.members.values().map(|member| Box::pin(watch(member)))).await.0
     }
@@ -33,7 +33,7 @@ impl Deployment {
     async fn wait_for_pass(&self, member: &Member, probe: &Probe) {
         loop {
             sleep(PROBE_PERIOD).await;
-            if self.probe(member, probe, PROBE_TIMEOUT).await.is_ok_and(|probed| probed.passes) {
+            if self.probe(member, probe, PROBE_TIMEOUT).await.is_ok_and(|response| response.passes) {
                 return;
             }
         }
@@ -41,7 +41,7 @@ impl Deployment {
 }
 
 async fn wait_for_text(member: &Member, text: &str) {
-    let mut tail = Tail { offset: member.log_bytes(), recent: Vec::new() };
+    let mut tail = LogTail { offset: member.log_bytes(), recent: Vec::new() };
     // A node that is down may have no log.
     while !member.open_log().and_then(|log| tail.finds(log, text.as_bytes())).unwrap_or(false) {
         sleep(LOG_PERIOD).await;
@@ -49,13 +49,13 @@ async fn wait_for_text(member: &Member, text: &str) {
 }
 
 /// Searches a growing log incrementally.
-struct Tail {
+struct LogTail {
     offset: u64,
     /// The end of the previous read, in case the text is split across two writes.
     recent: Vec<u8>,
 }
 
-impl Tail {
+impl LogTail {
     /// The maximum size of one read, so that a flood of output cannot stall the clients.
     const MAX_BYTES: u64 = 1 << 20;
 
@@ -82,7 +82,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("log");
         let old = "became leader\n";
-        let mut tail = Tail { offset: old.len() as u64, recent: Vec::new() };
+        let mut tail = LogTail { offset: old.len() as u64, recent: Vec::new() };
         let mut finds = |content: String| {
             std::fs::write(&path, content).unwrap();
             tail.finds(File::open(&path).unwrap(), b"became leader").unwrap()

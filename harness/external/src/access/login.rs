@@ -12,13 +12,13 @@ use ordalia_store::record::MALFORMED_RESPONSE;
 use serde_json::json;
 use tokio::time::sleep;
 
-use crate::clients::Caller;
+use crate::clients::NodeClient;
 use crate::deployment::Deployment;
 
 const TIMEOUT: Duration = Duration::from_secs(3);
 const INTERVAL: Duration = Duration::from_millis(100);
 /// Request types with no side effects that a workload could observe.
-const HARMLESS: [&str; 3] = ["read", "echo", "generate"];
+const READ_ONLY: [&str; 3] = ["read", "echo", "generate"];
 
 impl Deployment {
     /// Sends a harmless request to every client-facing node, if the target file configures credentials or
@@ -30,16 +30,16 @@ impl Deployment {
             return Ok(());
         }
         let operations = self.file.operations();
-        let kind = HARMLESS.into_iter().find(|kind| operations.iter().any(|known| known == kind));
+        let kind = READ_ONLY.into_iter().find(|kind| operations.iter().any(|known| known == kind));
         let Some(kind) = kind else { return Ok(()) };
         let request = Body::new(&json!({"type": kind, "key": "k0", "echo": "hello"}));
-        let begun = Instant::now();
+        let started_at = Instant::now();
         loop {
-            let replies = self.ask_all(&request).await?;
-            if replies.iter().any(is_past_the_login) {
+            let replies = self.send_to_all(&request).await?;
+            if replies.iter().any(is_logged_in) {
                 break;
             }
-            if begun.elapsed() > self.file.start_limit() {
+            if started_at.elapsed() > self.file.start_limit() {
                 match replies.iter().map(failure).collect::<Option<Vec<_>>>() {
                     Some(failures) => {
                         return Err(TargetError::Unavailable(format!(
@@ -59,17 +59,17 @@ impl Deployment {
         Ok(())
     }
 
-    async fn ask_all(self: &Arc<Self>, request: &Body) -> Result<Vec<Reply>, TargetError> {
+    async fn send_to_all(self: &Arc<Self>, request: &Body) -> Result<Vec<Reply>, TargetError> {
         let mut replies = Vec::new();
         for (node, _) in self.members.iter().filter(|(_, member)| member.role.takes_clients()) {
-            replies.push(Caller::new(self, *node, "login").call(request, TIMEOUT).await);
+            replies.push(NodeClient::new(self, *node, "login").call(request, TIMEOUT).await);
             self.check()?;
         }
         Ok(replies)
     }
 }
 
-fn is_past_the_login(reply: &Reply) -> bool {
+fn is_logged_in(reply: &Reply) -> bool {
     reply.is_handled() || matches!(reply, Reply::Lost(error) if error.kind == MALFORMED_RESPONSE)
 }
 

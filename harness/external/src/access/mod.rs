@@ -25,7 +25,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
 use crate::deployment::Member;
-use crate::file::{Description, Protocol, Secret};
+use crate::file::{Protocol, Secret, TargetFile};
 use crate::socket::connect;
 use crate::template::{Values, render};
 
@@ -49,7 +49,7 @@ pub(crate) struct Access {
     /// When the node first returned HTTP 403, and how long it may keep doing so before the credentials are
     /// considered invalid.
     first_forbidden: OnceLock<Instant>,
-    patience: Duration,
+    forbidden_grace: Duration,
     redactor: OnceLock<Redactor>,
     data_redactor: OnceLock<Redactor>,
 }
@@ -75,7 +75,7 @@ const MIN_BYTES_IN_DATA: usize = 12;
 
 impl Access {
     /// Loads the secrets and certificates specified in the target file, expanding this node's placeholders.
-    pub fn load(file: &Description, member: &Member) -> Result<Self, AccessError> {
+    pub fn load(file: &TargetFile, member: &Member) -> Result<Self, AccessError> {
         let client = &file.client;
         let read = |key, secret: &Option<Secret>| {
             secret.as_ref().map(|secret| read_secret(key, secret, &member.values)).transpose()
@@ -93,7 +93,7 @@ impl Access {
             tls: client.tls.as_ref().map(|tls| Tls::load(tls, member)).transpose()?,
             user,
             password,
-            patience: file.start_limit() / 2,
+            forbidden_grace: file.start_limit() / 2,
             ..Self::default()
         })
     }
@@ -107,10 +107,11 @@ impl Access {
     /// Returns whether an HTTP status indicates invalid credentials. Some systems respond with 403 until they
     /// have elected a leader, so that status is conclusive only if it persists.
     pub fn is_refused_by(&self, status: u16) -> bool {
-        let is_on_trial = (self.authorization.is_some() || self.tls.is_some()) && !self.is_accepted();
-        is_on_trial
+        let is_unverified = (self.authorization.is_some() || self.tls.is_some()) && !self.is_accepted();
+        is_unverified
             && (status == 401
-                || status == 403 && self.first_forbidden.get_or_init(Instant::now).elapsed() > self.patience)
+                || status == 403
+                    && self.first_forbidden.get_or_init(Instant::now).elapsed() > self.forbidden_grace)
     }
 
     /// Returns the password, and the token or the encoded credentials in the `Authorization` header.
@@ -120,12 +121,12 @@ impl Access {
     }
 
     /// Redacts a successful response, skipping secrets that are short enough to occur in the data by chance.
-    pub fn hide_in_data(&self, text: String) -> String {
+    pub fn redact_data(&self, text: String) -> String {
         self.data_redactor.get_or_init(|| self.redactor().with_min_length(MIN_BYTES_IN_DATA)).redact(text)
     }
 
     /// Redacts an error message. Some servers quote all or part of a rejected request.
-    pub fn hide(&self, text: String) -> String {
+    pub fn redact(&self, text: String) -> String {
         self.redactor().redact(text)
     }
 
@@ -149,7 +150,7 @@ impl Access {
 
 /// Returns the secrets that can be read before the nodes have addresses. `common` contains the options and
 /// `{directory}`.
-pub(crate) fn early_secrets(file: &Description, common: &Values) -> Vec<String> {
+pub(crate) fn early_secrets(file: &TargetFile, common: &Values) -> Vec<String> {
     let Some(secret) = file.client.password.as_ref().or(file.client.token.as_ref()) else {
         return Vec::new();
     };
@@ -200,8 +201,8 @@ fn read_file<T>(
 mod tests {
     use super::*;
 
-    fn with_token(patience: Duration) -> Access {
-        Access { authorization: Some("Bearer s3cret".to_owned()), patience, ..Access::default() }
+    fn with_token(forbidden_grace: Duration) -> Access {
+        Access { authorization: Some("Bearer s3cret".to_owned()), forbidden_grace, ..Access::default() }
     }
 
     #[test]
@@ -216,6 +217,6 @@ mod tests {
     #[test]
     fn secrets_are_redacted_from_messages() {
         let access = Access { password: Some("hunter2".to_owned()), ..with_token(Duration::ZERO) };
-        assert_eq!(access.hide("Bearer s3cret, hunter2".to_owned()), "Bearer ***, ***");
+        assert_eq!(access.redact("Bearer s3cret, hunter2".to_owned()), "Bearer ***, ***");
     }
 }

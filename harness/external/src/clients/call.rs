@@ -11,25 +11,25 @@ use ordalia_vocabulary::kv::KvResponse;
 use super::plain;
 use crate::deployment::Member;
 use crate::error::impossible;
-use crate::file::{Description, RequestSpec};
+use crate::file::{RequestSpec, TargetFile};
 use crate::template::Values;
 
 /// A node's response.
 #[derive(Debug, PartialEq)]
 pub(super) enum Outcome {
-    Done(Reply),
+    Reply(Reply),
     /// The request had no effect, and should be resent to the node with this name or address.
     Redirect(String),
 }
 
 /// A key-value store's response or rejection.
-pub(super) type Served = Result<KvResponse, ErrorReply>;
+pub(super) type KvResult = Result<KvResponse, ErrorReply>;
 
 /// A request to a node.
 #[derive(Clone, Copy)]
 pub(super) struct Call<'a> {
     pub request: &'a Body,
-    pub file: &'a Description,
+    pub file: &'a TargetFile,
     pub member: &'a Member,
 }
 
@@ -44,15 +44,15 @@ pub(super) trait Connection: Send {
 }
 
 /// Returns the cached connection, unless the peer has closed it.
-pub(super) async fn still_open<C: Connection>(kept: Option<C>) -> Option<C> {
-    let mut connection = kept?;
+pub(super) async fn still_open<C: Connection>(cached: Option<C>) -> Option<C> {
+    let mut connection = cached?;
     connection.is_open().await.then_some(connection)
 }
 
 impl<'a> Call<'a> {
     /// Returns the request's definition and its placeholder values. Keys, the owner and the version are plain
     /// strings; other fields are JSON.
-    pub fn described(&self) -> io::Result<(&'a RequestSpec, Values)> {
+    pub fn definition(&self) -> io::Result<(&'a RequestSpec, Values)> {
         let spec = self
             .file
             .requests
@@ -79,9 +79,9 @@ impl<'a> Call<'a> {
     }
 }
 
-impl From<Served> for Outcome {
-    fn from(served: Served) -> Self {
-        Outcome::Done(served.map_or_else(Reply::Refused, |answer| Reply::Response(Body::new(&answer))))
+impl From<KvResult> for Outcome {
+    fn from(served: KvResult) -> Self {
+        Outcome::Reply(served.map_or_else(Reply::Refused, |response| Reply::Response(Body::new(&response))))
     }
 }
 

@@ -12,20 +12,20 @@ use crate::lock;
 
 /// The response fields that hold stored values or offsets. Generated IDs are excluded, because `"1.1"` and
 /// `"1.10"` differ.
-const RESULTS: [&str; 7] = ["value", "rows", "messages", "txn", "offset", "offsets", "msgs"];
+const RESULT_FIELDS: [&str; 7] = ["value", "rows", "messages", "txn", "offset", "offsets", "msgs"];
 
 /// Remembers written values that are not in canonical form, such as the string `"17"`. Checkers expect reads to
 /// return them exactly as they were written.
 #[derive(Debug, Default)]
-pub(crate) struct Spellings(Mutex<HashMap<Value, Value>>);
+pub(crate) struct WrittenForms(Mutex<HashMap<Value, Value>>);
 
-impl Spellings {
-    fn note(&self, request: &Body) {
+impl WrittenForms {
+    fn record_write(&self, request: &Body) {
         for written in ["value", "to"].into_iter().filter_map(|name| request.get(name)) {
-            let form = canonical(written.clone());
-            if form != *written {
+            let normalized = canonical(written.clone());
+            if normalized != *written {
                 let mut known = lock(&self.0);
-                known.entry(form).or_insert_with(|| written.clone());
+                known.entry(normalized).or_insert_with(|| written.clone());
                 known.insert(written.clone(), written.clone());
             }
         }
@@ -33,39 +33,39 @@ impl Spellings {
 
     /// Returns the value as it was originally written, falling back to its canonical form.
     fn restore(&self, value: &Value) -> Value {
-        let form = canonical(value.clone());
+        let normalized = canonical(value.clone());
         let known = lock(&self.0);
-        known.get(value).or_else(|| known.get(&form)).cloned().unwrap_or(form)
+        known.get(value).or_else(|| known.get(&normalized)).cloned().unwrap_or(normalized)
     }
 
-    fn restore_all(&self, answer: Body) -> Body {
+    fn restore_all(&self, response: Body) -> Body {
         let changed = |name: &str| {
-            let found = answer.get(name)?;
+            let found = response.get(name)?;
             Some(self.restore(found)).filter(|value| value != found).map(|value| (name.to_owned(), value))
         };
-        let changes: Vec<(String, Value)> = RESULTS.into_iter().filter_map(changed).collect();
+        let changes: Vec<(String, Value)> = RESULT_FIELDS.into_iter().filter_map(changed).collect();
         if changes.is_empty() {
-            return answer;
+            return response;
         }
-        let Ok(mut fields) = answer.read::<serde_json::Map<String, Value>>() else { return answer };
+        let Ok(mut fields) = response.read::<serde_json::Map<String, Value>>() else { return response };
         fields.extend(changes);
         Body::new(&fields)
     }
 }
 
 /// Wraps a client so that responses contain values in the form in which they were written.
-pub(crate) struct EqualValues {
+pub(crate) struct NormalizingClient {
     pub client: Box<dyn Client>,
     /// Shared by all clients of a run.
-    pub spellings: Arc<Spellings>,
+    pub written_forms: Arc<WrittenForms>,
 }
 
-impl Client for EqualValues {
-    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> BoxedFuture<'a, Reply> {
+impl Client for NormalizingClient {
+    fn call<'a>(&'a mut self, request: &'a Body, time_limit: Duration) -> BoxedFuture<'a, Reply> {
         Box::pin(async move {
-            self.spellings.note(request);
-            match self.client.call(request, within).await {
-                Reply::Response(answer) => Reply::Response(self.spellings.restore_all(answer)),
+            self.written_forms.record_write(request);
+            match self.client.call(request, time_limit).await {
+                Reply::Response(response) => Reply::Response(self.written_forms.restore_all(response)),
                 other => other,
             }
         })
@@ -88,22 +88,22 @@ mod tests {
 
     #[test]
     fn results_are_canonicalized_but_ids_are_not() {
-        let answer =
+        let response =
             json!({"type": "ok", "txn": [["r", 1.0, ["2", 3.0]]], "msgs": {"1": [[0.0, "5"]]}, "id": "1.10"});
         let expected =
             json!({"type": "ok", "txn": [["r", 1, [2, 3]]], "msgs": {"1": [[0, 5]]}, "id": "1.10"});
-        assert_eq!(json!(Spellings::default().restore_all(Body::new(&answer))), expected);
+        assert_eq!(json!(WrittenForms::default().restore_all(Body::new(&response))), expected);
     }
 
     #[test]
     fn numeric_strings_are_returned_as_written() {
-        let spellings = Spellings::default();
+        let written_forms = WrittenForms::default();
         for text in ["17", "3.1", "3.10"] {
-            spellings.note(&Body::new(&json!({"type": "write", "key": "k", "value": text})));
+            written_forms.record_write(&Body::new(&json!({"type": "write", "key": "k", "value": text})));
         }
         for (found, expected) in [(json!(17.0), "17"), (json!("17"), "17"), (json!("3.10"), "3.10")] {
-            assert_eq!(spellings.restore(&found), expected);
+            assert_eq!(written_forms.restore(&found), expected);
         }
-        assert_eq!(spellings.restore(&json!("18")), 18);
+        assert_eq!(written_forms.restore(&json!("18")), 18);
     }
 }

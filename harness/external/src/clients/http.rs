@@ -17,7 +17,7 @@ use super::RawResponse;
 use super::call::{Call, Connection, Outcome, still_open};
 use crate::access::Access;
 use crate::error::{denied, impossible, malformed};
-use crate::lines::LONGEST;
+use crate::lines::MAX_MESSAGE_BYTES;
 use crate::template::{Values, render, render_path};
 
 /// An HTTP connection, which is closed on drop.
@@ -52,9 +52,9 @@ impl Http {
         })
     }
 
-    /// Returns the `kept` connection if it is still open, and reconnects otherwise.
-    pub async fn reuse(kept: Option<Self>, address: SocketAddr, access: &Arc<Access>) -> io::Result<Self> {
-        match still_open(kept).await {
+    /// Returns the `cached` connection if it is still open, and reconnects otherwise.
+    pub async fn reuse(cached: Option<Self>, address: SocketAddr, access: &Arc<Access>) -> io::Result<Self> {
+        match still_open(cached).await {
             Some(http) => Ok(http),
             None => Self::connect(address, access).await,
         }
@@ -111,24 +111,25 @@ impl Http {
         body: Option<String>,
     ) -> io::Result<RawResponse> {
         let (head, body) = self.begin(method, path, headers, body).await?.into_parts();
-        let body = Limited::new(body, LONGEST).collect().await.map_err(io::Error::other)?.to_bytes();
+        let body =
+            Limited::new(body, MAX_MESSAGE_BYTES).collect().await.map_err(io::Error::other)?.to_bytes();
         let text = String::from_utf8_lossy(&body).into_owned();
         let is_error = !head.status.is_success();
-        let answer = RawResponse {
+        let response = RawResponse {
             number: Some(head.status.as_u16().into()),
-            text: if is_error { self.access.hide(text) } else { self.access.hide_in_data(text) },
+            text: if is_error { self.access.redact(text) } else { self.access.redact_data(text) },
             is_error,
             location: head.headers.get(LOCATION).and_then(|value| value.to_str().ok()).map(str::to_owned),
-            may_be_cut: serde_json::from_slice::<serde::de::IgnoredAny>(&body)
+            may_be_truncated: serde_json::from_slice::<serde::de::IgnoredAny>(&body)
                 .is_err_and(|error| error.is_eof())
                 && !["content-length", "transfer-encoding"]
                     .iter()
                     .any(|name| head.headers.contains_key(*name)),
         };
         if self.access.is_refused_by(head.status.as_u16()) {
-            Err(denied(answer.to_string()))
+            Err(denied(response.to_string()))
         } else {
-            Ok(answer)
+            Ok(response)
         }
     }
 }
@@ -146,8 +147,8 @@ impl BodyLines {
             if let Some(end) = self.unread.iter().position(|byte| *byte == b'\n') {
                 return Ok(Some(String::from_utf8_lossy(self.unread.drain(..=end).as_slice()).into_owned()));
             }
-            if self.unread.len() > LONGEST {
-                return Err(io::Error::other(format!("a response line exceeds {LONGEST} bytes")));
+            if self.unread.len() > MAX_MESSAGE_BYTES {
+                return Err(io::Error::other(format!("a response line exceeds {MAX_MESSAGE_BYTES} bytes")));
             }
             let Some(frame) = self.body.frame().await else { return Ok(None) };
             self.unread.extend(frame.map_err(io::Error::other)?.into_data().unwrap_or_default());
@@ -162,21 +163,21 @@ impl Connection for Http {
 
     fn call<'a>(&'a mut self, call: Call<'a>) -> BoxedFuture<'a, io::Result<Outcome>> {
         Box::pin(async move {
-            let (spec, values) = call.described()?;
+            let (spec, values) = call.definition()?;
             let body = spec.body.as_ref().map(|body| render(body, &values));
             let method =
                 spec.method.as_deref().unwrap_or(if body.is_some() { "POST" } else { "GET" }).to_uppercase();
             let path = render_path(spec.path.as_deref().unwrap_or_default(), &values);
-            let answer =
+            let response =
                 self.send(&method, &path, &call.member.render_all(&call.file.client.headers), body).await?;
             let cut = |error| {
-                if answer.may_be_cut {
+                if response.may_be_truncated {
                     io::Error::other("the response ended before its body was complete")
                 } else {
                     error
                 }
             };
-            answer.outcome(call.request.kind(), spec, &call.file.errors, &values).map_err(cut)
+            response.outcome(call.request.kind(), spec, &call.file.errors, &values).map_err(cut)
         })
     }
 }

@@ -25,10 +25,10 @@ use crate::process::Process;
 use crate::socket::is_quiet;
 
 /// How long a client program may take to print its `ready` message.
-const START_LIMIT: Duration = Duration::from_secs(20);
+const START_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Request types, each with the field that its response must contain.
-const RESULTS: [(&str, &str); 6] = [
+const REQUIRED_FIELDS: [(&str, &str); 6] = [
     (Programs::REQUEST, "result"),
     ("effects", "values"),
     ("generate", "id"),
@@ -38,8 +38,9 @@ const RESULTS: [(&str, &str); 6] = [
 ];
 
 /// Parses the response body for a request of this type. The error describes what was expected.
-pub(crate) fn reply_of(kind: &str, body: &Value) -> Result<Reply, String> {
-    let missing = RESULTS.iter().find(|(request, field)| *request == kind && body.get(field).is_none());
+pub(crate) fn parse_maelstrom_reply(kind: &str, body: &Value) -> Result<Reply, String> {
+    let missing =
+        REQUIRED_FIELDS.iter().find(|(request, field)| *request == kind && body.get(field).is_none());
     match Body::deserialize(body) {
         // The Go library omits the timeout error code, because it is 0.
         Ok(body) if body.kind() == "error" && body.get("code").is_none() => {
@@ -57,9 +58,9 @@ pub(crate) fn reply_of(kind: &str, body: &Value) -> Result<Reply, String> {
 
 /// Parses a client program's response. Nodes may omit an empty read result, as Maelstrom's Go library does, but
 /// client programs may not, because a forgotten field would look like data loss.
-fn reply_of_client(kind: &str, body: &Value) -> Result<Reply, String> {
+fn parse_client_reply(kind: &str, body: &Value) -> Result<Reply, String> {
     let has_result = body.get("value").or(body.get("messages")).is_some();
-    match reply_of(kind, body)? {
+    match parse_maelstrom_reply(kind, body)? {
         Reply::Response(_) if kind == "read" && !has_result => {
             Err("expected \"value\" in read_ok".to_owned())
         }
@@ -88,19 +89,19 @@ fn caused_by_exception(refusal: ErrorReply, cause: &Value) -> Result<Reply, Stri
 }
 
 /// A TCP connection to a node that speaks the Maelstrom protocol.
-pub(super) struct Wire {
+pub(super) struct MaelstromConnection {
     stream: BufReader<TcpStream>,
     name: String,
     sent: u64,
 }
 
-impl Wire {
+impl MaelstromConnection {
     pub fn new(stream: BufReader<TcpStream>, name: &str) -> Self {
         Self { stream, name: name.to_owned(), sent: 0 }
     }
 }
 
-impl Connection for Wire {
+impl Connection for MaelstromConnection {
     fn is_open(&mut self) -> BoxedFuture<'_, bool> {
         Box::pin(async { is_quiet(&self.stream) })
     }
@@ -108,36 +109,37 @@ impl Connection for Wire {
     fn call<'a>(&'a mut self, call: Call<'a>) -> BoxedFuture<'a, io::Result<Outcome>> {
         Box::pin(async move {
             self.sent += 1;
-            let mut message = json!({"src": self.name, "dest": call.member.place.node, "body": call.request});
+            let mut message =
+                json!({"src": self.name, "dest": call.member.environment.node, "body": call.request});
             message["body"]["msg_id"] = self.sent.into();
             self.stream.write_all(format!("{message}\n").as_bytes()).await?;
             let text = line(&mut self.stream).await?;
             let body = &serde_json::from_str::<Value>(&wrap(&text)).unwrap_or_default()["body"];
             let reply = match body["in_reply_to"] == self.sent {
-                true => reply_of(call.request.kind(), body),
+                true => parse_maelstrom_reply(call.request.kind(), body),
                 false => Err(format!("expected a message whose body has \"in_reply_to\": {}", self.sent)),
             };
-            reply.map(Outcome::Done).map_err(|why| malformed(format!("{why}, found {}", excerpt(&text))))
+            reply.map(Outcome::Reply).map_err(|why| malformed(format!("{why}, found {}", excerpt(&text))))
         })
     }
 }
 
 /// A client program. It is killed after a timeout, so that a late response cannot be mistaken for the next
 /// one.
-pub(super) struct Exec {
+pub(super) struct ClientProgram {
     process: Process,
     input: Sender,
     output: BufReader<Receiver>,
     lines: u64,
 }
 
-impl Exec {
+impl ClientProgram {
     pub async fn start(spec: LaunchSpec) -> io::Result<Self> {
         let spec = LaunchSpec { log_file: spec.log_file.with_file_name(CLIENT_LOG), ..spec };
         let (process, input, output) =
             Process::start(spec).await.map_err(|error| impossible(format!("the client: {error}")))?;
         let mut exec = Self { process, input, output: BufReader::new(output), lines: 1 };
-        let found = match timeout(START_LIMIT, output_line(&mut exec.output)).await {
+        let found = match timeout(START_TIMEOUT, output_line(&mut exec.output)).await {
             Ok(Ok(first)) => match serde_json::from_str::<Value>(&first).unwrap_or_default() {
                 ready if ready["type"] == "ready" => {
                     // The version is optional, because client programs predate protocol versioning.
@@ -148,35 +150,35 @@ impl Exec {
             },
             Ok(Err(_)) => "it exited".to_owned(),
             Err(_) => format!(
-                "it printed nothing within {START_LIMIT:?}; either it is slow to start, or it does not flush its output"
+                "it printed nothing within {START_TIMEOUT:?}; either it is slow to start, or it does not flush its output"
             ),
         };
-        let log = exec.process.last_words().await;
+        let log = exec.process.log_tail().await;
         Err(impossible(format!(
             "the client must print {{\"type\": \"ready\"}} first, before it connects, but {found}{log}"
         )))
     }
 
-    fn has_more(&self) -> bool {
+    fn has_unread_output(&self) -> bool {
         !self.output.buffer().is_empty() || matches!(self.output.get_ref().try_read(&mut [0]), Ok(1..))
     }
 }
 
-impl Connection for Exec {
+impl Connection for ClientProgram {
     fn is_open(&mut self) -> BoxedFuture<'_, bool> {
         Box::pin(async { self.process.is_alive() })
     }
 
     fn call<'a>(&'a mut self, call: Call<'a>) -> BoxedFuture<'a, io::Result<Outcome>> {
-        Box::pin(async move { self.exchange(call.request).await.map(Outcome::Done) })
+        Box::pin(async move { self.exchange(call.request).await.map(Outcome::Reply) })
     }
 }
 
-impl Exec {
+impl ClientProgram {
     /// Sends a request and reads its response.
     pub async fn exchange(&mut self, request: &Body) -> io::Result<Reply> {
         self.lines += 1;
-        if self.has_more() {
+        if self.has_unread_output() {
             return Err(malformed(format!(
                 "the client printed line {} without a request; expected one line per request",
                 self.lines
@@ -188,7 +190,8 @@ impl Exec {
             ErrorKind::UnexpectedEof => ProtocolError::ClientEnded.into(),
             _ => error,
         })?;
-        let reply = reply_of_client(request.kind(), &serde_json::from_str(&wrap(&text)).unwrap_or_default());
+        let reply =
+            parse_client_reply(request.kind(), &serde_json::from_str(&wrap(&text)).unwrap_or_default());
         reply.map_err(|why| {
             malformed(format!("line {} of the client's output: {why}, found {}", self.lines, excerpt(&text)))
         })

@@ -29,14 +29,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use call::{Call, Connection, Outcome, refused};
-pub(crate) use equal_values::{EqualValues, Spellings};
+pub(crate) use equal_values::{NormalizingClient, WrittenForms};
 pub(crate) use http::Http;
-pub(crate) use json_lines::reply_of;
+pub(crate) use json_lines::parse_maelstrom_reply;
 use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{Body, ErrorCode, ErrorReply, NodeId};
 use ordalia_runner::target::{BoxedFuture, Client};
-pub(crate) use own_keys::OwnKeys;
+pub(crate) use own_keys::ScopedKeysClient;
 pub(crate) use response::{RawResponse, contains, plain};
 use tokio::time::timeout;
 
@@ -47,10 +47,10 @@ use crate::file::Protocol;
 use crate::socket::connect;
 
 /// The maximum number of nodes that one request is sent to.
-const HOPS: usize = 3;
+const MAX_HOPS: usize = 3;
 
 /// A client bound to one node. It follows redirects, and caches one connection per node that it contacts.
-pub(crate) struct Caller {
+pub(crate) struct NodeClient {
     deployment: Arc<Deployment>,
     node: NodeId,
     /// The node that received the most recent request.
@@ -63,7 +63,7 @@ pub(crate) struct Caller {
     is_proxied: bool,
 }
 
-impl Client for Caller {
+impl Client for NodeClient {
     fn start(&mut self) -> BoxedFuture<'_, ()> {
         Box::pin(async move {
             let deployment = Arc::clone(&self.deployment);
@@ -82,18 +82,18 @@ impl Client for Caller {
         Some(self.last).filter(|last| *last != self.node)
     }
 
-    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> BoxedFuture<'a, Reply> {
+    fn call<'a>(&'a mut self, request: &'a Body, time_limit: Duration) -> BoxedFuture<'a, Reply> {
         Box::pin(async move {
             if self.needs_version(request) {
-                self.cas_by_version(request, within).await
+                self.cas_by_version(request, time_limit).await
             } else {
-                self.send(request, within).await
+                self.send(request, time_limit).await
             }
         })
     }
 }
 
-impl Caller {
+impl NodeClient {
     pub fn new(deployment: &Arc<Deployment>, node: NodeId, name: &str) -> Self {
         Self {
             deployment: Arc::clone(deployment),
@@ -117,20 +117,20 @@ impl Caller {
     }
 
     /// Sends a request, following redirects.
-    async fn send(&mut self, request: &Body, within: Duration) -> Reply {
+    async fn send(&mut self, request: &Body, time_limit: Duration) -> Reply {
         let mut node = self.node;
         let mut hops = 1;
         loop {
             self.last = node;
-            let leader = match self.ask(node, request, within).await {
-                Outcome::Done(reply) => return reply,
+            let leader = match self.send_to(node, request, time_limit).await {
+                Outcome::Reply(reply) => return reply,
                 Outcome::Redirect(leader) => leader,
             };
-            match self.deployment.find(&leader).filter(|next| *next != node && hops < HOPS) {
+            match self.deployment.find(&leader).filter(|next| *next != node && hops < MAX_HOPS) {
                 Some(next) => (node, hops) = (next, hops + 1),
                 None => {
                     // A URL may contain the credentials.
-                    let leader = self.deployment.members[&node].access.hide(leader);
+                    let leader = self.deployment.members[&node].access.redact(leader);
                     return refused(
                         ErrorCode::TemporarilyUnavailable,
                         format!("{node} redirects to {leader:?}"),
@@ -140,55 +140,57 @@ impl Caller {
         }
     }
 
-    async fn ask(&mut self, node: NodeId, request: &Body, within: Duration) -> Outcome {
+    async fn send_to(&mut self, node: NodeId, request: &Body, time_limit: Duration) -> Outcome {
         let deployment = Arc::clone(&self.deployment);
         let call = Call { request, file: &deployment.file, member: self.member(&deployment, node) };
         let failed = |kind: &'static str, error: io::Error| {
-            deployment.note(call.member, request, &error);
+            deployment.abort_if_fatal(call.member, request, &error);
             OpError::with_text(
-                ProtocolError::within(&error).map_or(kind, ProtocolError::kind),
-                call.member.access.hide(error.to_string()),
+                ProtocolError::find_in(&error).map_or(kind, ProtocolError::kind),
+                call.member.access.redact(error.to_string()),
             )
         };
-        let mut connection = match self.connection(call.member, within).await {
+        let mut connection = match self.connection(call.member, time_limit).await {
             Ok(connection) => connection,
-            Err(error) => return Outcome::Done(Reply::NotSent(failed("connect-failed", error))),
+            Err(error) => return Outcome::Reply(Reply::NotSent(failed("connect-failed", error))),
         };
-        let error = match timeout(within, connection.call(call)).await {
+        let error = match timeout(time_limit, connection.call(call)).await {
             Ok(Ok(mut outcome)) => {
                 self.connections.insert(node, connection);
-                if let Outcome::Done(Reply::Refused(ErrorReply { text, .. })) = &mut outcome {
-                    *text = call.member.access.hide(std::mem::take(text));
+                if let Outcome::Reply(Reply::Refused(ErrorReply { text, .. })) = &mut outcome {
+                    *text = call.member.access.redact(std::mem::take(text));
                 }
                 return outcome;
             }
             Ok(Err(error)) => failed("connection-lost", error),
-            Err(_) => OpError::with_text("timeout", format!("no reply within {within:?}")),
+            Err(_) => OpError::with_text("timeout", format!("no reply within {time_limit:?}")),
         };
-        Outcome::Done(Reply::Lost(error))
+        Outcome::Reply(Reply::Lost(error))
     }
 
-    async fn connection(&mut self, member: &Member, within: Duration) -> io::Result<Box<dyn Connection>> {
+    async fn connection(&mut self, member: &Member, time_limit: Duration) -> io::Result<Box<dyn Connection>> {
         if let Some(error) = self.failed_start.take() {
             return Err(error);
         }
-        if let Some(mut connection) = self.connections.remove(&member.place.node)
-            && timeout(within, connection.is_open()).await == Ok(true)
+        if let Some(mut connection) = self.connections.remove(&member.environment.node)
+            && timeout(time_limit, connection.is_open()).await == Ok(true)
         {
             return Ok(connection);
         }
         let client = &self.deployment.file.client;
-        let address = member.place.listen;
+        let address = member.environment.listen;
         let name = &self.name;
         if let Some(command) = &client.command {
             return Ok(Box::new(
-                json_lines::Exec::start(self.deployment.launch_here(member, command)).await?,
+                json_lines::ClientProgram::start(self.deployment.launch_here(member, command)).await?,
             ));
         }
         let connected = async {
             Ok::<Box<dyn Connection>, io::Error>(match client.protocol {
                 Protocol::Redis => Box::new(Redis::connect(address, &member.access).await?),
-                Protocol::Maelstrom => Box::new(json_lines::Wire::new(connect(address).await?, name)),
+                Protocol::Maelstrom => {
+                    Box::new(json_lines::MaelstromConnection::new(connect(address).await?, name))
+                }
                 Protocol::Etcd => {
                     Box::new(etcd::Etcd::connect(member, Arc::clone(&self.deployment.etcd)).await?)
                 }
@@ -203,6 +205,6 @@ impl Caller {
                 other => return Err(impossible(format!("there is no client for {other:?}"))),
             })
         };
-        timeout(within, Box::pin(connected)).await?
+        timeout(time_limit, Box::pin(connected)).await?
     }
 }

@@ -15,7 +15,7 @@ use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
-use super::call::{Call, Connection, Outcome, Served};
+use super::call::{Call, Connection, KvResult, Outcome};
 use super::plain;
 use crate::error::impossible;
 use crate::excerpt;
@@ -48,7 +48,7 @@ pub(crate) async fn create_bucket(
         "name": STREAM, "subjects": [format!("{KEYS}.>")], "max_msgs_per_subject": 1, "discard": "new",
         "storage": "file", "num_replicas": nodes.min(5), "allow_direct": true,
     });
-    let begun = Instant::now();
+    let started_at = Instant::now();
     loop {
         let attempt = async {
             Nats::connect(address)
@@ -57,8 +57,8 @@ pub(crate) async fn create_bucket(
                 .await
         };
         match timeout(Duration::from_secs(2), attempt).await {
-            Ok(Ok((_, answer))) if answer.get("config").is_some() => return Ok(()),
-            other if begun.elapsed() > limit => {
+            Ok(Ok((_, response))) if response.get("config").is_some() => return Ok(()),
+            other if started_at.elapsed() > limit => {
                 return Err(TargetError::Unavailable(format!("cannot create the bucket: {other:?}")));
             }
             _ => sleep(Duration::from_millis(100)).await,
@@ -103,29 +103,29 @@ impl Nats {
     /// Reads a key. Any replica can serve a *direct* get; other gets are served by the stream leader.
     async fn get(&mut self, key: &Key, is_direct: bool) -> io::Result<Entry> {
         let subject = format!("$JS.API.{}.GET.{STREAM}", if is_direct { "DIRECT" } else { "STREAM.MSG" });
-        let (headers, answer) =
+        let (headers, response) =
             self.request(&subject, "", &json!({"last_by_subj": format!("{KEYS}.{key}")}).to_string()).await?;
         let direct = headers
             .lines()
-            .find_map(|line| Some((answer.clone(), line.strip_prefix("Nats-Sequence: ")?.parse().ok()?)));
+            .find_map(|line| Some((response.clone(), line.strip_prefix("Nats-Sequence: ")?.parse().ok()?)));
         let stored = BASE64_STANDARD
-            .decode(plain(&answer["message"]["data"]))
+            .decode(plain(&response["message"]["data"]))
             .ok()
             .and_then(|bytes| serde_json::from_slice(&bytes).ok());
-        let is_absent = headers.starts_with("NATS/1.0 404") || answer["error"]["err_code"] == NO_MESSAGE;
+        let is_absent = headers.starts_with("NATS/1.0 404") || response["error"]["err_code"] == NO_MESSAGE;
         let code = if is_absent { ErrorCode::KeyDoesNotExist } else { ErrorCode::TemporarilyUnavailable };
         Ok(direct
-            .or(stored.zip(answer["message"]["seq"].as_u64()))
-            .ok_or_else(|| refusal(code, &headers, &answer)))
+            .or(stored.zip(response["message"]["seq"].as_u64()))
+            .ok_or_else(|| refusal(code, &headers, &response)))
     }
 
-    async fn put(&mut self, key: &Key, value: &Value, after: Option<u64>) -> io::Result<Served> {
+    async fn put(&mut self, key: &Key, value: &Value, after: Option<u64>) -> io::Result<KvResult> {
         let condition = after
             .map_or(String::new(), |sequence| format!("Nats-Expected-Last-Subject-Sequence: {sequence}\r\n"));
-        let (headers, answer) =
+        let (headers, response) =
             self.request(&format!("{KEYS}.{key}"), &condition, &value.to_string()).await?;
-        let code = match answer.get("error") {
-            None if answer["seq"].is_u64() => {
+        let code = match response.get("error") {
+            None if response["seq"].is_u64() => {
                 return Ok(Ok(after.map_or(KvResponse::WriteOk, |_| KvResponse::CasOk)));
             }
             // "No responders": nothing is subscribed to the subject, so the write was not delivered.
@@ -133,10 +133,10 @@ impl Nats {
             Some(error) if error["err_code"] == WRONG_SEQUENCE => ErrorCode::TxnConflict,
             _ => ErrorCode::Crash,
         };
-        Ok(Err(refusal(code, &headers, &answer)))
+        Ok(Err(refusal(code, &headers, &response)))
     }
 
-    async fn serve(&mut self, request: KvRequest, is_direct: bool) -> io::Result<Served> {
+    async fn serve(&mut self, request: KvRequest, is_direct: bool) -> io::Result<KvResult> {
         match request {
             KvRequest::Read { key } => {
                 Ok(self.get(&key, is_direct).await?.map(|(value, _)| KvResponse::ReadOk { value }))
@@ -157,8 +157,8 @@ impl Nats {
     }
 }
 
-fn refusal(code: ErrorCode, headers: &str, answer: &Value) -> ErrorReply {
-    ErrorReply::new(code, excerpt(answer["error"]["description"].as_str().unwrap_or(headers)))
+fn refusal(code: ErrorCode, headers: &str, response: &Value) -> ErrorReply {
+    ErrorReply::new(code, excerpt(response["error"]["description"].as_str().unwrap_or(headers)))
 }
 
 impl Connection for Nats {

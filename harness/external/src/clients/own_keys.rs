@@ -12,7 +12,7 @@ use ordalia_vocabulary::revisions::{RevisionResponse, WatchResponse};
 use serde_json::Map;
 
 /// A client whose keys are scoped to one run. The history records the workload's original keys.
-pub(crate) struct OwnKeys {
+pub(crate) struct ScopedKeysClient {
     pub client: Box<dyn Client>,
     /// The run's token, as 16 hexadecimal digits.
     pub token: String,
@@ -24,7 +24,7 @@ fn prefix(token: &str) -> String {
 
 /// Scopes a key to the run. Strings get a prefix. Numbers get an offset instead, because a client may require numeric
 /// keys; the offset is small enough for JavaScript to represent the result exactly.
-fn own(token: &str, key: &Value) -> Value {
+fn scope_key(token: &str, key: &Value) -> Value {
     match key.as_u64() {
         Some(number) => {
             let run = u64::from_str_radix(token, 16).unwrap_or_default() >> 36 | 1 << 28;
@@ -39,20 +39,20 @@ fn own(token: &str, key: &Value) -> Value {
 fn keys(fields: &mut Map<String, Value>) -> impl Iterator<Item = &mut Value> {
     fields.iter_mut().flat_map(|(name, value)| match (name.as_str(), value) {
         ("key" | "start_key" | "end_key", key) => vec![key],
-        ("txn", Value::Array(steps)) => steps.iter_mut().flat_map(keys_of_step).collect(),
+        ("txn", Value::Array(steps)) => steps.iter_mut().flat_map(step_keys).collect(),
         _ => Vec::new(),
     })
 }
 
 /// Returns a step's key or, for a predicate read, the bounds in its `["range", start, end]`.
-fn keys_of_step(step: &mut Value) -> Vec<&mut Value> {
+fn step_keys(step: &mut Value) -> Vec<&mut Value> {
     let is_range = step[0] == "rp";
     let Some(key) = step.get_mut(1) else { return Vec::new() };
     if is_range { key.as_array_mut().into_iter().flatten().skip(1).collect() } else { vec![key] }
 }
 
 /// Returns the row lists in a response, from either a scan or a transaction's predicate reads.
-fn lists_of_rows(fields: &mut Map<String, Value>) -> impl Iterator<Item = &mut Value> {
+fn row_lists(fields: &mut Map<String, Value>) -> impl Iterator<Item = &mut Value> {
     fields.iter_mut().flat_map(|(name, value)| match (name.as_str(), value) {
         ("rows", rows) => vec![rows],
         ("txn", Value::Array(steps)) => {
@@ -64,7 +64,7 @@ fn lists_of_rows(fields: &mut Map<String, Value>) -> impl Iterator<Item = &mut V
 
 /// Strips the run's prefix from row keys. A scan returns keys that were not in its request, so they cannot be mapped
 /// back by lookup.
-fn choose_keys_of_rows(token: &str, rows: &mut Value) {
+fn restore_row_keys(token: &str, rows: &mut Value) {
     let prefix = prefix(token);
     for row in rows.as_array_mut().into_iter().flatten() {
         if let Some(Value::String(key)) = row.get_mut(0) {
@@ -74,8 +74,8 @@ fn choose_keys_of_rows(token: &str, rows: &mut Value) {
 }
 
 /// Strips the run's prefix from the keys in watch events. A prefix watch reports keys that were not in its request.
-fn with_chosen_keys(token: &str, answer: Body) -> Body {
-    let Ok(RevisionResponse::WatchChangesOk { mut responses }) = answer.read() else { return answer };
+fn restore_event_keys(token: &str, body: Body) -> Body {
+    let Ok(RevisionResponse::WatchChangesOk { mut responses }) = body.read() else { return body };
     let prefix = prefix(token);
     for response in &mut responses {
         let WatchResponse::Events(events) = response else { continue };
@@ -86,17 +86,17 @@ fn with_chosen_keys(token: &str, answer: Body) -> Body {
     Body::new(&RevisionResponse::WatchChangesOk { responses })
 }
 
-impl Client for OwnKeys {
-    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> BoxedFuture<'a, Reply> {
+impl Client for ScopedKeysClient {
+    fn call<'a>(&'a mut self, request: &'a Body, time_limit: Duration) -> BoxedFuture<'a, Reply> {
         Box::pin(async move {
             let mut fields: Map<String, Value> = request.read().unwrap_or_default();
             let mut renamed = Vec::new();
             // Log responses carry their keys in different fields.
             if request.kind() != "send" {
                 for key in keys(&mut fields) {
-                    let sent = own(&self.token, key);
-                    let chosen = std::mem::replace(key, sent.clone());
-                    renamed.push((sent, chosen));
+                    let sent = scope_key(&self.token, key);
+                    let original = std::mem::replace(key, sent.clone());
+                    renamed.push((sent, original));
                 }
             }
             // Watches refer to the last path component, so the prefix goes there.
@@ -105,21 +105,23 @@ impl Client for OwnKeys {
             {
                 path.insert_str(path.rfind('/').map_or(0, |slash| slash + 1), &prefix(&self.token));
             }
-            let answer = match self.client.call(&Body::new(&fields), within).await {
-                Reply::Response(answer) if answer.get("txn").or(answer.get("rows")).is_some() => answer,
-                Reply::Response(answer) if answer.get("responses").is_some() => {
-                    return Reply::Response(with_chosen_keys(&self.token, answer));
+            let response = match self.client.call(&Body::new(&fields), time_limit).await {
+                Reply::Response(response) if response.get("txn").or(response.get("rows")).is_some() => {
+                    response
+                }
+                Reply::Response(response) if response.get("responses").is_some() => {
+                    return Reply::Response(restore_event_keys(&self.token, response));
                 }
                 other => return other,
             };
-            let mut fields: Map<String, Value> = answer.read().unwrap_or_default();
+            let mut fields: Map<String, Value> = response.read().unwrap_or_default();
             for key in keys(&mut fields) {
-                if let Some((_, chosen)) = renamed.iter().find(|(sent, _)| sent == key) {
-                    key.clone_from(chosen);
+                if let Some((_, original)) = renamed.iter().find(|(sent, _)| sent == key) {
+                    key.clone_from(original);
                 }
             }
-            for rows in lists_of_rows(&mut fields) {
-                choose_keys_of_rows(&self.token, rows);
+            for rows in row_lists(&mut fields) {
+                restore_row_keys(&self.token, rows);
             }
             Reply::Response(Body::new(&fields))
         })
@@ -153,42 +155,42 @@ mod tests {
 
     #[tokio::test]
     async fn keys_are_scoped_in_requests_and_restored_in_responses() {
-        let mut client = OwnKeys { client: Box::new(Echo), token: "ffffffffffffffff".to_owned() };
+        let mut client = ScopedKeysClient { client: Box::new(Echo), token: "ffffffffffffffff".to_owned() };
         let txn = json!([["r", 1, null], ["w", "k", 1]]);
         let request = Body::new(&json!({"type": "txn", "txn": txn}));
-        let Reply::Response(answer) = client.call(&request, Duration::ZERO).await else { panic!() };
+        let Reply::Response(response) = client.call(&request, Duration::ZERO).await else { panic!() };
         let seen =
             json!([["r", (1_u64 << 53) - (1 << 24) + 1, null], ["w", "ordalia-ffffffffffffffff-k", 1]]);
-        assert_eq!((answer.get("txn"), &answer.get("seen").unwrap()["txn"]), (Some(&txn), &seen));
+        assert_eq!((response.get("txn"), &response.get("seen").unwrap()["txn"]), (Some(&txn), &seen));
     }
 
     #[tokio::test]
     async fn range_bounds_are_prefixed_and_row_keys_are_restored() {
-        let mut client = OwnKeys { client: Box::new(Echo), token: "ff".to_owned() };
+        let mut client = ScopedKeysClient { client: Box::new(Echo), token: "ff".to_owned() };
         let txn = json!([["rp", ["range", "a", "c"], [["ordalia-ff-b", 1]]]]);
         let request = Body::new(&json!({"type": "txn", "txn": txn}));
-        let Reply::Response(answer) = client.call(&request, Duration::ZERO).await else { panic!() };
+        let Reply::Response(response) = client.call(&request, Duration::ZERO).await else { panic!() };
         assert_eq!(
-            answer.get("seen").unwrap()["txn"][0][1],
+            response.get("seen").unwrap()["txn"][0][1],
             json!(["range", "ordalia-ff-a", "ordalia-ff-c"])
         );
-        assert_eq!(answer.get("txn"), Some(&json!([["rp", ["range", "a", "c"], [["b", 1]]]])));
+        assert_eq!(response.get("txn"), Some(&json!([["rp", ["range", "a", "c"], [["b", 1]]]])));
     }
 
     #[tokio::test]
     async fn set_prefixes_last_path_component() {
-        let mut client = OwnKeys { client: Box::new(Echo), token: "ff".to_owned() };
+        let mut client = ScopedKeysClient { client: Box::new(Echo), token: "ff".to_owned() };
         let request = Body::new(&json!({"type": "SET", "path": "/w/k1"}));
-        let Reply::Response(answer) = client.call(&request, Duration::ZERO).await else { panic!() };
-        assert_eq!(answer.get("seen").unwrap()["path"], "/w/ordalia-ff-k1");
+        let Reply::Response(response) = client.call(&request, Duration::ZERO).await else { panic!() };
+        assert_eq!(response.get("seen").unwrap()["path"], "/w/ordalia-ff-k1");
     }
 
     #[test]
     fn watch_event_keys_are_restored() {
-        let answer = |key: &str| {
+        let response = |key: &str| {
             let events = json!([{"revision": 2, "key": key, "type": "delete"}]);
             Body::new(&json!({"type": "watch_changes_ok", "responses": [{"events": events}]}))
         };
-        assert_eq!(with_chosen_keys("ff", answer("ordalia-ff-in/a")), answer("in/a"));
+        assert_eq!(restore_event_keys("ff", response("ordalia-ff-in/a")), response("in/a"));
     }
 }

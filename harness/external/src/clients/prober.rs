@@ -14,12 +14,12 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
 use super::RawResponse;
-use super::json_lines::Exec;
+use super::json_lines::ClientProgram;
 use crate::deployment::{ProbeRequest, ProbeSender};
 use crate::error::{ProtocolError, impossible};
 
 /// A program that has not responded for this long is restarted.
-const RESPONSE_LIMIT: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Starts the task that owns `program`. The program is stopped when the last sender is dropped.
 pub(crate) fn start(program: LaunchSpec) -> ProbeSender {
@@ -40,15 +40,15 @@ pub(crate) async fn query(prober: &ProbeSender, kind: &str) -> io::Result<RawRes
 }
 
 async fn serve(program: LaunchSpec, mut requests: mpsc::UnboundedReceiver<ProbeRequest>) {
-    let mut started = Exec::start(program.clone()).await;
+    let mut started = ClientProgram::start(program.clone()).await;
     while let Some((request, response)) = requests.recv().await {
         if response.is_closed() {
             continue;
         }
         let reply = match &mut started {
-            Ok(exec) => {
-                timeout(RESPONSE_LIMIT, exec.exchange(&request)).await.unwrap_or_else(|late| Err(late.into()))
-            }
+            Ok(exec) => timeout(RESPONSE_TIMEOUT, exec.exchange(&request))
+                .await
+                .unwrap_or_else(|elapsed| Err(elapsed.into())),
             Err(error) => Err(impossible(error.to_string())),
         };
         let must_restart = reply.is_err() && started.is_ok();
@@ -56,7 +56,7 @@ async fn serve(program: LaunchSpec, mut requests: mpsc::UnboundedReceiver<ProbeR
         let _ = response.send(reply);
         if must_restart {
             drop(started);
-            started = Exec::start(program.clone()).await;
+            started = ClientProgram::start(program.clone()).await;
         }
     }
 }

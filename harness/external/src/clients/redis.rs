@@ -20,13 +20,14 @@ use super::{RawResponse, plain};
 use crate::access::Access;
 use crate::error::{denied, impossible, malformed};
 use crate::excerpt;
-use crate::lines::LONGEST;
+use crate::lines::MAX_MESSAGE_BYTES;
 
 /// Errors that Redis returns before executing a command.
 const DEFINITE: [&str; 8] =
     ["READONLY", "LOADING", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN", "NOREPLICAS", "ASK", "BUSY"];
 /// Errors that mean a command can never succeed.
-const WRONG: [&str; 4] = ["ERR unknown command", "ERR wrong number", "ERR syntax", "ERR Error compiling"];
+const INVALID_COMMAND: [&str; 4] =
+    ["ERR unknown command", "ERR wrong number", "ERR syntax", "ERR Error compiling"];
 /// Errors for missing or invalid credentials. The last three mean that the server did not expect a password, or did
 /// not recognize it.
 const DENIED: [&str; 7] =
@@ -42,17 +43,17 @@ pub(crate) struct Redis {
     task: JoinSet<()>,
 }
 
-/// A reader that fails once its shared byte count exceeds [`LONGEST`]. Without it, the `redis` crate would buffer a
+/// A reader that fails once its shared byte count exceeds [`MAX_MESSAGE_BYTES`]. Without it, the `redis` crate would buffer a
 /// response of any size.
-struct Capped<R>(R, Arc<AtomicUsize>);
+struct LimitedReader<R>(R, Arc<AtomicUsize>);
 
-impl<R: AsyncRead + Unpin> AsyncRead for Capped<R> {
+impl<R: AsyncRead + Unpin> AsyncRead for LimitedReader<R> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        if self.1.load(Relaxed) > LONGEST {
+        if self.1.load(Relaxed) > MAX_MESSAGE_BYTES {
             return Poll::Ready(Err(io::ErrorKind::InvalidData.into()));
         }
         let before = buffer.filled().len();
@@ -69,29 +70,29 @@ impl Redis {
         let config = AsyncConnectionConfig::new().set_response_timeout(None);
         let (input, output) = tokio::io::split(access.open(address).await?);
         let received = Arc::default();
-        let stream = tokio::io::join(Capped(input, Arc::clone(&received)), output);
+        let stream = tokio::io::join(LimitedReader(input, Arc::clone(&received)), output);
         let (connection, driver) =
-            MultiplexedConnection::new_with_config(&info, stream, config).await.map_err(failed)?;
-        let mut own = Self { connection, access: Arc::clone(access), received, task: JoinSet::new() };
-        own.task.spawn(driver);
+            MultiplexedConnection::new_with_config(&info, stream, config).await.map_err(to_io_error)?;
+        let mut client = Self { connection, access: Arc::clone(access), received, task: JoinSet::new() };
+        client.task.spawn(driver);
         if let Some(password) = &access.password {
             let words = ["AUTH"].into_iter().chain(access.user.as_deref()).chain([password.as_str()]);
-            let answer = own.send(&words.map(str::to_owned).collect::<Vec<_>>()).await?;
-            if answer.is_error {
-                return Err(io::Error::other(answer.to_string()));
+            let response = client.send(&words.map(str::to_owned).collect::<Vec<_>>()).await?;
+            if response.is_error {
+                return Err(io::Error::other(response.to_string()));
             }
         }
-        Ok(own)
+        Ok(client)
     }
 
     /// Sends a command. Arrays and nil are rendered as JSON in the response text.
     pub async fn send(&mut self, words: &[String]) -> io::Result<RawResponse> {
         self.received.store(0, Relaxed);
         let reply = self.connection.send_packed_command(Cmd::new().arg(words)).await;
-        if self.received.load(Relaxed) > LONGEST {
+        if self.received.load(Relaxed) > MAX_MESSAGE_BYTES {
             return Err(malformed("the response is longer than 16 MB"));
         }
-        let reply = reply.map_err(failed)?;
+        let reply = reply.map_err(to_io_error)?;
         let is_error = matches!(reply, redis::Value::ServerError(_));
         let value = to_json(reply)?;
         if !is_error {
@@ -99,12 +100,12 @@ impl Redis {
         }
         let text = plain(&value);
         let is_denied = DENIED.iter().any(|start| text.starts_with(start));
-        let answer = RawResponse::error(self.access.hide(text));
-        if is_denied { Err(denied(answer.to_string())) } else { Ok(answer) }
+        let response = RawResponse::error(self.access.redact(text));
+        if is_denied { Err(denied(response.to_string())) } else { Ok(response) }
     }
 }
 
-fn failed(error: RedisError) -> io::Error {
+fn to_io_error(error: RedisError) -> io::Error {
     match error.kind() {
         // A killed node may have sent only part of its response.
         ErrorKind::Parse if error.to_string().to_lowercase().contains("end of input") => {
@@ -140,36 +141,36 @@ impl Connection for Redis {
 
     fn call<'a>(&'a mut self, call: Call<'a>) -> BoxedFuture<'a, io::Result<Outcome>> {
         Box::pin(async move {
-            let (spec, values) = call.described()?;
-            let answer = self
+            let (spec, values) = call.definition()?;
+            let response = self
                 .send(&spec.command.as_ref().map(|command| command.render(&values)).unwrap_or_default())
                 .await?;
-            if answer.is_error {
-                match answer.text.split(' ').collect::<Vec<_>>()[..] {
+            if response.is_error {
+                match response.text.split(' ').collect::<Vec<_>>()[..] {
                     // The target file's `unknown` patterns take precedence over the built-in lists.
-                    _ if call.file.errors.unknown.iter().any(|pattern| answer.is(pattern)) => {}
+                    _ if call.file.errors.unknown.iter().any(|pattern| response.matches(pattern)) => {}
                     ["MOVED", _, address] => return Ok(Outcome::Redirect(address.to_owned())),
                     [code, ..] if DEFINITE.contains(&code) => {
-                        return Ok(Outcome::Done(refused(
+                        return Ok(Outcome::Reply(refused(
                             ErrorCode::TemporarilyUnavailable,
-                            answer.to_string(),
+                            response.to_string(),
                         )));
                     }
-                    _ if WRONG.iter().any(|start| answer.text.starts_with(start)) => {
-                        return Err(impossible(answer.to_string()));
+                    _ if INVALID_COMMAND.iter().any(|start| response.text.starts_with(start)) => {
+                        return Err(impossible(response.to_string()));
                     }
                     _ => {}
                 }
             } else if let Some(confirm) = &spec.confirm {
                 let confirmed = self.send(&confirm.command.render(&values)).await?;
                 if confirmed.number < Some(confirm.at_least) {
-                    return Ok(Outcome::Done(refused(
+                    return Ok(Outcome::Reply(refused(
                         ErrorCode::Timeout,
                         format!("not confirmed: {confirmed}"),
                     )));
                 }
             }
-            answer.outcome(call.request.kind(), spec, &call.file.errors, &values)
+            response.outcome(call.request.kind(), spec, &call.file.errors, &values)
         })
     }
 }
@@ -184,7 +185,7 @@ mod tests {
 
     /// Sends a command to a server that responds with `reply` and disconnects. Returns the response text or the error
     /// kind.
-    async fn meaning(reply: &str) -> String {
+    async fn classify(reply: &str) -> String {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let mut redis = Redis::connect(listener.local_addr().unwrap(), &Arc::default()).await.unwrap();
         let command = ["PING".to_owned()];
@@ -197,8 +198,8 @@ mod tests {
             stream.write_all(reply.as_bytes()).await.unwrap();
         };
         match tokio::join!(redis.send(&command), serve).0 {
-            Ok(answer) => answer.text,
-            Err(error) => ProtocolError::within(&error).map_or("lost", ProtocolError::kind).to_owned(),
+            Ok(response) => response.text,
+            Err(error) => ProtocolError::find_in(&error).map_or("lost", ProtocolError::kind).to_owned(),
         }
     }
 
@@ -207,7 +208,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let mut redis = Redis::connect(listener.local_addr().unwrap(), &Arc::default()).await.unwrap();
         let mut stream = listener.accept().await.unwrap().0;
-        let part = "x".repeat(LONGEST / 4 * 3);
+        let part = "x".repeat(MAX_MESSAGE_BYTES / 4 * 3);
         let command = ["PING".to_owned()];
         let length = part.len();
         let server = tokio::spawn(async move {
@@ -241,7 +242,7 @@ mod tests {
             ("*99999999999\r\n:1\r\n", "lost"),
             ("", "lost"),
         ] {
-            assert_eq!(meaning(reply).await, expected, "{reply:?}");
+            assert_eq!(classify(reply).await, expected, "{reply:?}");
         }
     }
 }

@@ -29,7 +29,7 @@ pub(crate) struct RawResponse {
     pub location: Option<String>,
     /// Whether the response may have been truncated by a kill: it declares no length, and is either empty or
     /// incomplete JSON.
-    pub may_be_cut: bool,
+    pub may_be_truncated: bool,
 }
 
 /// Returns whether `text` contains `part`, ignoring whitespace, so that `"ok":false` matches `{"ok": false}`.
@@ -61,7 +61,7 @@ impl RawResponse {
         Self { text, is_error: true, ..Self::default() }
     }
 
-    pub(super) fn is(&self, pattern: &Pattern) -> bool {
+    pub(super) fn matches(&self, pattern: &Pattern) -> bool {
         match pattern {
             Pattern::Number(number) => self.number == Some(*number),
             Pattern::Text(part) => contains(&self.text, part),
@@ -69,11 +69,11 @@ impl RawResponse {
     }
 
     /// Returns the outcome for a `kind` request if the response matches one of the patterns in `errors`.
-    fn listed(&self, kind: &str, errors: &Errors, values: &Values) -> Option<Outcome> {
-        let is = |patterns: &[Pattern]| patterns.iter().any(|pattern| self.is(pattern));
+    fn match_errors(&self, kind: &str, errors: &Errors, values: &Values) -> Option<Outcome> {
+        let is_in = |patterns: &[Pattern]| patterns.iter().any(|pattern| self.matches(pattern));
         let code = match kind {
-            _ if is(&errors.unknown) => ErrorCode::Crash,
-            _ if is(&errors.redirect) => {
+            _ if is_in(&errors.unknown) => ErrorCode::Crash,
+            _ if is_in(&errors.redirect) => {
                 let named = errors
                     .leader
                     .as_ref()
@@ -84,18 +84,18 @@ impl RawResponse {
                 ));
             }
             // Some servers treat a scan of an empty range like a read of a missing key.
-            "scan" if is(&errors.absent) => {
-                return Some(Outcome::Done(Reply::Response(Body::new(
+            "scan" if is_in(&errors.absent) => {
+                return Some(Outcome::Reply(Reply::Response(Body::new(
                     &json!({"type": "scan_ok", "rows": []}),
                 ))));
             }
-            "read" | "cas" | "delete" if is(&errors.absent) => ErrorCode::KeyDoesNotExist,
-            "cas" | "acquire" | "release" if is(&errors.mismatch) => ErrorCode::PreconditionFailed,
-            _ if is(&errors.conflict) => ErrorCode::TxnConflict,
-            _ if is(&errors.definite) => ErrorCode::TemporarilyUnavailable,
+            "read" | "cas" | "delete" if is_in(&errors.absent) => ErrorCode::KeyDoesNotExist,
+            "cas" | "acquire" | "release" if is_in(&errors.mismatch) => ErrorCode::PreconditionFailed,
+            _ if is_in(&errors.conflict) => ErrorCode::TxnConflict,
+            _ if is_in(&errors.definite) => ErrorCode::TemporarilyUnavailable,
             _ => return None,
         };
-        Some(Outcome::Done(refused(code, self.to_string())))
+        Some(Outcome::Reply(refused(code, self.to_string())))
     }
 
     /// Interprets the response to a request with these placeholders. Request-specific errors take precedence
@@ -108,29 +108,29 @@ impl RawResponse {
         values: &Values,
     ) -> io::Result<Outcome> {
         if let Some(outcome) =
-            [&spec.errors, errors].into_iter().find_map(|errors| self.listed(kind, errors, values))
+            [&spec.errors, errors].into_iter().find_map(|errors| self.match_errors(kind, errors, values))
         {
             return Ok(outcome);
         }
         if matches!(self.number, Some(401 | 403 | 407)) && self.is_error {
             let text = format!("the server denied access: {self}");
-            return Ok(Outcome::Done(Reply::Lost(OpError::with_text(ACCESS_DENIED, text))));
+            return Ok(Outcome::Reply(Reply::Lost(OpError::with_text(ACCESS_DENIED, text))));
         }
         if self.is_error {
-            return Ok(Outcome::Done(refused(ErrorCode::Crash, self.to_string())));
+            return Ok(Outcome::Reply(refused(ErrorCode::Crash, self.to_string())));
         }
-        let mut answer = json!({"type": format!("{kind}_ok")});
+        let mut response = json!({"type": format!("{kind}_ok")});
         if let Some(field) = RequestSpec::TYPES.iter().find(|known| known.0 == kind).and_then(|known| known.2)
         {
-            answer[field] = self.value(kind, spec, values)?;
-            if kind == "read" && answer[field].is_null() {
-                return Ok(Outcome::Done(refused(ErrorCode::KeyDoesNotExist, self.to_string())));
+            response[field] = self.value(kind, spec, values)?;
+            if kind == "read" && response[field].is_null() {
+                return Ok(Outcome::Reply(refused(ErrorCode::KeyDoesNotExist, self.to_string())));
             }
         }
         if let Some(pointer) = &spec.version {
-            answer["version"] = self.part(kind, pointer, values)?;
+            response["version"] = self.part(kind, pointer, values)?;
         }
-        Ok(Outcome::Done(Reply::Response(Body::new(&answer))))
+        Ok(Outcome::Reply(Reply::Response(Body::new(&response))))
     }
 
     fn malformed(&self, kind: &str, why: &str) -> io::Error {
@@ -157,12 +157,12 @@ impl RawResponse {
         if kind == "txn" {
             let sent: Vec<MicroOp> =
                 values.get("txn").and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
-            let wrong = || self.malformed(kind, &format!("expected {}", steps::FORMS));
-            return Ok(json!(steps::complete(sent, &result).ok_or_else(wrong)?));
+            let invalid = || self.malformed(kind, &format!("expected {}", steps::FORMATS));
+            return Ok(json!(steps::complete(sent, &result).ok_or_else(invalid)?));
         }
-        let wrong = || self.malformed(kind, &format!("expected {}", rows::FORMS));
+        let invalid = || self.malformed(kind, &format!("expected {}", rows::FORMATS));
         let mut listed = Vec::new();
-        for (key, value) in rows::parse(&result).ok_or_else(wrong)? {
+        for (key, value) in rows::parse(&result).ok_or_else(invalid)? {
             let value = self.decoded(kind, spec, value.clone())?;
             listed.push(json!([key, value]));
         }
@@ -171,28 +171,28 @@ impl RawResponse {
 
     /// Converts a single response value to its canonical form.
     fn decoded(&self, kind: &str, spec: &RequestSpec, mut value: Value) -> io::Result<Value> {
-        let wrong = |why: String| self.malformed(kind, &why);
+        let invalid = |why: String| self.malformed(kind, &why);
         if spec.base64 && !value.is_null() {
             let bytes = BASE64_STANDARD
                 .decode(plain(&value))
-                .map_err(|_| wrong("the value is not base64".to_owned()))?;
+                .map_err(|_| invalid("the value is not base64".to_owned()))?;
             value = String::from_utf8_lossy(&bytes).into();
         }
         // No workload writes objects or empty strings, so accepting one as a value would cause a false positive.
         match canonical(value.clone()) {
-            Value::Object(fields) if kind == "read" || kind == "scan" => Err(wrong(format!(
+            Value::Object(fields) if kind == "read" || kind == "scan" => Err(invalid(format!(
                 "the value is an object with the fields {:?}",
                 Vec::from_iter(fields.keys())
             ))),
             // Redis responds to `SET NX` with nil if the lock is held.
-            Value::Null if kind == "acquire" => Err(wrong(
+            Value::Null if kind == "acquire" => Err(invalid(
                 "the token is null; if this means that the lock is held, list it under `mismatch`".to_owned(),
             )),
-            form if form == "" && kind == "acquire" => Ok(Value::Null),
-            form if form == "" => Err(wrong("the value is empty".to_owned())),
+            normalized if normalized == "" && kind == "acquire" => Ok(Value::Null),
+            normalized if normalized == "" => Err(invalid("the value is empty".to_owned())),
             // IDs are only compared with each other, and "1.1" and "1.10" would be equal as numbers.
             _ if kind == "generate" => Ok(value),
-            form => Ok(form),
+            normalized => Ok(normalized),
         }
     }
 }
@@ -201,19 +201,19 @@ impl RawResponse {
 mod tests {
     use super::*;
 
-    fn meaning(kind: &str, status: i64, text: &str) -> String {
+    fn classify(kind: &str, status: i64, text: &str) -> String {
         let errors = "absent = [404]\nmismatch = ['\"ok\":false']\nconflict = [409]\ndefinite = [503]\nunknown = ['timed out']\nredirect = [421]\nleader = '/leader'";
-        let answer = RawResponse {
+        let response = RawResponse {
             number: Some(status),
             is_error: status != 200,
             ..RawResponse::text(text.to_owned())
         };
         let values = Values::from([("key".to_owned(), "v".to_owned())]);
         let spec = toml::from_str("value = '/{key}'").unwrap();
-        match answer.outcome(kind, &spec, &toml::from_str(errors).unwrap(), &values) {
-            Ok(Outcome::Done(Reply::Response(body))) => body.to_string(),
-            Ok(Outcome::Done(Reply::Lost(error))) => error.kind,
-            Ok(Outcome::Done(reply)) => reply.refusal().unwrap().name().to_owned(),
+        match response.outcome(kind, &spec, &toml::from_str(errors).unwrap(), &values) {
+            Ok(Outcome::Reply(Reply::Response(body))) => body.to_string(),
+            Ok(Outcome::Reply(Reply::Lost(error))) => error.kind,
+            Ok(Outcome::Reply(reply)) => reply.refusal().unwrap().name().to_owned(),
             Ok(Outcome::Redirect(leader)) => leader,
             Err(_) => "malformed".to_owned(),
         }
@@ -226,11 +226,11 @@ mod tests {
             r#"[["a", 1], ["b", 2]]"#,
             r#"[{"Key": "a", "Value": 1}, {"key": "b", "value": 2}]"#,
         ] {
-            let answer = meaning("scan", 200, &format!(r#"{{"v": {rows}}}"#));
-            assert_eq!(answer, r#"{"type":"scan_ok","rows":[["a",1],["b",2]]}"#);
+            let response = classify("scan", 200, &format!(r#"{{"v": {rows}}}"#));
+            assert_eq!(response, r#"{"type":"scan_ok","rows":[["a",1],["b",2]]}"#);
         }
-        assert_eq!(meaning("scan", 404, ""), r#"{"type":"scan_ok","rows":[]}"#);
-        assert_eq!(meaning("scan", 200, r#"{"v": ["a", "b"]}"#), "malformed");
+        assert_eq!(classify("scan", 404, ""), r#"{"type":"scan_ok","rows":[]}"#);
+        assert_eq!(classify("scan", 200, r#"{"v": ["a", "b"]}"#), "malformed");
     }
 
     #[test]
@@ -258,7 +258,7 @@ mod tests {
             ("read", 200, r#"{"w": 7}"#, "malformed"),
             ("read", 200, r#"{"v": {"w": 7}}"#, "malformed"),
         ] {
-            assert_eq!(meaning(kind, status, text), expected, "{kind} {status} {text}");
+            assert_eq!(classify(kind, status, text), expected, "{kind} {status} {text}");
         }
     }
 }

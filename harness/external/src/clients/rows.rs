@@ -5,10 +5,10 @@ use ordalia_node::Value;
 use super::plain;
 
 /// Describes the formats that [`parse`] accepts, for error messages.
-pub(super) const FORMS: &str =
+pub(super) const FORMATS: &str =
     r#"an object of keys and values, or a list of [key, value] or of {"key": …, "value": …}"#;
 
-/// Returns each row's key and value, or `None` if the result is in none of the [`FORMS`]. Null means no rows.
+/// Returns each row's key and value, or `None` if the result is in none of the [`FORMATS`]. Null means no rows.
 ///
 /// A list keeps its order, because row order is checked. An object is unordered, so its rows are sorted by key.
 pub(super) fn parse(result: &Value) -> Option<Vec<(String, &Value)>> {

@@ -8,9 +8,9 @@ use serde::Deserialize;
 use super::{plain, rows};
 
 /// Describes the formats that [`complete`] accepts, for error messages.
-pub(super) const FORMS: &str = r#"a list with one element per step, which is either the step's result or the completed step, such as ["r", 1, [2]]"#;
+pub(super) const FORMATS: &str = r#"a list with one element per step, which is either the step's result or the completed step, such as ["r", 1, [2]]"#;
 
-/// Fills in the results of the reads in `sent`. Returns `None` if `result` is in none of the [`FORMS`].
+/// Fills in the results of the reads in `sent`. Returns `None` if `result` is in none of the [`FORMATS`].
 pub(super) fn complete(mut sent: Vec<MicroOp>, result: &Value) -> Option<Vec<MicroOp>> {
     let results = result.as_array().filter(|results| results.len() == sent.len())?;
     for (step, result) in sent.iter_mut().zip(results).filter(|(step, _)| !step.writes()) {

@@ -7,10 +7,10 @@ use ordalia_node::{Body, ErrorCode};
 use ordalia_runner::target::canonical;
 use serde_json::json;
 
-use super::Caller;
+use super::NodeClient;
 use super::call::refused;
 
-impl Caller {
+impl NodeClient {
     /// Returns whether the request is a cas that must read the key's version first. This excludes a cas that creates
     /// its key, which a target file cannot express.
     pub(super) fn needs_version(&self, request: &Body) -> bool {
@@ -20,10 +20,10 @@ impl Caller {
     }
 
     /// Reads the key and, if it holds the expected value, sends the cas with the version that was read.
-    pub(super) async fn cas_by_version(&mut self, request: &Body, within: Duration) -> Reply {
+    pub(super) async fn cas_by_version(&mut self, request: &Body, time_limit: Duration) -> Reply {
         let field = |body: &Body, name| body.get(name).cloned().unwrap_or_default();
         let [key, from, to] = ["key", "from", "to"].map(|name| field(request, name));
-        let found = match self.send(&Body::new(&json!({"type": "read", "key": key})), within).await {
+        let found = match self.send(&Body::new(&json!({"type": "read", "key": key})), time_limit).await {
             Reply::Response(found) => found,
             // Only the read was sent, so the cas definitely did not happen.
             Reply::Lost(error) => return Reply::NotSent(error),
@@ -35,7 +35,7 @@ impl Caller {
             return refused(ErrorCode::PreconditionFailed, format!("expected {from}, found {value}"));
         }
         let cas = Body::new(&json!({"type": "cas", "key": key, "from": from, "to": to, "version": version}));
-        match self.send(&cas, within).await {
+        match self.send(&cas, time_limit).await {
             // Report a conflict. A failed precondition would imply that the value differs, but another client may
             // have rewritten the same value.
             reply if reply.refusal() == Some(ErrorCode::PreconditionFailed) => refused(

@@ -40,7 +40,7 @@ pub(crate) fn resolve(settings: &ProjectSettings) -> Result<Value, TargetError> 
     if settings.override_file.is_none() && !needs_resolution(&written) {
         return Ok(written);
     }
-    let wrong = |why| {
+    let with_context = |why| {
         TargetError::caused(
             format!(
                 "{}: cannot resolve its variables and referenced files with Compose: {why}",
@@ -51,11 +51,13 @@ pub(crate) fn resolve(settings: &ProjectSettings) -> Result<Value, TargetError> 
     };
     let mut files = vec![settings.file.clone()];
     files.extend(settings.override_file.clone());
-    let compose = Compose::find(settings.engine).map_err(wrong)?;
-    let resolved = compose.resolve(&files, &profiles_of_nodes(&written, settings)).map_err(wrong)?;
+    let compose = Compose::find(settings.engine).map_err(with_context)?;
+    let resolved = compose.resolve(&files, &profiles_of_nodes(&written, settings)).map_err(with_context)?;
     let parsed = yaml::parse(&resolved.text);
     let mut document = parsed
-        .map_err(|(line, why)| wrong(TargetError::Protocol(format!("line {line} of its output: {why}"))))?
+        .map_err(|(line, why)| {
+            with_context(TargetError::Protocol(format!("line {line} of its output: {why}")))
+        })?
         .value;
     if !resolved.is_escaped {
         escape_dollars(&mut document);

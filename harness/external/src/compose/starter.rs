@@ -126,8 +126,8 @@ fn section(document: &Document) -> Option<StarterSection> {
     }
     let known = |nodes: &[&str]| recognize(&services[nodes[0]]);
     let nodes = groups.values().max_by_key(|nodes| (nodes.len(), known(nodes).is_some()))?;
-    let (port, talk) = match known(nodes) {
-        Some((port, talk)) => (port.to_string(), talk),
+    let (port, client) = match known(nodes) {
+        Some((port, client)) => (port.to_string(), client),
         None => {
             (inner_port(&services[nodes[0]]).map_or("unknown".to_owned(), |port| port.to_string()), UNKNOWN)
         }
@@ -138,7 +138,7 @@ fn section(document: &Document) -> Option<StarterSection> {
   nodes: [{}] # these services receive requests and faults; all others run undisturbed
   port: {port} # the client port inside the containers
   defaults: {{ rate: 200 }} # operations per second; add `failover-time: none` if the primary is fixed
-{talk}",
+{client}",
         nodes.join(", ")
     );
     Some(StarterSection { text, has_protocol: known(nodes).is_some() })

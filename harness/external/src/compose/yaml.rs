@@ -8,11 +8,11 @@ use serde_json::{Map, Value};
 
 /// Limits on nesting depth and on bytes expanded from aliases. Without them, a small file could exhaust
 /// memory.
-const DEEPEST: usize = 64;
-const MAX_REPEATED: usize = 1 << 24;
+const MAX_DEPTH: usize = 64;
+const MAX_ALIAS_BYTES: usize = 1 << 24;
 
 /// A one-based line number and an error message.
-type Mistake = (usize, String);
+type LocatedError = (usize, String);
 
 #[derive(Debug)]
 pub(crate) struct Document {
@@ -28,10 +28,10 @@ impl Document {
     }
 }
 
-pub(super) fn parse(text: &str) -> Result<Document, Mistake> {
+pub(super) fn parse(text: &str) -> Result<Document, LocatedError> {
     let parser = Parser::new_from_str(text.trim_start_matches('\u{feff}'));
     let mut reader =
-        Reader { parser, line: 1, anchors: BTreeMap::new(), repeated: 0, lines: BTreeMap::new() };
+        Reader { parser, line: 1, anchors: BTreeMap::new(), alias_bytes: 0, lines: BTreeMap::new() };
     let value = match reader.next()? {
         Event::StreamEnd => Value::Null,
         first => reader.value(first, &[])?,
@@ -47,17 +47,17 @@ struct Reader<'t> {
     /// The line of the last event.
     line: usize,
     anchors: BTreeMap<usize, Value>,
-    repeated: usize,
+    alias_bytes: usize,
     lines: BTreeMap<Vec<String>, usize>,
 }
 
 impl<'t> Reader<'t> {
-    fn wrong<T>(&self, why: &str) -> Result<T, Mistake> {
+    fn fail<T>(&self, why: &str) -> Result<T, LocatedError> {
         Err((self.line, why.to_owned()))
     }
 
     /// Returns the next event, skipping stream and document markers.
-    fn next(&mut self) -> Result<Event<'t>, Mistake> {
+    fn next(&mut self) -> Result<Event<'t>, LocatedError> {
         loop {
             let Some(read) = self.parser.next() else { return Ok(Event::StreamEnd) };
             let (event, span) = read.map_err(|error| (error.marker().line(), error.info().to_owned()))?;
@@ -71,15 +71,15 @@ impl<'t> Reader<'t> {
         }
     }
 
-    fn value(&mut self, first: Event<'_>, keys: &[String]) -> Result<Value, Mistake> {
+    fn value(&mut self, first: Event<'_>, keys: &[String]) -> Result<Value, LocatedError> {
         let (value, anchor) = match first {
-            _ if keys.len() > DEEPEST => return self.wrong("this value is nested too deeply"),
+            _ if keys.len() > MAX_DEPTH => return self.fail("this value is nested too deeply"),
             Event::Scalar(text, ScalarStyle::Plain, anchor, None) => (plain(&text), anchor),
             Event::Scalar(text, _, anchor, _) => (text.into(), anchor),
             Event::SequenceStart(anchor, _) => (self.sequence(keys)?, anchor),
             Event::MappingStart(anchor, _) => (self.mapping(keys)?, anchor),
             Event::Alias(anchor) => return self.alias(anchor, keys.len()),
-            _ => return self.wrong("expected a value"),
+            _ => return self.fail("expected a value"),
         };
         // Anchor ID 0 means that the value has no anchor.
         if anchor > 0 {
@@ -88,18 +88,18 @@ impl<'t> Reader<'t> {
         Ok(value)
     }
 
-    fn alias(&mut self, anchor: usize, level: usize) -> Result<Value, Mistake> {
+    fn alias(&mut self, anchor: usize, level: usize) -> Result<Value, LocatedError> {
         let Some(value) = self.anchors.get(&anchor) else {
-            return self.wrong("this alias refers to an anchor that contains it");
+            return self.fail("this alias refers to an anchor that contains it");
         };
-        self.repeated += value.to_string().len();
-        match self.repeated > MAX_REPEATED || level + depth(value) > DEEPEST {
-            true => self.wrong("alias expansion exceeds the size or depth limit"),
+        self.alias_bytes += value.to_string().len();
+        match self.alias_bytes > MAX_ALIAS_BYTES || level + depth(value) > MAX_DEPTH {
+            true => self.fail("alias expansion exceeds the size or depth limit"),
             false => Ok(value.clone()),
         }
     }
 
-    fn sequence(&mut self, keys: &[String]) -> Result<Value, Mistake> {
+    fn sequence(&mut self, keys: &[String]) -> Result<Value, LocatedError> {
         let mut items = Vec::new();
         loop {
             match self.next()? {
@@ -109,15 +109,15 @@ impl<'t> Reader<'t> {
         }
     }
 
-    fn mapping(&mut self, keys: &[String]) -> Result<Value, Mistake> {
-        let mut own = Map::new();
+    fn mapping(&mut self, keys: &[String]) -> Result<Value, LocatedError> {
+        let mut entries = Map::new();
         let mut merged = Vec::new();
         loop {
             let key = match self.next()? {
                 Event::MappingEnd => break,
-                Event::Scalar(key, ..) if !own.contains_key(key.as_ref()) => key.into_owned(),
-                Event::Scalar(key, ..) => return self.wrong(&format!("the {key} key appears twice")),
-                _ => return self.wrong("expected a string key; a value that starts with { must be quoted"),
+                Event::Scalar(key, ..) if !entries.contains_key(key.as_ref()) => key.into_owned(),
+                Event::Scalar(key, ..) => return self.fail(&format!("the {key} key appears twice")),
+                _ => return self.fail("expected a string key; a value that starts with { must be quoted"),
             };
             let keys = [keys, std::slice::from_ref(&key)].concat();
             self.lines.insert(keys.clone(), self.line);
@@ -125,16 +125,16 @@ impl<'t> Reader<'t> {
             match (key.as_str(), self.value(first, &keys)?) {
                 ("<<", Value::Array(mappings)) => merged.extend(mappings),
                 ("<<", mapping) => merged.push(mapping),
-                (_, value) => _ = own.insert(key, value),
+                (_, value) => _ = entries.insert(key, value),
             }
         }
         for other in merged {
-            let Value::Object(other) = other else { return self.wrong("expected a mapping after <<") };
+            let Value::Object(other) = other else { return self.fail("expected a mapping after <<") };
             for (key, value) in other {
-                _ = own.entry(key).or_insert(value);
+                _ = entries.entry(key).or_insert(value);
             }
         }
-        Ok(own.into())
+        Ok(entries.into())
     }
 }
 

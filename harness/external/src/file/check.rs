@@ -6,12 +6,12 @@ use ordalia_nemesis::{FaultSelection, TimedFault};
 use ordalia_store::plan::unknown;
 use toml::de::{DeTable, DeValue};
 
-use super::{ClientSpec, Description, Probe, Protocol, RequestSpec, RunningSpec};
-use crate::deployment::{OF_NODE, OF_PEER};
+use super::{ClientSpec, Probe, Protocol, RequestSpec, RunningSpec, TargetFile};
+use crate::deployment::{NODE_PLACEHOLDERS, PEER_PLACEHOLDERS};
 use crate::template::{ENCODINGS, placeholders};
 
 /// A byte offset in the file, and the error message for that position.
-pub(super) type Mistake = (usize, String);
+pub(super) type LocatedError = (usize, String);
 
 /// A value in the file, with its key path. Array elements share their array's path.
 struct Entry<'a> {
@@ -20,20 +20,20 @@ struct Entry<'a> {
     text: &'a str,
 }
 
-struct Check<'a> {
-    file: &'a Description,
+struct Validator<'a> {
+    file: &'a TargetFile,
     entries: Vec<Entry<'a>>,
 }
 
 /// Validates a target file, and fills in the fields that are derived from its text.
-pub(super) fn all(file: &mut Description, root: &DeTable<'_>) -> Result<(), Mistake> {
+pub(super) fn all(file: &mut TargetFile, root: &DeTable<'_>) -> Result<(), LocatedError> {
     if let Some(defaults) = root.get("defaults") {
         file.defaults.0.check_conflicts().map_err(|error| (defaults.span().start, error.why))?;
     }
 
     let mut entries = Vec::new();
     for (key, value) in root {
-        gather(&[key.get_ref()], value, &mut entries);
+        collect_entries(&[key.get_ref()], value, &mut entries);
     }
 
     // Collect the placeholders that reach a node through its command, environment or files.
@@ -65,34 +65,38 @@ pub(super) fn all(file: &mut Description, root: &DeTable<'_>) -> Result<(), Mist
     file.references = references.map(|entry| entry.text.to_owned()).collect();
 
     // Only the first error is reported, so the order of the checks determines what the user sees.
-    let check = Check { file, entries };
-    check.names()?;
-    check.elsewhere()?;
-    check.running()?;
-    let shared = check.own_keys().err();
-    check.client()?;
-    check.programs()?;
-    check.credentials()?;
-    check.requests()?;
-    check.versions()?;
-    for entry in &check.entries {
-        check.placeholders(entry)?;
+    let validator = Validator { file, entries };
+    validator.names()?;
+    validator.placement()?;
+    validator.running()?;
+    let isolation_error = validator.key_isolation().err();
+    validator.client()?;
+    validator.programs()?;
+    validator.credentials()?;
+    validator.requests()?;
+    validator.versions()?;
+    for entry in &validator.entries {
+        validator.placeholders(entry)?;
     }
-    check.faults()?;
-    check.triggers()?;
-    check.reports()?;
-    check.roles()?;
+    validator.faults()?;
+    validator.triggers()?;
+    validator.reports()?;
+    validator.roles()?;
 
     // A system that is already running may hold other data, so the test's keys must be isolated. For other systems,
     // save the error until it is known whether their data outlives a run.
-    match shared {
-        Some(mistake) if file.running.is_some() => return Err(mistake),
-        shared => file.shares_data = shared.map(|(_, why)| why),
+    match isolation_error {
+        Some(error) if file.running.is_some() => return Err(error),
+        isolation_error => file.shares_data = isolation_error.map(|(_, why)| why),
     }
     Ok(())
 }
 
-fn gather<'a>(keys: &[&'a str], value: &'a toml::Spanned<DeValue<'_>>, entries: &mut Vec<Entry<'a>>) {
+fn collect_entries<'a>(
+    keys: &[&'a str],
+    value: &'a toml::Spanned<DeValue<'_>>,
+    entries: &mut Vec<Entry<'a>>,
+) {
     entries.push(Entry {
         keys: keys.to_vec(),
         at: value.span().start,
@@ -101,12 +105,12 @@ fn gather<'a>(keys: &[&'a str], value: &'a toml::Spanned<DeValue<'_>>, entries: 
     match value.get_ref() {
         DeValue::Table(table) => {
             for (key, value) in table {
-                gather(&[keys, &[key.get_ref()]].concat(), value, entries);
+                collect_entries(&[keys, &[key.get_ref()]].concat(), value, entries);
             }
         }
         DeValue::Array(array) => {
             for value in array {
-                gather(keys, value, entries);
+                collect_entries(keys, value, entries);
             }
         }
         _ => {}
@@ -114,41 +118,40 @@ fn gather<'a>(keys: &[&'a str], value: &'a toml::Spanned<DeValue<'_>>, entries: 
 }
 
 fn is_name(name: &str) -> bool {
-    name.starts_with(char::is_alphanumeric)
-        && name.chars().all(|letter| letter.is_alphanumeric() || "-_.".contains(letter))
+    name.starts_with(char::is_alphanumeric) && name.chars().all(|c| c.is_alphanumeric() || "-_.".contains(c))
 }
 
-impl Check<'_> {
-    /// Fails unless `holds` is true. The error points at `keys`, or at its closest ancestor that exists in the file.
-    fn demand(&self, holds: bool, keys: &[&str], why: impl Into<String>) -> Result<(), Mistake> {
+impl Validator<'_> {
+    /// Fails unless `condition` is true. The error points at `keys`, or at its closest ancestor that exists in the file.
+    fn require(&self, condition: bool, keys: &[&str], why: impl Into<String>) -> Result<(), LocatedError> {
         let nearest = self
             .entries
             .iter()
             .filter(|entry| keys.starts_with(&entry.keys))
             .max_by_key(|entry| entry.keys.len());
-        if holds { Ok(()) } else { Err((nearest.map_or(0, |entry| entry.at), why.into())) }
+        if condition { Ok(()) } else { Err((nearest.map_or(0, |entry| entry.at), why.into())) }
     }
 
-    fn names(&self) -> Result<(), Mistake> {
+    fn names(&self) -> Result<(), LocatedError> {
         const NAME: &str = "expected a name that contains only letters, digits, - and _";
-        self.demand(self.file.name.as_deref().is_none_or(is_name), &["name"], NAME)?;
+        self.require(self.file.name.as_deref().is_none_or(is_name), &["name"], NAME)?;
         for (name, option) in &self.file.options {
             let is_field = RequestSpec::TYPES.iter().any(|(_, fields, _)| fields.contains(&name.as_str()));
             let is_taken = is_field
-                || OF_NODE.contains(&name.as_str())
+                || NODE_PLACEHOLDERS.contains(&name.as_str())
                 || self.file.lists.contains_key(name)
                 || name == "network"
                 || name == "container-engine" && self.file.compose.is_some()
                 || name == "version" && self.file.reads_versions();
-            self.demand(is_name(name), &["options", name], NAME)?;
-            self.demand(
+            self.require(is_name(name), &["options", name], NAME)?;
+            self.require(
                 !is_taken,
                 &["options", name],
                 format!("{name:?} is already in use; choose another name"),
             )?;
             let is_listed = option.values.is_empty()
-                || option.usual().is_some_and(|default| option.values.contains(default));
-            self.demand(
+                || option.default_value().is_some_and(|default| option.values.contains(default));
+            self.require(
                 is_listed,
                 &["options", name, "default"],
                 "the default must be one of the option's values",
@@ -158,7 +161,7 @@ impl Check<'_> {
             self.file.lists.iter().filter_map(|(name, list)| Some((name, list.role.as_ref()?)))
         {
             let known = || self.file.roles.iter().map(|role| role.name.as_str());
-            self.demand(
+            self.require(
                 known().any(|known| known == role),
                 &["lists", name, "role"],
                 unknown("role", role, known()),
@@ -167,8 +170,9 @@ impl Check<'_> {
         Ok(())
     }
 
-    fn placeholders(&self, entry: &Entry<'_>) -> Result<(), Mistake> {
-        let of_node = || OF_NODE.iter().copied().chain(self.file.lists.keys().map(String::as_str));
+    fn placeholders(&self, entry: &Entry<'_>) -> Result<(), LocatedError> {
+        let node_placeholders =
+            || NODE_PLACEHOLDERS.iter().copied().chain(self.file.lists.keys().map(String::as_str));
         let mut known: Vec<&str> = match entry.keys[..] {
             ["about" | "directory" | "install" | "options", ..] => return Ok(()),
             // These are regular expressions, in which braces are repetition counts.
@@ -182,19 +186,21 @@ impl Check<'_> {
             ["errors", key] | ["requests", _, "errors", key] if key != "leader" => return Ok(()),
             ["build" | "upload" | "compose" | "workload" | "model" | "checkers", ..]
             | ["running", "addresses"] => vec!["directory"],
-            ["running", "stop" | "start"] => RunningSpec::OF_NODE.to_vec(),
-            ["running", ..] => [RunningSpec::OF_NODE, RunningSpec::OF_PEER].concat(),
+            ["running", "stop" | "start"] => RunningSpec::NODE_PLACEHOLDERS.to_vec(),
+            ["running", ..] => [RunningSpec::NODE_PLACEHOLDERS, RunningSpec::PEER_PLACEHOLDERS].concat(),
             ["disk", ..] => vec!["data"],
-            ["membership", "list" | "remove" | "add"] => OF_PEER.iter().copied().chain(of_node()).collect(),
-            ["lists", ..] => [OF_PEER, OF_NODE].concat(),
+            ["membership", "list" | "remove" | "add"] => {
+                PEER_PLACEHOLDERS.iter().copied().chain(node_placeholders()).collect()
+            }
+            ["lists", ..] => [PEER_PLACEHOLDERS, NODE_PLACEHOLDERS].concat(),
             ["requests", kind, ..] => RequestSpec::TYPES
                 .iter()
                 .filter(|known| known.0 == kind)
                 .flat_map(|known| known.1)
                 .copied()
-                .chain(of_node())
+                .chain(node_placeholders())
                 .collect(),
-            _ => of_node().collect(),
+            _ => node_placeholders().collect(),
         };
         if entry.keys.starts_with(&["requests", "cas"]) && self.file.reads_versions() {
             known.push("version");
@@ -218,27 +224,27 @@ impl Check<'_> {
         Ok(())
     }
 
-    fn roles(&self) -> Result<(), Mistake> {
-        let Description { roles, leader, port, client, given_to_nodes, .. } = self.file;
+    fn roles(&self) -> Result<(), LocatedError> {
+        let TargetFile { roles, leader, port, client, given_to_nodes, .. } = self.file;
         let table = if self.entries.iter().any(|entry| entry.keys == ["roles"]) { "roles" } else { "node" };
-        self.demand(
+        self.require(
             self.file.listed_nodes().is_some() || roles.iter().all(|role| role.command.is_some()),
             &[table],
             "expected a command in [node], or in each role",
         )?;
-        self.demand(
+        self.require(
             roles.iter().filter(|role| role.count.is_none()).count() <= 1,
             &[table],
             "only one role may omit `count`",
         )?;
-        self.demand(
+        self.require(
             roles.iter().any(|role| role.takes_clients()),
             &[table],
             "expected at least one role that serves clients",
         )?;
 
         // A node must learn its address from a placeholder or a list, unless it needs none or has a fixed port.
-        let is_told = ["listen", "port", "client", "client_port", "peer_addr"]
+        let has_address = ["listen", "port", "client", "client_port", "peer_addr"]
             .iter()
             .any(|name| given_to_nodes.contains(*name));
         let is_listed =
@@ -249,12 +255,12 @@ impl Check<'_> {
             || self.file.listed_nodes().is_some();
         let why = "the nodes are not told where to listen; use {listen} or {port}, or specify a fixed port, \
              as in port = 8080";
-        self.demand(is_told || is_listed || needs_none, &[table, "command"], why)?;
+        self.require(has_address || is_listed || needs_none, &[table, "command"], why)?;
 
         // Check each role's files, probes and name.
         for role in roles {
             for name in role.files.keys() {
-                self.demand(
+                self.require(
                     is_name(name),
                     &[table, "files", name],
                     "expected a file name without a directory",
@@ -266,7 +272,7 @@ impl Check<'_> {
             // Node selectors, as in `kill:leader`, share a namespace with role names.
             let is_reserved =
                 ordalia_nemesis::NodeSelection::ALL.iter().any(|selection| selection.name() == role.name);
-            self.demand(
+            self.require(
                 !is_reserved,
                 &[table],
                 format!(
@@ -275,12 +281,12 @@ impl Check<'_> {
                 ),
             )?;
             let is_unique = roles.iter().filter(|other| other.name == role.name).count() == 1;
-            self.demand(
+            self.require(
                 is_unique || role.name.is_empty(),
                 &[table],
                 format!("two roles are named {:?}", role.name),
             )?;
-            self.demand(
+            self.require(
                 role.leader.is_none() || !role.name.is_empty(),
                 &[table, "leader"],
                 "a role that elects its own leader must have a name; for a cluster-wide leader, use \
@@ -288,7 +294,7 @@ impl Check<'_> {
             )?;
         }
 
-        self.demand(
+        self.require(
             self.file.node.leader.is_none(),
             &["node", "leader"],
             "this probe belongs in [leader] or in a role",
@@ -297,10 +303,10 @@ impl Check<'_> {
     }
 
     /// Checks `upload`, and the tables that list nodes whose processes Ordalia does not launch itself.
-    fn elsewhere(&self) -> Result<(), Mistake> {
-        let Description { compose, running, port, upload, .. } = self.file;
+    fn placement(&self) -> Result<(), LocatedError> {
+        let TargetFile { compose, running, port, upload, .. } = self.file;
         let is_within = |name: &String| !name.starts_with('/') && name.split('/').all(|part| part != "..");
-        self.demand(
+        self.require(
             upload.iter().all(is_within),
             &["upload"],
             "expected paths within the target file's directory",
@@ -313,16 +319,16 @@ impl Check<'_> {
         } else {
             ("running", "a system that is already running")
         };
-        self.demand(
+        self.require(
             compose.is_none() || running.is_none(),
             &["running"],
             "expected [compose] or [running], not both",
         )?;
-        self.demand((1..=99).contains(&count), &[table], format!("expected 1 to 99 nodes, found {count}"))?;
+        self.require((1..=99).contains(&count), &[table], format!("expected 1 to 99 nodes, found {count}"))?;
 
         // Reject keys that would have no effect on such nodes.
         for Entry { keys, .. } in &self.entries {
-            let has_meaning = match keys[..] {
+            let applies = match keys[..] {
                 [
                     "durable" | "disk" | "membership" | "upgrade" | "network" | "pid_namespace"
                     | "not_as_root" | "upload",
@@ -334,37 +340,37 @@ impl Check<'_> {
                 ["port" | "watchdog"] | [.., "log"] => compose.is_some(),
                 _ => true,
             };
-            self.demand(has_meaning, keys, format!("{} does not apply to {what}", keys.join(".")))?;
+            self.require(applies, keys, format!("{} does not apply to {what}", keys.join(".")))?;
         }
 
         // Each Compose node needs a client port and a distinct service.
         let Some(services) = compose.as_ref().map(|compose| &compose.nodes) else { return Ok(()) };
         let has_ports = port.is_some() || services.iter().all(|service| service.port.is_some());
-        self.demand(has_ports, &[table], "expected `port`, the client port inside the containers")?;
-        self.demand(
+        self.require(has_ports, &[table], "expected `port`, the client port inside the containers")?;
+        self.require(
             BTreeSet::from_iter(services.iter().map(|service| &service.name)).len() == count,
             &[table],
             "a service is listed twice",
         )
     }
 
-    fn running(&self) -> Result<(), Mistake> {
+    fn running(&self) -> Result<(), LocatedError> {
         let Some(RunningSpec { stop, start, cut, heal, reaches, .. }) = &self.file.running else {
             return Ok(());
         };
-        self.demand(
+        self.require(
             stop.is_some() == start.is_some(),
             &["running"],
             "expected both `stop` and `start`, or neither",
         )?;
         let why = "expected all of `cut`, `heal` and `reaches`, or none of them; `reaches` is required to \
              verify that a cut took effect";
-        self.demand(cut.is_some() == heal.is_some() && cut.is_some() == reaches.is_some(), &["running"], why)
+        self.require(cut.is_some() == heal.is_some() && cut.is_some() == reaches.is_some(), &["running"], why)
     }
 
     /// Checks that the requests can isolate a run from existing data.
-    fn own_keys(&self) -> Result<(), Mistake> {
-        let Description { requests, roles, client, .. } = self.file;
+    fn key_isolation(&self) -> Result<(), LocatedError> {
+        let TargetFile { requests, roles, client, .. } = self.file;
         let is_reset = roles.iter().any(|role| role.reset.is_some());
         for (kind, fields, _) in
             RequestSpec::TYPES.iter().filter(|request_type| requests.contains_key(request_type.0))
@@ -388,57 +394,57 @@ impl Check<'_> {
                 "expected {{{name}}} in the {kind} request; without it, a run would access data that \
                  it does not own"
             );
-            self.demand(is_used || is_reset && name == "token", &["requests", kind], why)?;
+            self.require(is_used || is_reset && name == "token", &["requests", kind], why)?;
         }
         let has_no_key = |kind: &&String| ["add", "broadcast", "send"].contains(&kind.as_str());
         let Some(kind) = client.operations.iter().flatten().find(has_no_key) else { return Ok(()) };
-        self.demand(
+        self.require(
             is_reset,
             &["client", "operations"],
             format!("{kind} has no key, so a run would see data from earlier runs"),
         )
     }
 
-    fn faults(&self) -> Result<(), Mistake> {
-        let Description { faults, upgrade, leader, client, roles, .. } = self.file;
+    fn faults(&self) -> Result<(), LocatedError> {
+        let TargetFile { faults, upgrade, leader, client, roles, .. } = self.file;
         for (name, fault) in &faults.custom {
             let is_free = name != "none" && !FaultSelection::known().contains(name);
-            self.demand(
+            self.require(
                 is_name(name),
                 &["faults", name],
                 "expected a name that contains only letters, digits, - and _",
             )?;
-            self.demand(
+            self.require(
                 is_free,
                 &["faults", name],
                 format!("{name:?} is already in use; choose another name"),
             )?;
             let has_leader = leader.is_some() || client.protocol == Protocol::Etcd;
             let is_leader = fault.nodes == ordalia_nemesis::NodeSelection::Leader;
-            self.demand(
+            self.require(
                 has_leader || !is_leader,
                 &["faults", name, "nodes"],
                 "this setting requires a [leader] probe",
             )?;
             let why = "expected either a `proof`, or `exits = true` for a fault that terminates its node";
-            self.demand(fault.proof.is_some() != fault.exits, &["faults", name], why)?;
+            self.require(fault.proof.is_some() != fault.exits, &["faults", name], why)?;
             self.probe(fault.proof.as_ref(), &["faults", name, "proof"])?;
         }
         let Some(upgrade) = upgrade else { return Ok(()) };
-        let is_one = upgrade.command.is_some() != upgrade.program.is_some();
-        self.demand(
-            is_one,
+        let has_exactly_one = upgrade.command.is_some() != upgrade.program.is_some();
+        self.require(
+            has_exactly_one,
             &["upgrade"],
             "expected either `program` or a complete `command` for the new version",
         )?;
         let names = || roles.iter().map(|role| role.name.as_str());
         match &upgrade.role {
-            Some(role) => self.demand(
+            Some(role) => self.require(
                 names().any(|name| name == role),
                 &["upgrade", "role"],
                 unknown("role", role, names()),
             ),
-            None => self.demand(
+            None => self.require(
                 upgrade.command.is_none() || roles.len() == 1,
                 &["upgrade", "command"],
                 "specify the `role` that this command applies to",
@@ -447,40 +453,44 @@ impl Check<'_> {
         self.probe(upgrade.version.as_ref(), &["upgrade", "version"])
     }
 
-    fn reports(&self) -> Result<(), Mistake> {
-        let Description { leader, state, several_leaders, .. } = self.file;
+    fn reports(&self) -> Result<(), LocatedError> {
+        let TargetFile { leader, state, several_leaders, .. } = self.file;
         let has_term = leader.as_ref().is_some_and(|leader| leader.term.is_some());
-        self.demand(
+        self.require(
             !(has_term && *several_leaders),
             &["leader", "term"],
             "`term` implies one leader per term, which contradicts several_leaders",
         )?;
         let is_plausible = |timeout: super::Span| (10..=60_000).contains(&timeout.0.as_millis());
-        self.demand(
+        self.require(
             self.file.election_timeout.is_none_or(is_plausible),
             &["election_timeout"],
             "expected 10ms to 1m",
         )?;
-        self.demand(
+        self.require(
             self.file.election_timeout.is_none() || leader.is_some(),
             &["election_timeout"],
             "timing faults around elections also requires [leader]",
         )?;
-        let is_whole = |state: &Probe| state.index.is_some() && state.hash.is_some();
-        self.demand(state.as_ref().is_none_or(is_whole), &["state"], "expected both `index` and `hash`")?;
+        let is_complete = |state: &Probe| state.index.is_some() && state.hash.is_some();
+        self.require(state.as_ref().is_none_or(is_complete), &["state"], "expected both `index` and `hash`")?;
         self.probe(state.as_ref(), &["state"])
     }
 
-    fn triggers(&self) -> Result<(), Mistake> {
+    fn triggers(&self) -> Result<(), LocatedError> {
         for (name, probe) in &self.file.triggers {
             let keys = ["triggers", name];
             let built_in = [[TimedFault::NEW_LEADER, TimedFault::MESSAGE], TimedFault::COUNTED_TRIGGERS];
             let is_free = !built_in.as_flattened().contains(&name.as_str());
-            self.demand(is_name(name), &keys, "expected a name that contains only letters, digits, - and _")?;
-            self.demand(is_free, &keys, format!("{name:?} is already in use; choose another name"))?;
+            self.require(
+                is_name(name),
+                &keys,
+                "expected a name that contains only letters, digits, - and _",
+            )?;
+            self.require(is_free, &keys, format!("{name:?} is already in use; choose another name"))?;
             let is_plain =
                 |text: &String| !text.is_empty() && probe.contains.is_none() && probe.pointer.is_none();
-            self.demand(
+            self.require(
                 probe.log.as_ref().is_none_or(is_plain),
                 &keys,
                 "`log` must contain the complete text to wait for",
@@ -490,45 +500,45 @@ impl Check<'_> {
         Ok(())
     }
 
-    fn probe(&self, probe: Option<&Probe>, keys: &[&str]) -> Result<(), Mistake> {
+    fn probe(&self, probe: Option<&Probe>, keys: &[&str]) -> Result<(), LocatedError> {
         let Some(Probe { send, http, redis, command, client, log, term, commit_index, index, hash, .. }) =
             probe
         else {
             return Ok(());
         };
-        self.demand(
+        self.require(
             keys.ends_with(&["leader"]) || term.is_none() && commit_index.is_none(),
             keys,
             "`term` and `commit_index` belong in [leader]",
         )?;
-        self.demand(
+        self.require(
             keys == ["state"] || index.is_none() && hash.is_none(),
             keys,
             "`index` and `hash` belong in [state]",
         )?;
-        let questions = [send, http, client, log].into_iter().flatten().count()
+        let queries = [send, http, client, log].into_iter().flatten().count()
             + [redis, command].into_iter().flatten().count();
-        self.demand(questions <= 1, keys, "expected only one of http, redis, send, command, client and log")?;
-        self.demand(
+        self.require(queries <= 1, keys, "expected only one of http, redis, send, command, client and log")?;
+        self.require(
             client.is_none() || self.file.client.protocol == Protocol::Exec,
             keys,
             "a `client` probe requires a client program; set protocol = \"exec\" in [client]",
         )?;
-        self.demand(
+        self.require(
             http.as_ref().is_none_or(|path| path.starts_with('/')),
             keys,
             "http: expected a path such as /health; use `tcp` to probe a different address",
         )
     }
 
-    fn client(&self) -> Result<(), Mistake> {
+    fn client(&self) -> Result<(), LocatedError> {
         let protocol = self.file.client.protocol;
-        self.demand(
+        self.require(
             protocol != Protocol::Exec || self.file.client.command.is_some(),
             &["client"],
             "the exec protocol requires a client `command`",
         )?;
-        self.demand(
+        self.require(
             !self.file.operations().is_empty(),
             &["client"],
             "expected at least one request, such as `read`, in a `requests` table alongside `client`",
@@ -536,7 +546,7 @@ impl Check<'_> {
 
         // Reject each key that the chosen protocol would ignore.
         for Entry { keys, .. } in &self.entries {
-            let fits = match keys[..] {
+            let applies = match keys[..] {
                 ["client", "command"] => protocol == Protocol::Exec,
                 ["client", "stdio"] => protocol == Protocol::Maelstrom,
                 ["client", "operations"] => matches!(protocol, Protocol::Maelstrom | Protocol::Exec),
@@ -556,8 +566,8 @@ impl Check<'_> {
                 ["requests" | "errors"] => matches!(protocol, Protocol::Http | Protocol::Redis),
                 _ => continue,
             };
-            self.demand(
-                fits,
+            self.require(
+                applies,
                 keys,
                 format!("{} does not apply to the {protocol:?} protocol", keys.join(".")).to_lowercase(),
             )?;
@@ -565,99 +575,100 @@ impl Check<'_> {
         Ok(())
     }
 
-    fn programs(&self) -> Result<(), Mistake> {
-        let Description { workload, model, checkers, client, .. } = self.file;
+    fn programs(&self) -> Result<(), LocatedError> {
+        let TargetFile { workload, model, checkers, client, .. } = self.file;
         for name in checkers.keys() {
-            self.demand(
+            self.require(
                 is_name(name),
                 &["checkers", name],
                 "expected a name that contains only letters, digits, - and _",
             )?;
         }
-        let is_judged = model.is_some() || !checkers.is_empty();
-        self.demand(
-            workload.is_none() || is_judged,
+        let has_checker = model.is_some() || !checkers.is_empty();
+        self.require(
+            workload.is_none() || has_checker,
             &["workload"],
             "a custom workload requires a [model] or [checkers.NAME] to check its history",
         )?;
-        self.demand(
+        self.require(
             workload.is_none() || matches!(client.protocol, Protocol::Exec | Protocol::Maelstrom),
             &["workload"],
             "a custom workload requires a custom client; set protocol = \"exec\" in [client]",
         )
     }
 
-    fn credentials(&self) -> Result<(), Mistake> {
+    fn credentials(&self) -> Result<(), LocatedError> {
         let ClientSpec { protocol, user, password, token, tls, headers, .. } = &self.file.client;
         let has_user = user.is_some();
         let has_password = password.is_some();
-        self.demand(
+        self.require(
             token.is_none() || !has_password,
             &["client", "token"],
             "expected a token or a password, not both",
         )?;
-        self.demand(
+        self.require(
             !has_user || has_password || matches!(protocol, Protocol::Postgres | Protocol::Mysql),
             &["client", "user"],
             "expected a password for this user",
         )?;
-        self.demand(
+        self.require(
             !has_password || has_user || !matches!(protocol, Protocol::Http | Protocol::Etcd),
             &["client", "password"],
             "expected a user for this password",
         )?;
-        self.demand(
+        self.require(
             !has_password && token.is_none()
                 || !headers.keys().any(|name| name.eq_ignore_ascii_case("authorization")),
             &["client", "headers"],
             "the Authorization header would override the password or token",
         )?;
-        self.demand(
+        self.require(
             tls.as_ref().is_none_or(|tls| tls.certificate.is_some() == tls.key.is_some()),
             &["client", "tls"],
             "expected both a certificate and a key, or neither",
         )
     }
 
-    fn versions(&self) -> Result<(), Mistake> {
+    fn versions(&self) -> Result<(), LocatedError> {
         for (kind, request) in &self.file.requests {
-            self.demand(
+            self.require(
                 kind == "read" || request.version.is_none(),
                 &["requests", kind, "version"],
                 "only a read returns a version",
             )?;
         }
-        let of_cas = self.entries.iter().filter(|entry| entry.keys.starts_with(&["requests", "cas"]));
-        let is_sent = of_cas.flat_map(|entry| placeholders(entry.text)).any(|(name, _)| name == "version");
-        self.demand(
+        let cas_entries = self.entries.iter().filter(|entry| entry.keys.starts_with(&["requests", "cas"]));
+        let is_sent =
+            cas_entries.flat_map(|entry| placeholders(entry.text)).any(|(name, _)| name == "version");
+        self.require(
             is_sent || !self.file.reads_versions(),
             &["requests", "read", "version"],
             "expected {version} in [requests.cas]",
         )
     }
 
-    fn requests(&self) -> Result<(), Mistake> {
+    fn requests(&self) -> Result<(), LocatedError> {
         let types = RequestSpec::TYPES.map(|(kind, ..)| kind);
         for (kind, request) in &self.file.requests {
-            self.demand(
+            self.require(
                 types.contains(&kind.as_str()),
                 &["requests", kind],
                 unknown("request", kind, types),
             )?;
-            self.demand(
+            self.require(
                 kind != "txn" || !request.base64,
                 &["requests", kind, "base64"],
                 "the results of a transaction cannot be base64-encoded",
             )?;
             if self.file.client.protocol == Protocol::Redis {
-                self.demand(
+                self.require(
                     request.command.is_some(),
                     &["requests", kind],
                     "expected a command such as \"GET {key}\"",
                 )?;
             } else {
                 let is_path = request.path.as_ref().is_some_and(|path| path.starts_with('/'));
-                self.demand(is_path, &["requests", kind, "path"], "expected a path such as \"/kv/{key}\"")?;
+                self.require(is_path, &["requests", kind, "path"], "expected a path such as \"/kv/{key}\"")?;
             }
         }
         Ok(())

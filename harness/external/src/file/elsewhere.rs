@@ -57,9 +57,9 @@ pub(crate) struct RunningSpec {
 
 impl RunningSpec {
     /// The placeholders available in a node's commands.
-    pub const OF_NODE: &[&str] = &["id", "number", "index", "host", "port", "client", "directory"];
+    pub const NODE_PLACEHOLDERS: &[&str] = &["id", "number", "index", "host", "port", "client", "directory"];
 
     /// The placeholders that refer to the sender in link commands.
-    pub const OF_PEER: &[&str] =
+    pub const PEER_PLACEHOLDERS: &[&str] =
         &["peer_id", "peer_number", "peer_index", "peer_host", "peer_port", "peer_client"];
 }

@@ -29,7 +29,7 @@ pub(crate) use values::{Pointer, Selector, Span, Words};
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Description {
+pub(crate) struct TargetFile {
     /// The name shown in reports. Defaults to the file name.
     pub name: Option<String>,
     /// A description shown in reports.
@@ -260,7 +260,7 @@ impl Default for List {
 }
 
 impl OptionSpec {
-    pub fn usual(&self) -> Option<&String> {
+    pub fn default_value(&self) -> Option<&String> {
         self.default.as_ref().or(self.values.first())
     }
 }
@@ -310,7 +310,7 @@ impl Role {
     }
 }
 
-impl Description {
+impl TargetFile {
     fn complete(&mut self) {
         let roles =
             if self.roles.is_empty() { vec![self.node.clone()] } else { std::mem::take(&mut self.roles) };
@@ -321,7 +321,7 @@ impl Description {
     /// Returns the role's own leader probe, falling back to `[leader]` if the role serves clients.
     pub fn leader_probe<'a>(&'a self, role: &'a Role) -> Option<&'a Probe> {
         match &role.leader {
-            Some(own) => Some(own),
+            Some(probe) => Some(probe),
             None if role.takes_clients() => self.leader.as_ref(),
             None => None,
         }
@@ -335,7 +335,7 @@ impl Description {
         let shares_main_set = self.roles.iter().filter(|role| is_in_main_set(role)).count() > 1;
 
         let mut groups = Vec::new();
-        for (role, members) in self.cast(nodes) {
+        for (role, members) in self.assign_roles(nodes) {
             let has_probe = self.leader_probe(role).is_some();
             let mut group = NodeGroup {
                 takes_clients: role.takes_clients(),
@@ -384,14 +384,14 @@ impl Description {
 
     /// Returns the sum of all roles' `count` values, and whether another role is assigned the remaining
     /// nodes.
-    pub fn counted(&self) -> (u16, bool) {
+    pub fn fixed_node_count(&self) -> (u16, bool) {
         let counts = self.roles.iter().filter_map(|role| role.count).map(NonZeroU16::get);
         (counts.fold(0, u16::saturating_add), self.roles.iter().any(|role| role.count.is_none()))
     }
 
     /// Assigns the nodes of a cluster of this size to roles, in the order in which the roles are declared.
-    pub fn cast(&self, nodes: u16) -> Vec<(&Role, Vec<NodeId>)> {
-        let rest = nodes.saturating_sub(self.counted().0);
+    pub fn assign_roles(&self, nodes: u16) -> Vec<(&Role, Vec<NodeId>)> {
+        let rest = nodes.saturating_sub(self.fixed_node_count().0);
         let mut unassigned = NodeId::all(nodes).into_iter();
         let count = |role: &Role| usize::from(role.count.map_or(rest, NonZeroU16::get));
         self.roles.iter().map(|role| (role, unassigned.by_ref().take(count(role)).collect())).collect()

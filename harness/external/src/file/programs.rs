@@ -6,7 +6,7 @@ use std::path::Path;
 use ordalia_store::record::{Program, Programs};
 use serde::Deserialize;
 
-use super::{Description, Words};
+use super::{TargetFile, Words};
 use crate::template::Values;
 
 #[derive(Debug, Deserialize)]
@@ -27,7 +27,7 @@ pub(crate) struct JudgeSpec {
     pub command: Words,
 }
 
-impl Description {
+impl TargetFile {
     /// Returns the programs with option values substituted. They run in the target file's directory.
     pub fn programs(&self, values: &Values, directory: &Path) -> Programs {
         let program =

@@ -9,7 +9,7 @@ use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde_json::{Map, Value, json};
 
-use super::{CustomSpec, Description, Faults};
+use super::{CustomSpec, Faults, TargetFile};
 
 pub(super) fn settings(_: &mut SchemaGenerator) -> Schema {
     let mut properties = Map::new();
@@ -40,7 +40,7 @@ impl JsonSchema for Faults {
 #[test]
 fn published_schema_is_up_to_date() {
     let generator = SchemaSettings::draft07().into_generator();
-    let mut schema = Value::from(generator.into_root_schema_for::<Description>());
+    let mut schema = Value::from(generator.into_root_schema_for::<TargetFile>());
     schema["title"] = "Ordalia target file".into();
     schema["description"] = "Describes how Ordalia starts a system and sends requests to it.".into();
     // `[when]` tables are merged before deserialization, so no type describes them.

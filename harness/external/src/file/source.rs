@@ -5,8 +5,8 @@ use ordalia_store::plan::{Setting, unknown};
 use serde::Deserialize;
 use toml::de::{DeTable, DeValue, Deserializer};
 
-use super::Description;
-use super::check::{self, Mistake};
+use super::TargetFile;
+use super::check::{self, LocatedError};
 use crate::template::Values;
 
 /// Keys that `[when]` cannot override, because they are read before the options are known.
@@ -28,7 +28,7 @@ impl Source {
     }
 
     /// Parses the file with the given option values, using defaults for the remaining options.
-    pub fn read(&self, given: &Values) -> Result<Description, TargetError> {
+    pub fn read(&self, given: &Values) -> Result<TargetFile, TargetError> {
         self.try_read(given).map_err(|(at, why)| {
             let line = self.text.bytes().take(at).filter(|byte| *byte == b'\n').count();
             TargetError::Config(format!(
@@ -39,12 +39,12 @@ impl Source {
         })
     }
 
-    fn try_read(&self, given: &Values) -> Result<Description, Mistake> {
-        let mut root = DeTable::parse(&self.text).map_err(|error| mistake(&error))?;
+    fn try_read(&self, given: &Values) -> Result<TargetFile, LocatedError> {
+        let mut root = DeTable::parse(&self.text).map_err(|error| explain_error(&error))?;
         let when = root.get_mut().remove("when");
-        let typed =
-            |root| Description::deserialize(Deserializer::from(root)).map_err(|error| mistake(&error));
-        let options = typed(root.clone())?.options;
+        let deserialize =
+            |root| TargetFile::deserialize(Deserializer::from(root)).map_err(|error| explain_error(&error));
+        let options = deserialize(root.clone())?.options;
         for (name, values) in when.iter().map(table).next().transpose()?.into_iter().flatten() {
             let at = name.span().start;
             let name = name.get_ref().as_ref();
@@ -66,27 +66,27 @@ impl Source {
                 }
                 let changes = table(changes)?;
                 check_overridable(changes)?;
-                if given.get(name).or(option.usual()) == Some(&value) {
+                if given.get(name).or(option.default_value()) == Some(&value) {
                     remove_overridden_defaults(root.get_mut(), changes);
                     merge(root.get_mut(), changes);
                 }
             }
         }
-        let mut description = typed(root.clone())?;
-        description.complete();
-        check::all(&mut description, root.get_ref())?;
-        Ok(description)
+        let mut file = deserialize(root.clone())?;
+        file.complete();
+        check::all(&mut file, root.get_ref())?;
+        Ok(file)
     }
 }
 
-fn table<'a, 'i>(value: &'a toml::Spanned<DeValue<'i>>) -> Result<&'a DeTable<'i>, Mistake> {
+fn table<'a, 'i>(value: &'a toml::Spanned<DeValue<'i>>) -> Result<&'a DeTable<'i>, LocatedError> {
     value
         .get_ref()
         .as_table()
         .ok_or_else(|| (value.span().start, "expected a table such as [when.OPTION.VALUE]".to_owned()))
 }
 
-fn check_overridable(changes: &DeTable<'_>) -> Result<(), Mistake> {
+fn check_overridable(changes: &DeTable<'_>) -> Result<(), LocatedError> {
     for key in FIXED_KEYS {
         if let Some(value) = changes.get(key) {
             return Err((
@@ -124,21 +124,21 @@ fn merge<'i>(into: &mut DeTable<'i>, changes: &DeTable<'i>) {
 
 /// Returns whether `key` is a top-level key. Placing one after a table header is a common mistake, because TOML then
 /// assigns it to that table.
-fn belongs_at_the_top(key: &str) -> bool {
+fn is_top_level_key(key: &str) -> bool {
     let alone = format!("{key} = 0");
     DeTable::parse(&alone).is_ok_and(|root| {
-        !Description::deserialize(Deserializer::from(root))
+        !TargetFile::deserialize(Deserializer::from(root))
             .is_err_and(|error| error.message().starts_with("unknown field"))
     })
 }
 
 /// Rewrites a TOML error to be more helpful, for example by suggesting the closest name. Serde's messages have the
 /// form ``unknown field `a`, expected one of `b`, `c` ``.
-fn mistake(error: &toml::de::Error) -> Mistake {
+fn explain_error(error: &toml::de::Error) -> LocatedError {
     let message = error.message();
     let mut names = message.split('`').skip(1).step_by(2);
     let why = match (message.split(" `").next(), names.next()) {
-        (Some("unknown field"), Some(name)) if belongs_at_the_top(name) => {
+        (Some("unknown field"), Some(name)) if is_top_level_key(name) => {
             format!(
                 "{}; or move it to the top of the file, before the first table",
                 unknown("key", name, names)

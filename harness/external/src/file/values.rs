@@ -95,8 +95,8 @@ impl Pointer {
     /// Returns the value at this pointer, or `None` if it is missing or the text is not JSON. Integers wider
     /// than 64 bits are returned as strings.
     pub fn find(&self, text: &str, values: &Values) -> Option<serde_json::Value> {
-        let mut whole: serde_json::Value = serde_json::from_str(&big_integers::quote(text)).ok()?;
-        whole.pointer_mut(&self.render(values)).map(serde_json::Value::take)
+        let mut document: serde_json::Value = serde_json::from_str(&big_integers::quote(text)).ok()?;
+        document.pointer_mut(&self.render(values)).map(serde_json::Value::take)
     }
 }
 
@@ -126,20 +126,20 @@ impl TryFrom<String> for Selector {
 
 impl Selector {
     /// Returns the selected value as a string, or `None` if the response does not contain it.
-    pub fn text(&self, answer: &str, values: &Values) -> Option<String> {
+    pub fn text(&self, response: &str, values: &Values) -> Option<String> {
         match self {
-            Self::Pointer(pointer) => match pointer.find(answer, values)? {
+            Self::Pointer(pointer) => match pointer.find(response, values)? {
                 serde_json::Value::Null => None,
                 serde_json::Value::String(text) => Some(text),
                 other => Some(other.to_string()),
             },
-            Self::Pattern(pattern) => Some(pattern.captures(answer)?.get(1)?.as_str().to_owned()),
+            Self::Pattern(pattern) => Some(pattern.captures(response)?.get(1)?.as_str().to_owned()),
         }
     }
 
     /// Returns the selected value as a number, which is decimal unless it starts with `0x`.
-    pub fn number(&self, answer: &str, values: &Values) -> Option<u64> {
-        let text = self.text(answer, values)?;
+    pub fn number(&self, response: &str, values: &Values) -> Option<u64> {
+        let text = self.text(response, values)?;
         text.strip_prefix("0x").map_or_else(|| text.parse(), |digits| u64::from_str_radix(digits, 16)).ok()
     }
 }
@@ -150,16 +150,16 @@ mod tests {
 
     #[test]
     fn selector_extracts_number_from_json_or_text() {
-        let number = |selector: &str, answer| {
-            Selector::try_from(selector.to_owned()).unwrap().number(answer, &Values::new())
+        let number = |selector: &str, response| {
+            Selector::try_from(selector.to_owned()).unwrap().number(response, &Values::new())
         };
         assert_eq!(number("/raft/term", r#"{"raft": {"term": "7"}}"#), Some(7));
         assert_eq!(number("/term", r#"{"term": null}"#), None);
         assert_eq!(number(r"Zxid: (\w+)", "Sent: 3\nZxid: 0x10\n"), Some(16));
         assert_eq!(number(r"term: none|term: (\w+)", "term: none"), None);
-        for wrong in ["term", "(a)(b)", "("] {
+        for invalid in ["term", "(a)(b)", "("] {
             assert!(
-                Selector::try_from(wrong.to_owned())
+                Selector::try_from(invalid.to_owned())
                     .unwrap_err()
                     .to_string()
                     .starts_with("expected a JSON pointer")

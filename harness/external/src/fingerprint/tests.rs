@@ -36,19 +36,19 @@ impl Project {
     }
 
     /// Appends a line to a file, creating it if necessary, and returns whether the fingerprint changed.
-    fn notices(&self, name: &str) -> bool {
+    fn includes(&self, name: &str) -> bool {
         let before = self.fingerprint();
         let text = fs::read_to_string(self.0.path().join(name)).unwrap_or_default();
         self.write(name, &format!("{text}\n"));
         self.fingerprint().check(&before).is_err()
     }
 
-    fn assert_notices(&self, noticed: &[&str], ignored: &[&str]) {
-        for name in noticed {
-            assert!(self.notices(name), "{name} belongs to the system");
+    fn assert_includes(&self, included: &[&str], excluded: &[&str]) {
+        for name in included {
+            assert!(self.includes(name), "{name} belongs to the system");
         }
-        for name in ignored {
-            assert!(!self.notices(name), "{name} does not belong to the system");
+        for name in excluded {
+            assert!(!self.includes(name), "{name} does not belong to the system");
         }
     }
 }
@@ -59,7 +59,7 @@ fn includes_files_named_by_commands_and_options() {
         node.command = "python3 {directory}/server.py {listen} {mode} --conf=conf/{id}.json"
         checkers.order.command = ["python3", "my checker.py"]"#;
     let named = ["system.toml", "server.py", "mode.txt", "conf/n2.json", "client.py", "my checker.py"];
-    Project::new(target, &[]).assert_notices(&named, &["other.py", "other.txt"]);
+    Project::new(target, &[]).assert_includes(&named, &["other.py", "other.txt"]);
 }
 
 #[test]
@@ -70,14 +70,14 @@ fn includes_files_that_scripts_import_read_or_run() {
         ("app/storage.py", "from codec import encode"),
     ];
     let reached = ["app/storage.py", "app/codec.py", "app/raft/log.py", "settings.json"];
-    Project::new("node.command = 'sh run.sh {listen}'", &files).assert_notices(&reached, &["unrelated.py"]);
+    Project::new("node.command = 'sh run.sh {listen}'", &files).assert_includes(&reached, &["unrelated.py"]);
 }
 
 #[test]
 fn includes_files_named_inside_binaries() {
     let project =
         Project::new("node.command = './server {listen}'", &[("server", "\0listeningserver.confinvalid")]);
-    project.assert_notices(&["server", "server.conf"], &["other.conf"]);
+    project.assert_includes(&["server", "server.conf"], &["other.conf"]);
 }
 
 #[test]
@@ -87,13 +87,13 @@ fn excludes_test_output() {
     let project = Project::new(target, &[("state/n1/wal", ""), ("ci-results/kv/1/run.json", "")]);
     let written =
         ["server.log", "state/n1/nodes.conf", "baseline.json", "ci.toml", "ci-results/kv/1/n1.conf"];
-    project.assert_notices(&["internal/raft.go"], &written);
+    project.assert_includes(&["internal/raft.go"], &written);
 }
 
 #[test]
 fn includes_build_sources_instead_of_build_output() {
     let target = "build = 'cc -o server main.c'\nnode.command = './server {listen}'";
-    Project::new(target, &[("server", "\0")]).assert_notices(&["main.c", "include/log.h"], &["server"]);
+    Project::new(target, &[("server", "\0")]).assert_includes(&["main.c", "include/log.h"], &["server"]);
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn installed_programs_are_not_portable() {
 fn includes_conda_history_instead_of_conda_libraries() {
     let files = [("env/conda-meta/history", ""), ("env/bin/server", "\0../lib"), ("env/lib/libicu.so", "\0")];
     let project = Project::new("node.command = 'env/bin/server {listen}'", &files);
-    project.assert_notices(&["env/bin/server", "env/conda-meta/history"], &["env/lib/libicu.so"]);
+    project.assert_includes(&["env/bin/server", "env/conda-meta/history"], &["env/lib/libicu.so"]);
 }
 
 #[test]
@@ -117,7 +117,7 @@ fn includes_compose_build_context_and_mounts() {
         "port = 1\ncompose = { file = 'compose.yaml', nodes = ['db'] }",
         &[("compose.yaml", services)],
     );
-    project.assert_notices(&["compose.yaml", "db/Dockerfile", "db/main.go", "db.json"], &["notes.txt"]);
+    project.assert_includes(&["compose.yaml", "db/Dockerfile", "db/main.go", "db.json"], &["notes.txt"]);
 }
 
 #[test]
@@ -136,7 +136,7 @@ fn includes_modules_on_external_search_path() {
             path.display()
         );
         let module = library.0.path().join("server.py").display().to_string();
-        Project::new(&target, &[]).assert_notices(&[&module], &[]);
+        Project::new(&target, &[]).assert_includes(&[&module], &[]);
     }
 }
 
@@ -144,11 +144,11 @@ fn includes_modules_on_external_search_path() {
 fn includes_file_whose_path_is_built_from_parts() {
     let files = [("server.py", "open(os.path.join('config', 'settings.json'))")];
     Project::new("node.command = 'python3 server.py {listen}'", &files)
-        .assert_notices(&["config/settings.json"], &["config/baseline.json"]);
+        .assert_includes(&["config/settings.json"], &["config/baseline.json"]);
 }
 
 #[test]
 fn includes_program_inside_its_data_directory() {
     Project::new("node = { count = 1, command = 'python3 server.py {listen}', data = '.' }", &[])
-        .assert_notices(&["server.py"], &[]);
+        .assert_includes(&["server.py"], &[]);
 }

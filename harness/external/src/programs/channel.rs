@@ -15,24 +15,24 @@ use ordalia_history::Value;
 use ordalia_runner::target::TargetError;
 use ordalia_store::record::Program;
 
-use super::protocol::{Ready, Request, Response, VERSION, check_version};
+use super::protocol::{ReadyMessage, Request, Response, VERSION, check_version};
 use crate::big_integers::wrap;
 use crate::{excerpt, lock};
 
 /// The timeout for the `ready` message. It is generous because commands such as `go run` compile the program first.
-const START_LIMIT: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How long to wait for a failed program's remaining standard error.
-const GRACE: Duration = Duration::from_secs(2);
+const STDERR_GRACE: Duration = Duration::from_secs(2);
 
 /// How often to check for Ctrl-C while waiting for a response.
 const INTERRUPT_PERIOD: Duration = Duration::from_millis(100);
 
 /// The maximum response size, in bytes.
-const LONGEST: u64 = 1 << 30;
+const MAX_LINE_BYTES: u64 = 1 << 30;
 
 /// The number of trailing bytes of standard error to keep.
-const TAIL: usize = 6_000;
+const STDERR_TAIL_BYTES: usize = 6_000;
 
 /// A connection to a running program. Dropping it kills the program and its children. Errors name the program and
 /// include the tail of its standard error.
@@ -42,25 +42,25 @@ pub(super) struct Channel {
     child: Child,
     /// The program's standard input and output. This is a socket because pipes do not support timeouts.
     stream: BufReader<UnixStream>,
-    errors: Arc<Mutex<Vec<u8>>>,
+    stderr_tail: Arc<Mutex<Vec<u8>>>,
     /// Disconnects when standard error reaches EOF.
-    errors_ended: Receiver<()>,
+    stderr_closed: Receiver<()>,
     line: String,
 }
 
 impl Channel {
     /// Starts a program and reads its `ready` message. `role` names it in error messages, as in `model`.
-    pub fn start(role: &str, program: &Program) -> Result<(Self, Ready), TargetError> {
+    pub fn start(role: &str, program: &Program) -> Result<(Self, ReadyMessage), TargetError> {
         let name = format!("the {role} `{program}`");
         let mut channel = Self::spawn(name.clone(), program)
             .map_err(|error| TargetError::caused(format!("cannot start {name}: {error}"), error))?;
         let expected = format!(r#"{{"type": "ready", "version": {VERSION}}} first"#);
-        channel.receive(&expected, START_LIMIT)?;
+        channel.receive(&expected, START_TIMEOUT)?;
         let first: Value = serde_json::from_str(&channel.line).unwrap_or_default();
         if first["type"] == "ready" {
             check_version(&first["version"]).map_err(|why| channel.fail(&why))?;
         }
-        let ready = channel.parse(&expected, |answer| match answer {
+        let ready = channel.parse(&expected, |response| match response {
             Response::Ready(ready) => Some(ready),
             _ => None,
         })?;
@@ -75,14 +75,14 @@ impl Channel {
         command.stdin(OwnedFd::from(theirs.try_clone()?)).stdout(OwnedFd::from(theirs));
         let mut child = command.stderr(std::process::Stdio::piped()).spawn()?;
         let stderr = child.stderr.take();
-        let (ended, errors_ended) = channel();
+        let (ended, stderr_closed) = channel();
         let stream = BufReader::new(ours);
         let line = String::new();
-        let channel = Self { name, child, stream, errors: Arc::default(), errors_ended, line };
-        let errors = Arc::clone(&channel.errors);
+        let channel = Self { name, child, stream, stderr_tail: Arc::default(), stderr_closed, line };
+        let stderr_tail = Arc::clone(&channel.stderr_tail);
         std::thread::Builder::new().spawn(move || {
             if let Some(stderr) = stderr {
-                keep_tail(stderr, &errors);
+                keep_tail(stderr, &stderr_tail);
             }
             drop::<std::sync::mpsc::Sender<()>>(ended);
         })?;
@@ -90,7 +90,7 @@ impl Channel {
     }
 
     /// Sends a request and converts the response with `take`. `expected` is the expected response type.
-    pub fn ask<T>(
+    pub fn request<T>(
         &mut self,
         request: &Request<'_>,
         (expected, limit): (&str, Duration),
@@ -100,26 +100,26 @@ impl Channel {
         let mut line = serde_json::to_vec(request).map_err(TargetError::other)?;
         line.push(b'\n');
         let mut socket = self.stream.get_ref();
-        let sent = socket.set_write_timeout(at_least_a_moment(limit)).and_then(|()| socket.write_all(&line));
-        sent.map_err(|error| self.lost(&error, &expected, limit))?;
+        let sent = socket.set_write_timeout(nonzero_timeout(limit)).and_then(|()| socket.write_all(&line));
+        sent.map_err(|error| self.io_failure(&error, &expected, limit))?;
         self.receive(&expected, limit)?;
         self.parse(&expected, take)
     }
 
     fn receive(&mut self, expected: &str, limit: Duration) -> Result<(), TargetError> {
-        self.read_line(limit).map_err(|error| self.lost(&error, expected, limit))
+        self.read_line(limit).map_err(|error| self.io_failure(&error, expected, limit))
     }
 
     fn read_line(&mut self, limit: Duration) -> io::Result<()> {
-        let begun = Instant::now();
+        let started_at = Instant::now();
         let mut bytes = Vec::new();
         while bytes.last() != Some(&b'\n') {
-            let left = limit.checked_sub(begun.elapsed()).ok_or(ErrorKind::TimedOut)?;
+            let remaining = limit.checked_sub(started_at.elapsed()).ok_or(ErrorKind::TimedOut)?;
             if ordalia_checker::is_shutting_down() {
                 self.signal(Signal::SIGKILL);
                 return Err(io::Error::other("it was interrupted"));
             }
-            self.stream.get_ref().set_read_timeout(at_least_a_moment(left.min(INTERRUPT_PERIOD)))?;
+            self.stream.get_ref().set_read_timeout(nonzero_timeout(remaining.min(INTERRUPT_PERIOD)))?;
             let arrived = match self.stream.fill_buf() {
                 Ok([]) => return Err(ErrorKind::UnexpectedEof.into()),
                 Err(error) if matches!(error.kind(), ErrorKind::Interrupted | ErrorKind::WouldBlock) => {
@@ -130,7 +130,7 @@ impl Channel {
             let length = memchr::memchr(b'\n', arrived).map_or(arrived.len(), |end| end + 1);
             bytes.extend_from_slice(&arrived[..length]);
             self.stream.consume(length);
-            if bytes.len() as u64 > LONGEST {
+            if bytes.len() as u64 > MAX_LINE_BYTES {
                 return Err(io::Error::other("a line is longer than 1 GB"));
             }
         }
@@ -147,7 +147,7 @@ impl Channel {
         Err(self.fail(&format!("expected {expected}, but it printed {}{detail}", excerpt(&self.line))))
     }
 
-    fn lost(&mut self, error: &io::Error, expected: &str, limit: Duration) -> TargetError {
+    fn io_failure(&mut self, error: &io::Error, expected: &str, limit: Duration) -> TargetError {
         let what = match error.kind() {
             ErrorKind::WouldBlock | ErrorKind::TimedOut => {
                 // SIGQUIT makes Go, the JVM and Ordalia's Python package print a stack trace.
@@ -162,18 +162,18 @@ impl Channel {
             }
             _ => error.to_string(),
         };
-        let _ = self.errors_ended.recv_timeout(GRACE);
+        let _ = self.stderr_closed.recv_timeout(STDERR_GRACE);
         self.fail(&format!("expected {expected}, but {what}"))
     }
 
     /// Terminates the program and returns an error message that describes its failure.
     pub fn fail(&mut self, why: &str) -> TargetError {
         self.signal(Signal::SIGKILL);
-        let _ = self.errors_ended.recv_timeout(GRACE);
+        let _ = self.stderr_closed.recv_timeout(STDERR_GRACE);
         TargetError::Protocol(format!(
             "{}: {why}{}",
             self.name,
-            indented(&String::from_utf8_lossy(&lock(&self.errors)))
+            indented(&String::from_utf8_lossy(&lock(&self.stderr_tail)))
         ))
     }
 
@@ -196,7 +196,7 @@ pub(super) fn indented(text: &str) -> String {
 }
 
 /// Clamps a timeout to at least 1 ms, because sockets reject a zero timeout.
-fn at_least_a_moment(limit: Duration) -> Option<Duration> {
+fn nonzero_timeout(limit: Duration) -> Option<Duration> {
     Some(limit.max(Duration::from_millis(1)))
 }
 
@@ -205,7 +205,7 @@ fn keep_tail(mut stderr: ChildStderr, tail: &Mutex<Vec<u8>>) {
     while let Ok(length @ 1..) = stderr.read(&mut buffer) {
         let mut tail = lock(tail);
         tail.extend_from_slice(&buffer[..length]);
-        let excess = tail.len().saturating_sub(TAIL);
+        let excess = tail.len().saturating_sub(STDERR_TAIL_BYTES);
         tail.drain(..excess);
     }
 }
@@ -219,12 +219,14 @@ mod tests {
     fn error_of(script: &str) -> String {
         let program =
             Program { words: ["sh", "-c", script].map(str::to_owned).into(), directory: ".".into() };
-        let ask = |(mut channel, _): (Channel, Ready)| {
-            channel.ask(&Request::Next { count: 1 }, ("next_ok", Duration::from_millis(300)), |answer| {
-                matches!(answer, Response::NextOk { .. }).then_some(())
-            })
+        let send = |(mut channel, _): (Channel, ReadyMessage)| {
+            channel.request(
+                &Request::Next { count: 1 },
+                ("next_ok", Duration::from_millis(300)),
+                |response| matches!(response, Response::NextOk { .. }).then_some(()),
+            )
         };
-        let error = Channel::start("workload", &program).and_then(ask).unwrap_err().to_string();
+        let error = Channel::start("workload", &program).and_then(send).unwrap_err().to_string();
         error.split_once("`: ").unwrap().1.to_owned()
     }
 

@@ -14,10 +14,10 @@ use ordalia_store::record::Program;
 
 use super::channel::Channel;
 use super::not_judged;
-use super::protocol::{CheckedOperation, Eventual, Reported, Request, Response};
+use super::protocol::{CheckedOperation, EventualFindings, ReportedFinding, Request, Response};
 
 /// The maximum number of findings described per kind.
-const DESCRIBED: usize = 5;
+const MAX_PER_KIND: usize = 5;
 
 /// The kind of finding for a history in which no operation observed another.
 const NOTHING_OBSERVED: &str = "nothing-observed";
@@ -28,7 +28,7 @@ pub struct CustomChecker {
     name: String,
     program: Program,
     /// The eventual findings that the program declared when it first started. Shared between clones.
-    eventual: Arc<OnceLock<Eventual>>,
+    eventual: Arc<OnceLock<EventualFindings>>,
     failure: OnceLock<String>,
 }
 
@@ -45,12 +45,12 @@ impl CustomChecker {
         Ok((channel, ready.about))
     }
 
-    fn ask(&self, history: &[Operation], budget: &Budget) -> Result<Judgement, TargetError> {
+    fn request(&self, history: &[Operation], budget: &Budget) -> Result<Judgement, TargetError> {
         let (mut channel, rule) = self.start()?;
         let request =
             Request::Check { operations: history.iter().enumerate().map(CheckedOperation::new).collect() };
         let (observed, reported) =
-            channel.ask(&request, ("check_ok", budget.time), |answer| match answer {
+            channel.request(&request, ("check_ok", budget.time), |response| match response {
                 Response::CheckOk { observed, findings } => Some((observed, findings)),
                 _ => None,
             })?;
@@ -72,7 +72,7 @@ impl CustomChecker {
 }
 
 /// Converts a reported finding, citing its operations so that the report can plot them and list the related faults.
-fn finding(reported: &Reported, history: &[Operation]) -> Result<Finding, String> {
+fn finding(reported: &ReportedFinding, history: &[Operation]) -> Result<Finding, String> {
     let unknown =
         |index| format!("a finding cites operation {index}, but the history contains only {}", history.len());
     let cited = reported.operations.iter().map(|index| history.get(*index).ok_or_else(|| unknown(index)));
@@ -105,7 +105,7 @@ fn first_of_each_kind(mut findings: Vec<Finding>) -> Vec<Finding> {
     let mut kinds = BTreeMap::<(Verdict, String), Vec<usize>>::new();
     for finding in findings {
         let positions = kinds.entry((finding.valid, finding.kind.clone())).or_default();
-        if let Some(last) = positions.get(DESCRIBED - 1) {
+        if let Some(last) = positions.get(MAX_PER_KIND - 1) {
             kept[*last].omitted += 1;
         } else {
             positions.push(kept.len());
@@ -125,20 +125,22 @@ impl Checker for CustomChecker {
     }
 
     fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement {
-        self.ask(&history.operations, budget)
+        self.request(&history.operations, budget)
             .unwrap_or_else(|why| not_judged(self.failure.get_or_init(|| why.to_string())))
     }
 
     fn is_eventual(&self) -> bool {
         self.eventual.get().is_some_and(|eventual| match eventual {
-            Eventual::All(all) => *all,
-            Eventual::Kinds(kinds) => !kinds.is_empty(),
+            EventualFindings::All(all) => *all,
+            EventualFindings::Kinds(kinds) => !kinds.is_empty(),
         })
     }
 
     fn relies_on_recovery(&self, finding: &Finding) -> bool {
         match self.eventual.get() {
-            Some(Eventual::Kinds(kinds)) if finding.kind != NOTHING_OBSERVED => kinds.contains(&finding.kind),
+            Some(EventualFindings::Kinds(kinds)) if finding.kind != NOTHING_OBSERVED => {
+                kinds.contains(&finding.kind)
+            }
             _ => self.is_eventual(),
         }
     }

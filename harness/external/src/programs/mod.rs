@@ -47,8 +47,8 @@ pub fn named(text: &str) -> Option<Program> {
 
 /// Returns the interpreter alongside this executable (in its virtual environment), falling back to `PATH`.
 fn python() -> String {
-    let beside = std::env::current_exe().map(|path| path.with_file_name("python3"));
-    beside
+    let sibling = std::env::current_exe().map(|path| path.with_file_name("python3"));
+    sibling
         .ok()
         .filter(|path| path.is_file())
         .map_or_else(|| "python3".to_owned(), |path| path.display().to_string())
@@ -61,17 +61,17 @@ pub fn judged_by(workload: Box<dyn Workload>, programs: &Programs) -> Box<dyn Wo
         return workload;
     }
     let checkers = programs.checkers.iter().map(|(name, program)| CustomChecker::new(name, program.clone()));
-    Box::new(Judged { workload, model: programs.model.clone(), checkers: checkers.collect() })
+    Box::new(JudgedWorkload { workload, model: programs.model.clone(), checkers: checkers.collect() })
 }
 
-struct Judged {
+struct JudgedWorkload {
     workload: Box<dyn Workload>,
     model: Option<Program>,
     checkers: Vec<CustomChecker>,
 }
 
-impl Judged {
-    fn with_own(&self, mut checkers: Vec<Box<dyn Checker>>) -> Vec<Box<dyn Checker>> {
+impl JudgedWorkload {
+    fn with_custom(&self, mut checkers: Vec<Box<dyn Checker>>) -> Vec<Box<dyn Checker>> {
         if let Some(model) = self.model.clone().map(CustomModelChecker::new) {
             checkers.retain(|checker| checker.name() != model.name());
             checkers.push(Box::new(model));
@@ -84,7 +84,7 @@ impl Judged {
 }
 
 #[deny(clippy::missing_trait_methods, reason = "a default method would hide the inner workload's override")]
-impl Workload for Judged {
+impl Workload for JudgedWorkload {
     /// Starts each program once, so that a broken one is reported before the test rather than after it.
     fn prepare(&self) -> Result<(), BoxError> {
         let mut names = Vec::from_iter(self.checkers().iter().map(|checker| checker.name().to_owned()));
@@ -99,19 +99,20 @@ impl Workload for Judged {
             }
             checker.start()?;
         }
-        self.model.iter().try_for_each(model::try_to_start)?;
+        self.model.iter().try_for_each(model::check_starts)?;
         self.workload.prepare()
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        self.with_own(self.workload.checkers())
+        self.with_custom(self.workload.checkers())
     }
 
     /// Returns the claims that do not conflict with a custom checker. A custom model that replaces the default
     /// claim's checker defines the claim itself, which leaves nothing to choose.
     fn claims(&self) -> Vec<ClaimInfo> {
-        let own_checkers = self.with_own(Vec::new());
-        let collides = |claim: &ClaimInfo| own_checkers.iter().any(|own| claim.has_checker(own.name()));
+        let custom_checkers = self.with_custom(Vec::new());
+        let collides =
+            |claim: &ClaimInfo| custom_checkers.iter().any(|checker| claim.has_checker(checker.name()));
         let mut claims = self.workload.claims();
         if claims.iter().any(|claim| claim.is_default && collides(claim)) {
             return Vec::new();

@@ -48,7 +48,7 @@ pub(super) enum Request<'a> {
         /// The zero-based client number. It does not change after an indeterminate outcome.
         client: usize,
         /// The outcome of this client's previous operation. Null for the first step and after a wait.
-        completion: Option<&'a Completed>,
+        completion: Option<&'a ScriptCompletion>,
     },
     /// Requests the operations to run after all faults are healed. The workload responds with `final_ok`.
     Final {
@@ -88,7 +88,7 @@ pub(super) enum Request<'a> {
 #[derive(Debug, Default, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
-pub(super) struct Ready {
+pub(super) struct ReadyMessage {
     /// The protocol version, which must be 1.
     #[expect(
         dead_code,
@@ -113,21 +113,21 @@ pub(super) struct Ready {
     /// Checkers only: the findings that may be resolved by waiting. The final operations are repeated until
     /// there are no such findings or the liveness limit expires.
     #[serde(default, deserialize_with = "empty_if_null")]
-    pub eventual: Eventual,
+    pub eventual: EventualFindings,
 }
 
 /// The findings of a checker that concern an eventual property.
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(untagged, expecting = "expected true, false or a list of finding kinds for \"eventual\"")]
-pub(super) enum Eventual {
+pub(super) enum EventualFindings {
     /// All findings if true, and none if false.
     All(bool),
     /// The findings of these kinds. All others are safety violations.
     Kinds(BTreeSet<String>),
 }
 
-impl Default for Eventual {
+impl Default for EventualFindings {
     fn default() -> Self {
         Self::All(false)
     }
@@ -153,7 +153,7 @@ pub(super) enum Field {
 #[serde(tag = "type", rename_all = "snake_case", deny_unknown_fields)]
 pub(super) enum Response {
     /// The program has started.
-    Ready(Ready),
+    Ready(ReadyMessage),
     /// The workload has accepted its settings.
     StartOk {
         /// Whether each client runs its own script. If so, the workload receives `resume` requests instead of
@@ -214,7 +214,7 @@ pub(super) enum Response {
         observed: u64,
         /// Any violations found, and any reasons why the checker could not reach a verdict.
         #[serde(deserialize_with = "empty_if_null")]
-        findings: Vec<Reported>,
+        findings: Vec<ReportedFinding>,
     },
 }
 
@@ -236,7 +236,7 @@ pub(super) struct Invocation {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Ended {
+pub(super) enum OperationOutcome {
     /// The operation took effect.
     Ok,
     /// The operation definitely did not take effect.
@@ -248,9 +248,9 @@ pub(super) enum Ended {
 /// An operation's completion, as reported to the script that invoked it.
 #[derive(Debug, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-pub(super) struct Completed {
+pub(super) struct ScriptCompletion {
     /// Whether the operation took effect.
-    outcome: Ended,
+    outcome: OperationOutcome,
     /// The operation's return value. Null unless the outcome is `ok`.
     result: Value,
     /// The error, if the outcome is not `ok`.
@@ -268,16 +268,16 @@ pub(super) struct ModelOperation {
     /// The operation's return value. Null unless the outcome is `ok`.
     pub result: Value,
     /// The operation's outcome. It can be `fail` only for operations listed in the model's `refusals`.
-    pub outcome: Ended,
+    pub outcome: OperationOutcome,
     /// The fields that the model requested in `needs`.
     #[serde(flatten)]
-    pub needed: Option<Box<Needed>>,
+    pub needed: Option<Box<OptionalFields>>,
 }
 
 /// The optional operation fields that a model can request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-pub(super) struct Needed {
+pub(super) struct OptionalFields {
     /// The operation's key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<Value>,
@@ -328,7 +328,7 @@ pub(super) struct CheckedOperation<'a> {
     /// The operation's return value. Null unless the outcome is `ok`.
     result: &'a Value,
     /// Whether the operation took effect.
-    outcome: Ended,
+    outcome: OperationOutcome,
     /// The error, if the outcome is not `ok`.
     error: Option<String>,
     /// The node that the request was sent to.
@@ -344,7 +344,7 @@ pub(super) struct CheckedOperation<'a> {
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
-pub(super) struct Reported {
+pub(super) struct ReportedFinding {
     /// A stable identifier for the kind of anomaly. Shrinking preserves this kind.
     pub kind: String,
     /// A one-sentence description of what happened.
@@ -359,7 +359,7 @@ pub(super) struct Reported {
     pub unknown: bool,
 }
 
-impl From<Outcome> for Ended {
+impl From<Outcome> for OperationOutcome {
     fn from(outcome: Outcome) -> Self {
         match outcome {
             Outcome::Ok => Self::Ok,
@@ -379,14 +379,14 @@ fn completed_ns(operation: &Operation) -> Option<u64> {
     if operation.outcome == Outcome::Info { None } else { operation.completed_ns }
 }
 
-impl Completed {
+impl ScriptCompletion {
     /// Extracts the completion from a history event. Returns `None` for an invocation.
     pub fn new(event: &Event) -> Option<Self> {
         let (outcome, result) = match event.kind {
             EventType::Invoke => return None,
-            EventType::Ok => (Ended::Ok, event.value.clone()),
-            EventType::Fail => (Ended::Fail, Value::Null),
-            EventType::Info => (Ended::Info, Value::Null),
+            EventType::Ok => (OperationOutcome::Ok, event.value.clone()),
+            EventType::Fail => (OperationOutcome::Fail, Value::Null),
+            EventType::Info => (OperationOutcome::Info, Value::Null),
         };
         Some(Self { outcome, result, error: event.error.as_ref().map(ToString::to_string) })
     }
@@ -394,7 +394,7 @@ impl Completed {
 
 impl ModelOperation {
     pub fn new(operation: &Operation, needs: &BTreeSet<Field>) -> Self {
-        let needed = || Needed {
+        let needed = || OptionalFields {
             key: needs.contains(&Field::Key).then(|| operation.key.clone().unwrap_or_default()),
             process: needs.contains(&Field::Process).then_some(operation.process),
             invoked_ns: needs.contains(&Field::Time).then_some(operation.invoked_ns),

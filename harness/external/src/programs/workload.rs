@@ -30,7 +30,7 @@ use self::stream::Stream;
 use self::worker::Worker;
 use super::channel::Channel;
 use super::protocol::Request;
-use super::stats::OwnStats;
+use super::stats::CustomStats;
 use super::used_keys::UsedKeys;
 use crate::lock;
 
@@ -58,9 +58,9 @@ enum Operations {
 }
 
 enum FinalOperations {
-    NotAsked,
-    Asked(Receiver<Vec<Op>>),
-    Known(Vec<Op>),
+    NotRequested,
+    Requested(Receiver<Vec<Op>>),
+    Received(Vec<Op>),
 }
 
 impl CustomWorkload {
@@ -69,8 +69,8 @@ impl CustomWorkload {
     fn final_operations(&self) -> Vec<Op> {
         let Some(source) = self.source() else { return Vec::new() };
         match &lock(&source).final_operations {
-            FinalOperations::Known(operations) => operations.clone(),
-            FinalOperations::NotAsked | FinalOperations::Asked(_) => Vec::new(),
+            FinalOperations::Received(operations) => operations.clone(),
+            FinalOperations::NotRequested | FinalOperations::Requested(_) => Vec::new(),
         }
     }
 
@@ -100,7 +100,7 @@ impl Source {
             worker,
             operations,
             used: UsedKeys::default(),
-            final_operations: FinalOperations::NotAsked,
+            final_operations: FinalOperations::NotRequested,
         })
     }
 
@@ -114,18 +114,19 @@ impl Source {
     /// Requests the final operations on the first call. Returns true once they have arrived or the program has
     /// failed.
     fn poll_final_operations(&mut self, model: Option<&Program>) -> bool {
-        if matches!(self.final_operations, FinalOperations::NotAsked) {
+        if matches!(self.final_operations, FinalOperations::NotRequested) {
             let used = std::mem::take(&mut self.used);
             let model = model.cloned();
-            let answer = self.worker.submit(move |channel| final_operations(channel, &used, model.as_ref()));
-            self.final_operations = FinalOperations::Asked(answer);
+            let response =
+                self.worker.submit(move |channel| final_operations(channel, &used, model.as_ref()));
+            self.final_operations = FinalOperations::Requested(response);
         }
-        if let FinalOperations::Asked(answer) = &self.final_operations
-            && let Ok(operations) = answer.try_recv()
+        if let FinalOperations::Requested(response) = &self.final_operations
+            && let Ok(operations) = response.try_recv()
         {
-            self.final_operations = FinalOperations::Known(operations);
+            self.final_operations = FinalOperations::Received(operations);
         }
-        matches!(self.final_operations, FinalOperations::Known(_)) || self.worker.failure().is_some()
+        matches!(self.final_operations, FinalOperations::Received(_)) || self.worker.failure().is_some()
     }
 }
 
@@ -137,11 +138,11 @@ fn final_operations(
     used: &UsedKeys,
     model: Option<&Program>,
 ) -> Result<Vec<Op>, TargetError> {
-    let own = requests::final_operations(channel, &used.keys())?;
-    if !own.is_empty() {
-        return Ok(own);
+    let operations = requests::final_operations(channel, &used.keys())?;
+    if !operations.is_empty() {
+        return Ok(operations);
     }
-    let Some(model) = model else { return Ok(own) };
+    let Some(model) = model else { return Ok(operations) };
     let (_, ready) = Channel::start("model", model)?;
     Ok(used.revisits(&ready.reads))
 }
@@ -248,6 +249,6 @@ impl Workload for CustomWorkload {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![Box::new(OwnStats { rare: self.programs.rare.clone() })]
+        vec![Box::new(CustomStats { rare: self.programs.rare.clone() })]
     }
 }

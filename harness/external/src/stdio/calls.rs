@@ -8,21 +8,21 @@ use ordalia_node::{ErrorCode, NodeId, Value};
 use ordalia_store::record::MALFORMED_RESPONSE;
 use tokio::sync::oneshot;
 
-use super::switch::OWN_CLIENT;
-use crate::clients::reply_of;
+use super::switch::HUB_CLIENT;
+use crate::clients::parse_maelstrom_reply;
 
 /// A node and the number of times it has been started.
 pub(super) type Incarnation = (NodeId, u32);
 
 /// The minimum number of recent requests to remember. Late responses to older requests are dropped unchecked.
-const REMEMBERED: usize = 1 << 15;
+const MAX_REMEMBERED: usize = 1 << 15;
 
 struct Call {
     client: String,
     node: NodeId,
     kind: String,
     waiting: Option<oneshot::Sender<Reply>>,
-    answered_by: Option<Incarnation>,
+    responder: Option<Incarnation>,
 }
 
 /// The requests sent so far. They are numbered from 1, and each request's number is its `msg_id`.
@@ -34,7 +34,7 @@ pub(super) struct Calls {
     /// Whether a fault has duplicated a message, in which case a forwarded request may receive two responses.
     pub has_duplicates: bool,
     served: u64,
-    ended: u64,
+    completed: u64,
 }
 
 impl Calls {
@@ -43,11 +43,11 @@ impl Calls {
     }
 
     pub fn open(&mut self, client: &str, node: NodeId, kind: &str) -> (u64, oneshot::Receiver<Reply>) {
-        let (waiting, answer) = oneshot::channel();
+        let (waiting, response) = oneshot::channel();
         self.count += 1;
-        if self.count.is_multiple_of(REMEMBERED as u64) {
+        if self.count.is_multiple_of(MAX_REMEMBERED as u64) {
             let is_awaited = |call: &Call| call.waiting.as_ref().is_some_and(|waiting| !waiting.is_closed());
-            self.remembered.retain(|id, call| id + REMEMBERED as u64 > self.count || is_awaited(call));
+            self.remembered.retain(|id, call| id + MAX_REMEMBERED as u64 > self.count || is_awaited(call));
         }
         self.remembered.insert(
             self.count,
@@ -56,10 +56,10 @@ impl Calls {
                 node,
                 kind: kind.to_owned(),
                 waiting: Some(waiting),
-                answered_by: None,
+                responder: None,
             },
         );
-        (self.count(), answer)
+        (self.count(), response)
     }
 
     fn get(&mut self, id: u64) -> Option<&mut Call> {
@@ -76,7 +76,12 @@ impl Calls {
     ///
     /// Any node may respond, and a new leader may respond again. A second response is an error only if it
     /// comes from the same process.
-    pub(crate) fn answer(&mut self, from: Incarnation, client: &str, body: &Value) -> Result<u64, String> {
+    pub(crate) fn handle_response(
+        &mut self,
+        from: Incarnation,
+        client: &str,
+        body: &Value,
+    ) -> Result<u64, String> {
         let id = body["in_reply_to"]
             .as_u64()
             .ok_or("expected \"in_reply_to\" with the msg_id of a request in a message to a client")?;
@@ -88,12 +93,12 @@ impl Calls {
             .get(id)
             .filter(|call| call.client == client)
             .ok_or_else(|| format!("it responded to msg_id {id}, which {client} never sent"))?;
-        if call.answered_by.replace(from) == Some(from) && !has_duplicates {
+        if call.responder.replace(from) == Some(from) && !has_duplicates {
             return Err(format!("it responded twice to the {} request with msg_id {id}", call.kind));
         }
-        let reply = match reply_of(&call.kind, body) {
+        let reply = match parse_maelstrom_reply(&call.kind, body) {
             // The runner decides whether this is a setup error or a bug in the program.
-            Err(why) if client != OWN_CLIENT => {
+            Err(why) if client != HUB_CLIENT => {
                 let text = format!("{why}, found {}", crate::excerpt(&body.to_string()));
                 Reply::Lost(OpError::with_text(MALFORMED_RESPONSE, text))
             }
@@ -118,16 +123,16 @@ impl Calls {
         }
     }
 
-    pub fn note_end(&mut self, reply: &Reply) {
+    pub fn record_completion(&mut self, reply: &Reply) {
         // A failed cas or a missing key counts as served, but an aborted transaction does not.
         let is_aborted = reply.refusal() == Some(ErrorCode::TxnConflict);
-        self.ended += 1;
+        self.completed += 1;
         self.served += u64::from(reply.is_handled() && !is_aborted);
     }
 
     /// Returns the number of client requests served, and the total number of requests.
     pub fn served(&self) -> (u64, u64) {
-        (self.served, self.ended)
+        (self.served, self.completed)
     }
 }
 
@@ -142,14 +147,14 @@ mod tests {
         let mut calls = Calls::default();
         let node = NodeId::new(1);
         let (awaited, mut reply) = calls.open("c0", node, "write");
-        for _ in 0..3 * REMEMBERED {
+        for _ in 0..3 * MAX_REMEMBERED {
             drop(calls.open("c1", node, "write"));
         }
-        assert!(calls.remembered.len() <= 2 * REMEMBERED);
-        let mut answer = |client, id: u64| {
-            calls.answer((node, 1), client, &json!({"type": "write_ok", "in_reply_to": id}))
+        assert!(calls.remembered.len() <= 2 * MAX_REMEMBERED);
+        let mut respond = |client, id: u64| {
+            calls.handle_response((node, 1), client, &json!({"type": "write_ok", "in_reply_to": id}))
         };
-        assert_eq!((answer("c0", awaited), answer("c1", 2)), (Ok(awaited), Ok(2)));
-        assert!(answer("c1", u64::MAX).is_err() && reply.try_recv().unwrap().is_handled());
+        assert_eq!((respond("c0", awaited), respond("c1", 2)), (Ok(awaited), Ok(2)));
+        assert!(respond("c1", u64::MAX).is_err() && reply.try_recv().unwrap().is_handled());
     }
 }

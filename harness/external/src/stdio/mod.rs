@@ -26,7 +26,7 @@ use ordalia_runner::placement::Pipes;
 use ordalia_runner::target::{BoxedFuture, Client, NodeEnvironment, TargetError};
 use ordalia_store::record::{Finding, Traffic};
 pub(crate) use settings::Settings;
-use switch::{Onward, Switch};
+use switch::{Route, Switch};
 use tokio::io::{AsyncWrite, AsyncWriteExt, BufReader, BufWriter};
 use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::net::{TcpListener, TcpStream};
@@ -37,7 +37,7 @@ use crate::lines::{line, output_line};
 use crate::{excerpt, lock};
 
 /// The maximum number of lines queued for a node or link. Excess lines are dropped, as in a network.
-const QUEUE: usize = 100_000;
+const QUEUE_CAPACITY: usize = 100_000;
 
 type Queue = mpsc::Sender<String>;
 
@@ -58,8 +58,8 @@ impl Hub {
         protocol_error: Arc<OnceLock<String>>,
     ) -> io::Result<Arc<Self>> {
         let first = environments.first().ok_or(ErrorKind::InvalidInput)?;
-        let links = environments.iter().flat_map(|place| {
-            place.peers.iter().map(|(peer, address)| ((place.node, *peer), link(*address)))
+        let links = environments.iter().flat_map(|environment| {
+            environment.peers.iter().map(|(peer, address)| ((environment.node, *peer), link(*address)))
         });
         let (senders, receivers): (Vec<_>, Vec<_>) =
             environments.iter().map(|_| mpsc::unbounded_channel()).unzip();
@@ -67,14 +67,14 @@ impl Hub {
             settings,
             switch: Mutex::new(Switch::new(first, settings)?),
             links: links.collect(),
-            incarnations: environments.iter().map(|place| place.node).zip(senders).collect(),
+            incarnations: environments.iter().map(|environment| environment.node).zip(senders).collect(),
             protocol_error,
         });
-        for (place, incarnations) in environments.iter().zip(receivers) {
-            tokio::spawn(Arc::clone(&hub).attend_all(place.node, incarnations));
-            let listener = std::net::TcpListener::bind(place.listen)?;
+        for (environment, incarnations) in environments.iter().zip(receivers) {
+            tokio::spawn(Arc::clone(&hub).serve_incarnations(environment.node, incarnations));
+            let listener = std::net::TcpListener::bind(environment.listen)?;
             listener.set_nonblocking(true)?;
-            tokio::spawn(Arc::clone(&hub).listen(place.node, TcpListener::from_std(listener)?));
+            tokio::spawn(Arc::clone(&hub).listen(environment.node, TcpListener::from_std(listener)?));
         }
         Ok(hub)
     }
@@ -85,9 +85,13 @@ impl Hub {
         let _ = self.incarnations[&node].send(pipes);
     }
 
-    async fn attend_all(self: Arc<Self>, node: NodeId, mut incarnations: mpsc::UnboundedReceiver<Pipes>) {
+    async fn serve_incarnations(
+        self: Arc<Self>,
+        node: NodeId,
+        mut incarnations: mpsc::UnboundedReceiver<Pipes>,
+    ) {
         while let Some((input, output)) = incarnations.recv().await {
-            self.attend(node, input, output).await;
+            self.serve(node, input, output).await;
         }
     }
 
@@ -116,11 +120,11 @@ impl Hub {
     }
 
     /// Serves one incarnation until it exits or violates the protocol.
-    async fn attend(&self, node: NodeId, input: Sender, output: Receiver) {
-        let (queue, mut waiting) = mpsc::channel(QUEUE);
+    async fn serve(&self, node: NodeId, input: Sender, output: Receiver) {
+        let (queue, mut waiting) = mpsc::channel(QUEUE_CAPACITY);
         let mut output = BufReader::new(output);
         tokio::spawn(async move { write_all(waiting.recv().await, &mut waiting, input).await });
-        lock(&self.switch).up(node, queue);
+        lock(&self.switch).node_started(node, queue);
         for number in 1_u64.. {
             let handled = match output_line(&mut output).await {
                 Ok(text) => self.handle(node, &text).map_err(|why| format!("{why}\n    {}", excerpt(&text))),
@@ -136,15 +140,15 @@ impl Hub {
             // Buffered reads never yield, so a busy node would starve other tasks.
             tokio::task::consume_budget().await;
         }
-        lock(&self.switch).down(node);
+        lock(&self.switch).node_exited(node);
     }
 
     fn handle(&self, node: NodeId, text: &str) -> Result<(), String> {
         let mut switch = lock(&self.switch);
         let (queue, text, delay) = match switch.route(node, text)? {
-            Onward::Nothing => return Ok(()),
-            Onward::Peer(peer, text) => (self.links.get(&(node, peer)).cloned(), text, switch.latency()),
-            Onward::Back(text, trips) => {
+            Route::Nothing => return Ok(()),
+            Route::Peer(peer, text) => (self.links.get(&(node, peer)).cloned(), text, switch.latency()),
+            Route::Back(text, trips) => {
                 (switch.input(node), text, (0..trips).map(|_| switch.latency()).sum())
             }
         };
@@ -176,7 +180,7 @@ impl Hub {
 
 /// Spawns the task for a link and returns its queue. The task connects on first use.
 fn link(address: SocketAddr) -> Queue {
-    let (queue, mut waiting) = mpsc::channel(QUEUE);
+    let (queue, mut waiting) = mpsc::channel(QUEUE_CAPACITY);
     tokio::spawn(async move {
         while let Some(first) = waiting.recv().await {
             if let Ok(stream) = TcpStream::connect(address).await {
@@ -206,28 +210,28 @@ async fn write_all(
 }
 
 /// A client that sends requests to one node through the hub.
-pub(crate) struct Caller {
+pub(crate) struct HubClient {
     hub: Arc<Hub>,
     node: NodeId,
     thread: usize,
 }
 
-impl Caller {
+impl HubClient {
     /// Creates a client. `name` is `c` followed by the thread number.
     pub fn new(hub: &Arc<Hub>, node: NodeId, name: &str) -> Self {
         Self { hub: Arc::clone(hub), node, thread: name.trim_start_matches('c').parse().unwrap_or_default() }
     }
 }
 
-impl Client for Caller {
-    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> BoxedFuture<'a, Reply> {
+impl Client for HubClient {
+    fn call<'a>(&'a mut self, request: &'a Body, time_limit: Duration) -> BoxedFuture<'a, Reply> {
         Box::pin(async move {
-            let (call, answer) = lock(&self.hub.switch).ask(self.thread, self.node, request);
-            let reply = timeout(within, answer).await.ok().and_then(Result::ok);
+            let (call, response) = lock(&self.hub.switch).send_request(self.thread, self.node, request);
+            let reply = timeout(time_limit, response).await.ok().and_then(Result::ok);
             let reply = reply.unwrap_or_else(|| {
-                Reply::Lost(OpError::with_text("timeout", format!("no reply within {within:?}")))
+                Reply::Lost(OpError::with_text("timeout", format!("no reply within {time_limit:?}")))
             });
-            lock(&self.hub.switch).end(self.thread, call, reply)
+            lock(&self.hub.switch).complete_request(self.thread, call, reply)
         })
     }
 }

@@ -41,7 +41,7 @@ struct Replica {
     /// Each key's value, tagged with its Lamport time and the replica that wrote it.
     values: HashMap<Value, ((u64, usize), Value)>,
     /// The keys written since the last merge.
-    news: Vec<Value>,
+    unmerged: Vec<Value>,
 }
 
 fn error(code: ErrorCode, text: &str) -> Value {
@@ -67,16 +67,16 @@ fn apply(request: &Value, value: Option<&Value>) -> (Value, Option<Value>) {
 
 impl Services {
     /// Handles a request and returns the response body.
-    pub fn answer(&mut self, service: &str, node: NodeId, request: &Value, rng: &mut impl Rng) -> Value {
+    pub fn serve(&mut self, service: &str, node: NodeId, request: &Value, rng: &mut impl Rng) -> Value {
         let key = &request["key"];
         match service {
             "lin-kv" => {
-                let (answer, written) = apply(request, self.linearizable.get(key));
+                let (response, written) = apply(request, self.linearizable.get(key));
                 self.linearizable.extend(written.map(|value| (key.clone(), value)));
-                answer
+                response
             }
-            "seq-kv" => self.sequential.answer(node, request, rng),
-            "lww-kv" => self.at_any_replica(request, rng),
+            "seq-kv" => self.sequential.serve(node, request, rng),
+            "lww-kv" => self.serve_lww(request, rng),
             "lin-tso" if request["type"] == "ts" => {
                 self.timestamp += 1;
                 json!({"type": "ts_ok", "ts": self.timestamp - 1})
@@ -86,7 +86,7 @@ impl Services {
         }
     }
 
-    fn at_any_replica(&mut self, request: &Value, rng: &mut impl Rng) -> Value {
+    fn serve_lww(&mut self, request: &Value, rng: &mut impl Rng) -> Value {
         let [first, second] = &mut self.last_write_wins;
         let key = &request["key"];
         let at = rng.random_range(0..2);
@@ -94,22 +94,22 @@ impl Services {
         if rng.random_bool(0.25) {
             replica.merge(other);
         }
-        let (answer, written) = apply(request, replica.values.get(key).map(|(_, value)| value));
+        let (response, written) = apply(request, replica.values.get(key).map(|(_, value)| value));
         if let Some(value) = written {
             replica.clock += 1;
             replica.values.insert(key.clone(), ((replica.clock, at), value));
-            replica.news.push(key.clone());
+            replica.unmerged.push(key.clone());
         }
-        answer
+        response
     }
 }
 
 impl Replica {
     fn merge(&mut self, other: &mut Self) {
         self.clock = self.clock.max(other.clock);
-        for key in other.news.drain(..) {
+        for key in other.unmerged.drain(..) {
             let theirs = &other.values[&key];
-            if self.values.get(&key).is_none_or(|(own, _)| *own < theirs.0) {
+            if self.values.get(&key).is_none_or(|(ours, _)| *ours < theirs.0) {
                 self.values.insert(key, theirs.clone());
             }
         }
@@ -119,25 +119,25 @@ impl Replica {
 impl Sequential {
     /// Serves a request from a random past state if it would change nothing there, and from the latest state
     /// otherwise.
-    fn answer(&mut self, node: NodeId, request: &Value, rng: &mut impl Rng) -> Value {
+    fn serve(&mut self, node: NodeId, request: &Value, rng: &mut impl Rng) -> Value {
         let key = &request["key"];
         let seen = self.seen.entry(node).or_default();
         let behind = rng.random_range(0..=self.undo.len().min(self.changes - *seen));
         let undone = self.undo.iter().take(behind).rfind(|(changed, _)| changed == key);
         let old = undone.map_or(self.newest.get(key), |(_, value)| value.as_ref());
-        let (answer, written) = apply(request, old);
+        let (response, written) = apply(request, old);
         if written.is_none() || written.as_ref() == old {
             *seen = self.changes - behind;
-            return answer;
+            return response;
         }
-        let (answer, written) = apply(request, self.newest.get(key));
+        let (response, written) = apply(request, self.newest.get(key));
         if let Some(value) = written {
             self.undo.push_front((key.clone(), self.newest.insert(key.clone(), value)));
             self.undo.truncate(OLD_STATES);
             self.changes += 1;
         }
         *seen = self.changes;
-        answer
+        response
     }
 }
 
@@ -151,13 +151,13 @@ mod tests {
     fn reads(service: &str) -> Vec<Option<u64>> {
         let mut services = Services::default();
         let mut rng = rand_chacha::ChaCha8Rng::seed_from_u64(1);
-        let mut ask =
-            |node, request| services.answer(service, NodeId::new(node), &request, &mut rng)["value"].as_u64();
+        let mut send_request =
+            |node, request| services.serve(service, NodeId::new(node), &request, &mut rng)["value"].as_u64();
         let step = |value| {
             if value < 200 {
-                ask(1, json!({"type": "write", "key": 1, "value": value}));
+                send_request(1, json!({"type": "write", "key": 1, "value": value}));
             }
-            ask(2, json!({"type": "read", "key": 1}))
+            send_request(2, json!({"type": "read", "key": 1}))
         };
         (0..300).map(step).collect()
     }

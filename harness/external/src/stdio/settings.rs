@@ -14,7 +14,7 @@ pub(crate) struct Settings {
     /// Maps a uniform sample in [0, 1) to a multiple of the mean latency.
     distribution: fn(f64) -> f64,
     /// Returns whether two nodes are neighbours, given the lower index, the higher index and the node count.
-    are_near: fn(usize, usize, usize) -> bool,
+    are_neighbours: fn(usize, usize, usize) -> bool,
     /// The fraction of requests that must be served.
     pub availability: f64,
 }
@@ -34,11 +34,11 @@ impl Settings {
         Ok(Self {
             mean_latency: Duration::from_secs_f64(number("latency", 60_000.0)? / 1e3),
             distribution: match text("latency-dist") {
-                "uniform" => |chance| 2.0 * chance,
-                "exponential" => |chance| (1.0 - chance).ln().abs(),
+                "uniform" => |sample| 2.0 * sample,
+                "exponential" => |sample| (1.0 - sample).ln().abs(),
                 _ => |_| 1.0,
             },
-            are_near: match text("topology") {
+            are_neighbours: match text("topology") {
                 "line" => |low, high, _| low + 1 == high,
                 "total" => |_, _, _| true,
                 "tree" | "tree2" => |low, high, _| (high - 1) / 2 == low,
@@ -56,13 +56,15 @@ impl Settings {
 
     /// Returns each node's neighbours, using Maelstrom's node names.
     pub(super) fn topology(&self, nodes: usize) -> Value {
-        let near = |node: usize| {
+        let neighbours = |node: usize| {
             (0..nodes).filter(move |other| {
-                node != *other && (self.are_near)(node.min(*other), node.max(*other), nodes)
+                node != *other && (self.are_neighbours)(node.min(*other), node.max(*other), nodes)
             })
         };
         (0..nodes)
-            .map(|node| (format!("n{node}"), near(node).map(|other| format!("n{other}")).collect::<Value>()))
+            .map(|node| {
+                (format!("n{node}"), neighbours(node).map(|other| format!("n{other}")).collect::<Value>())
+            })
             .collect()
     }
 }
@@ -78,7 +80,7 @@ mod tests {
 
     #[test]
     fn topologies_have_expected_neighbours() {
-        for (name, of_n2) in [
+        for (name, expected) in [
             ("grid", "n1 n5"),
             ("line", "n1 n3"),
             ("tree2", "n0 n5 n6"),
@@ -86,7 +88,7 @@ mod tests {
             ("total", "n0 n1 n3 n4 n5 n6"),
         ] {
             let settings = Settings::new(&[("topology".to_owned(), name.to_owned())].into()).unwrap();
-            assert_eq!(settings.topology(7)["n2"], of_n2.split(' ').collect::<Value>(), "{name}");
+            assert_eq!(settings.topology(7)["n2"], expected.split(' ').collect::<Value>(), "{name}");
         }
     }
 }

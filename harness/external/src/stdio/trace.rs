@@ -17,7 +17,7 @@ const MAX_EVENTS: u64 = 200_000;
 pub(super) struct Trace {
     /// `None` once the trace is full or closed, or a write has failed. The verdict does not depend on the trace.
     file: Option<BufWriter<File>>,
-    begun: Instant,
+    started_at: Instant,
     events: u64,
 }
 
@@ -30,7 +30,7 @@ pub(super) fn summary(body: &Value) -> String {
 
 impl Trace {
     pub fn create(path: &Path) -> io::Result<Self> {
-        Ok(Self { file: Some(BufWriter::new(File::create(path)?)), begun: Instant::now(), events: 0 })
+        Ok(Self { file: Some(BufWriter::new(File::create(path)?)), started_at: Instant::now(), events: 0 })
     }
 
     pub fn add(&mut self, what: impl FnOnce() -> TraceEventKind) {
@@ -44,7 +44,7 @@ impl Trace {
             detail: "later events are omitted".to_owned(),
         };
         let event = TraceEvent {
-            at: self.begun.elapsed().as_nanos() as u64,
+            at: self.started_at.elapsed().as_nanos() as u64,
             what: if is_full { last() } else { what() },
         };
         if serde_json::to_writer(&mut *file, &event).is_err() || writeln!(file).is_err() || is_full {

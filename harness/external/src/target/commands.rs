@@ -7,19 +7,19 @@ use ordalia_runner::target::{
     BoxedFuture, CustomFaultEffect, CustomFaults, FaultProbeResult, MembershipAdmin, TargetError,
 };
 
-use super::{External, PROBE_TIMEOUT};
+use super::{ExternalTarget, PROBE_TIMEOUT};
 use crate::deployment::Member;
 use crate::excerpt;
 use crate::file::{CustomSpec, MembershipSpec, Probe, Words};
-use crate::probe::{ProbeError, Probed};
+use crate::probe::{ProbeError, ProbeResponse};
 
 /// The timeout for each command. A command that hangs because of another fault is retried.
-const LIMIT: Duration = Duration::from_secs(10);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The timeout for listing members, which is shorter because every member is queried.
-const LIST_LIMIT: Duration = Duration::from_secs(5);
+const LIST_TIMEOUT: Duration = Duration::from_secs(5);
 
-impl External {
+impl ExternalTarget {
     async fn run(&self, member: &Member, command: &Words, limit: Duration) -> Result<String, TargetError> {
         self.deployment()
             .run(member, command, limit)
@@ -44,23 +44,29 @@ impl External {
 
     /// Runs a probe and returns its response. A probe with `pointer` but no `contains` passes if it finds any value
     /// other than `false`.
-    pub(super) async fn look(&self, node: NodeId, probe: &Probe) -> Result<FaultProbeResult, TargetError> {
+    pub(super) async fn run_probe(
+        &self,
+        node: NodeId,
+        probe: &Probe,
+    ) -> Result<FaultProbeResult, TargetError> {
         let member = &self.deployment().members[&node];
-        let is_of_value = probe.pointer.is_some() && probe.contains.is_none();
+        let selects_value = probe.pointer.is_some() && probe.contains.is_none();
         let (passes, response) = match self.deployment().probe(member, probe, PROBE_TIMEOUT).await {
-            Ok(Probed { text, is_found, .. }) if is_of_value => (is_found && text != "false", text),
-            Ok(Probed { passes, text, .. }) => (passes, text),
+            Ok(ProbeResponse { text, has_value, .. }) if selects_value => {
+                (has_value && text != "false", text)
+            }
+            Ok(ProbeResponse { passes, text, .. }) => (passes, text),
             Err(error @ ProbeError::Io(..)) => (false, error.to_string()),
             Err(error) => return Err(error.into()),
         };
-        Ok(FaultProbeResult { passes, response: member.access.hide(response.trim().to_owned()) })
+        Ok(FaultProbeResult { passes, response: member.access.redact(response.trim().to_owned()) })
     }
 }
 
-impl MembershipAdmin for External {
+impl MembershipAdmin for ExternalTarget {
     fn remove(&self, node: NodeId, via: NodeId) -> BoxedFuture<'_, Result<(), TargetError>> {
         Box::pin(async move {
-            self.run(&self.deployment().with_peer(node, via), &self.membership()?.remove, LIMIT)
+            self.run(&self.deployment().with_peer(node, via), &self.membership()?.remove, COMMAND_TIMEOUT)
                 .await
                 .map(drop)
         })
@@ -69,14 +75,14 @@ impl MembershipAdmin for External {
     fn add(&self, node: NodeId, via: NodeId) -> BoxedFuture<'_, Result<(), TargetError>> {
         Box::pin(async move {
             let Some(command) = &self.membership()?.add else { return Ok(()) };
-            self.run(&self.deployment().with_peer(node, via), command, LIMIT).await.map(drop)
+            self.run(&self.deployment().with_peer(node, via), command, COMMAND_TIMEOUT).await.map(drop)
         })
     }
 
     fn is_member(&self, node: NodeId, via: NodeId) -> BoxedFuture<'_, Result<bool, TargetError>> {
         Box::pin(async move {
             let MembershipSpec { list, listed_as, .. } = self.membership()?;
-            let listing = self.run(&self.deployment().with_peer(node, via), list, LIST_LIMIT).await?;
+            let listing = self.run(&self.deployment().with_peer(node, via), list, LIST_TIMEOUT).await?;
             let name = |node: NodeId| self.deployment().members[&node].render(listed_as);
             // A shell pipeline can succeed without printing anything, so require the member to list at least itself.
             match (has_word(&listing, &name(via)), node != via && name(node) == name(via)) {
@@ -99,10 +105,12 @@ impl MembershipAdmin for External {
     }
 }
 
-impl CustomFaults for External {
+impl CustomFaults for ExternalTarget {
     fn start<'a>(&'a self, name: &'a str, node: NodeId) -> BoxedFuture<'a, Result<(), TargetError>> {
         Box::pin(async move {
-            self.run(&self.deployment().members[&node], &self.custom(name)?.start, LIMIT).await.map(drop)
+            self.run(&self.deployment().members[&node], &self.custom(name)?.start, COMMAND_TIMEOUT)
+                .await
+                .map(drop)
         })
     }
 
@@ -117,7 +125,7 @@ impl CustomFaults for External {
     fn stop<'a>(&'a self, name: &'a str, node: NodeId) -> BoxedFuture<'a, Result<(), TargetError>> {
         Box::pin(async move {
             let Some(command) = &self.custom(name)?.stop else { return Ok(()) };
-            self.run(&self.deployment().members[&node], command, LIMIT).await.map(drop)
+            self.run(&self.deployment().members[&node], command, COMMAND_TIMEOUT).await.map(drop)
         })
     }
 
@@ -127,7 +135,7 @@ impl CustomFaults for External {
         node: NodeId,
     ) -> BoxedFuture<'a, Result<FaultProbeResult, TargetError>> {
         Box::pin(async move {
-            self.look(
+            self.run_probe(
                 node,
                 self.custom(name)?
                     .proof

@@ -4,12 +4,12 @@ use ordalia_history::FaultEffect;
 use ordalia_nemesis::{CustomKind, FaultCapabilities, FaultKind, Injector, UpgradeSupport};
 use ordalia_runner::target::Transport;
 
-use crate::file::{Description, RunningSpec};
+use crate::file::{RunningSpec, TargetFile};
 use crate::template::{Values, render};
 
 /// Returns the fault kinds that the file allows and that can be injected. `transport` is `None` if link faults are
 /// unavailable.
-pub(super) fn kinds(file: &Description, transport: Option<Transport>) -> Vec<FaultKind> {
+pub(super) fn kinds(file: &TargetFile, transport: Option<Transport>) -> Vec<FaultKind> {
     let mut injectors = vec![Injector::Processes];
     if !file.client.stdio {
         injectors.push(Injector::Clients);
@@ -53,7 +53,7 @@ fn has_commands(running: &RunningSpec, kind: FaultKind) -> bool {
 ///
 /// Not every program stores data or reads its clock, and a fault that has no effect makes the verdict unknown. Such
 /// faults are therefore included in `all` and in the defaults only if the file declares them.
-pub(super) fn support(file: &Description, options: &Values) -> FaultCapabilities {
+pub(super) fn support(file: &TargetFile, options: &Values) -> FaultCapabilities {
     let has_program = |program: &String| !render(program, options).is_empty();
     let versions =
         match file.upgrade.as_ref().filter(|upgrade| upgrade.program.as_ref().is_none_or(has_program)) {
@@ -107,7 +107,7 @@ mod tests {
     use super::*;
     use crate::file::Source;
 
-    fn read(keys: &str) -> Result<Description, String> {
+    fn read(keys: &str) -> Result<TargetFile, String> {
         let text = format!("{keys}\n[node]\ncommand = 'serve {{listen}}'\n[client]\nprotocol = 'maelstrom'");
         Source::new("t.toml".to_owned(), text).read(&Values::new()).map_err(|error| error.to_string())
     }

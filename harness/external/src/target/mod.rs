@@ -31,34 +31,34 @@ use tempfile::TempDir;
 
 use crate::access::early_secrets;
 use crate::built_in::unpack;
-use crate::clients::{Caller, EqualValues, OwnKeys, Spellings, nats};
+use crate::clients::{NodeClient, NormalizingClient, ScopedKeysClient, WrittenForms, nats};
 use crate::deployment::{Deployment, Member};
-use crate::file::{Description, Protocol, Role, Words};
-use crate::process::{ONLY, in_directory, run};
+use crate::file::{Protocol, Role, TargetFile, Words};
+use crate::process::{SOLE_NODE, in_directory, run};
 use crate::stdio::{self, Hub};
-use crate::system::{Described, NETWORK};
+use crate::system::{ExternalSystem, NETWORK};
 use crate::template::Values;
 
 /// The timeout for `build`, `reset` and `setup`.
-const COMMAND_LIMIT: Duration = Duration::from_secs(600);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(600);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The run is aborted if a log uses more disk space than this. On most file systems, the log size cap prevents that.
-const LONGEST_LOG: u64 = 1 << 30;
+const MAX_LOG_BYTES: u64 = 1 << 30;
 
 /// The builds that this process has already run, by directory and command. Rebuilding could replace a program while
 /// another test is starting it.
 static BUILT: tokio::sync::Mutex<BTreeSet<(String, Vec<String>)>> =
     tokio::sync::Mutex::const_new(BTreeSet::new());
 
-pub(crate) struct External {
+pub(crate) struct ExternalTarget {
     info: TargetInfo,
-    file: Arc<Description>,
+    file: Arc<TargetFile>,
     /// All options, and `{directory}`.
     common: Values,
     stdio: Option<stdio::Settings>,
     deployment: OnceLock<Arc<Deployment>>,
     hub: OnceLock<Arc<Hub>>,
-    spellings: Arc<Spellings>,
+    written_forms: Arc<WrittenForms>,
     /// Whether a leader has ever reported a term, which shows that the `term` selector is correct.
     has_seen_term: AtomicBool,
     is_deterministic: bool,
@@ -69,13 +69,13 @@ pub(crate) struct External {
 }
 
 /// Saves the nodes' logs and closes the trace when the run ends.
-struct Keeper(Arc<Deployment>, Option<Arc<Hub>>);
+struct RunGuard(Arc<Deployment>, Option<Arc<Hub>>);
 
-impl Drop for Keeper {
+impl Drop for RunGuard {
     fn drop(&mut self) {
         // A node that never started has no log.
         for member in self.0.members.values() {
-            drop(member.keep_log());
+            drop(member.store_log());
         }
         if let Some(hub) = &self.1 {
             hub.close();
@@ -83,8 +83,8 @@ impl Drop for Keeper {
     }
 }
 
-impl External {
-    pub fn new(system: &Described, plan: &TestPlan) -> Result<Self, TargetError> {
+impl ExternalTarget {
+    pub fn new(system: &ExternalSystem, plan: &TestPlan) -> Result<Self, TargetError> {
         let given = &plan.options;
         let file = system.source.read(given)?;
         file.client.missing_feature().map(TargetError::Config).map_or(Ok(()), Err)?;
@@ -100,24 +100,20 @@ impl External {
         let directory = unpacked.as_ref().map_or(system.directory.as_path(), TempDir::path);
         let mut common = Values::from([("directory".to_owned(), directory.display().to_string())]);
         for (name, option) in &file.options {
-            let value = given.get(name).or(option.usual()).ok_or_else(|| {
+            let value = given.get(name).or(option.default_value()).ok_or_else(|| {
                 TargetError::Config(format!("{} requires --{name}: {}", system.info.name, option.about))
             })?;
             common.insert(name.clone(), value.clone());
         }
-        let site = site::from_description(&file, &common, plan)?;
+        let site = site::choose(&file, &common, plan)?;
         let has_restart_policy = matches!(&site, Site::Containers(project) if project.restarts_nodes());
         let has_watchdog = file.watchdog.unwrap_or(has_restart_policy);
-        let (transport, note) =
-            match network::choose(&file, &site, NETWORK.text(given), plan.is_deterministic())? {
-                network::Links::Controlled(transport) => (Some(transport), None),
-                network::Links::OfClients => {
-                    (Some(Transport::Streams), Some(network::CLIENT_LINKS.to_owned()))
-                }
-                network::Links::Direct(why) => {
-                    (None, Some(format!("link faults are unavailable because {why}")))
-                }
-            };
+        let (transport, note) = match network::choose(&file, &site, NETWORK.text(given), plan.is_deterministic())?
+        {
+            network::Links::Controlled(transport) => (Some(transport), None),
+            network::Links::ClientsOnly => (Some(Transport::Streams), Some(network::CLIENT_LINKS.to_owned())),
+            network::Links::Direct(why) => (None, Some(format!("link faults are unavailable because {why}"))),
+        };
         let name = system.info.name.clone();
         let options = given.clone();
         let mut faults = faults::kinds(&file, transport);
@@ -166,7 +162,7 @@ impl External {
             common,
             deployment: OnceLock::new(),
             hub: OnceLock::new(),
-            spellings: Arc::default(),
+            written_forms: Arc::default(),
             has_seen_term: AtomicBool::new(false),
             is_deterministic: plan.is_deterministic(),
             concurrent_nodes: Mutex::default(),
@@ -187,7 +183,7 @@ impl External {
         let spec =
             LaunchSpec { data_directory: output.to_owned(), log_file: output.join("build.log"), ..command };
         let here = LocalPlacement::new().map_err(io::Error::other)?;
-        let built = run(&here, ONLY, spec, COMMAND_LIMIT, |text| redactor().redact(text)).await;
+        let built = run(&here, SOLE_NODE, spec, COMMAND_TIMEOUT, |text| redactor().redact(text)).await;
         if scratch.is_some() {
             copy_redacted_logs(output, run_directory, &redactor())?;
         }
@@ -217,17 +213,17 @@ impl External {
     }
 }
 
-impl Layout for External {
+impl Layout for ExternalTarget {
     fn groups(&self, nodes: u16) -> Vec<NodeGroup> {
         self.file.groups(nodes)
     }
 
     fn start_order(&self, nodes: u16) -> Vec<Vec<NodeId>> {
-        self.file.cast(nodes).into_iter().map(|(_, nodes)| nodes).collect()
+        self.file.assign_roles(nodes).into_iter().map(|(_, nodes)| nodes).collect()
     }
 }
 
-impl Setup for External {
+impl Setup for ExternalTarget {
     fn build<'a>(&'a self, run_directory: &'a Path) -> BoxedFuture<'a, Result<(), TargetError>> {
         Box::pin(async move {
             let Some(command) = &self.file.build else { return Ok(()) };
@@ -262,7 +258,7 @@ impl Setup for External {
         let hub = stdio
             .map(|settings| Hub::start(settings, environments, Arc::clone(&deployment.protocol_error)))
             .transpose()?;
-        Ok(Some(Box::new(Keeper(deployment, hub.map(|hub| Arc::clone(self.hub.get_or_init(|| hub)))))))
+        Ok(Some(Box::new(RunGuard(deployment, hub.map(|hub| Arc::clone(self.hub.get_or_init(|| hub)))))))
     }
 
     fn commands(&self, node: NodeId) -> Vec<(String, LaunchSpec)> {
@@ -297,7 +293,7 @@ impl Setup for External {
             self.deployment().check()?;
             for (node, member) in &self.deployment().members {
                 let Some(command) = &member.role.reset else { continue };
-                let reset = self.deployment().run(member, command, COMMAND_LIMIT).await;
+                let reset = self.deployment().run(member, command, COMMAND_TIMEOUT).await;
                 reset.map_err(|why| TargetError::caused(format!("reset of {node}: {why}"), why))?;
             }
             Ok(())
@@ -315,30 +311,34 @@ impl Setup for External {
             let Some(first) = self.deployment().members.values().next() else { return Ok(()) };
             if let Some(command) = &self.file.setup {
                 self.deployment()
-                    .run(first, command, COMMAND_LIMIT)
+                    .run(first, command, COMMAND_TIMEOUT)
                     .await
                     .map_err(|why| TargetError::caused(format!("setup: {why}"), why))?;
             }
             if self.file.client.protocol == Protocol::Nats {
-                nats::create_bucket(first.place.listen, first.place.nodes.len(), self.file.start_limit())
-                    .await?;
+                nats::create_bucket(
+                    first.environment.listen,
+                    first.environment.nodes.len(),
+                    self.file.start_limit(),
+                )
+                .await?;
             }
             self.deployment().log_in().await
         })
     }
 }
 
-impl Probes for External {
+impl Probes for ExternalTarget {
     fn ready(&self, node: NodeId) -> BoxedFuture<'_, Result<(), TargetError>> {
         Box::pin(async move {
             let member = &self.deployment().members[&node];
-            self.hub.get().map(|hub| hub.is_ready(member.place.node)).transpose()?;
+            self.hub.get().map(|hub| hub.is_ready(member.environment.node)).transpose()?;
             // The caller has checked that the process is running, which is all that can be known without a port.
             if member.role.ready.is_none() && member.role.is_portless() {
                 return Ok(());
             }
             let probe = member.role.ready.clone().unwrap_or_default();
-            self.deployment().demand(member, ("ready", &probe), PROBE_TIMEOUT).await
+            self.deployment().require_probe(member, ("ready", &probe), PROBE_TIMEOUT).await
         })
     }
 
@@ -347,7 +347,7 @@ impl Probes for External {
             for (node, member) in &self.deployment().members {
                 let Some(probe) = &member.role.healthy else { continue };
                 self.deployment()
-                    .demand(member, ("healthy", probe), PROBE_TIMEOUT)
+                    .require_probe(member, ("healthy", probe), PROBE_TIMEOUT)
                     .await
                     .map_err(|why| TargetError::caused(format!("{node}: {why}"), why))?;
             }
@@ -372,12 +372,12 @@ impl Probes for External {
 
     fn version(&self, node: NodeId) -> BoxedFuture<'_, Option<Result<String, TargetError>>> {
         Box::pin(async move {
-            let looked = self.look(node, self.file.upgrade.as_ref()?.version.as_ref()?).await;
+            let result = self.run_probe(node, self.file.upgrade.as_ref()?.version.as_ref()?).await;
             let version = |proof: FaultProbeResult| {
                 let text = crate::excerpt(&proof.response);
                 if proof.passes { Ok(text) } else { Err(TargetError::Protocol(text)) }
             };
-            Some(looked.and_then(version))
+            Some(result.and_then(version))
         })
     }
 
@@ -400,7 +400,7 @@ impl Probes for External {
     }
 }
 
-impl ProtocolMonitor for External {
+impl ProtocolMonitor for ExternalTarget {
     fn has_secrets(&self) -> bool {
         self.file.client.password.is_some() || self.file.client.token.is_some()
     }
@@ -418,7 +418,7 @@ impl ProtocolMonitor for External {
         match self.file.client.protocol {
             Protocol::Http | Protocol::Redis => ClientKind::Described,
             Protocol::Exec => ClientKind::Program {
-                stderr: self.deployment().members[&node].place.records.join(CLIENT_LOG),
+                stderr: self.deployment().members[&node].environment.records.join(CLIENT_LOG),
             },
             _ => ClientKind::Protocol,
         }
@@ -426,7 +426,7 @@ impl ProtocolMonitor for External {
 
     fn protocol_error(&self) -> Option<String> {
         let deployment = self.deployment.get()?;
-        let flooding = deployment.members.iter().find(|(_, member)| member.log_space() > LONGEST_LOG);
+        let flooding = deployment.members.iter().find(|(_, member)| member.log_space() > MAX_LOG_BYTES);
         deployment
             .protocol_error
             .get()
@@ -443,7 +443,7 @@ impl ProtocolMonitor for External {
     }
 }
 
-impl Target for External {
+impl Target for ExternalTarget {
     fn info(&self) -> TargetInfo {
         let mut info = self.info.clone();
         if let Site::Hosts(plan) = &mut info.site {
@@ -501,35 +501,36 @@ impl Target for External {
     fn status(
         &self,
         address: SocketAddr,
-        within: Duration,
+        time_limit: Duration,
     ) -> BoxedFuture<'_, Result<NodeReport, TargetError>> {
-        Box::pin(async move { self.poll_status(&mut CachedConnection::default(), address, within).await })
+        Box::pin(async move { self.poll_status(&mut CachedConnection::default(), address, time_limit).await })
     }
 
     fn poll_status<'a>(
         &'a self,
-        kept: &'a mut CachedConnection,
+        cached: &'a mut CachedConnection,
         address: SocketAddr,
-        within: Duration,
+        time_limit: Duration,
     ) -> BoxedFuture<'a, Result<NodeReport, TargetError>> {
         Box::pin(async move {
-            let member = self.deployment().members.values().find(|member| member.place.listen == address);
+            let member =
+                self.deployment().members.values().find(|member| member.environment.listen == address);
             let member =
                 member.ok_or_else(|| TargetError::Config(format!("no node has the address {address}")))?;
-            Ok(NodeReport { pid: None, fsyncs: None, status: self.poll(kept, member, within).await? })
+            Ok(NodeReport { pid: None, fsyncs: None, status: self.poll(cached, member, time_limit).await? })
         })
     }
 
     fn client(&self, node: NodeId, address: SocketAddr, name: &str) -> Box<dyn Client> {
         let client: Box<dyn Client> = match (self.hub.get(), address) {
-            (Some(hub), _) => Box::new(stdio::Caller::new(hub, node, name)),
+            (Some(hub), _) => Box::new(stdio::HubClient::new(hub, node, name)),
             (_, SocketAddr::V4(server)) if self.file.client.protocol == Protocol::Zookeeper => {
                 crate::zookeeper::client(server, !self.file.client.local_reads)
             }
-            _ if self.deployment().members[&node].place.client_proxy == Some(address) => {
-                Box::new(Caller::new(self.deployment(), node, name).through_proxies())
+            _ if self.deployment().members[&node].environment.client_proxy == Some(address) => {
+                Box::new(NodeClient::new(self.deployment(), node, name).through_proxies())
             }
-            _ => Box::new(Caller::new(self.deployment(), node, name)),
+            _ => Box::new(NodeClient::new(self.deployment(), node, name)),
         };
         let has_earlier_data = match &self.info.site {
             Site::Running(_) => true,
@@ -537,9 +538,12 @@ impl Target for External {
             Site::Here | Site::Hosts(_) => self.file.roles.iter().any(Role::keeps_data),
         };
         let client = match has_earlier_data {
-            true => Box::new(OwnKeys { client, token: self.deployment().members[&node].place.token.clone() }),
+            true => Box::new(ScopedKeysClient {
+                client,
+                token: self.deployment().members[&node].environment.token.clone(),
+            }),
             false => client,
         };
-        Box::new(EqualValues { client, spellings: Arc::clone(&self.spellings) })
+        Box::new(NormalizingClient { client, written_forms: Arc::clone(&self.written_forms) })
     }
 }

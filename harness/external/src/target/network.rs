@@ -3,9 +3,9 @@
 use ordalia_runner::placement::Site;
 use ordalia_runner::target::{TargetError, Transport};
 
-use crate::file::{Description, Network};
+use crate::file::{Network, TargetFile};
 
-/// The note shown to the user for [`Links::OfClients`].
+/// The note shown to the user for [`Links::ClientsOnly`].
 pub(super) const CLIENT_LINKS: &str = "the nodes are not told their peers, so link faults only separate the clients of each node from the other nodes";
 
 /// Whether, and how, faults can be injected into the links between nodes.
@@ -13,21 +13,21 @@ pub(super) enum Links {
     /// Link faults are available, using this transport.
     Controlled(Transport),
     /// Only clients talk to several nodes. A client reaches other nodes over its own node's proxied links.
-    OfClients,
+    ClientsOnly,
     /// Link faults are unavailable, for this reason.
     Direct(String),
 }
 
 /// Chooses the links for a `--network` value. Fails if that value cannot be used with this target.
 pub(super) fn choose(
-    file: &Description,
+    file: &TargetFile,
     site: &Site,
     option: &str,
     is_deterministic: bool,
 ) -> Result<Links, TargetError> {
-    let is_told = file.lists_any(&["peer_addr", "peer_port"]);
-    let needs_userns =
-        file.network == Network::Userns || !is_told && file.lists_any(&["peer_host", "peer_client"]);
+    let has_peer_addresses = file.lists_any(&["peer_addr", "peer_port"]);
+    let needs_userns = file.network == Network::Userns
+        || !has_peer_addresses && file.lists_any(&["peer_host", "peer_client"]);
     // The deterministic engine has its own network. The right to create namespaces is still acquired now,
     // while this process is single-threaded, because findings are later cross-checked under native execution.
     let userns = || match ordalia_runner::network::namespaces::acquire() {
@@ -51,8 +51,8 @@ pub(super) fn choose(
                 .to_owned(),
         )),
         _ if needs_userns => Ok(userns().unwrap_or_else(|why| Links::Direct(why.to_string()))),
-        _ if is_told => Ok(Links::Controlled(Transport::Streams)),
-        _ if file.lists_nodes_to_clients() => Ok(Links::OfClients),
+        _ if has_peer_addresses => Ok(Links::Controlled(Transport::Streams)),
+        _ if file.lists_nodes_to_clients() => Ok(Links::ClientsOnly),
         _ => Ok(Links::Direct("{peers} is not passed to the nodes".to_owned())),
     }
 }

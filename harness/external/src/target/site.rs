@@ -13,7 +13,7 @@ use ordalia_runner::placement::{
 use ordalia_runner::target::TargetError;
 use ordalia_store::plan::{Command, TestPlan};
 
-use crate::file::{ComposeSpec, Description, RunningSpec, Words};
+use crate::file::{ComposeSpec, RunningSpec, TargetFile, Words};
 use crate::template::{Values, render};
 
 /// The built-in `--engine` option for targets that run in containers.
@@ -24,11 +24,7 @@ pub(crate) const ENGINE: OptionInfo = OptionInfo::one_of(
 );
 
 /// Chooses where the nodes run under `plan`. `common` contains the options and `{directory}`.
-pub(super) fn from_description(
-    file: &Description,
-    common: &Values,
-    plan: &TestPlan,
-) -> Result<Site, TargetError> {
+pub(super) fn choose(file: &TargetFile, common: &Values, plan: &TestPlan) -> Result<Site, TargetError> {
     match (&file.compose, &file.running, plan.hosts.is_empty()) {
         (None, None, true) => Ok(Site::Here),
         (Some(compose), _, true) => {
@@ -59,7 +55,7 @@ pub(super) fn from_description(
 }
 
 /// Returns a note that lists the faults for which `[running]` defines no commands.
-pub(super) fn missing_commands(file: &Description) -> Option<String> {
+pub(super) fn missing_commands(file: &TargetFile) -> Option<String> {
     let RunningSpec { stop, cut, .. } = file.running.as_ref()?;
     let needs =
         [(stop, "kills require `stop` and `start`"), (cut, "partitions require `cut`, `heal` and `reaches`")];
@@ -70,7 +66,7 @@ pub(super) fn missing_commands(file: &Description) -> Option<String> {
 
 /// Returns the files to copy to remote hosts: those in `upload`, plus any in the target file's directory that the
 /// nodes' commands refer to. Some of them exist only after `build` has run.
-pub(super) fn uploads(file: &Description, common: &Values) -> Vec<Upload> {
+pub(super) fn uploads(file: &TargetFile, common: &Values) -> Vec<Upload> {
     let directory = Path::new(&common["directory"]);
     let within = |text: &str| {
         let path = Path::new(text).strip_prefix(directory).unwrap_or(Path::new(text));
@@ -91,7 +87,7 @@ pub(super) fn uploads(file: &Description, common: &Values) -> Vec<Upload> {
 }
 
 fn containers(
-    file: &Description,
+    file: &TargetFile,
     compose: &ComposeSpec,
     common: &Values,
     engine: &str,
@@ -114,12 +110,12 @@ fn containers(
         engine,
     };
     let document = crate::compose::resolve(&settings)?;
-    let wrong = |why| TargetError::caused(format!("{}: {why}", path.display()), why);
-    let project = Project::new(settings, &document).map_err(wrong)?;
+    let with_context = |why| TargetError::caused(format!("{}: {why}", path.display()), why);
+    let project = Project::new(settings, &document).map_err(with_context)?;
     if project.keeps_data
         && let Some(why) = &file.shares_data
     {
-        return Err(wrong(TargetError::Config(format!(
+        return Err(with_context(TargetError::Config(format!(
             "a writable mount may contain data from before the run: {why}"
         ))));
     }
@@ -127,7 +123,7 @@ fn containers(
 }
 
 fn already_running(
-    file: &Description,
+    file: &TargetFile,
     running: &RunningSpec,
     common: &Values,
 ) -> Result<ExistingClusterPlan, TargetError> {
@@ -187,14 +183,14 @@ fn placeholders(prefix: &str, node: NodeId, address: &str) -> [(String, String);
 
 /// Resolves an address, preferring IPv4 because not every client supports IPv6.
 fn resolve(address: &str) -> Result<SocketAddr, TargetError> {
-    let wrong = |why: &dyn std::fmt::Display| {
+    let with_context = |why: &dyn std::fmt::Display| {
         format!("[running]: expected an address such as db1:5432, found {address:?}: {why}")
     };
     address
         .to_socket_addrs()
-        .map_err(|error| TargetError::caused(wrong(&error), error))?
+        .map_err(|error| TargetError::caused(with_context(&error), error))?
         .min_by_key(SocketAddr::is_ipv6)
-        .ok_or_else(|| TargetError::Config(wrong(&"the name does not resolve to an address")))
+        .ok_or_else(|| TargetError::Config(with_context(&"the name does not resolve to an address")))
 }
 
 #[cfg(test)]

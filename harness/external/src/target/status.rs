@@ -7,12 +7,12 @@ use ordalia_node::{NodeGroup, Status};
 use ordalia_runner::target::{CachedConnection, TargetError};
 use ordalia_store::record::StateHash;
 
-use super::{External, PROBE_TIMEOUT};
+use super::{ExternalTarget, PROBE_TIMEOUT};
 use crate::clients::Http;
 use crate::clients::etcd::{self, Etcd};
 use crate::deployment::Member;
 use crate::file::{Probe, Protocol};
-use crate::probe::Probed;
+use crate::probe::ProbeResponse;
 use crate::{excerpt, lock};
 
 /// The virtual time charged for a probe command in the deterministic engine. Computation takes no time there, so the
@@ -26,85 +26,90 @@ struct Connections {
     probe: Option<Http>,
 }
 
-impl External {
+impl ExternalTarget {
     /// Requests a node's status, reusing the previous poll's connections if possible.
     pub(super) async fn poll(
         &self,
-        kept: &mut CachedConnection,
+        cached: &mut CachedConnection,
         member: &Member,
-        within: Duration,
+        time_limit: Duration,
     ) -> Result<Status, TargetError> {
         let probe = self.file.leader_probe(&member.role);
         if self.is_deterministic && probe.is_some_and(|probe| probe.command.is_some()) {
             tokio::time::sleep(VIRTUAL_COMMAND_TIME).await;
         }
-        let begun = Instant::now();
-        if let Some(mut connections) = kept.take() {
-            match self.status_over(&mut connections, member, within).await {
+        let started_at = Instant::now();
+        if let Some(mut connections) = cached.take() {
+            match self.status_over(&mut connections, member, time_limit).await {
                 Ok(status) => {
-                    kept.put(connections);
+                    cached.put(connections);
                     return Ok(status);
                 }
-                Err(why) if begun.elapsed() >= within => return Err(why),
+                Err(why) if started_at.elapsed() >= time_limit => return Err(why),
                 // The server may have closed an idle connection, so retry on a new one.
                 Err(_) => {}
             }
         }
         let mut connections = Connections::default();
-        let status = self.status_over(&mut connections, member, within).await?;
+        let status = self.status_over(&mut connections, member, time_limit).await?;
         let is_connected = connections.client.is_some() || connections.probe.is_some();
-        if is_connected && self.is_concurrent(member, within).await {
-            kept.put(connections);
+        if is_connected && self.is_concurrent(member, time_limit).await {
+            cached.put(connections);
         }
         Ok(status)
     }
 
     /// Returns whether a node responds on a second connection while the caller holds one open. If not, caching an
     /// idle connection would block the node.
-    async fn is_concurrent(&self, member: &Member, within: Duration) -> bool {
-        let node = member.place.node;
+    async fn is_concurrent(&self, member: &Member, time_limit: Duration) -> bool {
+        let node = member.environment.node;
         if let Some(&known) = lock(&self.concurrent_nodes).get(&node) {
             return known;
         }
-        let responds = self.status_of(member, within).await.is_ok();
+        let responds = self.status_of(member, time_limit).await.is_ok();
         lock(&self.concurrent_nodes).insert(node, responds);
         responds
     }
 
-    pub(super) async fn status_of(&self, member: &Member, within: Duration) -> Result<Status, TargetError> {
-        self.status_over(&mut Connections::default(), member, within).await
+    pub(super) async fn status_of(
+        &self,
+        member: &Member,
+        time_limit: Duration,
+    ) -> Result<Status, TargetError> {
+        self.status_over(&mut Connections::default(), member, time_limit).await
     }
 
     async fn status_over(
         &self,
-        kept: &mut Connections,
+        cached: &mut Connections,
         member: &Member,
-        within: Duration,
+        time_limit: Duration,
     ) -> Result<Status, TargetError> {
-        let Member { role, place, .. } = member;
+        let Member { role, environment, .. } = member;
         let leader = self.file.leader_probe(role);
         let mut status = Status::new(if role.name.is_empty() { "up" } else { &role.name });
         match self.hub.get() {
             _ if self.file.client.protocol == Protocol::Etcd && role.leader.is_none() => {
-                status = etcd::status(&mut kept.client, member, within).await?
+                status = etcd::status(&mut cached.client, member, time_limit).await?
             }
             _ if leader.is_some() => {}
             None if role.is_portless() => {
                 return Err(TargetError::Unavailable("it has no port to report a status on".to_owned()));
             }
-            Some(hub) => hub.is_ready(place.node)?,
-            None => self.deployment().demand(member, ("ready", &Probe::default()), within).await?,
+            Some(hub) => hub.is_ready(environment.node)?,
+            None => self.deployment().require_probe(member, ("ready", &Probe::default()), time_limit).await?,
         }
         let Some(probe) = leader else { return Ok(status) };
-        let Probed { passes, text, whole, .. } =
-            self.deployment().probe_over(&mut kept.probe, member, probe, within).await?;
+        let ProbeResponse { passes, text, full_text, .. } =
+            self.deployment().probe_over(&mut cached.probe, member, probe, time_limit).await?;
         (if passes { "leader" } else { "follower" }).clone_into(&mut status.role);
         if let Some(term) = &probe.term {
-            status.term = term.number(&whole, &member.values);
+            status.term = term.number(&full_text, &member.values);
         }
         // Discard the protocol's commit index, which was read at a different instant than the probe's role and term.
         status.fields.remove(Status::COMMIT_INDEX);
-        let commit_index = probe.commit_index.as_ref().and_then(|index| index.number(&whole, &member.values));
+        let commit_index =
+            probe.commit_index.as_ref().and_then(|index| index.number(&full_text, &member.values));
         status.fields.extend(commit_index.map(|index| (Status::COMMIT_INDEX.to_owned(), index.into())));
         Ok(if probe.pointer.is_some() { status.with("response", excerpt(&text)) } else { status })
     }
@@ -114,14 +119,14 @@ impl External {
         let members = &self.deployment().members;
         let groups = self.file.groups(u16::try_from(members.len()).unwrap_or(u16::MAX));
         for set in NodeGroup::replica_sets(&groups) {
-            let own: Vec<&Member> = set.nodes.iter().filter_map(|node| members.get(node)).collect();
-            let Some(role) = own.first().map(|member| &member.role) else { continue };
+            let set_members: Vec<&Member> = set.nodes.iter().filter_map(|node| members.get(node)).collect();
+            let Some(role) = set_members.first().map(|member| &member.role) else { continue };
             let Some(probe) = self.file.leader_probe(role) else { continue };
             let name = match role.leader {
                 Some(_) => format!("`leader` of role {}", set.name),
                 None => "[leader]".to_owned(),
             };
-            self.check_one_leader(&own, probe, &name).await?;
+            self.check_one_leader(&set_members, probe, &name).await?;
         }
         Ok(())
     }
@@ -136,7 +141,7 @@ impl External {
         let mut leaders = Vec::new();
         let mut others = Vec::new();
         for member in members {
-            let node = member.place.node;
+            let node = member.environment.node;
             match self.status_of(member, PROBE_TIMEOUT).await {
                 Ok(status) if status.is_leader() => leaders.push((node.to_string(), status.term)),
                 Ok(status) => others.extend(
@@ -166,17 +171,18 @@ impl External {
     }
 
     pub(super) async fn state_of(&self, member: &Member, probe: &Probe) -> Result<StateHash, TargetError> {
-        let node = member.place.node;
+        let node = member.environment.node;
         let values = &member.values;
-        let probed = self.deployment().probe(member, probe, PROBE_TIMEOUT).await;
-        let Probed { passes, whole, .. } =
-            probed.map_err(|error| TargetError::caused(format!("[state] of {node}: {error}"), error))?;
-        let index = probe.index.as_ref().and_then(|index| index.text(&whole, values));
-        let hash = probe.hash.as_ref().and_then(|hash| hash.text(&whole, values));
+        let probe_response = self.deployment().probe(member, probe, PROBE_TIMEOUT).await;
+        let ProbeResponse { passes, full_text, .. } = probe_response
+            .map_err(|error| TargetError::caused(format!("[state] of {node}: {error}"), error))?;
+        let index = probe.index.as_ref().and_then(|index| index.text(&full_text, values));
+        let hash = probe.hash.as_ref().and_then(|hash| hash.text(&full_text, values));
         match index.zip(hash).filter(|(_, hash)| passes && !hash.is_empty()) {
             Some((index, hash)) => Ok(StateHash { node, index, hash }),
             None => {
-                let found = if whole.trim().is_empty() { "an empty response" } else { &excerpt(&whole) };
+                let found =
+                    if full_text.trim().is_empty() { "an empty response" } else { &excerpt(&full_text) };
                 Err(TargetError::Protocol(format!(
                     "[state] of {node}: expected an index and a hash, found {found}"
                 )))

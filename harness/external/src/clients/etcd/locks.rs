@@ -9,7 +9,7 @@ use ordalia_node::{ErrorCode, ErrorReply, Key, Value};
 use ordalia_vocabulary::lock::{LockRequest, LockResponse};
 use serde_json::json;
 
-use super::{Etcd, Failure, field, name, revision};
+use super::{Etcd, Failure, encode_key, field, revision};
 use crate::lock;
 
 /// The lease TTL in seconds: the minimum that etcd grants with its default election timeout.
@@ -24,20 +24,21 @@ impl Etcd {
         match request {
             LockRequest::Acquire { key, owner } => {
                 let locked = self.lock(&key).await?;
-                let token = if is_fenced { self.creation(&locked["key"]).await? } else { revision(&locked)? };
+                let token =
+                    if is_fenced { self.create_revision(&locked["key"]).await? } else { revision(&locked)? };
                 lock(&self.shared.locks.0).insert((key, owner), locked["key"].clone());
                 Ok(LockResponse::Acquired { token })
             }
             LockRequest::Release { key, owner, token } => {
                 let hold = (key, owner);
                 let held = lock(&self.shared.locks.0).get(&hold).cloned();
-                let held = held.ok_or_else(|| lost("the owner has not acquired the lock"))?;
+                let held = held.ok_or_else(|| not_held("the owner has not acquired the lock"))?;
                 let was_held = self.unlock(&held, is_fenced.then_some(token)).await?;
                 lock(&self.shared.locks.0).remove(&hold);
                 if was_held {
                     Ok(LockResponse::Released)
                 } else {
-                    Err(lost("the lease of the lock has ended"))
+                    Err(not_held("the lease of the lock has ended"))
                 }
             }
         }
@@ -45,18 +46,18 @@ impl Etcd {
 
     /// Waits until the lock is acquired. The response contains the lock's key.
     async fn lock(&mut self, key: &Key) -> Result<Value, Failure> {
-        let granted = self.ask("/v3/lease/grant", &json!({"TTL": LEASE_S})).await;
+        let granted = self.request_ok("/v3/lease/grant", &json!({"TTL": LEASE_S})).await;
         // The lock has not been requested yet, so the failure is definite even if the lease was granted.
         let granted = granted.map_err(|failure| failure.with_code(ErrorCode::TemporarilyUnavailable))?;
-        self.ask("/v3/lock/lock", &json!({"name": name(key), "lease": granted["ID"]})).await
+        self.request_ok("/v3/lock/lock", &json!({"name": encode_key(key), "lease": granted["ID"]})).await
     }
 
     /// Returns the revision that created a lock's key. Holders acquire the lock in this order, so the revision serves
     /// as a fencing token.
-    async fn creation(&mut self, held: &Value) -> Result<u64, Failure> {
-        let range = self.ask("/v3/kv/range", &json!({"key": held})).await?;
+    async fn create_revision(&mut self, held: &Value) -> Result<u64, Failure> {
+        let range = self.request_ok("/v3/kv/range", &json!({"key": held})).await?;
         let pair =
-            range["kvs"].get(0).ok_or_else(|| lost("the lease ended before the lock was confirmed"))?;
+            range["kvs"].get(0).ok_or_else(|| not_held("the lease ended before the lock was confirmed"))?;
         Ok(field(pair, "create_revision")?)
     }
 
@@ -64,14 +65,14 @@ impl Etcd {
     /// because the lock service responds identically in both cases.
     async fn unlock(&mut self, held: &Value, token: Option<u64>) -> Result<bool, Failure> {
         let Some(token) = token else {
-            return self.ask("/v3/lock/unlock", &json!({"key": held})).await.map(|_| true);
+            return self.request_ok("/v3/lock/unlock", &json!({"key": held})).await.map(|_| true);
         };
         let is_held = json!({"key": held, "target": "CREATE", "result": "EQUAL", "create_revision": token});
         let txn = json!({"compare": [is_held], "success": [{"requestDeleteRange": {"key": held}}]});
-        Ok(self.ask("/v3/kv/txn", &txn).await?["succeeded"] == true)
+        Ok(self.request_ok("/v3/kv/txn", &txn).await?["succeeded"] == true)
     }
 }
 
-fn lost(why: &str) -> Failure {
+fn not_held(why: &str) -> Failure {
     Failure::Refused(ErrorReply::new(ErrorCode::PreconditionFailed, why))
 }

@@ -21,12 +21,12 @@ use ordalia_vocabulary::lock::LockRequest;
 use ordalia_vocabulary::revisions::RevisionRequest;
 use ordalia_vocabulary::scan::{Scan, ScanOk};
 use serde_json::json;
-pub(crate) use shared::Shared;
+pub(crate) use shared::SharedState;
 use tokio::time::timeout;
 use watch_logs::LogRequest;
 
 use super::Http;
-use super::call::{Call, Connection, Outcome, Served, still_open};
+use super::call::{Call, Connection, KvResult, Outcome, still_open};
 use crate::access::Access;
 use crate::deployment::Member;
 use crate::error::{denied, impossible, malformed};
@@ -39,10 +39,10 @@ const DENIED: [&str; 4] =
 pub(crate) struct Etcd {
     http: Http,
     access: Arc<Access>,
-    shared: Arc<Shared>,
+    shared: Arc<SharedState>,
     /// Set when the connection must not be reused, because it has carried a watch or the server has rejected its auth
     /// token. A server forgets all tokens when it restarts.
-    is_spent: bool,
+    is_retired: bool,
     /// Member names by ID, cached from the last member list.
     names: BTreeMap<String, String>,
 }
@@ -50,12 +50,12 @@ pub(crate) struct Etcd {
 /// Why a multi-step request produced no response.
 enum Failure {
     Refused(ErrorReply),
-    Lost(io::Error),
+    Io(io::Error),
 }
 
 impl From<io::Error> for Failure {
     fn from(error: io::Error) -> Self {
-        Self::Lost(error)
+        Self::Io(error)
     }
 }
 
@@ -64,116 +64,118 @@ impl Failure {
     fn with_code(self, code: ErrorCode) -> Self {
         match self {
             Self::Refused(refusal) => Self::Refused(ErrorReply { code, ..refusal }),
-            lost @ Self::Lost(_) => lost,
+            error @ Self::Io(_) => error,
         }
     }
 }
 
-/// The status of a server that knows a leader. It uses the `kept` connection if that is open, and leaves its connection there.
+/// The status of a server that knows a leader. It uses the `cached` connection if that is open, and leaves its connection there.
 pub(crate) async fn status(
-    kept: &mut Option<Etcd>,
+    cached: &mut Option<Etcd>,
     member: &Member,
-    within: Duration,
+    time_limit: Duration,
 ) -> Result<Status, TargetError> {
     let request = async {
-        let mut connection = match still_open(kept.take()).await {
+        let mut connection = match still_open(cached.take()).await {
             Some(connection) => connection,
             None => Etcd::connect(member, Arc::default()).await?,
         };
         let status = connection.status().await?;
-        *kept = Some(connection);
+        *cached = Some(connection);
         io::Result::Ok(status)
     };
-    let status = timeout(within, request).await;
-    status.map_err(|_| TargetError::Timeout(within))?.map_err(TargetError::Io)
+    let status = timeout(time_limit, request).await;
+    status.map_err(|_| TargetError::Timeout(time_limit))?.map_err(TargetError::Io)
 }
 
 impl Etcd {
     /// Connects and, if a user is configured, authenticates. A cached token for this server is reused.
-    pub async fn connect(member: &Member, shared: Arc<Shared>) -> io::Result<Self> {
+    pub async fn connect(member: &Member, shared: Arc<SharedState>) -> io::Result<Self> {
         let access = &member.access;
-        let http = Http::connect(member.place.listen, access).await?;
-        let mut own =
-            Self { http, access: Arc::clone(access), shared, is_spent: false, names: BTreeMap::new() };
-        own.http.authorization = lock(&access.etcd_token).clone();
-        if access.user.is_some() && own.http.authorization.is_none() {
+        let http = Http::connect(member.environment.listen, access).await?;
+        let mut client =
+            Self { http, access: Arc::clone(access), shared, is_retired: false, names: BTreeMap::new() };
+        client.http.authorization = lock(&access.etcd_token).clone();
+        if access.user.is_some() && client.http.authorization.is_none() {
             let credentials = json!({"name": access.user, "password": access.password});
-            let (status, answer) = own.post("/v3/auth/authenticate", &credentials).await?;
-            let token =
-                answer["token"].as_str().ok_or_else(|| io::Error::other(refusal(status, &answer).text))?;
-            own.http.authorization = Some(token.to_owned());
+            let (status, response) = client.post("/v3/auth/authenticate", &credentials).await?;
+            let token = response["token"]
+                .as_str()
+                .ok_or_else(|| io::Error::other(refusal(status, &response).text))?;
+            client.http.authorization = Some(token.to_owned());
             *lock(&access.etcd_token) = Some(token.to_owned());
         }
-        Ok(own)
+        Ok(client)
     }
 
     async fn post(&mut self, path: &str, body: &Value) -> io::Result<(i64, Value)> {
-        let answer = self.http.send("POST", path, &[].into(), Some(body.to_string())).await?;
+        let response = self.http.send("POST", path, &[].into(), Some(body.to_string())).await?;
         // Errors raised before the request reaches the gateway are plain text.
         let json: Value =
-            serde_json::from_str(&answer.text).unwrap_or_else(|_| json!({"error": answer.text.trim()}));
+            serde_json::from_str(&response.text).unwrap_or_else(|_| json!({"error": response.text.trim()}));
         if let Some(text) =
             json["error"].as_str().filter(|text| DENIED.iter().any(|part| text.contains(part)))
         {
             return Err(denied(text));
         }
-        if answer.number == Some(401) {
-            self.is_spent = true;
+        if response.number == Some(401) {
+            self.is_retired = true;
             lock(&self.access.etcd_token).take_if(|token| self.http.authorization.as_ref() == Some(token));
         }
-        Ok((answer.number.unwrap_or_default(), json))
+        Ok((response.number.unwrap_or_default(), json))
     }
 
     /// Posts a request and returns the response body. Any status other than 200 is a failure.
-    async fn ask(&mut self, path: &str, body: &Value) -> Result<Value, Failure> {
+    async fn request_ok(&mut self, path: &str, body: &Value) -> Result<Value, Failure> {
         match self.post(path, body).await? {
-            (200, answer) => Ok(answer),
-            (status, answer) => Err(Failure::Refused(refusal(status, &answer))),
+            (200, response) => Ok(response),
+            (status, response) => Err(Failure::Refused(refusal(status, &response))),
         }
     }
 
     async fn serve_register(&mut self, request: KvRequest, is_local: bool) -> Result<KvResponse, Failure> {
         let (path, body) = match &request {
-            KvRequest::Read { key } => ("/v3/kv/range", json!({"key": name(key), "serializable": is_local})),
+            KvRequest::Read { key } => {
+                ("/v3/kv/range", json!({"key": encode_key(key), "serializable": is_local}))
+            }
             KvRequest::Write { key, value } => ("/v3/kv/put", put(key, value)),
-            KvRequest::Delete { key } => ("/v3/kv/deleterange", json!({"key": name(key)})),
+            KvRequest::Delete { key } => ("/v3/kv/deleterange", json!({"key": encode_key(key)})),
             KvRequest::Cas { key, from, to, create_if_not_exists } => {
-                ("/v3/kv/txn", exchange(key, from, to, *create_if_not_exists))
+                ("/v3/kv/txn", cas_txn(key, from, to, *create_if_not_exists))
             }
             KvRequest::Transfer { .. } => return Err(impossible("etcd does not support this request").into()),
         };
-        parse_reply(&request, &self.ask(path, &body).await?)?.map_err(Failure::Refused)
+        parse_reply(&request, &self.request_ok(path, &body).await?)?.map_err(Failure::Refused)
     }
 
     async fn serve_scan(&mut self, scan: &Scan, is_local: bool) -> Result<ScanOk, Failure> {
-        let range =
-            json!({"key": name(&scan.start_key), "range_end": name(&scan.end_key), "serializable": is_local});
-        let answer = self.ask("/v3/kv/range", &range).await?;
+        let range = json!({"key": encode_key(&scan.start_key), "range_end": encode_key(&scan.end_key), "serializable": is_local});
+        let response = self.request_ok("/v3/kv/range", &range).await?;
         let mut rows = Vec::new();
         // The list is absent if the range is empty.
-        for pair in answer["kvs"].as_array().into_iter().flatten() {
-            rows.push((key_of_pair(pair)?, stored(pair)?));
+        for pair in response["kvs"].as_array().into_iter().flatten() {
+            rows.push((decode_key(pair)?, decode_value(pair)?));
         }
         Ok(ScanOk { rows })
     }
 
     async fn serve(&mut self, Call { request, file, .. }: Call<'_>) -> Result<Body, Failure> {
         Ok(if LockRequest::TYPES.contains(&request.kind()) {
-            Body::new(&self.serve_lock(typed(request)?, !file.client.unfenced_locks).await?)
+            Body::new(&self.serve_lock(parse_request(request)?, !file.client.unfenced_locks).await?)
         } else if LeaseRequest::TYPES.contains(&request.kind()) {
-            Body::new(&self.serve_lease(typed(request)?).await?)
+            Body::new(&self.serve_lease(parse_request(request)?).await?)
         } else if RevisionRequest::TYPES.contains(&request.kind()) {
-            Body::new(&self.serve_revisions(typed(request)?).await?)
+            Body::new(&self.serve_revisions(parse_request(request)?).await?)
         } else if request.kind() == Scan::TYPE {
-            let scan: Scan = typed(request)?;
+            let scan: Scan = parse_request(request)?;
             Body::new(&self.serve_scan(&scan, file.client.local_reads).await?)
         } else if LogRequest::TYPES.contains(&request.kind()) {
-            match typed(request)? {
+            match parse_request(request)? {
                 LogRequest::Set { path, value } => Body::new(&self.set(&path, &value).await?),
                 LogRequest::WatchLog { key, owner } => Body::new(&self.watch_log(key, owner).await?),
             }
         } else {
-            Body::new(&self.serve_register(typed(request)?, file.client.local_reads).await?)
+            Body::new(&self.serve_register(parse_request(request)?, file.client.local_reads).await?)
         })
     }
 
@@ -191,7 +193,8 @@ impl Etcd {
         // need not match our node IDs, in which case neither leader nor term is reported.
         let leader =
             self.names.get(&leader_id).ok_or_else(|| io::Error::other("it has no leader"))?.parse().ok();
-        let shown = |(theirs, ours): (&str, &str)| Some((ours.to_owned(), number(&status[theirs])?.into()));
+        let rename_field =
+            |(theirs, ours): (&str, &str)| Some((ours.to_owned(), number(&status[theirs])?.into()));
         let fields =
             [("raftIndex", "commit_index"), ("raftAppliedIndex", "applied_index"), ("dbSize", "bytes")];
         Ok(Status {
@@ -199,28 +202,28 @@ impl Etcd {
                 .to_owned(),
             term: leader.and(number(&status["raftTerm"])),
             leader,
-            fields: fields.into_iter().filter_map(shown).collect(),
+            fields: fields.into_iter().filter_map(rename_field).collect(),
         })
     }
 }
 
 impl Connection for Etcd {
     fn is_open(&mut self) -> BoxedFuture<'_, bool> {
-        Box::pin(async { !self.is_spent && self.http.is_open().await })
+        Box::pin(async { !self.is_retired && self.http.is_open().await })
     }
 
     fn call<'a>(&'a mut self, call: Call<'a>) -> BoxedFuture<'a, io::Result<Outcome>> {
         Box::pin(async move {
             match self.serve(call).await {
-                Ok(answer) => Ok(Outcome::Done(Reply::Response(answer))),
-                Err(Failure::Refused(refusal)) => Ok(Outcome::Done(Reply::Refused(refusal))),
-                Err(Failure::Lost(error)) => Err(error),
+                Ok(response) => Ok(Outcome::Reply(Reply::Response(response))),
+                Err(Failure::Refused(refusal)) => Ok(Outcome::Reply(Reply::Refused(refusal))),
+                Err(Failure::Io(error)) => Err(error),
             }
         })
     }
 }
 
-fn typed<R: serde::de::DeserializeOwned>(request: &Body) -> io::Result<R> {
+fn parse_request<R: serde::de::DeserializeOwned>(request: &Body) -> io::Result<R> {
     request.read().map_err(|error| impossible(error.to_string()))
 }
 
@@ -235,45 +238,47 @@ fn field(object: &Value, name: &str) -> io::Result<u64> {
 }
 
 /// Returns the store's revision at the time of the response.
-fn revision(answer: &Value) -> io::Result<u64> {
-    field(&answer["header"], "revision")
+fn revision(response: &Value) -> io::Result<u64> {
+    field(&response["header"], "revision")
 }
 
-fn name(Key(key): &Key) -> String {
+fn encode_key(Key(key): &Key) -> String {
     BASE64_STANDARD.encode(key.as_bytes())
 }
 
 fn put(key: &Key, value: &Value) -> Value {
-    json!({"key": name(key), "value": BASE64_STANDARD.encode(value.to_string().as_bytes())})
+    json!({"key": encode_key(key), "value": BASE64_STANDARD.encode(value.to_string().as_bytes())})
 }
 
 /// Builds a compare-and-set transaction, which writes `to` if the key holds `from` and reads the key otherwise. If
 /// `create` is set, it also writes a missing key.
-fn exchange(key: &Key, from: &Value, to: &Value, create: bool) -> Value {
+fn cas_txn(key: &Key, from: &Value, to: &Value, create: bool) -> Value {
     let expected = BASE64_STANDARD.encode(from.to_string().as_bytes());
-    let holds = json!({"key": name(key), "target": "VALUE", "result": "EQUAL", "value": expected});
-    let put_it = json!({"requestPut": put(key, to)});
-    let look = json!({"requestRange": {"key": name(key)}});
-    let otherwise = if create {
-        let absent = json!({"key": name(key), "target": "VERSION", "result": "EQUAL", "version": "0"});
-        json!({"requestTxn": {"compare": [absent], "success": [put_it.clone()], "failure": [look]}})
+    let holds = json!({"key": encode_key(key), "target": "VALUE", "result": "EQUAL", "value": expected});
+    let write = json!({"requestPut": put(key, to)});
+    let read = json!({"requestRange": {"key": encode_key(key)}});
+    let on_mismatch = if create {
+        let absent = json!({"key": encode_key(key), "target": "VERSION", "result": "EQUAL", "version": "0"});
+        json!({"requestTxn": {"compare": [absent], "success": [write.clone()], "failure": [read]}})
     } else {
-        look
+        read
     };
-    json!({"compare": [holds], "success": [put_it], "failure": [otherwise]})
+    json!({"compare": [holds], "success": [write], "failure": [on_mismatch]})
 }
 
 /// Parses a successful response. The gateway omits fields that are false, zero or empty.
-fn parse_reply(request: &KvRequest, answer: &Value) -> io::Result<Served> {
+fn parse_reply(request: &KvRequest, response: &Value) -> io::Result<KvResult> {
     let absent = || ErrorReply::new(ErrorCode::KeyDoesNotExist, "no such key");
     let succeeded = |txn: &Value| txn["succeeded"].as_bool().unwrap_or_default();
     Ok(match request {
-        KvRequest::Read { .. } => value(answer)?.map(|value| KvResponse::ReadOk { value }).ok_or_else(absent),
+        KvRequest::Read { .. } => {
+            value(response)?.map(|value| KvResponse::ReadOk { value }).ok_or_else(absent)
+        }
         KvRequest::Write { .. } => Ok(KvResponse::WriteOk),
-        KvRequest::Delete { .. } if answer.get("deleted").is_some() => Ok(KvResponse::DeleteOk),
-        KvRequest::Cas { .. } if succeeded(answer) => Ok(KvResponse::CasOk),
+        KvRequest::Delete { .. } if response.get("deleted").is_some() => Ok(KvResponse::DeleteOk),
+        KvRequest::Cas { .. } if succeeded(response) => Ok(KvResponse::CasOk),
         KvRequest::Cas { from, create_if_not_exists, .. } => {
-            let mut failed = &answer["responses"][0];
+            let mut failed = &response["responses"][0];
             if *create_if_not_exists {
                 let nested = &failed["response_txn"];
                 if succeeded(nested) {
@@ -292,18 +297,18 @@ fn parse_reply(request: &KvRequest, answer: &Value) -> io::Result<Served> {
 
 /// Parses the value from a single-key range response.
 fn value(range: &Value) -> io::Result<Option<Value>> {
-    range["kvs"].get(0).map(stored).transpose()
+    range["kvs"].get(0).map(decode_value).transpose()
 }
 
 /// Decodes the key of a key-value pair.
-fn key_of_pair(pair: &Value) -> io::Result<Key> {
+fn decode_key(pair: &Value) -> io::Result<Key> {
     let bytes = pair["key"].as_str().and_then(|text| BASE64_STANDARD.decode(text).ok());
     let text = bytes.and_then(|bytes| String::from_utf8(bytes).ok());
     text.map(Key).ok_or_else(|| malformed(format!("the key is not a base64-encoded string: {pair}")))
 }
 
 /// Decodes the value of a key-value pair.
-fn stored(pair: &Value) -> io::Result<Value> {
+fn decode_value(pair: &Value) -> io::Result<Value> {
     let bytes = pair["value"].as_str().and_then(|text| BASE64_STANDARD.decode(text).ok());
     let read = bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok());
     read.ok_or_else(|| malformed(format!("the value is not JSON: {pair}")))
@@ -311,14 +316,14 @@ fn stored(pair: &Value) -> io::Result<Value> {
 
 /// Converts an error based on its gRPC code (`google.rpc.Code`). Only errors raised before the proposal and
 /// out-of-range revisions are definite.
-fn refusal(status: i64, answer: &Value) -> ErrorReply {
-    let code = match answer["code"].as_u64() {
+fn refusal(status: i64, response: &Value) -> ErrorReply {
+    let code = match response["code"].as_u64() {
         Some(3) => ErrorCode::MalformedRequest,
         Some(4) => ErrorCode::Timeout,
         Some(11) => ErrorCode::PreconditionFailed,
         _ => ErrorCode::Crash,
     };
-    let text = answer["error"].as_str().unwrap_or("error without text");
+    let text = response["error"].as_str().unwrap_or("error without text");
     ErrorReply::new(code, format!("{text} (HTTP {status})"))
 }
 

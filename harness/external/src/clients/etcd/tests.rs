@@ -11,7 +11,7 @@ use super::*;
 type Exchange = (&'static str, &'static str, String);
 
 /// Connects a client to a fake gateway that plays `script` and then closes the connection.
-async fn client(shared: &Arc<Shared>, script: Vec<Exchange>) -> Etcd {
+async fn client(shared: &Arc<SharedState>, script: Vec<Exchange>) -> Etcd {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let access = Arc::default();
@@ -30,14 +30,14 @@ async fn client(shared: &Arc<Shared>, script: Vec<Exchange>) -> Etcd {
         }
     });
     let http = Http::connect(address, &access).await.unwrap();
-    Etcd { http, access, shared: Arc::clone(shared), is_spent: false, names: BTreeMap::new() }
+    Etcd { http, access, shared: Arc::clone(shared), is_retired: false, names: BTreeMap::new() }
 }
 
 /// Reduces a rejection to its error code. Panics on an I/O error.
 fn outcome<T>(result: Result<T, Failure>) -> Result<T, ErrorCode> {
     result.map_err(|failure| match failure {
         Failure::Refused(refusal) => refusal.code,
-        Failure::Lost(error) => panic!("{error}"),
+        Failure::Io(error) => panic!("{error}"),
     })
 }
 
@@ -46,7 +46,7 @@ fn step(path: &'static str, part: &'static str, reply: &Value) -> Exchange {
 }
 
 /// Connects a client to a gateway that grants the lock at revision 9 and then plays `then`.
-async fn locking(shared: &Arc<Shared>, then: &[Exchange]) -> Etcd {
+async fn granted_lock_client(shared: &Arc<SharedState>, then: &[Exchange]) -> Etcd {
     let granted = [
         step("lease/grant", "TTL", &json!({"ID": "77"})),
         step("lock/lock", r#""lease":"77""#, &json!({"header": {"revision": "9"}, "key": "bC80ZA=="})),
@@ -64,18 +64,18 @@ fn release(token: u64) -> LockRequest {
 
 #[tokio::test]
 async fn fenced_acquire_fails_if_lock_key_is_gone() {
-    let mut etcd = locking(&Arc::default(), &[step("kv/range", "bC80ZA==", &json!({}))]).await;
+    let mut etcd = granted_lock_client(&Arc::default(), &[step("kv/range", "bC80ZA==", &json!({}))]).await;
     assert_eq!(outcome(etcd.serve_lock(acquire(), true).await), Err(ErrorCode::PreconditionFailed));
 }
 
 #[tokio::test]
 async fn fenced_release_on_another_connection_reports_lost_lock() {
-    let kept = Ok(LockResponse::Released);
+    let released = Ok(LockResponse::Released);
     let lost = Err(ErrorCode::PreconditionFailed);
-    for (reply, expected) in [(json!({"succeeded": true}), kept), (json!({}), lost)] {
+    for (reply, expected) in [(json!({"succeeded": true}), released), (json!({}), lost)] {
         let shared = Arc::default();
         let held = step("kv/range", "bC80ZA==", &json!({"kvs": [{"create_revision": "5"}]}));
-        let acquired = locking(&shared, &[held]).await.serve_lock(acquire(), true).await;
+        let acquired = granted_lock_client(&shared, &[held]).await.serve_lock(acquire(), true).await;
         assert_eq!(outcome(acquired), Ok(LockResponse::Acquired { token: 5 }));
         let mut other = client(&shared, vec![step("kv/txn", r#""create_revision":5"#, &reply)]).await;
         assert_eq!(outcome(other.serve_lock(release(5), true).await), expected);
@@ -84,7 +84,7 @@ async fn fenced_release_on_another_connection_reports_lost_lock() {
 
 #[tokio::test]
 async fn unfenced_client_trusts_lock_service() {
-    let mut etcd = locking(&Arc::default(), &[step("lock/unlock", "bC80ZA==", &json!({}))]).await;
+    let mut etcd = granted_lock_client(&Arc::default(), &[step("lock/unlock", "bC80ZA==", &json!({}))]).await;
     assert_eq!(outcome(etcd.serve_lock(acquire(), false).await), Ok(LockResponse::Acquired { token: 9 }));
     assert_eq!(outcome(etcd.serve_lock(release(9), false).await), Ok(LockResponse::Released));
 }
@@ -110,10 +110,10 @@ fn watch(part: &'static str, results: &[Value]) -> Exchange {
     ("watch", part, results.map(|result| json!({"result": result}).to_string() + "\n").collect())
 }
 
-async fn served(request: Value, exchange: Exchange) -> Result<Value, ErrorCode> {
+async fn serve_revisions(request: Value, exchange: Exchange) -> Result<Value, ErrorCode> {
     let mut etcd = client(&Arc::default(), vec![exchange]).await;
-    let answer = etcd.serve_revisions(serde_json::from_value(request).unwrap()).await;
-    outcome(answer).map(|answer| json!(answer))
+    let response = etcd.serve_revisions(serde_json::from_value(request).unwrap()).await;
+    outcome(response).map(|response| json!(response))
 }
 
 /// Builds a request for a ten-minute watch, which the fake gateway closes early.
@@ -131,26 +131,29 @@ async fn canceled_watch_returns_events_received_so_far() {
         json!({"events": [{"type": "DELETE", "kv": {"key": "YQ==", "mod_revision": "4"}}]}),
         json!({"canceled": true, "compact_revision": "9"}),
     ];
-    let answer = served(watch_request(), watch(r#""range_end":"Yf8=""#, &results)).await.unwrap();
+    let response = serve_revisions(watch_request(), watch(r#""range_end":"Yf8=""#, &results)).await.unwrap();
     let puts = json!([
         {"revision": 2, "key": "a", "type": "put", "value": 1, "created": true},
         {"revision": 3, "key": "a", "type": "put", "value": 2, "prev": 1, "created": false},
     ]);
     let delete = json!([{"revision": 4, "key": "a", "type": "delete"}]);
-    assert_eq!(answer["responses"], json!([{"events": puts}, {"progress": 3}, {"events": delete}]));
+    assert_eq!(response["responses"], json!([{"events": puts}, {"progress": 3}, {"events": delete}]));
 }
 
 #[tokio::test]
 async fn watch_from_compacted_revision_is_rejected() {
     let compacted = watch(r#""start_revision":2"#, &[json!({"canceled": true, "compact_revision": "9"})]);
-    assert_eq!(served(watch_request(), compacted).await, Err(ErrorCode::PreconditionFailed));
+    assert_eq!(serve_revisions(watch_request(), compacted).await, Err(ErrorCode::PreconditionFailed));
 }
 
 #[tokio::test]
 async fn deleting_missing_key_fails() {
     let delete = |range: Value| {
         let reply = json!({"header": {"revision": "7"}, "responses": [{"response_delete_range": range}]});
-        served(json!({"type": "change", "txn": [["delete", "a", null]]}), step("kv/txn", "YQ==", &reply))
+        serve_revisions(
+            json!({"type": "change", "txn": [["delete", "a", null]]}),
+            step("kv/txn", "YQ==", &reply),
+        )
     };
     assert_eq!(delete(json!({"deleted": "1"})).await.unwrap()["revision"], 7);
     assert_eq!(delete(json!({})).await, Err(ErrorCode::KeyDoesNotExist));
@@ -179,8 +182,8 @@ fn cas(create_if_not_exists: bool) -> KvRequest {
     KvRequest::Cas { key: Key::new("k"), from: json!(1), to: json!(2), create_if_not_exists }
 }
 
-fn code(served: Served) -> ErrorCode {
-    served.unwrap_err().code
+fn code(result: KvResult) -> ErrorCode {
+    result.unwrap_err().code
 }
 
 #[test]

@@ -10,9 +10,9 @@ use ordalia_vocabulary::recipes::RecipeResponse;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::shared::Log;
+use super::shared::WatchLog;
 use super::watches::Message;
-use super::{Etcd, Failure, field, name, put, revision};
+use super::{Etcd, Failure, encode_key, field, put, revision};
 use crate::lock;
 
 /// The workload writes to paths under this prefix, but identifies each watch by the last path component only.
@@ -40,10 +40,10 @@ impl Etcd {
     pub(super) async fn set(&mut self, path: &Key, value: &Value) -> Result<CoordinationResponse, Failure> {
         let mut request = put(path, value);
         request["prev_kv"] = true.into();
-        let answer = self.ask("/v3/kv/put", &request).await?;
-        let before = answer.get("prev_kv").map(|pair| field(pair, "version")).transpose()?;
+        let response = self.request_ok("/v3/kv/put", &request).await?;
+        let before = response.get("prev_kv").map(|pair| field(pair, "version")).transpose()?;
         let version = before.unwrap_or(0).saturating_add(1);
-        let modified = revision(&answer)?;
+        let modified = revision(&response)?;
         let stat = Stat { version, children_version: 0, created: 0, modified, owner: None };
         Ok(CoordinationResponse::SetDone { stat })
     }
@@ -51,8 +51,8 @@ impl Etcd {
     pub(super) async fn watch_log(&mut self, key: Key, owner: String) -> Result<RecipeResponse, Failure> {
         let path = Key(format!("{PARENT}{}", key.0));
         let watcher = (key, owner);
-        let range = self.ask("/v3/kv/range", &json!({"key": name(&path)})).await?;
-        let new = Log { next: revision(&range)?.saturating_add(1), versions: Vec::new() };
+        let range = self.request_ok("/v3/kv/range", &json!({"key": encode_key(&path)})).await?;
+        let new = WatchLog { next: revision(&range)?.saturating_add(1), versions: Vec::new() };
         let mut log = lock(&self.shared.logs.0).get(&watcher).cloned().unwrap_or(new);
         let latest = range["kvs"].get(0).map(|pair| field(pair, "mod_revision")).transpose()?;
         if let Some(latest) = latest.filter(|latest| *latest >= log.next) {
@@ -63,8 +63,8 @@ impl Etcd {
     }
 
     /// Resumes the watch, and appends its events to `log` until it has reached revision `latest`.
-    async fn resume(&mut self, path: &Key, log: &mut Log, latest: u64) -> Result<(), Failure> {
-        let create = json!({"key": name(path), "start_revision": log.next});
+    async fn resume(&mut self, path: &Key, log: &mut WatchLog, latest: u64) -> Result<(), Failure> {
+        let create = json!({"key": encode_key(path), "start_revision": log.next});
         let mut watch = self.open_watch(&create, false).await?;
         while log.next <= latest {
             let events = match watch.next().await? {

@@ -12,7 +12,7 @@ use ordalia_vocabulary::revisions::{
 use serde_json::json;
 use tokio::time::{Instant, timeout_at};
 
-use super::{Etcd, Failure, name, number, put, refusal, revision, stored};
+use super::{Etcd, Failure, decode_value, encode_key, number, put, refusal, revision};
 use crate::clients::http::BodyLines;
 use crate::error::malformed;
 use crate::excerpt;
@@ -43,10 +43,11 @@ impl Etcd {
     ) -> Result<RevisionResponse, Failure> {
         match request {
             RevisionRequest::Change { txn } => self.change(&txn).await,
-            RevisionRequest::WatchChanges(watch) => self.listen(&watch).await,
+            RevisionRequest::WatchChanges(watch) => self.watch_changes(&watch).await,
             RevisionRequest::Compact { revision } => {
                 // A physical compaction returns only after the changes have been removed from the database.
-                self.ask("/v3/kv/compaction", &json!({"revision": revision, "physical": true})).await?;
+                self.request_ok("/v3/kv/compaction", &json!({"revision": revision, "physical": true}))
+                    .await?;
                 Ok(RevisionResponse::CompactOk)
             }
         }
@@ -55,25 +56,25 @@ impl Etcd {
     async fn change(&mut self, txn: &[(KeyChangeKind, Key, Value)]) -> Result<RevisionResponse, Failure> {
         let step = |(action, key, value): &(KeyChangeKind, Key, Value)| match action {
             KeyChangeKind::Put => json!({"requestPut": put(key, value)}),
-            KeyChangeKind::Delete => json!({"requestDeleteRange": {"key": name(key)}}),
+            KeyChangeKind::Delete => json!({"requestDeleteRange": {"key": encode_key(key)}}),
         };
-        let answer =
-            self.ask("/v3/kv/txn", &json!({"success": Vec::from_iter(txn.iter().map(step))})).await?;
+        let response =
+            self.request_ok("/v3/kv/txn", &json!({"success": Vec::from_iter(txn.iter().map(step))})).await?;
         let has_changed = |(at, step): (usize, &(KeyChangeKind, Key, Value))| {
             step.0 == KeyChangeKind::Put
-                || answer["responses"][at]["response_delete_range"].get("deleted").is_some()
+                || response["responses"][at]["response_delete_range"].get("deleted").is_some()
         };
         // If nothing changed, the revision in the response belongs to an earlier change.
         if !txn.iter().enumerate().any(has_changed) {
             return Err(Failure::Refused(ErrorReply::new(ErrorCode::KeyDoesNotExist, "no such key")));
         }
-        Ok(RevisionResponse::ChangeOk { revision: revision(&answer)? })
+        Ok(RevisionResponse::ChangeOk { revision: revision(&response)? })
     }
 
     /// Opens a watch and waits until the server confirms it. `create` is the body of the create request.
     pub(super) async fn open_watch(&mut self, create: &Value, asks_progress: bool) -> Result<Watch, Failure> {
         // The only way to cancel the watch is to close its connection.
-        self.is_spent = true;
+        self.is_retired = true;
         let progress = if asks_progress { r#"{"progress_request":{}}"# } else { "" };
         let body = format!("{}{progress}", json!({"create_request": create}));
         let mut watch = Watch(self.http.post_for_lines("/v3/watch", body).await?);
@@ -92,8 +93,8 @@ impl Etcd {
 
     /// Watches for the requested duration and returns everything received, even if the stream ends early. The request
     /// is rejected if the server cancels the watch before it has reported anything.
-    async fn listen(&mut self, request: &WatchRequest) -> Result<RevisionResponse, Failure> {
-        let mut watch = self.open_watch(&creation(request), request.asks_progress).await?;
+    async fn watch_changes(&mut self, request: &WatchRequest) -> Result<RevisionResponse, Failure> {
+        let mut watch = self.open_watch(&create_request(request), request.asks_progress).await?;
         let end = Instant::now() + Duration::from_millis(request.for_ms);
         let mut responses = Vec::new();
         while let Ok(Ok(Some(line))) = timeout_at(end, watch.0.next()).await {
@@ -112,9 +113,8 @@ impl Etcd {
 }
 
 /// Builds the body of a watch's create request.
-fn creation(request: &WatchRequest) -> Value {
-    let mut create =
-        json!({"key": name(&request.key), "start_revision": request.from.unwrap_or(0), "prev_kv": true});
+fn create_request(request: &WatchRequest) -> Value {
+    let mut create = json!({"key": encode_key(&request.key), "start_revision": request.from.unwrap_or(0), "prev_kv": true});
     if request.is_prefix {
         // 0xff never occurs in UTF-8, so this range covers every key with the prefix.
         create["range_end"] = BASE64_STANDARD.encode([request.key.0.as_bytes(), &[0xff]].concat()).into();
@@ -123,11 +123,11 @@ fn creation(request: &WatchRequest) -> Value {
 }
 
 fn message(line: &str) -> io::Result<Message> {
-    let wrong = || malformed(format!("expected a watch message, found {}", excerpt(line)));
-    let message: Value = serde_json::from_str(line).map_err(|_| wrong())?;
+    let invalid = || malformed(format!("expected a watch message, found {}", excerpt(line)));
+    let message: Value = serde_json::from_str(line).map_err(|_| invalid())?;
     let result = match (message.get("result"), &message["error"]) {
         (Some(result), _) => result,
-        (None, Value::Null) => return Err(wrong()),
+        (None, Value::Null) => return Err(invalid()),
         // An error is an object once the stream has started, and a string before that.
         (None, Value::Object(error)) => {
             return Ok(Message::Ended(ErrorReply::new(ErrorCode::Crash, json!(error).to_string())));
@@ -160,8 +160,8 @@ fn event(event: &Value) -> io::Result<WatchEvent> {
         revision,
         key: Key(key),
         action: if is_put { KeyChangeKind::Put } else { KeyChangeKind::Delete },
-        value: is_put.then(|| stored(pair)).transpose()?,
-        prev: event.get("prev_kv").map(stored).transpose()?,
+        value: is_put.then(|| decode_value(pair)).transpose()?,
+        prev: event.get("prev_kv").map(decode_value).transpose()?,
         created: is_put.then(|| pair["create_revision"] == pair["mod_revision"]),
     })
 }

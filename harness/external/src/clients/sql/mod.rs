@@ -25,7 +25,7 @@ use crate::error::{impossible, malformed};
 pub(super) struct SqlError(String, String);
 
 /// The rows that a statement returned, with each column as a string. NULL becomes an empty string.
-type Queried = io::Result<Result<Vec<Vec<String>>, SqlError>>;
+type QueryResult = io::Result<Result<Vec<Vec<String>>, SqlError>>;
 
 pub(super) trait Database: Send {
     /// The clause that makes an `INSERT` update the row if the key already exists.
@@ -33,7 +33,7 @@ pub(super) trait Database: Send {
 
     fn is_open(&self) -> bool;
 
-    fn query<'a>(&'a mut self, statement: &'a str) -> BoxedFuture<'a, Queried>;
+    fn query<'a>(&'a mut self, statement: &'a str) -> BoxedFuture<'a, QueryResult>;
 }
 
 pub(super) struct Sql<D>(pub D);
@@ -106,8 +106,10 @@ impl<D: Database> Sql<D> {
             // A standby rejects writes and serializable transactions. Try the next node, which may be the primary.
             "25006" | "0A000" => {
                 return Ok(Some(Outcome::Redirect(
-                    (usize::from(call.member.place.node.number()) % call.member.place.nodes.len() + 1)
-                        .to_string(),
+                    (usize::from(call.member.environment.node.number())
+                        % call.member.environment.nodes.len()
+                        + 1)
+                    .to_string(),
                 )));
             }
             "40001" | "40P01" => ErrorCode::TxnConflict,
@@ -119,7 +121,7 @@ impl<D: Database> Sql<D> {
             _ if is_definite => ErrorCode::Abort,
             _ => ErrorCode::Crash,
         };
-        Ok(Some(Outcome::Done(refused(code, format!("{text} ({state})")))))
+        Ok(Some(Outcome::Reply(refused(code, format!("{text} ({state})")))))
     }
 }
 
@@ -142,15 +144,15 @@ impl<D: Database> Connection for Sql<D> {
             };
             Ok(self.transact(&mut txn, call).await?.unwrap_or_else(|| match call.request.kind() {
                 "read" if txn[0].2.is_null() => {
-                    Outcome::Done(refused(ErrorCode::KeyDoesNotExist, "no row".to_owned()))
+                    Outcome::Reply(refused(ErrorCode::KeyDoesNotExist, "no row".to_owned()))
                 }
                 "read" => Ok(KvResponse::ReadOk { value: txn[0].2.take() }).into(),
                 "write" => Ok(KvResponse::WriteOk).into(),
                 "delete" => Ok(KvResponse::DeleteOk).into(),
                 "scan" => {
-                    Outcome::Done(Reply::Response(Body::new(&json!({"type": "scan_ok", "rows": txn[0].2}))))
+                    Outcome::Reply(Reply::Response(Body::new(&json!({"type": "scan_ok", "rows": txn[0].2}))))
                 }
-                _ => Outcome::Done(Reply::Response(Body::new(&TxnOk { txn }))),
+                _ => Outcome::Reply(Reply::Response(Body::new(&TxnOk { txn }))),
             }))
         })
     }

@@ -7,14 +7,14 @@ use mysql_async::prelude::Queryable;
 use mysql_async::{ClientIdentity, Conn, DriverError, Error, IoError, OptsBuilder, Row, SslOpts, Value};
 use ordalia_runner::target::BoxedFuture;
 
-use super::{Database, Queried, SqlError};
+use super::{Database, QueryResult, SqlError};
 use crate::access::explain;
 use crate::deployment::Member;
 use crate::error::{ProtocolError, denied};
 use crate::file::{ClientSpec, TlsSpec};
 
 /// The error code for "Record has changed since last read", which has no dedicated SQLSTATE.
-const CHANGED: u16 = 1020;
+const RECORD_CHANGED: u16 = 1020;
 /// Error codes for a rejected login: no access to the database, wrong password, unknown database, host not allowed,
 /// missing password, and TLS required.
 const DENIED: [u16; 6] = [1044, 1045, 1049, 1130, 1698, 3159];
@@ -24,7 +24,7 @@ pub(in crate::clients) struct Mysql(Conn);
 impl Mysql {
     pub async fn connect(spec: &ClientSpec, member: &Member) -> io::Result<Self> {
         let access = &member.access;
-        let address = member.place.listen;
+        let address = member.environment.listen;
         let options = OptsBuilder::default()
             .ip_or_hostname(address.ip().to_string())
             .tcp_port(address.port())
@@ -66,12 +66,12 @@ impl Database for Mysql {
         !self.0.is_disconnected()
     }
 
-    fn query<'a>(&'a mut self, statement: &'a str) -> BoxedFuture<'a, Queried> {
+    fn query<'a>(&'a mut self, statement: &'a str) -> BoxedFuture<'a, QueryResult> {
         Box::pin(async move {
             match self.0.query::<Row, _>(statement).await {
                 Ok(rows) => Ok(Ok(rows.iter().map(columns).collect())),
                 Err(Error::Server(error)) => {
-                    let state = if error.code == CHANGED { "40001".to_owned() } else { error.state };
+                    let state = if error.code == RECORD_CHANGED { "40001".to_owned() } else { error.state };
                     Ok(Err(SqlError(state, error.message)))
                 }
                 Err(error) => Err(io::Error::other(error)),

@@ -11,7 +11,7 @@ use tokio_postgres::config::SslMode;
 use tokio_postgres::error::{Severity, SqlState};
 use tokio_postgres::{Client, Config, Error, NoTls, SimpleQueryMessage};
 
-use super::{Database, Queried, SqlError};
+use super::{Database, QueryResult, SqlError};
 use crate::access::{Access, Stream};
 use crate::deployment::Member;
 use crate::error::{ProtocolError, denied};
@@ -38,9 +38,9 @@ impl Postgres {
         }
         // We set up TLS ourselves, so that certificate checks and error messages match the other protocols.
         config.ssl_mode(SslMode::Disable);
-        let stream = open(member.place.listen, access).await?;
+        let stream = open(member.environment.listen, access).await?;
         let (client, connection) =
-            config.connect_raw(stream, NoTls).await.map_err(|error| not_logged_in(&error))?;
+            config.connect_raw(stream, NoTls).await.map_err(|error| login_error(&error))?;
         let mut task = JoinSet::new();
         // If the connection fails, the current query returns an error.
         task.spawn(async move { drop(connection.await) });
@@ -70,7 +70,7 @@ fn describe(error: &Error) -> String {
     }
 }
 
-fn not_logged_in(error: &Error) -> io::Error {
+fn login_error(error: &Error) -> io::Error {
     let text = describe(error);
     // SQLSTATE class 28 is "invalid authorization specification".
     let is_denied = |state: &SqlState| {
@@ -91,7 +91,7 @@ impl Database for Postgres {
         !self.client.is_closed()
     }
 
-    fn query<'a>(&'a mut self, statement: &'a str) -> BoxedFuture<'a, Queried> {
+    fn query<'a>(&'a mut self, statement: &'a str) -> BoxedFuture<'a, QueryResult> {
         Box::pin(async move {
             let error = match self.client.simple_query(statement).await {
                 Ok(messages) => return Ok(Ok(messages.iter().filter_map(columns).collect())),

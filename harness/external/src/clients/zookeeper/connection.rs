@@ -149,11 +149,12 @@ impl Connection {
     pub async fn open(
         server: SocketAddrV4,
         session_timeout: Duration,
-        within: Duration,
+        time_limit: Duration,
     ) -> Result<Self, ConnectionError> {
-        let opened = timeout(within, Self::handshake(server, session_timeout)).await;
-        let late = || io::Error::new(io::ErrorKind::TimedOut, format!("no response within {within:?}"));
-        opened.unwrap_or_else(|_| Err(late().into())).map_err(|error| match error {
+        let opened = timeout(time_limit, Self::handshake(server, session_timeout)).await;
+        let timed_out =
+            || io::Error::new(io::ErrorKind::TimedOut, format!("no response within {time_limit:?}"));
+        opened.unwrap_or_else(|_| Err(timed_out().into())).map_err(|error| match error {
             ConnectionError::Broken(error) => ConnectionError::NotOpened(error),
             other => ConnectionError::NotOpened(io::Error::other(other)),
         })
@@ -167,8 +168,8 @@ impl Connection {
         // Protocol version 0, last zxid 0, the timeout, no session ID, an empty password, and not read-only.
         hello.int(0).long(0).int(requested_ms).long(0).bytes(&[0; 16]).flag(false);
         stream.write_all(&hello.frame()).await?;
-        let answer = read_frame(&mut stream).await?;
-        let mut reader = Reader(&answer);
+        let response = read_frame(&mut stream).await?;
+        let mut reader = Reader(&response);
         let _protocol = reader.int()?;
         let granted_ms = reader.int()?;
         let granted_ms = u64::try_from(granted_ms).ok().filter(|ms| *ms > 0);
@@ -238,11 +239,11 @@ mod tests {
 
     const TIMEOUT: Duration = Duration::from_secs(20);
 
-    /// Reads from a fake server that grants a session timeout of `granted_ms` and responds with `answer`.
-    async fn read(granted_ms: i32, answer: &[u8]) -> Result<Outcome, ConnectionError> {
+    /// Reads from a fake server that grants a session timeout of `granted_ms` and responds with `response`.
+    async fn read(granted_ms: i32, response: &[u8]) -> Result<Outcome, ConnectionError> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let SocketAddr::V4(address) = listener.local_addr().unwrap() else { panic!("expected IPv4") };
-        let serving = async {
+        let server = async {
             let (mut stream, _) = listener.accept().await.unwrap();
             read_frame(&mut stream).await.unwrap();
             let mut welcome = Writer::default();
@@ -250,15 +251,15 @@ mod tests {
             stream.write_all(&welcome.frame()).await.unwrap();
             // If the server granted no session, the client has disconnected.
             if read_frame(&mut stream).await.is_ok() {
-                stream.write_all(answer).await.unwrap();
+                stream.write_all(response).await.unwrap();
             }
         };
-        let asking = async {
+        let client = async {
             let mut connection = Connection::open(address, TIMEOUT, TIMEOUT).await?;
             let [outcome] = connection.call([Op::Get { path: "/k" }]).await?;
             Ok(outcome)
         };
-        tokio::join!(serving, asking).1
+        tokio::join!(server, client).1
     }
 
     fn reply(xid: i32, code: i32) -> Writer {
@@ -280,15 +281,15 @@ mod tests {
     async fn only_handshake_errors_are_definite() {
         let error = read(0, &[]).await.unwrap_err();
         assert!(error.is_definite(), "{error}");
-        for (answer, said) in [
+        for (response, message) in [
             (Vec::new(), "broke"),
             (reply(2, 0).frame(), "expected the reply to request 1, found one to 2"),
             (reply(1, 0).frame(), "too long or truncated"),
             (vec![0xff; 8], "too long or truncated"),
             (vec![0, 0, 0, 9, 1], "broke"),
         ] {
-            let error = read(4000, &answer).await.unwrap_err();
-            assert!(!error.is_definite() && error.to_string().contains(said), "{error}");
+            let error = read(4000, &response).await.unwrap_err();
+            assert!(!error.is_definite() && error.to_string().contains(message), "{error}");
         }
     }
 }

@@ -144,8 +144,8 @@ mod tests {
 
     #[test]
     fn string_length_is_validated() {
-        for wrong in [&[0, 0, 0, 9, 1][..], &[0xff, 0, 0, 0], &[0, 0], &[0x7f, 0xff, 0xff, 0xff]] {
-            assert_eq!(Reader(wrong).bytes(), Err(MalformedMessage), "{wrong:?}");
+        for invalid in [&[0, 0, 0, 9, 1][..], &[0xff, 0, 0, 0], &[0, 0], &[0x7f, 0xff, 0xff, 0xff]] {
+            assert_eq!(Reader(invalid).bytes(), Err(MalformedMessage), "{invalid:?}");
         }
         assert_eq!(Reader(&[0xff; 4]).bytes(), Ok(&[][..]));
     }

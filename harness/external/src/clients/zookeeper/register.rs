@@ -11,13 +11,13 @@ use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use tokio::time::timeout;
 
 use super::connection::{Code, Connection, ConnectionError, Op, Outcome};
-use crate::clients::call::{Served, refused};
+use crate::clients::call::{KvResult, refused};
 
 /// The requested session timeout. Its value is not important, because registers are persistent znodes.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The maximum number of attempts for a write that races with other clients creating and deleting the znode.
-const WRITE_TRIES: usize = 3;
+const WRITE_ATTEMPTS: usize = 3;
 
 /// A znode that never exists, because keys cannot contain slashes. Deleting it changes nothing, but the failed delete
 /// is still committed by a quorum, so it acts as a read barrier. ZooKeeper's `sync` would not do: it involves no
@@ -40,39 +40,49 @@ pub(crate) struct Registers {
 }
 
 impl Client for Registers {
-    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> BoxedFuture<'a, Reply> {
+    fn call<'a>(&'a mut self, request: &'a Body, time_limit: Duration) -> BoxedFuture<'a, Reply> {
         Box::pin(async move {
             let request = match request.read() {
                 Ok(request) => request,
                 Err(error) => return refused(ErrorCode::MalformedRequest, error.to_string()),
             };
             // On timeout, the connection is dropped along with the future.
-            match timeout(within, self.serve(&request, within)).await {
-                Ok(Ok(Ok(answer))) => Reply::Response(Body::new(&answer)),
+            match timeout(time_limit, self.serve(&request, time_limit)).await {
+                Ok(Ok(Ok(response))) => Reply::Response(Body::new(&response)),
                 Ok(Ok(Err(refusal))) => Reply::Refused(refusal),
                 Ok(Err(error)) if error.is_definite() => {
                     Reply::NotSent(OpError::with_text("connect-failed", error.to_string()))
                 }
                 Ok(Err(error)) => Reply::Lost(OpError::with_text("connection-lost", error.to_string())),
-                Err(_) => Reply::Lost(OpError::with_text("timeout", format!("no reply within {within:?}"))),
+                Err(_) => {
+                    Reply::Lost(OpError::with_text("timeout", format!("no reply within {time_limit:?}")))
+                }
             }
         })
     }
 }
 
 impl Registers {
-    async fn serve(&mut self, request: &KvRequest, within: Duration) -> Result<Served, ConnectionError> {
+    async fn serve(
+        &mut self,
+        request: &KvRequest,
+        time_limit: Duration,
+    ) -> Result<KvResult, ConnectionError> {
         let live = self.connection.take().filter(|connection| !connection.is_stale());
         let mut connection = match live {
             Some(connection) => connection,
-            None => Connection::open(self.server, SESSION_TIMEOUT, within).await?,
+            None => Connection::open(self.server, SESSION_TIMEOUT, time_limit).await?,
         };
-        let served = self.ask(&mut connection, request).await?;
+        let served = self.execute(&mut connection, request).await?;
         self.connection = Some(connection);
         Ok(served)
     }
 
-    async fn ask(&self, connection: &mut Connection, request: &KvRequest) -> Result<Served, ConnectionError> {
+    async fn execute(
+        &self,
+        connection: &mut Connection,
+        request: &KvRequest,
+    ) -> Result<KvResult, ConnectionError> {
         let key = match request {
             KvRequest::Read { key } | KvRequest::Write { key, .. } => key,
             KvRequest::Cas { key, .. } | KvRequest::Delete { key } => key,
@@ -134,7 +144,7 @@ impl Registers {
         from: &Value,
         to: &Value,
         create: bool,
-    ) -> Result<Served, ConnectionError> {
+    ) -> Result<KvResult, ConnectionError> {
         let data = to.to_string().into_bytes();
         let op = match self.read(connection, path).await? {
             Ok((value, version)) if value == *from => Op::Set { path, data: &data, version: Some(version) },
@@ -158,15 +168,15 @@ impl Registers {
 }
 
 /// Sets a register, or creates it if it does not exist.
-async fn write(connection: &mut Connection, path: &str, value: &Value) -> Result<Served, ConnectionError> {
+async fn write(connection: &mut Connection, path: &str, value: &Value) -> Result<KvResult, ConnectionError> {
     let data = value.to_string().into_bytes();
-    for _ in 0..WRITE_TRIES {
-        for (op, absent_or_there) in [
+    for _ in 0..WRITE_ATTEMPTS {
+        for (op, retry_on) in [
             (Op::Set { path, data: &data, version: None }, Code::NO_NODE),
             (Op::Create { path, data: &data }, Code::NODE_EXISTS),
         ] {
             match connection.call([op]).await? {
-                [Outcome::Refused(code)] if code == absent_or_there => {}
+                [Outcome::Refused(code)] if code == retry_on => {}
                 [Outcome::Refused(code)] => return Ok(Err(refusal(code))),
                 _ => return Ok(Ok(KvResponse::WriteOk)),
             }
@@ -184,20 +194,20 @@ fn path_of(key: &Key) -> Result<String, ErrorReply> {
     Err(ErrorReply::new(ErrorCode::MalformedRequest, format!("{name:?} is not a valid name of a node")))
 }
 
-fn refuse(code: ErrorCode, text: &str) -> Served {
+fn refuse(code: ErrorCode, text: &str) -> KvResult {
     Err(ErrorReply::new(code, text))
 }
 
 /// Converts a ZooKeeper error code. Unknown errors are indefinite.
 fn refusal(code: Code) -> ErrorReply {
-    let (own, text) = match code {
+    let (mapped, text) = match code {
         Code::NO_NODE => (ErrorCode::KeyDoesNotExist, "no node"),
         Code::BAD_VERSION => (ErrorCode::PreconditionFailed, "another version"),
         Code::NODE_EXISTS => (ErrorCode::KeyAlreadyExists, "the node exists"),
         Code(-8) => (ErrorCode::MalformedRequest, "bad arguments"),
         Code(_) => (ErrorCode::Crash, "ZooKeeper's error"),
     };
-    ErrorReply::new(own, format!("{text} ({})", code.0))
+    ErrorReply::new(mapped, format!("{text} ({})", code.0))
 }
 
 #[cfg(test)]
@@ -207,8 +217,12 @@ mod tests {
     #[test]
     fn invalid_znode_names_are_rejected() {
         assert_eq!(path_of(&Key::new("k7")), Ok("/k7".to_owned()));
-        for wrong in ["", "a/b", ".", "..", "zookeeper", "a b", "\u{0}", "é"] {
-            assert_eq!(path_of(&Key::new(wrong)).unwrap_err().code, ErrorCode::MalformedRequest, "{wrong:?}");
+        for invalid in ["", "a/b", ".", "..", "zookeeper", "a b", "\u{0}", "é"] {
+            assert_eq!(
+                path_of(&Key::new(invalid)).unwrap_err().code,
+                ErrorCode::MalformedRequest,
+                "{invalid:?}"
+            );
         }
     }
 

@@ -30,40 +30,40 @@ use ordalia_history::verdict::{EvidenceFile, examine_with_evidence};
 use ordalia_history::{Operation, Operations, Value};
 use ordalia_runner::target::TargetError;
 use ordalia_store::record::Program;
-use table::{OpId, StateId, Stop, Table};
+use table::{OpId, StateId, StopReason, Table};
 
 use super::channel::Channel;
 use super::not_judged;
-use super::protocol::{Ended, ModelOperation};
+use super::protocol::{ModelOperation, OperationOutcome};
 use crate::lock;
 
 /// A linearizability checker that uses a custom model. The model's program is started for each check, and
 /// every response must arrive within the time budget.
 pub struct CustomModelChecker {
     program: Program,
-    search: Linearizable<Cached>,
-    shared: Arc<Shared>,
+    search: Linearizable<CachedModel>,
+    shared: Arc<SharedTable>,
 }
 
 #[derive(Default)]
-struct Shared {
+struct SharedTable {
     table: Mutex<Option<Table>>,
     /// Why the table stopped, if it has. Every later step is illegal, so the searches finish quickly and their result
     /// is discarded.
-    stop: OnceLock<Stop>,
+    stop: OnceLock<StopReason>,
 }
 
 /// Adapts the transition table to the [`Model`] trait that the searches use.
-struct Cached(Arc<Shared>);
+struct CachedModel(Arc<SharedTable>);
 
 /// Checks that a model's program starts.
-pub(super) fn try_to_start(program: &Program) -> Result<(), TargetError> {
+pub(super) fn check_starts(program: &Program) -> Result<(), TargetError> {
     Channel::start("model", program).map(drop)
 }
 
-impl Shared {
+impl SharedTable {
     /// Runs `work` on the table. Returns `None` if the table has stopped, or if `work` stops it.
-    fn with<T>(&self, work: impl FnOnce(&mut Table) -> Result<T, Stop>) -> Option<T> {
+    fn with<T>(&self, work: impl FnOnce(&mut Table) -> Result<T, StopReason>) -> Option<T> {
         let mut table = lock(&self.table);
         if self.stop.get().is_some() {
             return None;
@@ -82,19 +82,19 @@ impl Shared {
 impl CustomModelChecker {
     /// Creates a checker that uses `program` as its model.
     pub fn new(program: Program) -> Self {
-        let shared = Arc::<Shared>::default();
-        Self { program, search: Linearizable::new(Cached(Arc::clone(&shared))), shared }
+        let shared = Arc::<SharedTable>::default();
+        Self { program, search: Linearizable::new(CachedModel(Arc::clone(&shared))), shared }
     }
 
     /// Checks the operations. Returns `None` if the table stops.
-    fn try_to_examine(
+    fn try_examine(
         &self,
         operations: Operations<'_>,
         budget: &Budget,
         progress: &Arc<CheckProgress>,
     ) -> Option<LinearizabilityAnalysis> {
         let table = Table::start(&self.program, budget)
-            .map_err(|why| self.shared.stop.set(Stop::Failed(why.to_string())));
+            .map_err(|why| self.shared.stop.set(StopReason::Failed(why.to_string())));
         *lock(&self.shared.table) = Some(table.ok()?);
         self.shared.with(|table| table.load(operations))?;
         self.shared.with(prefetch::prefetch)?;
@@ -105,7 +105,7 @@ impl CustomModelChecker {
                  demonstrates that an operation took effect";
             judgement.unknown("nothing-observed", why);
         }
-        let never = self.shared.with(|table| Ok(table.never_crashing()))?.join(" or ");
+        let never = self.shared.with(|table| Ok(table.never_allowed_updates()))?.join(" or ");
         if let Some(finding) = judgement
             .findings
             .first_mut()
@@ -124,7 +124,7 @@ impl CustomModelChecker {
             judgement.valid = Verdict::Unknown;
         }
         judgement.set(&CheckedModel { model: self.program.to_string(), object: None });
-        judgement.detail("transitions", self.shared.with(Table::confirm)?);
+        judgement.detail("transitions", self.shared.with(Table::check_determinism)?);
         Some(LinearizabilityAnalysis {
             judgement: examination.judgement.with_property(self.name()),
             ..examination
@@ -151,8 +151,8 @@ impl Checker for CustomModelChecker {
 
     fn failure(&self) -> Option<String> {
         match self.shared.stop.get()? {
-            Stop::Failed(why) => Some(why.clone()),
-            Stop::Full => None,
+            StopReason::Failed(why) => Some(why.clone()),
+            StopReason::Full => None,
         }
     }
 }
@@ -164,7 +164,7 @@ impl LinearizabilityChecker for CustomModelChecker {
         budget: &Budget,
         progress: &Arc<CheckProgress>,
     ) -> LinearizabilityAnalysis {
-        self.try_to_examine(operations, budget, progress).unwrap_or_else(|| {
+        self.try_examine(operations, budget, progress).unwrap_or_else(|| {
             let judgement = self.failure().map(|why| not_judged(&why)).unwrap_or_else(|| {
                 let mut judgement = Judgement::new(Verdict::Unknown);
                 let limit = bytes(budget.memory_bytes);
@@ -199,7 +199,7 @@ impl LinearizabilityChecker for CustomModelChecker {
     }
 }
 
-impl Cached {
+impl CachedModel {
     fn describe(&self, op: OpId, words: fn(&ModelOperation) -> String) -> String {
         self.0.with(|table| Ok(words(table.operation(op)))).unwrap_or_default()
     }
@@ -210,7 +210,7 @@ fn call(op: &ModelOperation) -> String {
     if op.value.is_null() { op.f.clone() } else { format!("{} {}", op.f, op.value) }
 }
 
-impl Model for Cached {
+impl Model for CachedModel {
     type State = StateId;
     type Op = OpId;
 
@@ -231,7 +231,7 @@ impl Model for Cached {
         operation: &Operation,
         _: &mut ValueInterner,
     ) -> Result<ParsedOp<OpId>, UnsupportedOperation> {
-        Ok(match self.0.with(|table| Ok(table.number(operation))).flatten() {
+        Ok(match self.0.with(|table| Ok(table.op_id(operation))).flatten() {
             Some(op) if op.is_completed => ParsedOp::Required(op),
             Some(op) => ParsedOp::Optional(op),
             None => ParsedOp::Ignored,
@@ -258,10 +258,10 @@ impl Model for Cached {
 
     fn show(&self, op: &OpId, _: &ValueInterner) -> String {
         self.describe(*op, |op| match op.outcome {
-            Ended::Ok if op.result != op.value && !op.result.is_null() || op.value.is_null() => {
+            OperationOutcome::Ok if op.result != op.value && !op.result.is_null() || op.value.is_null() => {
                 format!("{} → {}", call(op), op.result)
             }
-            Ended::Fail => format!("{} rejected", call(op)),
+            OperationOutcome::Fail => format!("{} rejected", call(op)),
             _ => call(op),
         })
     }
@@ -270,7 +270,7 @@ impl Model for Cached {
         self.describe(*op, |op| {
             let with = if op.value.is_null() { String::new() } else { format!("with {} ", op.value) };
             match op.outcome {
-                Ended::Fail => format!("{with}was rejected"),
+                OperationOutcome::Fail => format!("{with}was rejected"),
                 _ => format!("{with}returned {}", op.result),
             }
         })

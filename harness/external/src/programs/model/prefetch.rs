@@ -10,60 +10,60 @@
 
 use std::sync::Arc;
 
-use super::table::{Call, Known, StateId, Step, Stop, Table};
+use super::table::{CachedTransition, Call, StateId, Step, StopReason, Table};
 
 /// The number of calls in the first window, and in each later window.
-const CALLS: (usize, usize) = (128, 2_048);
+const WINDOW_SIZES: (usize, usize) = (128, 2_048);
 
 /// The maximum number of round trips per window.
-const ROUNDS: usize = 32;
+const MAX_ROUNDS: usize = 32;
 
 /// The maximum number of states to which one call is applied. At 12, a register with five busy clients
 /// appeared not to converge.
-const STATES: usize = 32;
+const MAX_STATES: usize = 32;
 
 /// The maximum distance, in invocation order, between a call and its successors.
-const REACH: usize = 24;
+const MAX_DISTANCE: usize = 24;
 
-pub(super) fn prefetch(table: &mut Table) -> Result<(), Stop> {
-    let mut size = CALLS.0;
+pub(super) fn prefetch(table: &mut Table) -> Result<(), StopReason> {
+    let mut size = WINDOW_SIZES.0;
     for mut calls in Arc::clone(&table.keys).iter().map(Vec::as_slice) {
         while !calls.is_empty() {
-            if !propagate(table, &calls[..calls.len().min(size + REACH)])? {
+            if !propagate(table, &calls[..calls.len().min(size + MAX_DISTANCE)])? {
                 return Ok(());
             }
             calls = &calls[calls.len().min(size)..];
-            size = CALLS.1;
+            size = WINDOW_SIZES.1;
         }
     }
     Ok(())
 }
 
 /// Propagates states from each call to its successors. Returns whether the states converged.
-fn propagate(table: &mut Table, calls: &[Call]) -> Result<bool, Stop> {
+fn propagate(table: &mut Table, calls: &[Call]) -> Result<bool, StopReason> {
     let successors = successors(calls);
     let mut tried = vec![vec![StateId::INIT]; calls.len()];
     let mut waiting = Vec::from_iter((0..calls.len()).map(|at| (at, StateId::INIT)));
-    for _ in 0..ROUNDS {
+    for _ in 0..MAX_ROUNDS {
         table.fetch(waiting.iter().map(|(at, state)| (*state, calls[*at].op)).collect())?;
         let mut due = std::mem::take(&mut waiting);
         while let Some((at, state)) = due.pop() {
-            match table.known((state, calls[at].op)) {
+            match table.cached((state, calls[at].op)) {
                 None => waiting.push((at, state)),
-                Some(Known::Next(next)) => {
+                Some(CachedTransition::Next(next)) => {
                     for &later in &successors[at] {
-                        if tried[later].len() < STATES && !tried[later].contains(&next) {
+                        if tried[later].len() < MAX_STATES && !tried[later].contains(&next) {
                             tried[later].push(next);
                             due.push((later, next));
                         }
                     }
                 }
-                Some(Known::Illegal | Known::Failed) => {}
+                Some(CachedTransition::Illegal | CachedTransition::Failed) => {}
             }
         }
         if waiting.is_empty() {
             table.fetch(repeated(table, calls, &tried))?;
-            return Ok(tried.iter().filter(|states| states.len() == STATES).count() <= calls.len() / 2);
+            return Ok(tried.iter().filter(|states| states.len() == MAX_STATES).count() <= calls.len() / 2);
         }
     }
     Ok(false)
@@ -74,9 +74,9 @@ fn propagate(table: &mut Table, calls: &[Call]) -> Result<bool, Stop> {
 fn repeated(table: &Table, calls: &[Call], tried: &[Vec<StateId>]) -> Vec<Step> {
     let steps =
         calls.iter().zip(tried).flat_map(|(call, states)| states.iter().map(|state| (*state, call.op)));
-    let again = |(state, op): Step| match table.known((state, op))? {
-        Known::Next(next) => Some((next, op)),
-        Known::Illegal | Known::Failed => None,
+    let again = |(state, op): Step| match table.cached((state, op))? {
+        CachedTransition::Next(next) => Some((next, op)),
+        CachedTransition::Illegal | CachedTransition::Failed => None,
     };
     steps.filter_map(again).collect()
 }
@@ -85,14 +85,16 @@ fn repeated(table: &Table, calls: &[Call], tried: &[Vec<StateId>]) -> Vec<Step> 
 /// treated as if it had completed shortly after its invocation.
 fn successors(calls: &[Call]) -> Vec<Vec<usize>> {
     let end = |at: usize| {
-        calls[at].complete.unwrap_or_else(|| calls.get(at + REACH / 4).map_or(u64::MAX, |call| call.invoke))
+        calls[at]
+            .complete
+            .unwrap_or_else(|| calls.get(at + MAX_DISTANCE / 4).map_or(u64::MAX, |call| call.invoke))
     };
-    let of_call = |at: usize| {
-        let near = at.saturating_sub(REACH)..calls.len().min(at + REACH + 1);
+    let successors_of = |at: usize| {
+        let near = at.saturating_sub(MAX_DISTANCE)..calls.len().min(at + MAX_DISTANCE + 1);
         let later = near.clone().filter(|other| calls[*other].invoke > end(at));
         let barrier = later.filter_map(|other| calls[other].complete).min().unwrap_or(u64::MAX);
         near.filter(|other| *other != at && end(*other) > calls[at].invoke && calls[*other].invoke < barrier)
             .collect()
     };
-    (0..calls.len()).map(of_call).collect()
+    (0..calls.len()).map(successors_of).collect()
 }

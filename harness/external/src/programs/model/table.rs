@@ -12,7 +12,9 @@ use ordalia_store::record::Program;
 
 use crate::excerpt;
 use crate::programs::channel::{Channel, indented};
-use crate::programs::protocol::{Ended, ModelOperation, Ready, Request, Response, Transition};
+use crate::programs::protocol::{
+    ModelOperation, OperationOutcome, ReadyMessage, Request, Response, Transition,
+};
 
 /// The maximum number of steps per request.
 const BATCH: usize = 4_096;
@@ -21,7 +23,7 @@ const BATCH: usize = 4_096;
 const NEIGHBOURS: usize = 3;
 
 /// Limits for the determinism check: the number of steps to re-evaluate, and the total size of their states in bytes.
-const REPEATED: (usize, usize) = (2_000, 4 << 20);
+const RECHECK_LIMITS: (usize, usize) = (2_000, 4 << 20);
 
 /// The memory used by a transition, or by a state excluding its text.
 const ENTRY_BYTES: usize = 48;
@@ -47,7 +49,7 @@ pub(super) type Step = (StateId, OpId);
 
 /// The program's response for a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Known {
+pub(super) enum CachedTransition {
     Illegal,
     Next(StateId),
     /// The program raised an error. The step is requested again if the traceback is needed.
@@ -56,7 +58,7 @@ pub(super) enum Known {
 
 /// Why a table can provide no more transitions.
 #[derive(Debug)]
-pub(super) enum Stop {
+pub(super) enum StopReason {
     /// The program failed, with this user-facing message.
     Failed(String),
     /// The table exceeded the memory budget.
@@ -75,19 +77,19 @@ pub(super) struct Call {
 /// A running model program and a cache of its responses.
 pub(super) struct Table {
     channel: Channel,
-    ready: Ready,
+    ready: ReadyMessage,
     budget: Budget,
     /// Each state, with its serialized length.
     states: Vec<(Arc<Value>, usize)>,
-    state_numbers: HashMap<Arc<Value>, StateId>,
+    state_ids: HashMap<Arc<Value>, StateId>,
     operations: Vec<Arc<ModelOperation>>,
-    op_numbers: HashMap<Arc<ModelOperation>, OpId>,
-    transitions: HashMap<(StateId, u32), Known>,
+    op_ids: HashMap<Arc<ModelOperation>, OpId>,
+    transitions: HashMap<(StateId, u32), CachedTransition>,
     bytes: usize,
     /// Each key's calls, in invocation order.
     pub keys: Arc<[Vec<Call>]>,
     /// For each operation, the key index and position of its first call.
-    places: Vec<(usize, usize)>,
+    first_calls: Vec<(usize, usize)>,
 }
 
 impl Table {
@@ -99,33 +101,33 @@ impl Table {
             ready,
             budget: *budget,
             states: Vec::new(),
-            state_numbers: HashMap::default(),
+            state_ids: HashMap::default(),
             operations: Vec::new(),
-            op_numbers: HashMap::default(),
+            op_ids: HashMap::default(),
             transitions: HashMap::default(),
             bytes: 0,
             keys: Arc::default(),
-            places: Vec::new(),
+            first_calls: Vec::new(),
         };
-        table.number_state(init);
+        table.intern_state(init);
         Ok(table)
     }
 
     /// Interns a history's operations and groups them by key.
-    pub fn load(&mut self, history: Operations<'_>) -> Result<(), Stop> {
+    pub fn load(&mut self, history: Operations<'_>) -> Result<(), StopReason> {
         let mut keys = Vec::<Vec<Call>>::new();
         let mut numbers = HashMap::<Option<Value>, usize>::default();
         let mut keyless = None;
-        let mut crashed_reads = Vec::new();
+        let mut indeterminate_reads = Vec::new();
         history.find(&mut |_, operation| {
             if operation.outcome == Outcome::Info && self.ready.reads.contains(operation.f.as_str()) {
-                crashed_reads.push((StateId::INIT, self.intern(operation, true)));
+                indeterminate_reads.push((StateId::INIT, self.intern(operation, true)));
             }
-            let Some(op) = self.number(operation) else { return false };
+            let Some(op) = self.op_id(operation) else { return false };
             let next = numbers.len();
             let key = *numbers.entry(operation.key.clone()).or_insert(next);
             keys.resize_with(numbers.len(), Vec::new);
-            self.places.resize(self.operations.len(), (key, keys[key].len()));
+            self.first_calls.resize(self.operations.len(), (key, keys[key].len()));
             let complete = if op.is_completed { operation.complete_index } else { None };
             keys[key].push(Call { op, invoke: operation.invoke_index, complete });
             if keyless.is_none() && operation.key.is_none() {
@@ -135,9 +137,9 @@ impl Table {
         });
         self.keys = keys.into();
         // The searches ignore indeterminate reads, so check here that none is really an update mislabeled as a read.
-        self.fetch(crashed_reads.clone())?;
-        for (state, op) in crashed_reads {
-            if self.known((state, op)) != Some(Known::Failed) {
+        self.fetch(indeterminate_reads.clone())?;
+        for (state, op) in indeterminate_reads {
+            if self.cached((state, op)) != Some(CachedTransition::Failed) {
                 self.step(state, op)?;
             }
         }
@@ -155,7 +157,7 @@ impl Table {
     }
 
     /// Returns an operation's ID, or `None` if the operation neither changes nor observes the state.
-    pub fn number(&mut self, operation: &Operation) -> Option<OpId> {
+    pub fn op_id(&mut self, operation: &Operation) -> Option<OpId> {
         let is_read = self.ready.reads.contains(operation.f.as_str());
         let matters = match operation.outcome {
             Outcome::Ok => true,
@@ -169,24 +171,24 @@ impl Table {
     fn intern(&mut self, operation: &Operation, is_read: bool) -> OpId {
         let op = ModelOperation::new(operation, &self.ready.needs);
         let is_completed = operation.outcome != Outcome::Info;
-        self.op_numbers.get(&op).copied().unwrap_or_else(|| {
+        self.op_ids.get(&op).copied().unwrap_or_else(|| {
             let id = OpId { number: self.operations.len() as u32, is_read, is_completed };
             let op = Arc::new(op);
             self.operations.push(Arc::clone(&op));
-            self.op_numbers.insert(op, id);
+            self.op_ids.insert(op, id);
             id
         })
     }
 
-    fn number_state(&mut self, state: Value) -> StateId {
-        self.state_numbers.get(&state).copied().unwrap_or_else(|| {
+    fn intern_state(&mut self, state: Value) -> StateId {
+        self.state_ids.get(&state).copied().unwrap_or_else(|| {
             let length = state.as_str().map_or_else(|| state.to_string().len(), str::len);
             let id = StateId(self.states.len() as u32);
             let state = Arc::new(state);
             // Overestimate, because parsed values are larger than their text and the program may keep a copy too.
             self.bytes += ENTRY_BYTES + 8 * length;
             self.states.push((Arc::clone(&state), length));
-            self.state_numbers.insert(state, id);
+            self.state_ids.insert(state, id);
             id
         })
     }
@@ -199,16 +201,16 @@ impl Table {
         &self.states[state.0 as usize].0
     }
 
-    pub fn known(&self, (state, op): Step) -> Option<Known> {
+    pub fn cached(&self, (state, op): Step) -> Option<CachedTransition> {
         self.transitions.get(&(state, op.number)).copied()
     }
 
     /// Returns the state after applying `op`, or `None` if the step is illegal.
-    pub fn step(&mut self, state: StateId, op: OpId) -> Result<Option<StateId>, Stop> {
+    pub fn step(&mut self, state: StateId, op: OpId) -> Result<Option<StateId>, StopReason> {
         loop {
-            match self.known((state, op)) {
-                Some(Known::Illegal) => return Ok(None),
-                Some(Known::Next(next)) if op.is_read && next != state => {
+            match self.cached((state, op)) {
+                Some(CachedTransition::Illegal) => return Ok(None),
+                Some(CachedTransition::Next(next)) if op.is_read && next != state => {
                     let why = format!(
                         "it changed the state to {}, although the operation is a read or was \
                              rejected",
@@ -216,15 +218,15 @@ impl Table {
                     );
                     return Err(self.fail_at((state, op), &why));
                 }
-                Some(Known::Next(next)) => return Ok(Some(next)),
-                Some(Known::Failed) => return Err(self.traceback((state, op))),
+                Some(CachedTransition::Next(next)) => return Ok(Some(next)),
+                Some(CachedTransition::Failed) => return Err(self.traceback((state, op))),
                 None => self.fetch(self.with_neighbours(state, op))?,
             }
         }
     }
 
     fn with_neighbours(&self, state: StateId, op: OpId) -> Vec<Step> {
-        let near = self.places.get(op.number as usize).map(|&(key, at)| {
+        let near = self.first_calls.get(op.number as usize).map(|&(key, at)| {
             self.keys[key]
                 .iter()
                 .take(at + NEIGHBOURS + 1)
@@ -235,26 +237,26 @@ impl Table {
     }
 
     /// Requests any uncached steps from the program.
-    pub fn fetch(&mut self, mut steps: Vec<Step>) -> Result<(), Stop> {
-        steps.retain(|step| self.known(*step).is_none());
+    pub fn fetch(&mut self, mut steps: Vec<Step>) -> Result<(), StopReason> {
+        steps.retain(|step| self.cached(*step).is_none());
         steps.sort_unstable();
         steps.dedup();
         for batch in steps.chunks(BATCH) {
-            for ((state, op), transition) in batch.iter().zip(self.ask(batch)?) {
-                let known = self.read(transition);
-                self.transitions.insert((*state, op.number), known);
+            for ((state, op), transition) in batch.iter().zip(self.request(batch)?) {
+                let cached = self.read(transition);
+                self.transitions.insert((*state, op.number), cached);
             }
             self.bytes += ENTRY_BYTES * batch.len();
             if self.bytes as u64 > self.budget.memory_bytes {
-                return Err(Stop::Full);
+                return Err(StopReason::Full);
             }
         }
         Ok(())
     }
 
-    fn ask(&mut self, steps: &[Step]) -> Result<Vec<Transition>, Stop> {
-        let mut states = Positions::default();
-        let mut operations = Positions::default();
+    fn request(&mut self, steps: &[Step]) -> Result<Vec<Transition>, StopReason> {
+        let mut states = RequestIndex::default();
+        let mut operations = RequestIndex::default();
         let pairs = steps
             .iter()
             .map(|(state, op)| [states.position(state.0), operations.position(op.number)])
@@ -264,11 +266,12 @@ impl Table {
             states: states.list.iter().map(|number| &*self.states[*number as usize].0).collect(),
             operations: operations.list.iter().map(|number| &*self.operations[*number as usize]).collect(),
         };
-        let results = self.channel.ask(&request, ("step_ok", self.budget.time), |answer| match answer {
-            Response::StepOk { results } => Some(results),
-            _ => None,
-        });
-        match results.map_err(|why| Stop::Failed(why.to_string()))? {
+        let results =
+            self.channel.request(&request, ("step_ok", self.budget.time), |response| match response {
+                Response::StepOk { results } => Some(results),
+                _ => None,
+            });
+        match results.map_err(|why| StopReason::Failed(why.to_string()))? {
             results if results.iter().any(|result| matches!(result, Transition::Short(true))) => {
                 Err(self.fail("expected [true, state] for a legal step, found a bare true"))
             }
@@ -281,22 +284,22 @@ impl Table {
         }
     }
 
-    fn read(&mut self, transition: Transition) -> Known {
+    fn read(&mut self, transition: Transition) -> CachedTransition {
         match transition {
-            Transition::Pair(true, next) => Known::Next(self.number_state(next)),
-            Transition::Pair(false, _) | Transition::Short(_) => Known::Illegal,
-            Transition::Failed { .. } => Known::Failed,
+            Transition::Pair(true, next) => CachedTransition::Next(self.intern_state(next)),
+            Transition::Pair(false, _) | Transition::Short(_) => CachedTransition::Illegal,
+            Transition::Failed { .. } => CachedTransition::Failed,
         }
     }
 
     /// Returns whether any completed operation is illegal in the initial state, which proves that it observed
     /// another operation's effect.
-    pub fn has_observation(&mut self) -> Result<bool, Stop> {
+    pub fn has_observation(&mut self) -> Result<bool, StopReason> {
         let keys = Arc::clone(&self.keys);
         let completed = keys.iter().flatten().filter(|call| call.op.is_completed);
         for steps in Vec::from_iter(completed.map(|call| (StateId::INIT, call.op))).chunks(BATCH / 16) {
             self.fetch(steps.to_vec())?;
-            if steps.iter().any(|step| self.known(*step) == Some(Known::Illegal)) {
+            if steps.iter().any(|step| self.cached(*step) == Some(CachedTransition::Illegal)) {
                 return Ok(true);
             }
         }
@@ -304,12 +307,12 @@ impl Table {
     }
 
     /// Returns the names of indeterminate updates that the model rejected in every state that was tried.
-    pub fn never_crashing(&self) -> Vec<String> {
+    pub fn never_allowed_updates(&self) -> Vec<String> {
         let mut is_allowed = BTreeMap::<&str, bool>::new();
-        for ((_, op), known) in &self.transitions {
+        for ((_, op), cached) in &self.transitions {
             let op = &self.operations[*op as usize];
-            if op.outcome == Ended::Info && !self.ready.reads.contains(&op.f) {
-                *is_allowed.entry(&op.f).or_default() |= matches!(known, Known::Next(_));
+            if op.outcome == OperationOutcome::Info && !self.ready.reads.contains(&op.f) {
+                *is_allowed.entry(&op.f).or_default() |= matches!(cached, CachedTransition::Next(_));
             }
         }
         is_allowed.into_iter().filter(|(_, is_allowed)| !is_allowed).map(|(f, _)| f.to_owned()).collect()
@@ -317,20 +320,20 @@ impl Table {
 
     /// Re-evaluates a sample of the steps in a different order, and fails if any response differs. Returns
     /// the number of transitions.
-    pub fn confirm(&mut self) -> Result<usize, Stop> {
-        let ops = HashMap::from_iter(self.op_numbers.values().map(|op| (op.number, *op)));
+    pub fn check_determinism(&mut self) -> Result<usize, StopReason> {
+        let ops = HashMap::from_iter(self.op_ids.values().map(|op| (op.number, *op)));
         let mut bytes = 0;
         // Hash map iteration order is random enough for a sample.
         let steps = self.transitions.keys().map(|(state, op)| (*state, ops[op]));
-        let sample = Vec::from_iter(steps.cycle().take(REPEATED.0).take_while(|(state, _)| {
+        let sample = Vec::from_iter(steps.cycle().take(RECHECK_LIMITS.0).take_while(|(state, _)| {
             bytes += self.states[state.0 as usize].1;
-            bytes <= REPEATED.1
+            bytes <= RECHECK_LIMITS.1
         }));
-        for (step, transition) in sample.iter().zip(self.ask(&sample)?) {
-            let first = self.known(*step);
+        for (step, transition) in sample.iter().zip(self.request(&sample)?) {
+            let first = self.cached(*step);
             let second = self.read(transition);
             if let Some(first) = first.filter(|first| *first != second) {
-                let [first, second] = [first, second].map(|known| self.outcome(known));
+                let [first, second] = [first, second].map(|cached| self.outcome(cached));
                 return Err(self
                     .fail_at(*step, &format!("it is not deterministic: first {first}, and then {second}")));
             }
@@ -338,11 +341,11 @@ impl Table {
         Ok(self.transitions.len())
     }
 
-    fn outcome(&self, known: Known) -> String {
-        match known {
-            Known::Illegal => "the step was illegal".to_owned(),
-            Known::Next(state) => format!("the next state was {}", self.text(state)),
-            Known::Failed => "it failed".to_owned(),
+    fn outcome(&self, cached: CachedTransition) -> String {
+        match cached {
+            CachedTransition::Illegal => "the step was illegal".to_owned(),
+            CachedTransition::Next(state) => format!("the next state was {}", self.text(state)),
+            CachedTransition::Failed => "it failed".to_owned(),
         }
     }
 
@@ -351,8 +354,8 @@ impl Table {
         state.as_str().map_or_else(|| excerpt(&state.to_string()), excerpt)
     }
 
-    fn traceback(&mut self, step: Step) -> Stop {
-        match self.ask(&[step]).map(|mut results| results.pop()) {
+    fn traceback(&mut self, step: Step) -> StopReason {
+        match self.request(&[step]).map(|mut results| results.pop()) {
             Ok(Some(Transition::Failed { error })) => {
                 self.fail_at(step, &format!("it failed:{}", indented(&error)))
             }
@@ -361,27 +364,27 @@ impl Table {
         }
     }
 
-    fn fail_at(&mut self, (state, op): Step, why: &str) -> Stop {
+    fn fail_at(&mut self, (state, op): Step, why: &str) -> StopReason {
         let op = excerpt(&serde_json::to_string(self.operation(op)).unwrap_or_default());
         self.fail(&format!("for the operation {op} in the state {}, {why}", self.text(state)))
     }
 
-    fn fail(&mut self, why: &str) -> Stop {
-        Stop::Failed(self.channel.fail(why).to_string())
+    fn fail(&mut self, why: &str) -> StopReason {
+        StopReason::Failed(self.channel.fail(why).to_string())
     }
 }
 
 /// The deduplicated states or operations in one request.
 #[derive(Default)]
-struct Positions {
+struct RequestIndex {
     list: Vec<u32>,
     positions: HashMap<u32, usize>,
 }
 
-impl Positions {
+impl RequestIndex {
     fn position(&mut self, number: u32) -> usize {
         match self.positions.entry(number) {
-            Entry::Occupied(known) => *known.get(),
+            Entry::Occupied(cached) => *cached.get(),
             Entry::Vacant(new) => {
                 self.list.push(number);
                 *new.insert(self.list.len() - 1)

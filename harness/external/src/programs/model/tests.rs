@@ -33,7 +33,7 @@ fn history(operations: &[(&str, Value, Option<Value>)]) -> History {
     History::new(events).unwrap()
 }
 
-fn counted(total: u64) -> History {
+fn counter_history(total: u64) -> History {
     history(&[
         ("add", json!(2), Some(Value::Null)),
         ("add", json!(3), None),
@@ -54,7 +54,7 @@ fn check(step: &str, history: &History) -> (Judgement, Option<String>) {
 #[needs("python3")]
 #[test]
 fn indeterminate_operation_may_or_may_not_take_effect() {
-    let verdicts = [2, 5, 3, 0].map(|total| check(COUNTER, &counted(total)).0.valid);
+    let verdicts = [2, 5, 3, 0].map(|total| check(COUNTER, &counter_history(total)).0.valid);
     assert_eq!(verdicts, [Verdict::Valid, Verdict::Valid, Verdict::Invalid, Verdict::Invalid]);
 }
 
@@ -62,9 +62,10 @@ fn indeterminate_operation_may_or_may_not_take_effect() {
 #[test]
 fn verdict_is_unknown_if_model_never_allows_indeterminate_operation() {
     const HINT: &str = "the model never allowed an indeterminate (info) add";
-    let reasons = |step: &str, total| check(step, &counted(total)).0.reasons().join("\n");
+    let reasons = |step: &str, total| check(step, &counter_history(total)).0.reasons().join("\n");
     assert!(reasons(&format!(r#"False if op["outcome"] == "info" else {COUNTER}"#), 5).contains(HINT));
-    let verdict = check(&format!(r#"False if op["outcome"] == "info" else {COUNTER}"#), &counted(5)).0.valid;
+    let verdict =
+        check(&format!(r#"False if op["outcome"] == "info" else {COUNTER}"#), &counter_history(5)).0.valid;
     assert_eq!(verdict, Verdict::Unknown);
     assert!(!reasons(COUNTER, 3).contains(HINT));
 }
@@ -76,13 +77,13 @@ fn null_is_accepted_as_empty_list() {
         MODEL.replace("STEP", COUNTER).replace(r#""reads": ["get"]"#, r#""reads": null, "refusals": null"#);
     let words = vec!["python3".to_owned(), "-c".to_owned(), script];
     let model = CustomModelChecker::new(Program { words, directory: ".".into() });
-    assert_eq!(model.check(&counted(5), &Budget::default()).valid, Verdict::Valid);
+    assert_eq!(model.check(&counter_history(5), &Budget::default()).valid, Verdict::Valid);
 }
 
 #[needs("python3")]
 #[test]
 fn verdict_is_unknown_if_model_allows_everything() {
-    let (judgement, _) = check("[True, state]", &counted(2));
+    let (judgement, _) = check("[True, state]", &counter_history(2));
     assert_eq!(
         (judgement.valid, judgement.findings[0].kind.as_str()),
         (Verdict::Unknown, "nothing-observed")
@@ -100,7 +101,7 @@ fn verdict_is_unknown_if_model_fails() {
         ("True", "found a bare true"),
         ("None", "expected false, [true, state]"),
     ] {
-        let (judgement, failure) = check(step, &counted(3));
+        let (judgement, failure) = check(step, &counter_history(3));
         assert_eq!(judgement.valid, Verdict::Unknown, "{step}");
         assert!(failure.as_ref().is_some_and(|why| why.contains(expected)), "{step}: {failure:?}");
     }
@@ -117,7 +118,7 @@ fn indeterminate_update_declared_as_read_is_detected() {
 #[test]
 fn verdict_is_unknown_if_model_hangs() {
     let budget = Budget { time: Duration::from_millis(500), ..Budget::default() };
-    let (judgement, failure) = check_within("sys.stdin.read()", &counted(3), &budget);
+    let (judgement, failure) = check_within("sys.stdin.read()", &counter_history(3), &budget);
     assert_eq!(judgement.valid, Verdict::Unknown);
     assert!(failure.unwrap().contains("it is either hanging"));
 }
@@ -128,7 +129,7 @@ fn error_in_unused_step_is_ignored() {
     let step = format!(
         r#"{{"error": "too early"}} if op["f"] == "add" and op["value"] == 3 and state == 0 else {COUNTER}"#
     );
-    let (judgement, failure) = check(&step, &counted(5));
+    let (judgement, failure) = check(&step, &counter_history(5));
     assert_eq!((judgement.valid, failure), (Verdict::Valid, None));
 }
 
@@ -136,7 +137,7 @@ fn error_in_unused_step_is_ignored() {
 #[test]
 fn verdict_is_unknown_if_table_exceeds_memory_budget() {
     let budget = Budget { memory_bytes: 100, ..Budget::default() };
-    let (judgement, failure) = check_within(COUNTER, &counted(5), &budget);
+    let (judgement, failure) = check_within(COUNTER, &counter_history(5), &budget);
     assert_eq!(
         (judgement.valid, judgement.findings[0].kind.as_str(), failure),
         (Verdict::Unknown, "exhausted", None)
@@ -146,7 +147,7 @@ fn verdict_is_unknown_if_table_exceeds_memory_budget() {
 #[needs("python3")]
 #[test]
 fn mixing_keyed_and_keyless_operations_is_rejected() {
-    let mut history = counted(2);
+    let mut history = counter_history(2);
     history.operations[0].key = Some(json!("k1"));
     assert!(check(COUNTER, &history).1.unwrap().contains("add has no key while other operations do"));
 }

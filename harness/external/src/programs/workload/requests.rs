@@ -10,10 +10,10 @@ use ordalia_runner::target::TargetError;
 
 use crate::lock;
 use crate::programs::channel::Channel;
-use crate::programs::protocol::{Completed, Invocation, Request, Response};
+use crate::programs::protocol::{Invocation, Request, Response, ScriptCompletion};
 
 /// The time limit per response.
-const LIMIT: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The maximum number of operation names. More would suggest that the names contain arguments that belong in
 /// the value.
@@ -29,7 +29,7 @@ pub(super) enum Step<T = Op> {
 pub(super) fn start(channel: &mut Channel, settings: &WorkloadSettings) -> Result<bool, TargetError> {
     let WorkloadSettings { seed, threads: clients, nodes, shape, .. } = *settings;
     let request = Request::Start { seed, clients, nodes, keys: shape.keys };
-    channel.ask(&request, ("start_ok", LIMIT), |answer| match answer {
+    channel.request(&request, ("start_ok", RESPONSE_TIMEOUT), |response| match response {
         Response::StartOk { scripts } => Some(scripts),
         _ => None,
     })
@@ -37,10 +37,14 @@ pub(super) fn start(channel: &mut Channel, settings: &WorkloadSettings) -> Resul
 
 /// Requests between one and `count` operations from a workload that does not use scripts.
 pub(super) fn next(channel: &mut Channel, count: usize) -> Result<Vec<Op>, TargetError> {
-    let invocations = channel.ask(&Request::Next { count }, ("next_ok", LIMIT), |answer| match answer {
-        Response::NextOk { operations } => Some(operations),
-        _ => None,
-    })?;
+    let invocations = channel.request(
+        &Request::Next { count },
+        ("next_ok", RESPONSE_TIMEOUT),
+        |response| match response {
+            Response::NextOk { operations } => Some(operations),
+            _ => None,
+        },
+    )?;
     if invocations.is_empty() {
         let why = "it ran out of operations; a workload must keep generating them until the time limit ends \
              the load phase";
@@ -53,10 +57,10 @@ pub(super) fn next(channel: &mut Channel, count: usize) -> Result<Vec<Op>, Targe
 pub(super) fn resume(
     channel: &mut Channel,
     client: Thread,
-    completion: Option<&Completed>,
+    completion: Option<&ScriptCompletion>,
 ) -> Result<Step, TargetError> {
     let request = Request::Resume { client, completion };
-    let step = channel.ask(&request, ("resume_ok", LIMIT), |answer| match answer {
+    let step = channel.request(&request, ("resume_ok", RESPONSE_TIMEOUT), |response| match response {
         Response::ResumeOk { operation } => Some(Step::Invoke(operation)),
         Response::Wait { ms } => Some(Step::Wait { ms }),
         _ => None,
@@ -69,10 +73,14 @@ pub(super) fn resume(
 
 /// Requests the operations to run after all faults are healed. `keys` lists the keys used during the load phase.
 pub(super) fn final_operations(channel: &mut Channel, keys: &[Value]) -> Result<Vec<Op>, TargetError> {
-    let invocations = channel.ask(&Request::Final { keys }, ("final_ok", LIMIT), |answer| match answer {
-        Response::FinalOk { operations } => Some(operations),
-        _ => None,
-    })?;
+    let invocations = channel.request(
+        &Request::Final { keys },
+        ("final_ok", RESPONSE_TIMEOUT),
+        |response| match response {
+            Response::FinalOk { operations } => Some(operations),
+            _ => None,
+        },
+    )?;
     ops(channel, invocations)
 }
 

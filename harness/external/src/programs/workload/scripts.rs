@@ -12,12 +12,12 @@ use ordalia_runner::target::TargetError;
 use super::requests::{self, Step};
 use super::worker::{POLL_NS, Worker};
 use crate::programs::channel::Channel;
-use crate::programs::protocol::Completed;
+use crate::programs::protocol::ScriptCompletion;
 
 /// The state of one script. Times are in nanoseconds since the load phase started.
 enum State {
     /// Waiting for the program to return the next step.
-    Asked(Receiver<Step>),
+    Requested(Receiver<Step>),
     /// Sleeping until the given time.
     Waiting { until_ns: u64 },
     /// Waiting for the rate limit to allow the operation.
@@ -36,8 +36,8 @@ impl State {
         }
     }
 
-    fn resumed(worker: &Worker, client: Thread, completion: Option<Completed>) -> Self {
-        Self::Asked(worker.submit(move |channel| requests::resume(channel, client, completion.as_ref())))
+    fn resumed(worker: &Worker, client: Thread, completion: Option<ScriptCompletion>) -> Self {
+        Self::Requested(worker.submit(move |channel| requests::resume(channel, client, completion.as_ref())))
     }
 }
 
@@ -74,7 +74,7 @@ impl Scripts {
             match state {
                 State::Waiting { until_ns } => *until_ns = until_ns.saturating_sub(self.now_ns),
                 State::Ready { since_ns, .. } => *since_ns = 0,
-                State::Asked(_) | State::Invoked => {}
+                State::Requested(_) | State::Invoked => {}
             }
         }
         self.now_ns = 0;
@@ -84,8 +84,8 @@ impl Scripts {
     fn advance(&mut self, now_ns: u64) {
         self.now_ns = now_ns;
         for (client, state) in self.states.iter_mut().enumerate() {
-            if let State::Asked(answer) = state
-                && let Ok(step) = answer.try_recv()
+            if let State::Requested(response) = state
+                && let Ok(step) = response.try_recv()
             {
                 *state = State::from_step(step, now_ns);
             }
@@ -100,7 +100,7 @@ impl Scripts {
     /// Returns when [`Scripts::advance`] should next run, or `None` if only a completion can make progress.
     fn wake_ns(&self) -> Option<u64> {
         let wake_ns = |state: &State| match state {
-            State::Asked(_) => Some(self.now_ns.saturating_add(POLL_NS)),
+            State::Requested(_) => Some(self.now_ns.saturating_add(POLL_NS)),
             State::Waiting { until_ns } => Some(*until_ns),
             State::Ready { .. } | State::Invoked => None,
         };
@@ -140,7 +140,7 @@ impl Generator for Scripts {
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {
         let Process::Client(process) = event.process else { return };
-        let Some(completion) = Completed::new(event) else { return };
+        let Some(completion) = ScriptCompletion::new(event) else { return };
         // After each indeterminate outcome, a thread's process number increases by the number of threads.
         let client = process as Thread % context.threads;
         if let Some(state) = self.states.get_mut(client)

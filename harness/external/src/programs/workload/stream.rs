@@ -22,7 +22,7 @@ const FETCH_TIME: Duration = Duration::from_millis(5);
 /// A generator that buffers the program's operations until a thread is free.
 pub(super) struct Stream {
     worker: Worker,
-    ahead: VecDeque<Op>,
+    buffered: VecDeque<Op>,
     /// The pending fetch, if any.
     fetching: Option<Receiver<Vec<Op>>>,
     /// The next thread in round-robin order.
@@ -32,9 +32,9 @@ pub(super) struct Stream {
 impl Stream {
     /// Waits for the first batch of operations, and then hands the program over to a worker.
     pub fn start(mut channel: Channel) -> Result<(Self, Worker), TargetError> {
-        let ahead = VecDeque::from(requests::next(&mut channel, BATCH)?);
+        let buffered = VecDeque::from(requests::next(&mut channel, BATCH)?);
         let worker = Worker::start(channel)?;
-        Ok((Self { worker: worker.clone(), ahead, fetching: None, turn: 0 }, worker))
+        Ok((Self { worker: worker.clone(), buffered, fetching: None, turn: 0 }, worker))
     }
 
     /// Collects any operations that have arrived, and requests more if the buffer is running low.
@@ -42,19 +42,19 @@ impl Stream {
         if let Some(fetching) = &self.fetching
             && let Ok(operations) = fetching.try_recv()
         {
-            self.ahead.extend(operations);
+            self.buffered.extend(operations);
             self.fetching = None;
         }
-        if self.fetching.is_none() && self.ahead.len() <= BATCH {
+        if self.fetching.is_none() && self.buffered.len() <= BATCH {
             self.fetching = Some(self.worker.submit(fetch));
         }
     }
 }
 
 fn fetch(channel: &mut Channel) -> Result<Vec<Op>, TargetError> {
-    let begun = Instant::now();
+    let started_at = Instant::now();
     let mut operations = requests::next(channel, BATCH)?;
-    while operations.len() < BATCH && begun.elapsed() < FETCH_TIME {
+    while operations.len() < BATCH && started_at.elapsed() < FETCH_TIME {
         operations.extend(requests::next(channel, BATCH)?);
     }
     Ok(operations)
@@ -63,7 +63,7 @@ fn fetch(channel: &mut Channel) -> Result<Vec<Op>, TargetError> {
 impl Generator for Stream {
     fn next(&mut self, context: &Context<'_>) -> NextOp {
         self.refill();
-        let Some(op) = self.ahead.pop_front() else {
+        let Some(op) = self.buffered.pop_front() else {
             return NextOp::Pending { until: Some(context.time.saturating_add(POLL_NS)) };
         };
         // Threads prefer different nodes, so distribute operations round-robin.

@@ -43,12 +43,12 @@ fn begin(workload: &CustomWorkload) -> Interpreter<'static> {
 
 /// Retries `attempt` until it returns a value, for up to a minute.
 fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
-    let begun = Instant::now();
+    let started_at = Instant::now();
     loop {
         if let Some(found) = attempt() {
             return found;
         }
-        assert!(begun.elapsed() < Duration::from_secs(60), "the program did not respond");
+        assert!(started_at.elapsed() < Duration::from_secs(60), "the program did not respond");
         std::thread::yield_now();
     }
 }
@@ -139,8 +139,8 @@ fn script_failure_includes_stderr() {
 
 #[test]
 fn final_request_lists_keys_used_by_scripts() {
-    let answer = r#"{\"type\": \"final_ok\", \"operations\": [{\"f\": \"echo\", \"value\": $line}]}"#;
-    let workload = scripts(&format!(r#"*final*) echo "{answer}" ;;"#), 1, None);
+    let response = r#"{\"type\": \"final_ok\", \"operations\": [{\"f\": \"echo\", \"value\": $line}]}"#;
+    let workload = scripts(&format!(r#"*final*) echo "{response}" ;;"#), 1, None);
     let mut interpreter = begin(&workload);
     invoked(&mut interpreter, 0);
     interpreter.complete(0, 0, timed_out());

@@ -43,17 +43,17 @@ impl Worker {
         Ok(Self { jobs, failure })
     }
 
-    /// Schedules `ask` on the worker thread and returns immediately. The receiver yields the response unless
+    /// Schedules `request` on the worker thread and returns immediately. The receiver yields the response unless
     /// the program fails.
     pub fn submit<T: Send + 'static>(
         &self,
-        ask: impl FnOnce(&mut Channel) -> Result<T, TargetError> + Send + 'static,
+        request: impl FnOnce(&mut Channel) -> Result<T, TargetError> + Send + 'static,
     ) -> Receiver<T> {
         let (sender, receiver) = mpsc::channel();
         let job: Job = Box::new(move |channel: &mut Channel| {
-            let answer = ask(channel)?;
+            let response = request(channel)?;
             // Nothing awaits the response once the test is over.
-            let _ = sender.send(answer);
+            let _ = sender.send(response);
             Ok(())
         });
         // Sending fails only if the program has failed, which `failure` reports.
