@@ -2,8 +2,8 @@
 
 mod check;
 mod client;
-mod elsewhere;
 mod faults;
+mod placement;
 mod programs;
 #[cfg(test)]
 mod schema;
@@ -15,12 +15,12 @@ use std::num::NonZeroU16;
 use std::time::Duration;
 
 pub(crate) use client::{ClientSpec, Errors, Pattern, Protocol, RequestSpec, Secret, TlsSpec};
-pub(crate) use elsewhere::{ComposeSpec, RunningSpec};
 pub(crate) use faults::{CustomSpec, DiskSpec, Faults, MembershipSpec, PowerLossSpec, UpgradeSpec};
 use ordalia_node::{NodeGroup, NodeId};
 use ordalia_runner::target::StartupTimeout;
 use ordalia_store::plan::SettingsTable;
 use ordalia_store::record::{Programs, ReportedStatusField};
+pub(crate) use placement::{ComposeSpec, RunningSpec};
 use serde::Deserialize;
 pub(crate) use source::Source;
 pub(crate) use values::{Pointer, Selector, Span, Words};

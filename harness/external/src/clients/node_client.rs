@@ -1,0 +1,184 @@
+//! The client that drives a protocol's connections. It applies timeouts, follows redirects and classifies failures.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use ordalia_generator::Reply;
+use ordalia_history::OpError;
+use ordalia_node::{Body, ErrorCode, ErrorReply, NodeId};
+use ordalia_runner::target::{BoxedFuture, Client};
+use tokio::time::timeout;
+
+use super::call::{Call, Connection, Outcome, refused};
+#[cfg(any(feature = "postgres", feature = "mysql"))]
+use super::sql;
+use super::{Http, Redis, etcd, json_lines, nats};
+use crate::deployment::{Deployment, Member};
+use crate::error::{ProtocolError, impossible};
+use crate::file::Protocol;
+use crate::socket::connect;
+
+/// The maximum number of nodes that one request is sent to.
+const MAX_HOPS: usize = 3;
+
+/// A client bound to one node. It follows redirects, and caches one connection per node that it contacts.
+pub(crate) struct NodeClient {
+    pub(super) deployment: Arc<Deployment>,
+    node: NodeId,
+    /// The node that received the most recent request.
+    last: NodeId,
+    name: String,
+    connections: BTreeMap<NodeId, Box<dyn Connection>>,
+    /// The error from starting the client program in advance, if that failed. The next request reports it.
+    failed_start: Option<io::Error>,
+    /// Whether to connect through the client proxies instead of directly to the nodes.
+    is_proxied: bool,
+}
+
+impl Client for NodeClient {
+    fn start(&mut self) -> BoxedFuture<'_, ()> {
+        Box::pin(async move {
+            let deployment = Arc::clone(&self.deployment);
+            if deployment.file.client.command.is_none() {
+                return;
+            }
+            // The timeout applies only to checking whether a program is still running, which never blocks.
+            match self.connection(self.member(&deployment, self.node), Duration::from_secs(1)).await {
+                Ok(connection) => _ = self.connections.insert(self.node, connection),
+                Err(error) => self.failed_start = Some(error),
+            }
+        })
+    }
+
+    fn redirected_to(&self) -> Option<NodeId> {
+        Some(self.last).filter(|last| *last != self.node)
+    }
+
+    fn call<'a>(&'a mut self, request: &'a Body, time_limit: Duration) -> BoxedFuture<'a, Reply> {
+        Box::pin(async move {
+            if self.needs_version(request) {
+                self.cas_by_version(request, time_limit).await
+            } else {
+                self.send(request, time_limit).await
+            }
+        })
+    }
+}
+
+impl NodeClient {
+    pub fn new(deployment: &Arc<Deployment>, node: NodeId, name: &str) -> Self {
+        Self {
+            deployment: Arc::clone(deployment),
+            node,
+            last: node,
+            name: name.to_owned(),
+            connections: BTreeMap::new(),
+            failed_start: None,
+            is_proxied: false,
+        }
+    }
+
+    /// Routes all connections through the client proxies. The test must have been started with them.
+    pub fn through_proxies(self) -> Self {
+        Self { is_proxied: true, ..self }
+    }
+
+    /// Looks up a node, with its proxy addresses if this client is proxied.
+    fn member<'d>(&self, deployment: &'d Deployment, node: NodeId) -> &'d Member {
+        if self.is_proxied { &deployment.proxied_members[&node] } else { &deployment.members[&node] }
+    }
+
+    /// Sends a request, following redirects.
+    pub(super) async fn send(&mut self, request: &Body, time_limit: Duration) -> Reply {
+        let mut node = self.node;
+        let mut hops = 1;
+        loop {
+            self.last = node;
+            let leader = match self.send_to(node, request, time_limit).await {
+                Outcome::Reply(reply) => return reply,
+                Outcome::Redirect(leader) => leader,
+            };
+            match self.deployment.find(&leader).filter(|next| *next != node && hops < MAX_HOPS) {
+                Some(next) => (node, hops) = (next, hops + 1),
+                None => {
+                    // A URL may contain the credentials.
+                    let leader = self.deployment.members[&node].access.redact(leader);
+                    return refused(
+                        ErrorCode::TemporarilyUnavailable,
+                        format!("{node} redirects to {leader:?}"),
+                    );
+                }
+            }
+        }
+    }
+
+    async fn send_to(&mut self, node: NodeId, request: &Body, time_limit: Duration) -> Outcome {
+        let deployment = Arc::clone(&self.deployment);
+        let call = Call { request, file: &deployment.file, member: self.member(&deployment, node) };
+        let failed = |kind: &'static str, error: io::Error| {
+            deployment.abort_if_fatal(call.member, request, &error);
+            OpError::with_text(
+                ProtocolError::find_in(&error).map_or(kind, ProtocolError::kind),
+                call.member.access.redact(error.to_string()),
+            )
+        };
+        let mut connection = match self.connection(call.member, time_limit).await {
+            Ok(connection) => connection,
+            Err(error) => return Outcome::Reply(Reply::NotSent(failed("connect-failed", error))),
+        };
+        let error = match timeout(time_limit, connection.call(call)).await {
+            Ok(Ok(mut outcome)) => {
+                self.connections.insert(node, connection);
+                if let Outcome::Reply(Reply::Refused(ErrorReply { text, .. })) = &mut outcome {
+                    *text = call.member.access.redact(std::mem::take(text));
+                }
+                return outcome;
+            }
+            Ok(Err(error)) => failed("connection-lost", error),
+            Err(_) => OpError::with_text("timeout", format!("no reply within {time_limit:?}")),
+        };
+        Outcome::Reply(Reply::Lost(error))
+    }
+
+    async fn connection(&mut self, member: &Member, time_limit: Duration) -> io::Result<Box<dyn Connection>> {
+        if let Some(error) = self.failed_start.take() {
+            return Err(error);
+        }
+        if let Some(mut connection) = self.connections.remove(&member.environment.node)
+            && timeout(time_limit, connection.is_open()).await == Ok(true)
+        {
+            return Ok(connection);
+        }
+        let client = &self.deployment.file.client;
+        let address = member.environment.listen;
+        let name = &self.name;
+        if let Some(command) = &client.command {
+            return Ok(Box::new(
+                json_lines::ClientProgram::start(self.deployment.launch_here(member, command)).await?,
+            ));
+        }
+        let connected = async {
+            Ok::<Box<dyn Connection>, io::Error>(match client.protocol {
+                Protocol::Redis => Box::new(Redis::connect(address, &member.access).await?),
+                Protocol::Maelstrom => {
+                    Box::new(json_lines::MaelstromConnection::new(connect(address).await?, name))
+                }
+                Protocol::Etcd => {
+                    Box::new(etcd::Etcd::connect(member, Arc::clone(&self.deployment.etcd)).await?)
+                }
+                Protocol::Nats => Box::new(nats::Nats::connect(address).await?),
+                #[cfg(feature = "postgres")]
+                Protocol::Postgres => {
+                    Box::new(sql::Sql(sql::postgres::Postgres::connect(client, member).await?))
+                }
+                #[cfg(feature = "mysql")]
+                Protocol::Mysql => Box::new(sql::Sql(sql::mysql::Mysql::connect(client, member).await?)),
+                Protocol::Http => Box::new(Http::connect(address, &member.access).await?),
+                other => return Err(impossible(format!("there is no client for {other:?}"))),
+            })
+        };
+        timeout(time_limit, Box::pin(connected)).await?
+    }
+}
