@@ -10,7 +10,7 @@
 //! | `system.rs` | a target file as a catalog entry; `samples.rs` defines the requests that `target check` sends |
 //! | `target/`, `deployment.rs`, `probe.rs` | a target file instantiated for one run: commands, addresses, readiness |
 //! | `fingerprint.rs`, `sources.rs` | the files that make up one version of a system |
-//! | `clients/` | one module per protocol |
+//! | `clients/` | the client protocols, each described by a `ProtocolSpec` |
 //! | `programs/` | workloads, models and checkers implemented as external programs |
 //! | `access/` | users, passwords, TLS, and the initial login check |
 //! | `stdio/` | the network and services for Maelstrom programs |

@@ -4,7 +4,7 @@ use ordalia_node::{Body, ErrorCode, Value};
 use ordalia_runner::target::{SampleRequest, SampleRequests};
 use serde_json::json;
 
-use crate::file::{Protocol, TargetFile};
+use crate::file::TargetFile;
 
 const ABSENT: &str = "if this response means that the key does not exist, list it under `absent` in [errors], and make \
      sure that nothing under `unknown` matches it";
@@ -41,7 +41,7 @@ pub(crate) fn requests(file: &TargetFile, supports: &[&str]) -> SampleRequests {
     }
     samples.update = samples.update.or_else(|| Some(samples.in_order.first()?.request.clone()));
     if file.roles.iter().all(|role| file.leader_probe(role).is_none())
-        && file.client.protocol != Protocol::Etcd
+        && !file.client.protocol.spec().reports_leader()
         && file.lists_any(&["peer_addr", "peer_host", "peer_port"])
     {
         samples.advice.push("there is no [leader] probe, so faults cannot target the leader".to_owned());

@@ -221,7 +221,7 @@ impl System for ExternalSystem {
     }
 
     fn missing(&self) -> Option<String> {
-        if let Some(why) = self.file.client.missing_feature() {
+        if let Some(why) = self.file.client.protocol.spec().missing_feature() {
             return Some(why);
         }
         let is_present = |name: &str| {

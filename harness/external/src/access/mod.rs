@@ -25,7 +25,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
 use crate::deployment::Member;
-use crate::file::{Protocol, Secret, TargetFile};
+use crate::file::{Secret, TargetFile};
 use crate::socket::connect;
 use crate::template::{Values, render};
 
@@ -83,7 +83,7 @@ impl Access {
         let user = client.user.as_ref().map(|user| member.render(user));
         let password = read("password", &client.password)?;
         let basic = match (&user, &password) {
-            (Some(user), Some(password)) if client.protocol == Protocol::Http => {
+            (Some(user), Some(password)) if client.protocol.spec().uses_basic_auth() => {
                 Some(format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}"))))
             }
             _ => None,

@@ -16,7 +16,7 @@ use crate::template::Values;
 
 /// A node's response.
 #[derive(Debug, PartialEq)]
-pub(super) enum Outcome {
+pub(crate) enum Outcome {
     Reply(Reply),
     /// The request had no effect, and should be resent to the node with this name or address.
     Redirect(String),
@@ -27,26 +27,20 @@ pub(super) type KvResult = Result<KvResponse, ErrorReply>;
 
 /// A request to a node.
 #[derive(Clone, Copy)]
-pub(super) struct Call<'a> {
+pub(crate) struct Call<'a> {
     pub request: &'a Body,
     pub file: &'a TargetFile,
     pub member: &'a Member,
 }
 
 /// A connection to one node. It carries one request at a time.
-pub(super) trait Connection: Send {
+pub(crate) trait Connection: Send {
     /// Returns false if the peer is known to have closed the connection.
     fn is_open(&mut self) -> BoxedFuture<'_, bool>;
 
     /// Sends a request and waits for its response. An error makes the outcome indeterminate, and may wrap a
     /// [`ProtocolError`](crate::error::ProtocolError).
     fn call<'a>(&'a mut self, call: Call<'a>) -> BoxedFuture<'a, io::Result<Outcome>>;
-}
-
-/// Returns the cached connection, unless the peer has closed it.
-pub(super) async fn still_open<C: Connection>(cached: Option<C>) -> Option<C> {
-    let mut connection = cached?;
-    connection.is_open().await.then_some(connection)
 }
 
 impl<'a> Call<'a> {

@@ -14,11 +14,30 @@ use ordalia_runner::target::BoxedFuture;
 use tokio::task::JoinSet;
 
 use super::RawResponse;
-use super::call::{Call, Connection, Outcome, still_open};
+use super::call::{Call, Connection, Outcome};
+use super::spec::{
+    ClientKey, Connector, Credentials, ProtocolSpec, RequestFormat, RequestKey, Requests, boxed,
+};
 use crate::access::Access;
 use crate::error::{denied, impossible, malformed};
 use crate::lines::MAX_MESSAGE_BYTES;
 use crate::template::{Values, render, render_path};
+
+pub(super) const SPEC: ProtocolSpec = ProtocolSpec {
+    requests: Requests::Templated(RequestFormat {
+        keys: &[RequestKey::Method, RequestKey::Path, RequestKey::Body],
+        required_key: "path",
+        is_valid: |request| request.path.as_ref().is_some_and(|path| path.starts_with('/')),
+        expected: "expected a path such as \"/kv/{key}\"",
+    }),
+    keys: &[ClientKey::Headers, ClientKey::Token],
+    credentials: Credentials::HttpBasic,
+    connector: Connector::Network(|endpoint| {
+        boxed(Http::connect(endpoint.address(), &endpoint.member.access))
+    }),
+    status: None,
+    set_up: None,
+};
 
 /// An HTTP connection, which is closed on drop.
 pub(crate) struct Http {
@@ -54,10 +73,12 @@ impl Http {
 
     /// Returns the `cached` connection if it is still open, and reconnects otherwise.
     pub async fn reuse(cached: Option<Self>, address: SocketAddr, access: &Arc<Access>) -> io::Result<Self> {
-        match still_open(cached).await {
-            Some(http) => Ok(http),
-            None => Self::connect(address, access).await,
+        if let Some(mut http) = cached
+            && http.is_open().await
+        {
+            return Ok(http);
         }
+        Self::connect(address, access).await
     }
 
     /// Sends a request and waits for the response headers.

@@ -17,12 +17,32 @@ use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::time::timeout;
 
 use super::call::{Call, Connection, Outcome, refused};
+use super::spec::{ClientKey, Connector, Credentials, Endpoint, ProtocolSpec, Requests, boxed};
 use crate::big_integers::wrap;
 use crate::error::{ProtocolError, impossible, malformed};
 use crate::excerpt;
 use crate::lines::{line, output_line};
 use crate::process::Process;
-use crate::socket::is_quiet;
+use crate::socket::{connect, is_quiet};
+
+pub(super) const MAELSTROM: ProtocolSpec = ProtocolSpec {
+    requests: Requests::Forwarded { default: &["read", "write", "cas"] },
+    // With `stdio`, requests go through the hub in `crate::stdio` instead of the connector.
+    keys: &[ClientKey::Stdio],
+    credentials: Credentials::Unsupported,
+    connector: Connector::Network(|endpoint| boxed(MaelstromConnection::connect(endpoint))),
+    status: None,
+    set_up: None,
+};
+
+pub(super) const EXEC: ProtocolSpec = ProtocolSpec {
+    requests: Requests::Forwarded { default: &["read", "write", "cas"] },
+    keys: &[],
+    credentials: Credentials::Unsupported,
+    connector: Connector::Program,
+    status: None,
+    set_up: None,
+};
 
 /// How long a client program may take to print its `ready` message.
 const START_TIMEOUT: Duration = Duration::from_secs(20);
@@ -89,15 +109,16 @@ fn caused_by_exception(refusal: ErrorReply, cause: &Value) -> Result<Reply, Stri
 }
 
 /// A TCP connection to a node that speaks the Maelstrom protocol.
-pub(super) struct MaelstromConnection {
+struct MaelstromConnection {
     stream: BufReader<TcpStream>,
     name: String,
     sent: u64,
 }
 
 impl MaelstromConnection {
-    pub fn new(stream: BufReader<TcpStream>, name: &str) -> Self {
-        Self { stream, name: name.to_owned(), sent: 0 }
+    async fn connect(endpoint: Endpoint<'_>) -> io::Result<Self> {
+        let stream = connect(endpoint.address()).await?;
+        Ok(Self { stream, name: endpoint.client_name.to_owned(), sent: 0 })
     }
 }
 

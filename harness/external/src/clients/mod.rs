@@ -5,12 +5,15 @@
 //! after a redirect, and a failed connection is never reused. For the same reason, client libraries are used
 //! without their connection pools. The NATS and ZooKeeper clients are implemented here, because the existing
 //! libraries reconnect automatically.
+//!
+//! Each protocol's module defines a [`ProtocolSpec`], and this file registers it. To add a protocol, see
+//! `harness/docs/how-to/extending.md`.
 
 mod call;
 pub(crate) mod etcd;
 mod http;
 mod json_lines;
-pub(crate) mod nats;
+mod nats;
 mod node_client;
 mod normalize;
 pub(crate) mod prober;
@@ -18,7 +21,7 @@ mod redis;
 mod response;
 mod rows;
 mod scoped_keys;
-#[cfg(any(feature = "postgres", feature = "mysql"))]
+pub(crate) mod spec;
 mod sql;
 mod steps;
 mod versioned;
@@ -30,5 +33,38 @@ pub(crate) use node_client::NodeClient;
 pub(crate) use normalize::{NormalizingClient, WrittenForms};
 pub(crate) use response::{RawResponse, contains, plain};
 pub(crate) use scoped_keys::ScopedKeysClient;
+use serde::Deserialize;
+pub(crate) use spec::ProtocolSpec;
 
 pub(crate) use self::redis::Redis;
+
+#[derive(Clone, Copy, Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Protocol {
+    Http,
+    Redis,
+    Maelstrom,
+    Exec,
+    Etcd,
+    Zookeeper,
+    Nats,
+    Postgres,
+    Mysql,
+}
+
+impl Protocol {
+    pub fn spec(self) -> &'static ProtocolSpec {
+        match self {
+            Self::Http => &http::SPEC,
+            Self::Redis => &redis::SPEC,
+            Self::Maelstrom => &json_lines::MAELSTROM,
+            Self::Exec => &json_lines::EXEC,
+            Self::Etcd => &etcd::SPEC,
+            Self::Zookeeper => &zookeeper::SPEC,
+            Self::Nats => &nats::SPEC,
+            Self::Postgres => &sql::POSTGRES,
+            Self::Mysql => &sql::MYSQL,
+        }
+    }
+}

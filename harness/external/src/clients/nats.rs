@@ -17,10 +17,21 @@ use tokio::time::{sleep, timeout};
 
 use super::call::{Call, Connection, KvResult, Outcome};
 use super::plain;
+use super::spec::{ClientKey, Connector, Credentials, ProtocolSpec, Requests, boxed};
+use crate::deployment::{Deployment, Member};
 use crate::error::impossible;
 use crate::excerpt;
 use crate::lines::{block, line};
 use crate::socket::{connect, is_quiet};
+
+pub(super) const SPEC: ProtocolSpec = ProtocolSpec {
+    requests: Requests::Fixed(&["read", "write", "cas"]),
+    keys: &[ClientKey::LocalReads],
+    credentials: Credentials::Unsupported,
+    connector: Connector::Network(|endpoint| boxed(Nats::connect(endpoint.address()))),
+    status: None,
+    set_up: Some(|deployment, member| Box::pin(create_bucket(deployment, member))),
+};
 
 const STREAM: &str = "KV_ordalia";
 const KEYS: &str = "$KV.ordalia";
@@ -31,19 +42,18 @@ const WRONG_SEQUENCE: u64 = 10_071;
 /// A key's value and sequence number, or the error from reading it.
 type Entry = Result<(Value, u64), ErrorReply>;
 
-pub(super) struct Nats {
+struct Nats {
     stream: BufReader<TcpStream>,
     inbox: String,
     sent: u64,
 }
 
-/// Creates the bucket with up to five replicas. This fails until the first election is over, so it retries for up to
-/// `limit`.
-pub(crate) async fn create_bucket(
-    address: SocketAddr,
-    nodes: usize,
-    limit: Duration,
-) -> Result<(), TargetError> {
+/// Creates the bucket with up to five replicas. This fails until the first election is over, so it retries until the
+/// start timeout expires.
+async fn create_bucket(deployment: &Deployment, member: &Member) -> Result<(), TargetError> {
+    let address = member.environment.listen;
+    let nodes = member.environment.nodes.len();
+    let limit = deployment.file.start_limit();
     let config = json!({
         "name": STREAM, "subjects": [format!("{KEYS}.>")], "max_msgs_per_subject": 1, "discard": "new",
         "storage": "file", "num_replicas": nodes.min(5), "allow_direct": true,
@@ -67,7 +77,7 @@ pub(crate) async fn create_bucket(
 }
 
 impl Nats {
-    pub async fn connect(address: SocketAddr) -> io::Result<Self> {
+    async fn connect(address: SocketAddr) -> io::Result<Self> {
         let mut stream = connect(address).await?;
         let inbox = format!("_INBOX.{:x}", rand::random::<u64>());
         let options = json!({"verbose": false, "headers": true, "no_responders": true});

@@ -12,13 +12,10 @@ use ordalia_runner::target::{BoxedFuture, Client};
 use tokio::time::timeout;
 
 use super::call::{Call, Connection, Outcome, refused};
-#[cfg(any(feature = "postgres", feature = "mysql"))]
-use super::sql;
-use super::{Http, Redis, etcd, json_lines, nats};
+use super::json_lines::ClientProgram;
+use super::spec::{Connector, Endpoint};
 use crate::deployment::{Deployment, Member};
 use crate::error::{ProtocolError, impossible};
-use crate::file::Protocol;
-use crate::socket::connect;
 
 /// The maximum number of nodes that one request is sent to.
 const MAX_HOPS: usize = 3;
@@ -41,7 +38,7 @@ impl Client for NodeClient {
     fn start(&mut self) -> BoxedFuture<'_, ()> {
         Box::pin(async move {
             let deployment = Arc::clone(&self.deployment);
-            if deployment.file.client.command.is_none() {
+            if !deployment.file.client.protocol.spec().runs_client_program() {
                 return;
             }
             // The timeout applies only to checking whether a program is still running, which never blocks.
@@ -152,33 +149,21 @@ impl NodeClient {
             return Ok(connection);
         }
         let client = &self.deployment.file.client;
-        let address = member.environment.listen;
-        let name = &self.name;
-        if let Some(command) = &client.command {
-            return Ok(Box::new(
-                json_lines::ClientProgram::start(self.deployment.launch_here(member, command)).await?,
-            ));
+        match client.protocol.spec().connector {
+            Connector::Network(connect) => {
+                let endpoint = Endpoint { deployment: &self.deployment, member, client_name: &self.name };
+                timeout(time_limit, connect(endpoint)).await?
+            }
+            // A program has its own, much longer, start timeout.
+            Connector::Program => {
+                let command =
+                    client.command.as_ref().expect("validation requires a client program's command");
+                Ok(Box::new(ClientProgram::start(self.deployment.launch_here(member, command)).await?))
+            }
+            // A standalone protocol gets here only with an IPv6 address. A missing feature is reported before the run.
+            Connector::Standalone(_) | Connector::MissingFeature(_) => {
+                Err(impossible(format!("there is no client for {:?}", client.protocol)))
+            }
         }
-        let connected = async {
-            Ok::<Box<dyn Connection>, io::Error>(match client.protocol {
-                Protocol::Redis => Box::new(Redis::connect(address, &member.access).await?),
-                Protocol::Maelstrom => {
-                    Box::new(json_lines::MaelstromConnection::new(connect(address).await?, name))
-                }
-                Protocol::Etcd => {
-                    Box::new(etcd::Etcd::connect(member, Arc::clone(&self.deployment.etcd)).await?)
-                }
-                Protocol::Nats => Box::new(nats::Nats::connect(address).await?),
-                #[cfg(feature = "postgres")]
-                Protocol::Postgres => {
-                    Box::new(sql::Sql(sql::postgres::Postgres::connect(client, member).await?))
-                }
-                #[cfg(feature = "mysql")]
-                Protocol::Mysql => Box::new(sql::Sql(sql::mysql::Mysql::connect(client, member).await?)),
-                Protocol::Http => Box::new(Http::connect(address, &member.access).await?),
-                other => return Err(impossible(format!("there is no client for {other:?}"))),
-            })
-        };
-        timeout(time_limit, Box::pin(connected)).await?
     }
 }

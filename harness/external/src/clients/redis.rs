@@ -16,11 +16,28 @@ use tokio::io::{AsyncRead, ReadBuf};
 use tokio::task::JoinSet;
 
 use super::call::{Call, Connection, Outcome, refused};
+use super::spec::{Connector, Credentials, ProtocolSpec, RequestFormat, RequestKey, Requests, boxed};
 use super::{RawResponse, plain};
 use crate::access::Access;
 use crate::error::{denied, impossible, malformed};
 use crate::excerpt;
 use crate::lines::MAX_MESSAGE_BYTES;
+
+pub(super) const SPEC: ProtocolSpec = ProtocolSpec {
+    requests: Requests::Templated(RequestFormat {
+        keys: &[RequestKey::Command, RequestKey::Confirm],
+        required_key: "command",
+        is_valid: |request| request.command.is_some(),
+        expected: "expected a command such as \"GET {key}\"",
+    }),
+    keys: &[],
+    credentials: Credentials::OptionalUser,
+    connector: Connector::Network(|endpoint| {
+        boxed(Redis::connect(endpoint.address(), &endpoint.member.access))
+    }),
+    status: None,
+    set_up: None,
+};
 
 /// Errors that Redis returns before executing a command.
 const DEFINITE: [&str; 8] =

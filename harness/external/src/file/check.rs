@@ -6,7 +6,8 @@ use ordalia_nemesis::{FaultSelection, TimedFault};
 use ordalia_store::plan::unknown;
 use toml::de::{DeTable, DeValue};
 
-use super::{ClientSpec, Probe, Protocol, RequestSpec, RunningSpec, TargetFile};
+use super::{ClientSpec, Probe, RequestSpec, RunningSpec, TargetFile};
+use crate::clients::spec::{ClientKey, Credentials, RequestKey, Requests};
 use crate::deployment::{NODE_PLACEHOLDERS, PEER_PLACEHOLDERS};
 use crate::template::{ENCODINGS, placeholders};
 
@@ -250,7 +251,7 @@ impl Validator<'_> {
         let is_listed =
             self.file.lists.iter().any(|(name, list)| list.with_self && given_to_nodes.contains(name));
         let needs_none = client.stdio
-            || client.protocol == Protocol::Exec
+            || client.protocol.spec().runs_client_program()
             || port.is_some()
             || self.file.listed_nodes().is_some();
         let why = "the nodes are not told where to listen; use {listen} or {port}, or specify a fixed port, \
@@ -419,7 +420,7 @@ impl Validator<'_> {
                 &["faults", name],
                 format!("{name:?} is already in use; choose another name"),
             )?;
-            let has_leader = leader.is_some() || client.protocol == Protocol::Etcd;
+            let has_leader = leader.is_some() || client.protocol.spec().reports_leader();
             let is_leader = fault.nodes == ordalia_nemesis::NodeSelection::Leader;
             self.require(
                 has_leader || !is_leader,
@@ -520,7 +521,7 @@ impl Validator<'_> {
             + [redis, command].into_iter().flatten().count();
         self.require(queries <= 1, keys, "expected only one of http, redis, send, command, client and log")?;
         self.require(
-            client.is_none() || self.file.client.protocol == Protocol::Exec,
+            client.is_none() || self.file.client.protocol.spec().runs_client_program(),
             keys,
             "a `client` probe requires a client program; set protocol = \"exec\" in [client]",
         )?;
@@ -533,8 +534,9 @@ impl Validator<'_> {
 
     fn client(&self) -> Result<(), LocatedError> {
         let protocol = self.file.client.protocol;
+        let spec = protocol.spec();
         self.require(
-            protocol != Protocol::Exec || self.file.client.command.is_some(),
+            !spec.runs_client_program() || self.file.client.command.is_some(),
             &["client"],
             "the exec protocol requires a client `command`",
         )?;
@@ -547,23 +549,21 @@ impl Validator<'_> {
         // Reject each key that the chosen protocol would ignore.
         for Entry { keys, .. } in &self.entries {
             let applies = match keys[..] {
-                ["client", "command"] => protocol == Protocol::Exec,
-                ["client", "stdio"] => protocol == Protocol::Maelstrom,
-                ["client", "operations"] => matches!(protocol, Protocol::Maelstrom | Protocol::Exec),
-                ["client", "local_reads"] => {
-                    matches!(protocol, Protocol::Etcd | Protocol::Zookeeper | Protocol::Nats)
-                }
-                ["client", "unfenced_locks"] => protocol == Protocol::Etcd,
-                ["client", "user" | "password" | "tls"] => matches!(
-                    protocol,
-                    Protocol::Http | Protocol::Redis | Protocol::Etcd | Protocol::Postgres | Protocol::Mysql
-                ),
-                ["client", "database"] => matches!(protocol, Protocol::Postgres | Protocol::Mysql),
-                ["client", "headers" | "token"] | ["requests", _, "method" | "path" | "body"] => {
-                    protocol == Protocol::Http
-                }
-                ["requests", _, "command" | "confirm"] => protocol == Protocol::Redis,
-                ["requests" | "errors"] => matches!(protocol, Protocol::Http | Protocol::Redis),
+                ["client", "command"] => spec.runs_client_program(),
+                ["client", "operations"] => spec.forwards_requests(),
+                ["client", "user" | "password" | "tls"] => spec.credentials != Credentials::Unsupported,
+                ["client", "database"] => spec.accepts(ClientKey::Database),
+                ["client", "headers"] => spec.accepts(ClientKey::Headers),
+                ["client", "local_reads"] => spec.accepts(ClientKey::LocalReads),
+                ["client", "stdio"] => spec.accepts(ClientKey::Stdio),
+                ["client", "token"] => spec.accepts(ClientKey::Token),
+                ["client", "unfenced_locks"] => spec.accepts(ClientKey::UnfencedLocks),
+                ["requests" | "errors"] => spec.has_templated_requests(),
+                ["requests", _, "body"] => spec.accepts_in_request(RequestKey::Body),
+                ["requests", _, "command"] => spec.accepts_in_request(RequestKey::Command),
+                ["requests", _, "confirm"] => spec.accepts_in_request(RequestKey::Confirm),
+                ["requests", _, "method"] => spec.accepts_in_request(RequestKey::Method),
+                ["requests", _, "path"] => spec.accepts_in_request(RequestKey::Path),
                 _ => continue,
             };
             self.require(
@@ -591,7 +591,7 @@ impl Validator<'_> {
             "a custom workload requires a [model] or [checkers.NAME] to check its history",
         )?;
         self.require(
-            workload.is_none() || matches!(client.protocol, Protocol::Exec | Protocol::Maelstrom),
+            workload.is_none() || client.protocol.spec().forwards_requests(),
             &["workload"],
             "a custom workload requires a custom client; set protocol = \"exec\" in [client]",
         )
@@ -599,6 +599,7 @@ impl Validator<'_> {
 
     fn credentials(&self) -> Result<(), LocatedError> {
         let ClientSpec { protocol, user, password, token, tls, headers, .. } = &self.file.client;
+        let credentials = protocol.spec().credentials;
         let has_user = user.is_some();
         let has_password = password.is_some();
         self.require(
@@ -607,12 +608,12 @@ impl Validator<'_> {
             "expected a token or a password, not both",
         )?;
         self.require(
-            !has_user || has_password || matches!(protocol, Protocol::Postgres | Protocol::Mysql),
+            !has_user || has_password || !credentials.user_requires_password(),
             &["client", "user"],
             "expected a password for this user",
         )?;
         self.require(
-            !has_password || has_user || !matches!(protocol, Protocol::Http | Protocol::Etcd),
+            !has_password || has_user || !credentials.password_requires_user(),
             &["client", "password"],
             "expected a user for this password",
         )?;
@@ -648,6 +649,8 @@ impl Validator<'_> {
     }
 
     fn requests(&self) -> Result<(), LocatedError> {
+        // `client` has already rejected a `requests` table for any other protocol.
+        let Requests::Templated(format) = &self.file.client.protocol.spec().requests else { return Ok(()) };
         let types = RequestSpec::TYPES.map(|(kind, ..)| kind);
         for (kind, request) in &self.file.requests {
             self.require(
@@ -660,16 +663,11 @@ impl Validator<'_> {
                 &["requests", kind, "base64"],
                 "the results of a transaction cannot be base64-encoded",
             )?;
-            if self.file.client.protocol == Protocol::Redis {
-                self.require(
-                    request.command.is_some(),
-                    &["requests", kind],
-                    "expected a command such as \"GET {key}\"",
-                )?;
-            } else {
-                let is_path = request.path.as_ref().is_some_and(|path| path.starts_with('/'));
-                self.require(is_path, &["requests", kind, "path"], "expected a path such as \"/kv/{key}\"")?;
-            }
+            self.require(
+                (format.is_valid)(request),
+                &["requests", kind, format.required_key],
+                format.expected,
+            )?;
         }
         Ok(())
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 
 use super::{Pointer, Words};
+use crate::clients::Protocol;
 
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -63,21 +64,6 @@ pub(crate) struct TlsSpec {
     pub certificate: Option<String>,
     pub key: Option<String>,
     pub server_name: Option<String>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum Protocol {
-    Http,
-    Redis,
-    Maelstrom,
-    Exec,
-    Etcd,
-    Zookeeper,
-    Nats,
-    Postgres,
-    Mysql,
 }
 
 /// Classifies error responses by their meaning.
@@ -146,19 +132,6 @@ impl ClientSpec {
     /// Returns whether the file configures a user, a password, a token or TLS.
     pub fn has_credentials(&self) -> bool {
         self.user.is_some() || self.password.is_some() || self.token.is_some() || self.tls.is_some()
-    }
-
-    /// Returns an error message if the protocol requires a Cargo feature that this binary was built without.
-    pub fn missing_feature(&self) -> Option<String> {
-        let feature = match self.protocol {
-            Protocol::Postgres if cfg!(not(feature = "postgres")) => "postgres",
-            Protocol::Mysql if cfg!(not(feature = "mysql")) => "mysql",
-            _ => return None,
-        };
-        Some(format!(
-            "Ordalia was built without the {feature} client; rebuild it with: cargo build --release \
-             --features {feature}"
-        ))
     }
 }
 

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU16;
 use std::time::Duration;
 
-pub(crate) use client::{ClientSpec, Errors, Pattern, Protocol, RequestSpec, Secret, TlsSpec};
+pub(crate) use client::{ClientSpec, Errors, Pattern, RequestSpec, Secret, TlsSpec};
 pub(crate) use faults::{CustomSpec, DiskSpec, Faults, MembershipSpec, PowerLossSpec, UpgradeSpec};
 use ordalia_node::{NodeGroup, NodeId};
 use ordalia_runner::target::StartupTimeout;
@@ -340,7 +340,7 @@ impl TargetFile {
             let mut group = NodeGroup {
                 takes_clients: role.takes_clients(),
                 followers_refuse: self.client.followers_refuse.unwrap_or(has_probe),
-                elects: has_probe || (role.takes_clients() && self.client.protocol == Protocol::Etcd),
+                elects: has_probe || (role.takes_clients() && self.client.protocol.spec().reports_leader()),
                 ..NodeGroup::new(&role.name, members)
             };
             if role.name.is_empty() {
@@ -442,32 +442,7 @@ impl TargetFile {
                 .chain([Programs::REQUEST.to_owned()])
                 .collect();
         }
-        let default_operations: &[&str] = match self.client.protocol {
-            Protocol::Http | Protocol::Redis => return self.requests.keys().cloned().collect(),
-            Protocol::Postgres | Protocol::Mysql => &["txn", "read", "write", "delete", "scan"],
-            Protocol::Etcd => &[
-                "read",
-                "write",
-                "cas",
-                "delete",
-                "scan",
-                "acquire",
-                "release",
-                "grant_lease",
-                "keep_alive",
-                "read_lease",
-                "change",
-                "watch_changes",
-                "compact",
-                "SET",
-                "watch_log",
-            ],
-            Protocol::Zookeeper => &["read", "write", "cas", "delete"],
-            Protocol::Exec | Protocol::Maelstrom | Protocol::Nats => &["read", "write", "cas"],
-        };
-        self.client
-            .operations
-            .clone()
-            .unwrap_or_else(|| default_operations.iter().map(|name| (*name).to_owned()).collect())
+        let operations = self.client.protocol.spec().operations(&self.client);
+        operations.unwrap_or_else(|| self.requests.keys().cloned().collect())
     }
 }

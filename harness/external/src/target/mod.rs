@@ -31,9 +31,10 @@ use tempfile::TempDir;
 
 use crate::access::early_secrets;
 use crate::built_in::unpack;
-use crate::clients::{NodeClient, NormalizingClient, ScopedKeysClient, WrittenForms, nats};
+use crate::clients::spec::Connector;
+use crate::clients::{NodeClient, NormalizingClient, ScopedKeysClient, WrittenForms};
 use crate::deployment::{Deployment, Member};
-use crate::file::{Protocol, Role, TargetFile, Words};
+use crate::file::{Role, TargetFile, Words};
 use crate::process::{SOLE_NODE, in_directory, run};
 use crate::stdio::{self, Hub};
 use crate::system::{ExternalSystem, NETWORK};
@@ -87,7 +88,7 @@ impl ExternalTarget {
     pub fn new(system: &ExternalSystem, plan: &TestPlan) -> Result<Self, TargetError> {
         let given = &plan.options;
         let file = system.source.read(given)?;
-        file.client.missing_feature().map(TargetError::Config).map_or(Ok(()), Err)?;
+        file.client.protocol.spec().missing_feature().map(TargetError::Config).map_or(Ok(()), Err)?;
         let unpacked = unpack(system.beside).map_err(|error| {
             TargetError::caused(
                 format!(
@@ -315,13 +316,8 @@ impl Setup for ExternalTarget {
                     .await
                     .map_err(|why| TargetError::caused(format!("setup: {why}"), why))?;
             }
-            if self.file.client.protocol == Protocol::Nats {
-                nats::create_bucket(
-                    first.environment.listen,
-                    first.environment.nodes.len(),
-                    self.file.start_limit(),
-                )
-                .await?;
+            if let Some(set_up) = self.file.client.protocol.spec().set_up {
+                set_up(self.deployment(), first).await?;
             }
             self.deployment().log_in().await
         })
@@ -415,12 +411,15 @@ impl ProtocolMonitor for ExternalTarget {
     }
 
     fn client_kind(&self, node: NodeId) -> ClientKind {
-        match self.file.client.protocol {
-            Protocol::Http | Protocol::Redis => ClientKind::Described,
-            Protocol::Exec => ClientKind::Program {
+        let spec = self.file.client.protocol.spec();
+        if spec.runs_client_program() {
+            ClientKind::Program {
                 stderr: self.deployment().members[&node].environment.records.join(CLIENT_LOG),
-            },
-            _ => ClientKind::Protocol,
+            }
+        } else if spec.has_templated_requests() {
+            ClientKind::Described
+        } else {
+            ClientKind::Protocol
         }
     }
 
@@ -522,10 +521,11 @@ impl Target for ExternalTarget {
     }
 
     fn client(&self, node: NodeId, address: SocketAddr, name: &str) -> Box<dyn Client> {
-        let client: Box<dyn Client> = match (self.hub.get(), address) {
-            (Some(hub), _) => Box::new(stdio::HubClient::new(hub, node, name)),
-            (_, SocketAddr::V4(server)) if self.file.client.protocol == Protocol::Zookeeper => {
-                crate::zookeeper::client(server, !self.file.client.local_reads)
+        let connector = &self.file.client.protocol.spec().connector;
+        let client: Box<dyn Client> = match (self.hub.get(), connector, address) {
+            (Some(hub), ..) => Box::new(stdio::HubClient::new(hub, node, name)),
+            (None, Connector::Standalone(create), SocketAddr::V4(server)) => {
+                create(server, &self.file.client)
             }
             _ if self.deployment().members[&node].environment.client_proxy == Some(address) => {
                 Box::new(NodeClient::new(self.deployment(), node, name).through_proxies())

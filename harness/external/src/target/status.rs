@@ -1,17 +1,19 @@
 //! A node's self-reported status: its role, term, commit index and state hash.
 
+use std::io;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use ordalia_node::{NodeGroup, Status};
 use ordalia_runner::target::{CachedConnection, TargetError};
 use ordalia_store::record::StateHash;
+use tokio::time::timeout;
 
 use super::{ExternalTarget, PROBE_TIMEOUT};
 use crate::clients::Http;
-use crate::clients::etcd::{self, Etcd};
+use crate::clients::spec::{ConnectForStatus, StatusConnection};
 use crate::deployment::Member;
-use crate::file::{Probe, Protocol};
+use crate::file::Probe;
 use crate::probe::ProbeResponse;
 use crate::{excerpt, lock};
 
@@ -22,8 +24,35 @@ const VIRTUAL_COMMAND_TIME: Duration = Duration::from_millis(150);
 /// Connections that are cached between status polls.
 #[derive(Default)]
 struct Connections {
-    client: Option<Etcd>,
+    client: Option<Box<dyn StatusConnection>>,
     probe: Option<Http>,
+}
+
+/// Queries a node's status through its client protocol. Reuses the connection in `cached` if it is still open, and
+/// stores the connection there on success.
+async fn protocol_status(
+    connect: ConnectForStatus,
+    cached: &mut Option<Box<dyn StatusConnection>>,
+    member: &Member,
+    time_limit: Duration,
+) -> Result<Status, TargetError> {
+    let request = async {
+        let mut reusable = cached.take();
+        if let Some(connection) = &mut reusable
+            && !connection.is_open().await
+        {
+            reusable = None;
+        }
+        let mut connection = match reusable {
+            Some(connection) => connection,
+            None => connect(member).await?,
+        };
+        let status = connection.status().await?;
+        *cached = Some(connection);
+        io::Result::Ok(status)
+    };
+    let status = timeout(time_limit, request).await;
+    status.map_err(|_| TargetError::Timeout(time_limit))?.map_err(TargetError::Io)
 }
 
 impl ExternalTarget {
@@ -88,16 +117,18 @@ impl ExternalTarget {
         let Member { role, environment, .. } = member;
         let leader = self.file.leader_probe(role);
         let mut status = Status::new(if role.name.is_empty() { "up" } else { &role.name });
-        match self.hub.get() {
-            _ if self.file.client.protocol == Protocol::Etcd && role.leader.is_none() => {
-                status = etcd::status(&mut cached.client, member, time_limit).await?
+        match (self.file.client.protocol.spec().status, self.hub.get()) {
+            (Some(connect), _) if role.leader.is_none() => {
+                status = protocol_status(connect, &mut cached.client, member, time_limit).await?
             }
             _ if leader.is_some() => {}
-            None if role.is_portless() => {
+            (_, None) if role.is_portless() => {
                 return Err(TargetError::Unavailable("it has no port to report a status on".to_owned()));
             }
-            Some(hub) => hub.is_ready(environment.node)?,
-            None => self.deployment().require_probe(member, ("ready", &Probe::default()), time_limit).await?,
+            (_, Some(hub)) => hub.is_ready(environment.node)?,
+            (_, None) => {
+                self.deployment().require_probe(member, ("ready", &Probe::default()), time_limit).await?
+            }
         }
         let Some(probe) = leader else { return Ok(status) };
         let ProbeResponse { passes, text, full_text, .. } =

@@ -9,12 +9,11 @@ mod watches;
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use ordalia_generator::Reply;
 use ordalia_node::{Body, ErrorCode, ErrorReply, Key, Status, Value};
-use ordalia_runner::target::{BoxedFuture, TargetError};
+use ordalia_runner::target::BoxedFuture;
 use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use ordalia_vocabulary::lease::LeaseRequest;
 use ordalia_vocabulary::lock::LockRequest;
@@ -22,21 +21,50 @@ use ordalia_vocabulary::revisions::RevisionRequest;
 use ordalia_vocabulary::scan::{Scan, ScanOk};
 use serde_json::json;
 pub(crate) use shared::SharedState;
-use tokio::time::timeout;
 use watch_logs::LogRequest;
 
 use super::Http;
-use super::call::{Call, Connection, KvResult, Outcome, still_open};
+use super::call::{Call, Connection, KvResult, Outcome};
+use super::spec::{
+    ClientKey, Connecting, Connector, Credentials, ProtocolSpec, Requests, StatusConnection, boxed,
+};
 use crate::access::Access;
 use crate::deployment::Member;
 use crate::error::{denied, impossible, malformed};
 use crate::lock;
 
+pub(super) const SPEC: ProtocolSpec = ProtocolSpec {
+    requests: Requests::Fixed(&[
+        "read",
+        "write",
+        "cas",
+        "delete",
+        "scan",
+        "acquire",
+        "release",
+        "grant_lease",
+        "keep_alive",
+        "read_lease",
+        "change",
+        "watch_changes",
+        "compact",
+        "SET",
+        "watch_log",
+    ]),
+    keys: &[ClientKey::LocalReads, ClientKey::UnfencedLocks],
+    credentials: Credentials::UserAndPassword,
+    connector: Connector::Network(|endpoint| {
+        boxed(Etcd::connect(endpoint.member, Arc::clone(&endpoint.deployment.etcd)))
+    }),
+    status: Some(connect_for_status),
+    set_up: None,
+};
+
 /// The messages for missing or invalid credentials. Their gRPC codes are shared with other errors.
 const DENIED: [&str; 4] =
     ["user name is empty", "authentication failed", "authentication is not enabled", "permission denied"];
 
-pub(crate) struct Etcd {
+struct Etcd {
     http: Http,
     access: Arc<Access>,
     shared: Arc<SharedState>,
@@ -69,28 +97,9 @@ impl Failure {
     }
 }
 
-/// The status of a server that knows a leader. It uses the `cached` connection if that is open, and leaves its connection there.
-pub(crate) async fn status(
-    cached: &mut Option<Etcd>,
-    member: &Member,
-    time_limit: Duration,
-) -> Result<Status, TargetError> {
-    let request = async {
-        let mut connection = match still_open(cached.take()).await {
-            Some(connection) => connection,
-            None => Etcd::connect(member, Arc::default()).await?,
-        };
-        let status = connection.status().await?;
-        *cached = Some(connection);
-        io::Result::Ok(status)
-    };
-    let status = timeout(time_limit, request).await;
-    status.map_err(|_| TargetError::Timeout(time_limit))?.map_err(TargetError::Io)
-}
-
 impl Etcd {
     /// Connects and, if a user is configured, authenticates. A cached token for this server is reused.
-    pub async fn connect(member: &Member, shared: Arc<SharedState>) -> io::Result<Self> {
+    async fn connect(member: &Member, shared: Arc<SharedState>) -> io::Result<Self> {
         let access = &member.access;
         let http = Http::connect(member.environment.listen, access).await?;
         let mut client =
@@ -179,7 +188,7 @@ impl Etcd {
         })
     }
 
-    async fn status(&mut self) -> io::Result<Status> {
+    async fn query_status(&mut self) -> io::Result<Status> {
         let (_, status) = self.post("/v3/maintenance/status", &json!({})).await?;
         let leader_id = status["leader"].to_string();
         if self.names.get(&leader_id).is_none_or(String::is_empty) {
@@ -221,6 +230,20 @@ impl Connection for Etcd {
             }
         })
     }
+}
+
+impl StatusConnection for Etcd {
+    fn status(&mut self) -> BoxedFuture<'_, io::Result<Status>> {
+        Box::pin(self.query_status())
+    }
+}
+
+fn connect_for_status(member: &Member) -> Connecting<'_, dyn StatusConnection> {
+    Box::pin(async move {
+        // Status queries use no locks or watches, so they need no shared state.
+        let etcd = Etcd::connect(member, Arc::default()).await?;
+        Ok(Box::new(etcd) as Box<dyn StatusConnection>)
+    })
 }
 
 fn parse_request<R: serde::de::DeserializeOwned>(request: &Body) -> io::Result<R> {

@@ -7,8 +7,9 @@ use mysql_async::prelude::Queryable;
 use mysql_async::{ClientIdentity, Conn, DriverError, Error, IoError, OptsBuilder, Row, SslOpts, Value};
 use ordalia_runner::target::BoxedFuture;
 
-use super::{Database, QueryResult, SqlError};
+use super::transactions::{Database, QueryResult, Sql, SqlError};
 use crate::access::explain;
+use crate::clients::spec::Endpoint;
 use crate::deployment::Member;
 use crate::error::{ProtocolError, denied};
 use crate::file::{ClientSpec, TlsSpec};
@@ -19,10 +20,14 @@ const RECORD_CHANGED: u16 = 1020;
 /// missing password, and TLS required.
 const DENIED: [u16; 6] = [1044, 1045, 1049, 1130, 1698, 3159];
 
-pub(in crate::clients) struct Mysql(Conn);
+pub(super) struct Mysql(Conn);
+
+pub(super) async fn connect(endpoint: Endpoint<'_>) -> io::Result<Sql<Mysql>> {
+    Mysql::connect(&endpoint.deployment.file.client, endpoint.member).await.map(Sql)
+}
 
 impl Mysql {
-    pub async fn connect(spec: &ClientSpec, member: &Member) -> io::Result<Self> {
+    async fn connect(spec: &ClientSpec, member: &Member) -> io::Result<Self> {
         let access = &member.access;
         let address = member.environment.listen;
         let options = OptsBuilder::default()

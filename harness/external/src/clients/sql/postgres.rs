@@ -11,24 +11,29 @@ use tokio_postgres::config::SslMode;
 use tokio_postgres::error::{Severity, SqlState};
 use tokio_postgres::{Client, Config, Error, NoTls, SimpleQueryMessage};
 
-use super::{Database, QueryResult, SqlError};
+use super::transactions::{Database, QueryResult, Sql, SqlError};
 use crate::access::{Access, Stream};
+use crate::clients::spec::Endpoint;
 use crate::deployment::Member;
 use crate::error::{ProtocolError, denied};
 use crate::file::ClientSpec;
-use crate::socket::connect;
+use crate::socket;
 
 /// The `SSLRequest` message: its length, followed by the code 80877103.
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f];
 
 /// A PostgreSQL connection, which is closed on drop.
-pub(in crate::clients) struct Postgres {
+pub(super) struct Postgres {
     client: Client,
     _task: JoinSet<()>,
 }
 
+pub(super) async fn connect(endpoint: Endpoint<'_>) -> io::Result<Sql<Postgres>> {
+    Postgres::connect(&endpoint.deployment.file.client, endpoint.member).await.map(Sql)
+}
+
 impl Postgres {
-    pub async fn connect(spec: &ClientSpec, member: &Member) -> io::Result<Self> {
+    async fn connect(spec: &ClientSpec, member: &Member) -> io::Result<Self> {
         let access = &member.access;
         let mut config = Config::new();
         config.user(access.user.as_deref().unwrap_or("postgres"));
@@ -49,7 +54,7 @@ impl Postgres {
 }
 
 async fn open(address: SocketAddr, access: &Access) -> io::Result<Box<dyn Stream>> {
-    let mut stream = connect(address).await?.into_inner();
+    let mut stream = socket::connect(address).await?.into_inner();
     if access.tls.is_some() {
         stream.write_all(&SSL_REQUEST).await?;
         match stream.read_u8().await? {

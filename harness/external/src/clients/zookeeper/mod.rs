@@ -9,3 +9,14 @@ mod register;
 
 pub use connection::{Code, Connection, ConnectionError, Op, Outcome};
 pub use register::client;
+
+use super::spec::{ClientKey, Connector, Credentials, ProtocolSpec, Requests};
+
+pub(super) const SPEC: ProtocolSpec = ProtocolSpec {
+    requests: Requests::Fixed(&["read", "write", "cas", "delete"]),
+    keys: &[ClientKey::LocalReads],
+    credentials: Credentials::Unsupported,
+    connector: Connector::Standalone(|server, settings| client(server, !settings.local_reads)),
+    status: None,
+    set_up: None,
+};
