@@ -10,7 +10,7 @@ use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{Fingerprint, Portability, read_text};
 
 use crate::file::{Role, TargetFile};
-use crate::sources::{Origin, Sources, words};
+use crate::sources::{FileKind, SourceSearch, words};
 use crate::system::ExternalSystem;
 use crate::template::{Values, placeholders, render};
 
@@ -46,12 +46,12 @@ pub(crate) fn add(system: &ExternalSystem, plan: &TestPlan, fingerprint: &mut Fi
         words(build.as_deref().unwrap_or_default()).iter().map(|word| system.directory.join(word)).collect();
     // Names must not depend on where the project is checked out, because shards compare them.
     let shown_directory = Path::new(&plan.target).with_file_name(file.directory.clone().unwrap_or_default());
-    for (path, origin) in files {
-        let portability = match origin {
-            Origin::Binary if build_outputs.iter().any(|output| path.starts_with(output)) => continue,
-            Origin::Binary if build.is_some() => Portability::Local,
-            Origin::Binary | Origin::Source => Portability::Portable,
-            Origin::Installed => Portability::Local,
+    for (path, kind) in files {
+        let portability = match kind {
+            FileKind::Binary if build_outputs.iter().any(|output| path.starts_with(output)) => continue,
+            FileKind::Binary if build.is_some() => Portability::Local,
+            FileKind::Binary | FileKind::Source => Portability::Portable,
+            FileKind::Installed => Portability::Local,
         };
         let name = shown_directory.join(path.strip_prefix(&system.directory).unwrap_or(&path));
         fingerprint.add_file(&name.to_string_lossy(), &path, portability);
@@ -59,7 +59,7 @@ pub(crate) fn add(system: &ExternalSystem, plan: &TestPlan, fingerprint: &mut Fi
 }
 
 /// Seeds a source search with everything that the target file's commands and settings refer to.
-fn find_sources(file: &TargetFile, renderer: &Renderer<'_>) -> Sources {
+fn find_sources(file: &TargetFile, renderer: &Renderer<'_>) -> SourceSearch {
     let mut roots = vec![renderer.directory.to_owned()];
     let mut outputs = Vec::new();
     for Role { working_directory, data, log, .. } in &file.roles {
@@ -67,7 +67,7 @@ fn find_sources(file: &TargetFile, renderer: &Renderer<'_>) -> Sources {
         outputs.extend(renderer.paths(data.as_deref()));
         outputs.extend(renderer.paths(log.as_deref()));
     }
-    let mut sources = Sources::new(roots, outputs);
+    let mut sources = SourceSearch::new(roots, outputs);
     for text in &file.references {
         for rendered in renderer.for_all_nodes(text) {
             sources.add_command(&rendered);
@@ -82,7 +82,7 @@ fn find_sources(file: &TargetFile, renderer: &Renderer<'_>) -> Sources {
 }
 
 /// Adds a Compose project: its files, its variable values, and any images that it does not build.
-fn add_containers(settings: &ProjectSettings, sources: &mut Sources, fingerprint: &mut Fingerprint) {
+fn add_containers(settings: &ProjectSettings, sources: &mut SourceSearch, fingerprint: &mut Fingerprint) {
     for file in settings.override_file.iter().chain([&settings.file]) {
         sources.add_file(file);
         sources.add_command(&read_text(file).unwrap_or_default());

@@ -9,7 +9,7 @@
 //! | `built_in.rs` | target files embedded in the binary, with their supporting programs |
 //! | `system.rs` | a target file as a catalog entry; `samples.rs` defines the requests that `target check` sends |
 //! | `target/`, `deployment.rs`, `probe.rs` | a target file instantiated for one run: commands, addresses, readiness |
-//! | `fingerprint.rs`, `sources.rs` | the files that make up one version of a system |
+//! | `fingerprint.rs`, `sources/` | the files that make up one version of a system |
 //! | `clients/` | the client protocols, each described by a `ProtocolSpec` |
 //! | `programs/` | workloads, models and checkers implemented as external programs |
 //! | `access/` | users, passwords, TLS, and the initial login check |
