@@ -61,3 +61,8 @@ fn excerpt(text: &str) -> String {
     let shown: String = chars.by_ref().take(200).collect();
     shown + chars.next().map_or("", |_| "…")
 }
+
+/// Formats a value as JSON, except that strings are not quoted.
+fn plain(value: &serde_json::Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}

@@ -12,11 +12,11 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::clients::{Http, RawResponse, Redis, contains, plain, prober};
+use crate::clients::{Http, RawResponse, Redis, contains, prober};
 use crate::deployment::{Deployment, Member};
 use crate::error::ProtocolError;
-use crate::excerpt;
 use crate::file::Probe;
+use crate::{excerpt, plain};
 
 /// The timeout for `command` probes, which have to start a program.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);

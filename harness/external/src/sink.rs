@@ -9,7 +9,7 @@ use ordalia_node::{ExternalService, ExternalServiceReply, Value};
 use ordalia_runner::placement::{LaunchSpec, PortBlock, installed_program};
 use ordalia_runner::target::BoxedFuture;
 
-use crate::clients::plain;
+use crate::plain;
 use crate::process::Process;
 
 const TIMEOUT: Duration = Duration::from_secs(10);

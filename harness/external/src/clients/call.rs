@@ -8,10 +8,10 @@ use ordalia_node::{Body, ErrorCode, ErrorReply, Value};
 use ordalia_runner::target::BoxedFuture;
 use ordalia_vocabulary::kv::KvResponse;
 
-use super::plain;
 use crate::deployment::Member;
 use crate::error::impossible;
 use crate::file::{RequestSpec, TargetFile};
+use crate::plain;
 use crate::template::Values;
 
 /// A node's response.

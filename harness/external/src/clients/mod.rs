@@ -31,7 +31,7 @@ pub(crate) use http::Http;
 pub(crate) use json_lines::parse_maelstrom_reply;
 pub(crate) use node_client::NodeClient;
 pub(crate) use normalize::{NormalizingClient, WrittenForms};
-pub(crate) use response::{RawResponse, contains, plain};
+pub(crate) use response::{RawResponse, contains};
 pub(crate) use scoped_keys::ScopedKeysClient;
 use serde::Deserialize;
 pub(crate) use spec::ProtocolSpec;

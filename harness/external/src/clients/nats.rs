@@ -16,13 +16,12 @@ use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 use super::call::{Call, Connection, KvResult, Outcome};
-use super::plain;
 use super::spec::{ClientKey, Connector, Credentials, ProtocolSpec, Requests, boxed};
 use crate::deployment::{Deployment, Member};
 use crate::error::impossible;
-use crate::excerpt;
 use crate::lines::{block, line};
 use crate::socket::{connect, is_quiet};
+use crate::{excerpt, plain};
 
 pub(super) const SPEC: ProtocolSpec = ProtocolSpec {
     requests: Requests::Fixed(&["read", "write", "cas"]),

@@ -15,13 +15,13 @@ use redis::{AsyncConnectionConfig, Cmd, ErrorKind, RedisConnectionInfo, RedisErr
 use tokio::io::{AsyncRead, ReadBuf};
 use tokio::task::JoinSet;
 
+use super::RawResponse;
 use super::call::{Call, Connection, Outcome, refused};
 use super::spec::{Connector, Credentials, ProtocolSpec, RequestFormat, RequestKey, Requests, boxed};
-use super::{RawResponse, plain};
 use crate::access::Access;
 use crate::error::{denied, impossible, malformed};
-use crate::excerpt;
 use crate::lines::MAX_MESSAGE_BYTES;
+use crate::{excerpt, plain};
 
 pub(super) const SPEC: ProtocolSpec = ProtocolSpec {
     requests: Requests::Templated(RequestFormat {

@@ -14,9 +14,9 @@ use serde_json::json;
 use super::call::{Outcome, refused};
 use super::{rows, steps};
 use crate::error::malformed;
-use crate::excerpt;
 use crate::file::{Errors, Pattern, Pointer, RequestSpec};
 use crate::template::Values;
+use crate::{excerpt, plain};
 
 /// A response that has not been interpreted yet.
 #[derive(Debug, Default)]
@@ -36,11 +36,6 @@ pub(crate) struct RawResponse {
 pub(crate) fn contains(text: &str, part: &str) -> bool {
     let squeezed = |text: &str| text.split_whitespace().collect::<String>();
     if part.is_empty() { text.trim().is_empty() } else { squeezed(text).contains(&squeezed(part)) }
-}
-
-/// Formats a value as JSON, except that strings are not quoted.
-pub(crate) fn plain(value: &Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
 impl fmt::Display for RawResponse {

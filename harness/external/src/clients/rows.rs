@@ -2,7 +2,7 @@
 
 use ordalia_node::Value;
 
-use super::plain;
+use crate::plain;
 
 /// Describes the formats that [`parse`] accepts, for error messages.
 pub(super) const FORMATS: &str =

@@ -30,7 +30,7 @@ fn scope_key(token: &str, key: &Value) -> Value {
             let run = u64::from_str_radix(token, 16).unwrap_or_default() >> 36 | 1 << 28;
             number.wrapping_add(run << 24).into()
         }
-        None => (prefix(token) + &super::plain(key)).into(),
+        None => (prefix(token) + &crate::plain(key)).into(),
     }
 }
 

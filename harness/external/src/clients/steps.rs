@@ -5,7 +5,8 @@ use ordalia_runner::target::canonical;
 use ordalia_vocabulary::txn::{MicroOp, MicroOpType};
 use serde::Deserialize;
 
-use super::{plain, rows};
+use super::rows;
+use crate::plain;
 
 /// Describes the formats that [`complete`] accepts, for error messages.
 pub(super) const FORMATS: &str = r#"a list with one element per step, which is either the step's result or the completed step, such as ["r", 1, [2]]"#;

@@ -165,7 +165,7 @@ fn recognize(service: &Value) -> Option<(u16, &'static str)> {
 /// Returns the container-side number of a service's first port.
 fn inner_port(service: &Value) -> Option<u16> {
     let first = service.pointer("/ports/0").or(service.pointer("/expose/0"))?;
-    let text = crate::clients::plain(first.get("target").unwrap_or(first));
+    let text = crate::plain(first.get("target").unwrap_or(first));
     text.rsplit(':').next()?.split('/').next()?.parse().ok()
 }
 

@@ -8,8 +8,7 @@ use std::time::Instant;
 use ordalia_node::{NodeId, Value};
 use ordalia_store::record::{TraceEvent, TraceEventKind};
 
-use crate::clients::plain;
-use crate::excerpt;
+use crate::{excerpt, plain};
 
 /// The maximum number of trace entries (about 30 MB).
 const MAX_EVENTS: u64 = 200_000;
