@@ -60,8 +60,8 @@ pub(crate) struct Redis {
     task: JoinSet<()>,
 }
 
-/// A reader that fails once its shared byte count exceeds [`MAX_MESSAGE_BYTES`]. Without it, the `redis` crate would buffer a
-/// response of any size.
+/// A reader that fails once its shared byte count exceeds [`MAX_MESSAGE_BYTES`]. Without it, the `redis` crate
+/// would buffer a response of any size.
 struct LimitedReader<R>(R, Arc<AtomicUsize>);
 
 impl<R: AsyncRead + Unpin> AsyncRead for LimitedReader<R> {

@@ -123,7 +123,7 @@ fn is_name(name: &str) -> bool {
 }
 
 impl Validator<'_> {
-    /// Fails unless `condition` is true. The error points at `keys`, or at its closest ancestor that exists in the file.
+    /// Fails unless `condition` is true. The error points at `keys`, or else at its closest ancestor in the file.
     fn require(&self, condition: bool, keys: &[&str], why: impl Into<String>) -> Result<(), LocatedError> {
         let nearest = self
             .entries

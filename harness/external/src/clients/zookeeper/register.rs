@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use super::connection::{Code, Connection, ConnectionError, Op, Outcome};
 use crate::clients::call::{KvResult, refused};
 
-/// The requested session timeout. Its value is not important, because registers are persistent znodes.
+/// The requested session timeout. Its value is not important, because each register is a persistent znode.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The maximum number of attempts for a write that races with other clients creating and deleting the znode.
