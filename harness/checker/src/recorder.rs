@@ -147,9 +147,8 @@ impl<S: SequentialSpec> PendingOperation<'_, S> {
         log.events.push(event);
         log.calls.push(None);
         log.idle.push(self.process);
-        if let Some((_, result)) = &mut log.calls[self.invocation] {
-            *result = Some(output);
-        }
+        let (_, result) = log.calls[self.invocation].as_mut().expect("every invocation has its call");
+        *result = Some(output);
     }
 }
 

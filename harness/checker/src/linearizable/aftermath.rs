@@ -121,7 +121,7 @@ impl<M: Model> Aftermath<'_, M> {
     /// Whether only the node that took the write returned the old state, and only while it acknowledged no writes. A node that
     /// serves reads while it replays its log does that.
     fn may_be_replaying(&self, observers: &[usize], proof: Overwritten) -> bool {
-        let last = observers.last().copied().unwrap_or(self.stuck);
+        let last = *observers.last().expect("the stuck call is an observer");
         let is_final = last + 1 == self.key.history.calls.len();
         if is_final || observers.iter().any(|observer| self.node(*observer) != self.node(proof.by)) {
             return false;

@@ -63,7 +63,8 @@ impl<M: Model> Linearizable<M> {
         });
         slots
             .into_iter()
-            .filter_map(|slot| slot.into_inner().unwrap_or_else(PoisonError::into_inner))
+            .map(|slot| slot.into_inner().unwrap_or_else(PoisonError::into_inner))
+            .map(|decision| decision.expect("every key gets at least one attempt"))
             .collect()
     }
 

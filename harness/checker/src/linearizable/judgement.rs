@@ -58,7 +58,7 @@ pub(super) fn conclude(
     // The first failure is explained last, because the others may show its kind.
     for &at in failing.iter().take(MAX_EXPLAINED).rev() {
         let key = &*keys[at];
-        let Some(diagnosis) = key.diagnose(operations) else { continue };
+        let diagnosis = key.diagnose(operations).expect("a failing key has a counterexample");
         let context = FailureContext { object, key, operations, diagnosis };
         let mut failure = context.failure();
         if at == failing[0] {
@@ -117,8 +117,11 @@ fn infer_loss(finding: &mut Finding, others: &[Option<LinearizabilityFailure>]) 
 /// The positions of the keys that fail, ordered by the time of their failure.
 fn failing(keys: &Keys<'_>) -> Vec<usize> {
     let failing = (0..keys.len()).filter(|at| keys[*at].stuck().is_some()).collect();
-    let failed_at = |at: usize| keys[at].interval(keys[at].stuck()?).complete;
-    sorted_by(failing, &|at| failed_at(at).unwrap_or(0))
+    let failed_at = |at: usize| {
+        let stuck = keys[at].stuck().expect("a failing key has a stuck call");
+        keys[at].interval(stuck).complete.expect("a stuck call has completed")
+    };
+    sorted_by(failing, &failed_at)
 }
 
 /// The maximum number of failures to explain.

@@ -35,7 +35,7 @@ pub(super) fn unexplained<M: Model>(
     tracker: &BudgetTracker,
 ) -> Option<LinearizationResult<M::State>> {
     let stuck = unreachable(model, history, tracker).ok().flatten()?;
-    let until = until(history, history.calls[stuck].complete?);
+    let until = until(history, history.calls[stuck].complete.expect("a stuck call has completed"));
     let found = (until.peak_concurrency() <= MAX_CONCURRENCY).then(|| by_frontier(model, &until, tracker));
     Some(LinearizationResult::NotLinearizable(found.flatten().unwrap_or(Counterexample::bare(stuck))))
 }
@@ -54,18 +54,16 @@ pub(super) fn locate<M: Model>(
     let end = end.unwrap_or(u64::MAX);
     // In a statement of its own, so that this copy of the history is dropped before the next is made.
     let found = by_frontier(model, &until(history, end), tracker);
-    let found = found.or_else(|| {
+    let found = found.unwrap_or_else(|| {
         let found = by_cuts(model, history, end, suspicion, tracker);
-        match (found, suspicion) {
-            (Some(found), Suspicion::Core(core)) if found.states.is_empty() => {
-                in_core(model, history, core, tracker).or(Some(found))
+        match suspicion {
+            Suspicion::Core(core) if found.states.is_empty() => {
+                in_core(model, history, core, tracker).unwrap_or(found)
             }
-            (found, _) => found,
+            _ => found,
         }
     });
-    // A history in which nothing completes is legal.
-    found
-        .map_or(LinearizationResult::Linearizable { order: Vec::new() }, LinearizationResult::NotLinearizable)
+    LinearizationResult::NotLinearizable(found)
 }
 
 /// A budget whose progress is not shown.
@@ -104,11 +102,11 @@ fn by_cuts<M: Model>(
     near: u64,
     suspicion: Suspicion<'_>,
     tracker: &BudgetTracker,
-) -> Option<Counterexample<M::State>> {
+) -> Counterexample<M::State> {
     let end = |call: usize| history.calls[call].complete.unwrap_or(u64::MAX);
     let completed = (0..history.calls.len()).filter(|call| history.calls[*call].complete.is_some());
     let completed = sorted_by(completed.collect(), &end);
-    let last = completed.len().checked_sub(1)?;
+    let last = completed.len().checked_sub(1).expect("an illegal history has a completed call");
     let guess = completed.partition_point(|call| end(*call) < near).min(last);
     let (last, allowance) = match suspicion {
         Suspicion::Near(_, found_with) if found_with.steps > ALLOWANCE.steps => (last, found_with),
@@ -126,11 +124,11 @@ fn by_cuts<M: Model>(
         }
         Ok(false)
     });
-    Some(match (first, prefix) {
+    match (first, prefix) {
         (Ok(0), _) => Counterexample::after(model, history, Vec::new(), completed[0]),
         (Ok(first), Some(prefix)) => Counterexample::after(model, history, prefix, completed[first]),
         (Ok(first) | Err(first), _) => Counterexample::bare(completed[first]),
-    })
+    }
 }
 
 /// A legal order from the polynomial algorithms or the guide; `None` if they refute the history.

@@ -50,8 +50,8 @@ impl ValueInterner {
         if self.slots[slot] != ValueId::NIL {
             return self.slots[slot];
         }
-        // A history of 2³² distinct values does not fit into memory as JSON.
-        let id = ValueId(u32::try_from(self.values.len()).unwrap_or(u32::MAX));
+        let id =
+            ValueId(u32::try_from(self.values.len()).expect("2³² distinct values do not fit into memory"));
         self.slots[slot] = id;
         self.values.push(value.clone());
         if 2 * self.values.len() > self.slots.len() {

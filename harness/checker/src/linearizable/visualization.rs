@@ -52,8 +52,7 @@ fn replay<M: Model>(model: &M, history: &KeyHistory<M>, key: &mut KeyVisualizati
     let mut last = key.initial;
     for (at, source) in key.order.iter().enumerate() {
         let call = call_of.get(source).and_then(|call| history.history.calls.get(*call));
-        // If the model does not accept the order, the search has a bug. The states after this point are left
-        // out.
+        // An external model may have failed since the search. The states after this point are then left out.
         let Some(next) = call.and_then(|call| model.step(&state, &call.op)) else { break };
         if next != state || last.is_none() {
             last = write(&next, key.order.len() - at);
@@ -74,7 +73,7 @@ struct Texts {
 impl Texts {
     fn number(&mut self, mut text: String) -> u32 {
         if text.len() > MAX_TEXT {
-            let cut = (0..=MAX_TEXT).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0);
+            let cut = (0..=MAX_TEXT).rev().find(|at| text.is_char_boundary(*at)).expect("0 is a boundary");
             let left_out = text[cut..].chars().count();
             text.truncate(cut);
             text.push_str(&format!("… and {left_out} more characters"));
@@ -82,8 +81,7 @@ impl Texts {
         if let Some(known) = self.numbers.get(&text) {
             return *known;
         }
-        // 2³² distinct texts do not fit into memory.
-        let number = u32::try_from(self.by_number.len()).unwrap_or(u32::MAX);
+        let number = u32::try_from(self.by_number.len()).expect("2³² distinct texts do not fit into memory");
         self.numbers.insert(text.clone(), number);
         self.by_number.push(text);
         number

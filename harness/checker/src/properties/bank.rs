@@ -164,7 +164,7 @@ fn without_nil(
 /// between them are so few that they may cancel out. The reads must be in order of completion.
 fn check_movement(of: &KeyOperations<'_>, reads: &[(&Operation, Balances)], findings: &mut FindingCollector) {
     const MANY_TRANSFERS: usize = 10;
-    let Some(((first, balances), (last, _))) = reads.first().zip(reads.last()) else { return };
+    let ((first, balances), (last, _)) = reads.first().zip(reads.last()).expect("there is a read");
     let is_between = |operation: &Operation| {
         Some(operation.invoke_index) > first.complete_index
             && operation.complete_index < Some(last.invoke_index)

@@ -143,12 +143,7 @@ impl Convergence {
 
 /// Describes the differences: each value with its nodes, or for lists the missing elements of each node.
 fn differences(shown: &[(Value, Vec<&str>)], last: &LastReads<'_>) -> Message {
-    let reads = |nodes: &[&str]| {
-        listed(nodes.iter().map(|node| match last.get(node) {
-            Some(read) => message!("{node}{}", events(read)),
-            None => node.into(),
-        }))
-    };
+    let reads = |nodes: &[&str]| listed(nodes.iter().map(|node| message!("{node}{}", events(last[node]))));
     let lists: Option<Vec<BTreeSet<String>>> = shown.iter().map(|(value, _)| elements(value)).collect();
     let all_elements: BTreeSet<String> = lists.iter().flatten().flatten().cloned().collect();
     let parts = shown.iter().enumerate().map(|(at, (value, nodes))| match &lists {

@@ -65,7 +65,7 @@ impl Checker for LongFork {
         }
         let mut compared = 0;
         for reads in groups.values_mut() {
-            compared += reads.len().saturating_sub(1);
+            compared += reads.len() - 1;
             for (read, history) in reads.iter() {
                 written.expect(read, history, &mut findings);
             }

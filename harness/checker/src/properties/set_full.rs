@@ -242,11 +242,9 @@ impl SetFull {
         }
         tally.reads += reads.len();
         for value in in_order {
-            if let Some(element) = elements.get(value) {
-                let fate = self.conclude(of.key, value, &elements, &reads, tally);
-                let is_acknowledged = element.added.is_some_and(|added| added.outcome == Outcome::Ok);
-                tally.note_fate(of.key, value, (fate, is_acknowledged));
-            }
+            let fate = self.conclude(of.key, value, &elements, &reads, tally);
+            let is_acknowledged = elements[value].added.is_some_and(|added| added.outcome == Outcome::Ok);
+            tally.note_fate(of.key, value, (fate, is_acknowledged));
         }
     }
 

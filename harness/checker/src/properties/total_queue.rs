@@ -166,7 +166,7 @@ impl Checker for TotalQueue {
             findings.unknown("nothing", || "nothing was dequeued".to_owned());
         }
         if self.hides_values {
-            let distinct = taken.saturating_sub(duplicated);
+            let distinct = taken - duplicated;
             if perhaps_lost > distinct {
                 findings.unknown("mostly-missing", || {
                     format!(
@@ -234,7 +234,7 @@ impl TotalQueue {
     /// Looks for values that should not have been dequeued.
     fn judge_values(&self, key: Option<&Value>, queue: &Queue<'_>, findings: &mut FindingCollector) {
         for value in &queue.in_order {
-            let Some(history) = queue.values.get(value) else { continue };
+            let history = &queue.values[value];
             let Some(taker) = history.taken.iter().min_by_key(|taker| taker.complete_index) else { continue };
             let why = match history.first_attempt {
                 None => Some("was never enqueued".into()),
@@ -277,7 +277,7 @@ impl TotalQueue {
         let mut lost = Vec::new();
         let mut waiting = Vec::new();
         for value in &queue.in_order {
-            let Some(history) = queue.values.get(value) else { continue };
+            let history = &queue.values[value];
             let missing = history.acknowledged.len().saturating_sub(history.taken.len());
             // Of several equal values, the ones enqueued last are assumed to be missing.
             let mut enqueues = history.acknowledged.clone();

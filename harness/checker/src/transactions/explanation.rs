@@ -79,7 +79,9 @@ impl Analysis<'_> {
             Evidence::Cycle(proof) => {
                 // The earliest transaction first, as in a story.
                 let mut edges = proof.cycle.clone();
-                edges.rotate_left((0..proof.cycle.len()).min_by_key(|at| proof.cycle[*at].from).unwrap_or(0));
+                let earliest =
+                    (0..edges.len()).min_by_key(|at| edges[*at].from).expect("a cycle has an edge");
+                edges.rotate_left(earliest);
                 let arrow = |edge: &Edge| CycleEdge {
                     kind: format!("{:?}", edge.kind).to_lowercase(),
                     because: self.because(proof, *edge),

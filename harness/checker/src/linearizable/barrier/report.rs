@@ -216,7 +216,8 @@ impl Report<'_> {
         failing_keys: Vec<Option<Value>>,
         judgement: &mut Judgement,
     ) {
-        let (Some(stuck), Some(failure)) = (key.stuck, &key.failure) else { return };
+        let stuck = key.stuck.expect("a failing key has a stuck operation");
+        let failure = key.failure.as_ref().expect("every failing barrier is explained");
         let operations = self.operations;
         let last = &key.order[key.order.len().saturating_sub(MAX_PREFIX)..];
         let linearized: Vec<u64> = last.iter().map(|at| operations[*at].invoke_index).collect();

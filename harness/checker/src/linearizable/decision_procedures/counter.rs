@@ -300,6 +300,6 @@ impl GapFiller<'_> {
     /// The verdict that there are too few increments before the call that completes at `due`.
     fn too_few(&self, due: u64) -> DecisionProcedureResult {
         let late = self.positions.fixed.iter().rev().find(|fixed| fixed.complete == due);
-        self.positions.illegal(&late.map(|fixed| fixed.call).into_iter().collect::<Vec<_>>())
+        self.positions.illegal(&[late.expect("a fixed call completes at the deadline").call])
     }
 }

@@ -88,8 +88,8 @@ impl<'a, K: Mask> Crashes<'a, K> {
         let known = &mut self.classes[class as usize];
         known.invoked -= 1;
         if known.invoked == 0 {
-            // Invocations are undone in reverse order.
-            self.open.pop();
+            let last = self.open.pop();
+            assert_eq!(last, Some(class), "invocations are undone in reverse order");
         }
     }
 
@@ -208,9 +208,7 @@ fn lay_out(classes: &mut [Class<'_>]) -> Vec<u64> {
         class.shift = shift;
         class.field = (1 << bits) - 1;
         shift += bits + 1;
-        if let Some(word) = spare.last_mut() {
-            *word |= 1 << (shift - 1);
-        }
+        spare[class.word as usize] |= 1 << (shift - 1);
     }
     spare
 }

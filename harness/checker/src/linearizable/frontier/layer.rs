@@ -127,9 +127,7 @@ impl<'a, K: Mask> Layer<'a, K> {
 
     /// Sets the log node of the last configuration.
     pub(super) fn note(&mut self, node: u32) {
-        if let Some(last) = self.entries.last_mut() {
-            last.node = node;
-        }
+        self.entries.last_mut().expect("a configuration was just added").node = node;
     }
 
     #[inline]

@@ -124,7 +124,10 @@ impl FrontierSearch {
                 Ok(finding) => return finding,
                 Err(Stop::Exhausted(limit)) => return LinearizationResult::Exhausted { limit, placed, at },
                 Err(Stop::TooNarrow) => mask_index += 1,
-                Err(Stop::Cut) => width_index = (width_index + 1).min(WIDTHS.len() - 1),
+                Err(Stop::Cut) => {
+                    width_index += 1;
+                    assert!(width_index < WIDTHS.len(), "an unlimited beam drops no configuration");
+                }
             }
         }
     }

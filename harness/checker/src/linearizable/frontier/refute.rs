@@ -43,11 +43,11 @@ pub(super) fn refutes<K: Mask>(
 ) -> Result<bool, Stop> {
     let (mut history, states) = objects.again(states)?;
     let mut search = Search::<K>::begin(history.as_mut(), steps, usize::MAX)?;
-    let Some(first) = objects.call(start) else { return Ok(false) };
+    let first = objects.call(start).expect("a refutation starts at or before the stuck call");
 
     // Invoke the earlier calls that are still pending when the call `start` is invoked. A crashed call is pending forever.
     for at in 0..start {
-        let Some(call) = objects.call(at) else { continue };
+        let call = objects.call(at).expect("the call precedes `start`");
         let is_pending = call.complete.is_none_or(|complete| complete.max(call.invoke) >= first.invoke);
         if is_pending {
             search.invoke(at)?;

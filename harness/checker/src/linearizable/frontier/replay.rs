@@ -80,6 +80,7 @@ impl<M: Model> Replay<'_, M> {
             }
             let Some(complete) = call.complete else { continue };
             if positions[at] == OUT && self.model.is_observation(&call.op) && observed(at) {
+                // There is no position if the model has failed since the search, as an external program may.
                 positions[at] = self.place(at, first, &mut states).unwrap_or(OUT);
             }
             if positions[at] != OUT {

@@ -156,7 +156,7 @@ impl<'a, K: Mask> Search<'a, K> {
         }
 
         // Every configuration that is left has passed all completions, so any of them gives a legal order.
-        let node = self.frontier.first().map_or(Log::ROOT, |configuration| configuration.node);
+        let node = self.frontier.first().expect("a configuration survives each completion").node;
         Ok(Outcome::Legal { mutators: self.log.path(node) })
     }
 
@@ -245,7 +245,7 @@ impl<'a, K: Mask> Search<'a, K> {
 
     /// Handles the invocation of the call at position `at` in the history.
     pub(super) fn invoke(&mut self, at: usize) -> Result<(), Stop> {
-        let Some(call) = self.objects.call(at) else { return Ok(()) };
+        let call = self.objects.call(at).expect("an event names a call of the history");
 
         // A crashed call takes no slot, and is only counted in its class. A crashed observation has no effect and is ignored.
         let Some(complete) = call.complete else {
@@ -398,10 +398,8 @@ impl<'a, K: Mask> Search<'a, K> {
     /// Builds the failure for the operation in `slot`, from the configuration that has placed the most operations.
     fn counterexample(&mut self, slot: usize) -> Result<Outcome, Stop> {
         let reached = self.layer.entries().iter().filter(|configuration| configuration.unobserved == NONE);
-        let Some(furthest) = reached.max_by_key(|configuration| configuration.placed.count()) else {
-            return Err(Stop::Cut);
-        };
-        let furthest = *furthest;
+        let furthest = reached.max_by_key(|configuration| configuration.placed.count());
+        let furthest = *furthest.expect("the layer holds the frontier, or configurations that dominate it");
         let states = self.states_from(furthest.state)?;
         let placed = furthest.placed.and(self.pending.observations).slots();
         let observations = placed.map(|slot| self.pending.at(slot).call).collect();

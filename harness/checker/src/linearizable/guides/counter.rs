@@ -37,7 +37,7 @@ struct Floors(Vec<Floor>);
 
 impl Floors {
     fn highest(&self) -> i128 {
-        self.0.last().map_or(0, |floor| floor.sum)
+        self.0.last().expect("the first floor is never removed").sum
     }
 
     /// Adds an increase that began at that event and has now completed.

@@ -100,7 +100,7 @@ impl SearchHeuristic for Settled {
                 order: order.into_iter().map(|call| self.positions[call]).collect(),
             }),
             LinearizationResult::NotLinearizable(found) => Ok(HeuristicResult::Illegal {
-                near: self.history.calls[found.stuck].complete.unwrap_or(u64::MAX),
+                near: self.history.calls[found.stuck].complete.expect("a stuck call has completed"),
             }),
             LinearizationResult::Exhausted { limit, .. } => Err(limit),
         }

@@ -35,7 +35,7 @@ impl<'a> Numbers<'a> {
     }
 
     fn register(&self, key: &Arc<str>) -> ValueId {
-        ValueId::new(self.keys.partition_point(|other| *other < key) as u32)
+        ValueId::new(self.keys.binary_search(&key).expect("every key of the history is listed") as u32)
     }
 
     fn step(&mut self, writes: bool, key: &Arc<str>, value: ValueId) -> RegisterAccess {

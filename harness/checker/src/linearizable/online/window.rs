@@ -310,7 +310,7 @@ impl<'a> Window<'a> {
             }
         }
         let mut stays = stays.into_iter();
-        self.required.retain(|_| stays.next().unwrap_or(true));
+        self.required.retain(|_| stays.next().expect("each operation has a flag"));
         Ok(())
     }
 }

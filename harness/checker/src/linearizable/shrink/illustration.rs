@@ -22,8 +22,7 @@ pub(super) fn illustrate<M: Model>(trial: &Trial<'_, M>, proof: &[usize]) -> Opt
     else {
         return None;
     };
-    let order: Vec<usize> =
-        counterexample.prefix.iter().filter_map(|call| proof.get(*call).copied()).collect();
+    let order: Vec<usize> = counterexample.prefix.iter().map(|call| proof[*call]).collect();
     let begins = |at: &usize| {
         let op = &trial.piece(*at).call.op;
         trial.model.produces(op).is_some() && trial.model.step(&trial.pieces.init, op).is_some()

@@ -63,7 +63,7 @@ impl<'a, M: Model> Trial<'a, M> {
             if let Ok(DecisionProcedureResult::Illegal { core }) =
                 procedure.decide(self.model, &history, &slice)
             {
-                return core.into_iter().filter_map(|call| kept.get(call).copied()).collect();
+                return core.into_iter().map(|call| kept[call]).collect();
             }
         }
         Vec::new()

@@ -86,21 +86,19 @@ impl Crashed {
     /// Marks the next call of a class as used.
     pub(super) fn take(&mut self, class: usize) {
         let class = &mut self.classes[class];
-        if let Some(member) = class.members.get(class.used) {
-            self.words[member.number / 64] |= 1 << (member.number % 64);
-            class.used += 1;
-            self.used += 1;
-        }
+        let member = class.members[class.used];
+        self.words[member.number / 64] |= 1 << (member.number % 64);
+        class.used += 1;
+        self.used += 1;
     }
 
     /// Undoes the last [`Crashed::take`] of a class.
     pub(super) fn undo_take(&mut self, class: usize) {
         let class = &mut self.classes[class];
-        if let Some(member) = class.used.checked_sub(1).and_then(|last| class.members.get(last)) {
-            self.words[member.number / 64] &= !(1 << (member.number % 64));
-            class.used -= 1;
-            self.used -= 1;
-        }
+        let member = class.members[class.used - 1];
+        self.words[member.number / 64] &= !(1 << (member.number % 64));
+        class.used -= 1;
+        self.used -= 1;
     }
 
     /// Appends the bit set of used calls, without trailing zero words.

@@ -39,7 +39,7 @@ impl<S> Configuration<S> {
     ) -> Self {
         // The first word is stored inline, so a configuration with a short window and no crashed calls needs no allocation.
         let mut words = placed.window();
-        let window = words.next().unwrap_or(0);
+        let window = words.next().expect("a window has at least one word");
         let mut more: Vec<u64> = words.collect();
         let window_words = more.len() as u32;
         crashed.append_used(frontier, &mut more);

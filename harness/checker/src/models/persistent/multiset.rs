@@ -70,7 +70,7 @@ impl Node {
 
     /// Joins two nodes with different prefixes.
     fn join(left: (u32, Arc<Node>), right: (u32, Arc<Node>)) -> Node {
-        let bit = 1 << (left.0 ^ right.0).max(1).ilog2();
+        let bit = 1 << (left.0 ^ right.0).checked_ilog2().expect("the prefixes differ");
         let prefix = above(left.0, bit);
         let sides = if left.0 & bit == 0 { [left.1, right.1] } else { [right.1, left.1] };
         Node::branch(bit, prefix, sides)

@@ -115,12 +115,12 @@ impl Sequence {
         if self.len == 0 {
             return None;
         }
-        let mut link = self.last.as_ref()?;
+        let mut link = self.last.as_ref().expect("each value has a link");
         let target = link.depth + 1 - self.len;
         while link.depth > target {
             link = match &link.jump {
                 Some(jump) if jump.depth >= target => jump,
-                _ => link.previous.as_ref()?,
+                _ => link.previous.as_ref().expect("only the link at depth 0 has no predecessor"),
             };
         }
         Some(link.value)
@@ -132,7 +132,7 @@ impl Sequence {
         if self.len == 0 {
             return None;
         }
-        let last = self.last.as_ref()?;
+        let last = self.last.as_ref().expect("each value has a link");
         if self.len == 1 {
             return Some(Self::default());
         }

@@ -44,7 +44,7 @@ fn explain(logs: &Logs<'_>, cycle: &[Edge]) -> Message {
             return message!("{} completed before {} began", first, second);
         }
         let content = history.show(edge.message);
-        let key = history.keys[history.messages[edge.message].0].as_str().unwrap_or_default();
+        let key = history.keys[history.messages[edge.message].0].as_str().expect("keys are strings");
         if edge.kind == Wr {
             message!("{} sent {} to key {key} and {} polled it", first, content, second)
         } else {

@@ -91,7 +91,7 @@ impl<'a> Transactions<'a> {
 
     /// The start of a sentence about a key.
     pub fn key_prefix(&self, key: usize) -> Message {
-        key_prefix(self.keys.get(key))
+        key_prefix(Some(&self.keys[key]))
     }
 
     /// The position of the key with this name, if the history has it.

@@ -172,7 +172,7 @@ impl<'s, M: Model> Search<'s, M> {
                 return Ok(Some(session));
             }
             self.mark_dead_end()?;
-            let Some(frame) = path.pop() else { break };
+            let frame = path.pop().expect("the path has a last frame");
             for Advance { session, before } in frame.undo.into_iter().rev() {
                 self.now.placed[session] -= 1;
                 let step = &self.program.sessions[session][self.now.placed[session] as usize];
@@ -228,8 +228,9 @@ impl<'s, M: Model> Search<'s, M> {
 
     /// Places the next operation of a session, which must be legal.
     fn advance(&mut self, session: usize, undo: &mut Vec<Advance<M::State>>) {
-        let Some(step) = self.next_of(session) else { return };
-        let Some(after) = self.model.step(&self.now.states[step.key], &step.op) else { return };
+        let step = self.next_of(session).expect("a chosen session has a next operation");
+        let after =
+            self.model.step(&self.now.states[step.key], &step.op).expect("a chosen operation is legal");
         let before = std::mem::replace(&mut self.now.states[step.key], after);
         self.now.placed[session] += 1;
         self.required += usize::from(step.required);

@@ -68,7 +68,7 @@ impl Order<'_, '_> {
     }
 
     fn reversed(&self, constraint: &Constraint<'_>) -> Message {
-        let to = constraint.to.map_or_else(Message::default, |to| self.value(Some(to)));
+        let to = self.value(Some(constraint.to.expect("a reversed constraint orders two writes")));
         let of = key_prefix(self.key.name);
         let why = self.why(constraint);
         let from = self.value(Some(constraint.from));
@@ -159,6 +159,6 @@ impl Order<'_, '_> {
 /// Joins sentences, shortened.
 fn listed_by(reasons: Vec<Message>) -> Message {
     let mut reasons = reasons.into_iter();
-    let first = reasons.next().unwrap_or_default();
+    let first = reasons.next().expect("a cycle has a constraint");
     if reasons.len() == 0 { first } else { message!("{}; but {}", first, listed(reasons)) }
 }

@@ -141,9 +141,10 @@ impl<'a> Traces<'a> {
         let version = key.versions.get(step.value).copied();
         let access = match (step.wrote, version) {
             (true, Some(version)) => Access::Write(version),
+            (true, None) => unreachable!("every write has a version"),
             (false, Some(_)) => Access::Read(version),
             (false, None) if step.value == initial => Access::Read(None),
-            _ => {
+            (false, None) => {
                 findings.unknown("unwritten", || {
                     let of = key_prefix(key.name);
                     let what = describe(step.operation);

@@ -37,9 +37,7 @@ fn check_complete(
         if !stream.watches(key) || seen.contains(&(revision, key)) {
             return;
         }
-        let Some(change) = changes.by_key.get(key).and_then(|known| known.by_revision.get(&revision)) else {
-            return;
-        };
+        let change = &changes.by_key[key].by_revision[&revision];
         let is_at_start = stream.from.is_some() && Some(revision) < first_event;
         violations.add(if is_at_start { "resumable" } else { "reliable" }, Some(key), || {
             message!(

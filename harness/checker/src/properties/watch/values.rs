@@ -110,7 +110,8 @@ impl<'a, 'v> Order<'a, 'v> {
                 .entry(log.operation.process)
                 .or_insert_with(|| Watcher { last: Some(START), ..Watcher::default() });
             self.follow(log, watcher);
-            reached.push((revision, watcher.seen.len(), watcher.last.unwrap_or(START), log.operation));
+            let last = watcher.last.expect("a watcher with revisions begins at the start");
+            reached.push((revision, watcher.seen.len(), last, log.operation));
         }
         // Logs that contradict each other have no runs.
         if !self.is_broken {
@@ -214,7 +215,7 @@ impl<'a, 'v> Order<'a, 'v> {
 
     /// The zone of a run. `None` if the order of the run contradicts real time, which is reported.
     fn zone(&mut self, run: &[usize]) -> Option<Zone> {
-        let mut zone = Zone { first_done: *run.first()?, last_invoked: *run.first()? };
+        let mut zone = Zone { first_done: run[0], last_invoked: run[0] };
         for &at in run {
             let item = self.items[at];
             let latest = self.items[zone.last_invoked];
@@ -237,7 +238,8 @@ impl<'a, 'v> Order<'a, 'v> {
 
     fn check_zones(&mut self, mut zones: Vec<Zone>) {
         let bounds = |zone: &Zone| {
-            (self.items[zone.first_done].done.unwrap_or(u64::MAX), self.items[zone.last_invoked].invoked)
+            let done = self.items[zone.first_done].done.expect("the writes of a run have taken effect");
+            (done, self.items[zone.last_invoked].invoked)
         };
         // If the zones have any legal order, then ordering them by midpoint is legal.
         zones.sort_by_key(|zone| bounds(zone).0.saturating_add(bounds(zone).1));

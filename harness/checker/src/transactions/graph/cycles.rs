@@ -78,8 +78,9 @@ impl<'g> Tangle<'g> {
         let mut reached = vec![0_u128; count];
         let mut closed = Vec::new();
         for batch in edges.chunks(128) {
-            let span = batch.iter().map(|(from, _)| self.component(*from)).min().unwrap_or(0)
-                ..=self.component(batch[0].1);
+            let lowest =
+                batch.iter().map(|(from, _)| self.component(*from)).min().expect("a batch has an edge");
+            let span = lowest..=self.component(batch[0].1);
             for component in span.clone() {
                 reached[component as usize] = 0;
             }

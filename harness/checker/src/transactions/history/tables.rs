@@ -119,7 +119,7 @@ impl Tables {
                 self.history.forks.push(version);
             }
             let TransactionHistory { forks, ops, .. } = &mut self.history;
-            let version = *forks.close().last().unwrap_or(&initial);
+            let version = *forks.close().last().expect("a fork has an element that differs");
             return ops.push(Op { version, key, kind: Access::Fork(forks.count() - 1) });
         }
         for element in elements.skip(known) {

@@ -224,7 +224,8 @@ impl<'a> Search<'a> {
         let cycle =
             self.edges([later, earlier], self.steps.len() as Id).find_map(|edge| self.sorted.cycle(edge))?;
         self.guess([later, earlier]);
-        self.reverse(cycle).ok()
+        let Ok(step) = self.reverse(cycle) else { unreachable!("the cycle rests on the guess just made") };
+        Some(step)
     }
 
     /// Retracts the last guess that a cycle rests on, and returns the step to its opposite.

@@ -191,7 +191,7 @@ impl<'a> Nesting<'a> {
     fn unfold_part(&mut self, start: usize, end: usize, work: &mut Vec<Work>) -> Result<(), Vec<usize>> {
         let first_end = self.values[start].put_by;
         self.begin_until(first_end);
-        let last_start = self.pop_starts.greatest(start, end).map_or(0, |(_, time)| time);
+        let (_, last_start) = self.pop_starts.greatest(start, end).expect("a part has a value");
         let mut found = false;
         while let Some((at, _)) = self.bottoms.greatest(start, end).filter(|(_, by)| *by >= last_start) {
             found = true;

@@ -145,7 +145,7 @@ impl<M: Model> Pass<'_, M> {
         };
         let preferred = next.and_then(|_| self.crashed.iter().rposition(fits_next));
         let at = preferred.or_else(|| self.crashed.iter().rposition(|crashed| after(crashed).is_some()))?;
-        self.state = after(&self.crashed[at])?;
+        self.state = after(&self.crashed[at]).expect("the chosen crashed call makes the call legal");
         self.schedule.place(self.crashed.remove(at));
         self.schedule.place(call);
         Some(())

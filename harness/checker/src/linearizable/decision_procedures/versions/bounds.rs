@@ -62,7 +62,10 @@ impl Bounds {
 
     /// The level at the time of an invocation.
     pub(super) fn level_at(&self, from: u64) -> usize {
-        self.latest.partition_point(|latest| *latest <= from).saturating_sub(1)
+        self.latest
+            .partition_point(|latest| *latest <= from)
+            .checked_sub(1)
+            .expect("the first level precedes all events")
     }
 }
 

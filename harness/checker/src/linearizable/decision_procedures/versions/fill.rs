@@ -56,7 +56,7 @@ pub(super) fn fill(levels: &Levels, bounds: &Bounds) -> Result<Vec<usize>, Stop>
         let next = left.next().filter(|(_, write)| write.from <= bounds.latest[level]);
         *writer = Some(next.ok_or_else(|| vacant(levels))?.1.call);
     }
-    Ok(writers.into_iter().skip(1).flatten().collect())
+    Ok(writers.into_iter().skip(1).map(|writer| writer.expect("every level has a writer")).collect())
 }
 
 /// A crashed cas that can write this level.

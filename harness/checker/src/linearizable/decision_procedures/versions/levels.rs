@@ -174,7 +174,7 @@ impl Levels {
 
     fn read(&mut self, level: usize, found: Option<ValueId>, span: Span) -> Result<(), Stop> {
         // Completed calls name no level above the highest one.
-        let Some(entry) = self.by_number.get_mut(level) else { return Ok(()) };
+        let entry = &mut self.by_number[level];
         entry.reads.push(span);
         match found {
             Some(value) => entry.holds(value, span.call),

@@ -89,7 +89,7 @@ fn order(levels: &Levels, bounds: &Bounds, writers: &[usize]) -> Vec<usize> {
     }
     let mut order = Vec::new();
     for (level, mut seen) in seen.into_iter().enumerate() {
-        order.extend(level.checked_sub(1).and_then(|made| writers.get(made)));
+        order.extend(level.checked_sub(1).map(|made| writers[made]));
         seen.sort_unstable();
         order.extend(seen.into_iter().map(|(_, call)| call));
     }

@@ -107,7 +107,7 @@ impl Chains {
     /// The completed call that proves that the value of a cluster was written.
     fn evidence(&self, list: &[Cluster], at: u32) -> (u32, Side, Moment) {
         let cause = self.cause[at as usize];
-        (cause, Side::End, list.get(cause as usize).map_or(NEVER, |cluster| cluster.first_end))
+        (cause, Side::End, list[cause as usize].first_end)
     }
 
     /// Follows each chain from its first value, and computes the zone of the whole chain.

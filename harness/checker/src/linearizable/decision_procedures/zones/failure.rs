@@ -24,7 +24,7 @@ pub(super) struct Failure {
 
 impl Failure {
     pub(super) fn new(calls: &[(u32, Side, Moment)]) -> Self {
-        let seen = calls.iter().map(|(.., moment)| *moment).max().unwrap_or(0);
+        let seen = calls.iter().map(|(.., moment)| *moment).max().expect("a failure involves a call");
         Self { calls: calls.to_vec(), seen }
     }
 

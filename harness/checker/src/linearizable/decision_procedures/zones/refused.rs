@@ -73,7 +73,9 @@ fn refusals(calls: &[Call<RegisterOp>], clock: Clock, order: &[usize]) -> Vec<Re
 /// The first position from `floor` on where the register held another value than the cas expected.
 fn choose(calls: &[Call<RegisterOp>], clusters: &Clusters, refusal: &Refusal, floor: usize) -> Option<usize> {
     let position = floor.max(*refusal.positions.start());
-    let RegisterOp::Refused(from, _) = calls[refusal.call].op else { return Some(position) };
+    let RegisterOp::Refused(from, _) = calls[refusal.call].op else {
+        unreachable!("a refusal is a refused cas")
+    };
     let position = match clusters.held(from) {
         Some((first, last)) if (first..=last).contains(&position) => last + 1,
         _ => position,

@@ -89,7 +89,7 @@ fn windows(cells: &Cells) -> Vec<Window> {
 
 /// The end of the first window of a value for which no source is left. Each takes the source that completes first.
 fn unmatched(cells: &Cells, windows: &[Window]) -> Option<u64> {
-    let value = windows.first()?.value;
+    let value = windows[0].value;
     let mut sources = cells.sources[value as usize].iter().peekable();
     let mut unused = BinaryHeap::from_iter(cells.is_initial(value).then_some(Reverse(None)));
     let mut unreplaced = unused.len();

@@ -97,7 +97,7 @@ impl Pass<'_> {
                 break;
             }
             self.layers.push_back(Vec::new());
-            let candidates = self.layers.pop_front().unwrap_or_default();
+            let candidates = self.layers.pop_front().expect("a layer was just added");
             beam = self.select(candidates)?;
         }
         Ok(None)

@@ -44,7 +44,7 @@ pub(super) fn contradiction(queue: &Queue) -> Option<u64> {
     // For each value the invocations of its puts, the first one last.
     let mut invocations = vec![Vec::new(); queue.values];
     for put in sorted(puts, |put| u64::MAX - put.from) {
-        invocations[put.value().unwrap_or(0)].push(put.from);
+        invocations[put.value().expect("a put has a value")].push(put.from);
     }
     let mut spare = Vec::from_iter(invocations.iter().map(|puts| puts.len() as i64));
     for value in queue.takes.iter().filter_map(Span::value) {
@@ -57,7 +57,7 @@ pub(super) fn contradiction(queue: &Queue) -> Option<u64> {
         let since = take.value().map_or(Some(take.from), |value| invocations[value].pop());
         let Some(since) = since.filter(|since| *since <= take.by) else { return Some(take.by) };
         while let Some(put) = puts.next_if(|put| put.by < since) {
-            balance.change(put.value().unwrap_or(0), 1);
+            balance.change(put.value().expect("a put has a value"), 1);
         }
         while let Some(other) = takes.next_if(|other| other.from <= take.by) {
             if let Some(value) = other.value() {

@@ -229,7 +229,7 @@ impl<'a> Successors<'a> {
     }
 
     fn choice(&mut self, span: &Span) -> &mut Choice {
-        &mut self.choices[span.value().unwrap_or(0)]
+        &mut self.choices[span.value().expect("only calls with a value are paired")]
     }
 
     /// An unused crashed call with this operation that was invoked by the deadline.

@@ -153,7 +153,8 @@ impl<'a> Replay<'a> {
     /// Replaces the states by all that a request can make at the current revision, if no response says that it has done so.
     /// Returns how a watch contradicts one of the other candidates, if any does.
     fn guess_change(&mut self, group: &[&'a Exchange<'a>]) -> Result<Option<Violation>, BudgetLimit> {
-        let deadline = self.deadlines.range(self.revision..).next().map_or(0, |(_, deadline)| *deadline);
+        let (_, &deadline) =
+            self.deadlines.range(self.revision..).next().expect("a response or a watch reaches the revision");
         let watches = self.covering_watches();
         let mut reservation = self.tracker.reservation();
         let mut next = BTreeSet::new();
@@ -257,7 +258,7 @@ impl<'a> Replay<'a> {
         // If some state explains the response, then the watch is to blame.
         Err(match contradiction {
             Some((kind, why)) => Stop::Violation(kind, why),
-            None => violation(difference.unwrap_or_default().into()),
+            None => violation(difference.expect("a state was dropped for its response").into()),
         })
     }
 

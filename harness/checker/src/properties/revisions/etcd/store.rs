@@ -82,8 +82,7 @@ impl<'a> Store<'a> {
                         ));
                     }
                 }
-                // The reader refuses such a response.
-                (_, None) => {}
+                (_, None) => unreachable!("the reader rejects a response that lacks a result"),
             }
         }
         Ok(())
