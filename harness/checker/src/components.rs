@@ -52,6 +52,7 @@ pub(crate) fn strongly_connected(
             }
         }
     }
+    assert!(stack.is_empty(), "every visited vertex has a component");
     components
 }
 

@@ -70,7 +70,10 @@ impl<M: Model> Algorithm<M> for Alone<M> {
         tracker: &BudgetTracker,
     ) -> LinearizationResult<M::State> {
         match self.0.decide(model, history, tracker) {
-            Ok(DecisionProcedureResult::Legal { order }) => LinearizationResult::Linearizable { order },
+            Ok(DecisionProcedureResult::Legal { order }) => {
+                history.assert_well_formed(&order, self.0.name());
+                LinearizationResult::Linearizable { order }
+            }
             Ok(DecisionProcedureResult::Illegal { core }) => {
                 locate(model, history, Suspicion::Core(&core), tracker)
             }

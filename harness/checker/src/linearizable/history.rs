@@ -48,20 +48,34 @@ impl<M: Model> ObjectHistory<M> {
 
     /// Whether an order has every completed call, has no call twice, and is allowed by real time and the model.
     pub(super) fn is_legal(&self, model: &M, order: &[usize]) -> bool {
+        let step = |state, at: &usize| model.step(&state, &self.calls[*at].op);
+        self.is_well_formed(order) && order.iter().try_fold(self.init.clone(), step).is_some()
+    }
+
+    /// Asserts that an algorithm's order has every completed call, has no call twice, and respects real time. The model is not
+    /// replayed, because that may cost as much as the search did.
+    pub(super) fn assert_well_formed(&self, order: &[usize], algorithm: &str) {
+        // Hand-written events may have arbitrary indices, and then real time is meaningless.
+        let has_bad_interval =
+            |call: &Call<M::Op>| call.complete.is_some_and(|end| end <= call.invoke || end == u64::MAX);
+        assert!(
+            self.is_well_formed(order) || self.calls.iter().any(has_bad_interval),
+            "the order from `{algorithm}` has each completed call once, and respects real time"
+        );
+    }
+
+    fn is_well_formed(&self, order: &[usize]) -> bool {
         let mut is_placed = vec![false; self.calls.len()];
         let mut last_invoked = 0;
-        let end = order.iter().try_fold(self.init.clone(), |state, at| {
-            let call = self.calls.get(*at)?;
-            let is_in_time = call.complete.is_none_or(|end| end >= last_invoked);
-            last_invoked = last_invoked.max(call.invoke);
-            if !is_in_time || is_placed[*at] {
-                return None;
+        for &at in order {
+            let Some(call) = self.calls.get(at) else { return false };
+            if is_placed[at] || call.complete.is_some_and(|end| end < last_invoked) {
+                return false;
             }
-            is_placed[*at] = true;
-            model.step(&state, &call.op)
-        });
-        end.is_some()
-            && self.calls.iter().zip(is_placed).all(|(call, is_placed)| is_placed || call.complete.is_none())
+            is_placed[at] = true;
+            last_invoked = last_invoked.max(call.invoke);
+        }
+        self.calls.iter().zip(is_placed).all(|(call, is_placed)| is_placed || call.complete.is_none())
     }
 }
 

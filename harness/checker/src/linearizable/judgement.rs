@@ -86,6 +86,10 @@ pub(super) fn conclude(
         ..KeyCounts::default()
     };
     unknowns(keys, &mut counts, judgement);
+    assert!(
+        counts.unfinished_key_count.is_none() || !failing.is_empty(),
+        "a key is left unfinished only if another key is invalid"
+    );
     judgement.set(&counts);
     judgement.set(&OperationCount { operations: calls as u64 });
     failures

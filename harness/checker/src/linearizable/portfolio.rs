@@ -139,7 +139,10 @@ impl<M: Model> Round<'_, M> {
         for procedure in model.decision_procedures() {
             let finding = match procedure.decide(model, history, tracker) {
                 Ok(DecisionProcedureResult::Abstain(_)) => continue,
-                Ok(DecisionProcedureResult::Legal { order }) => LinearizationResult::Linearizable { order },
+                Ok(DecisionProcedureResult::Legal { order }) => {
+                    history.assert_well_formed(&order, procedure.name());
+                    LinearizationResult::Linearizable { order }
+                }
                 // The verdict is certain, but the report also needs the place where the history fails.
                 Ok(DecisionProcedureResult::Illegal { core }) => unexplained(model, history, tracker)
                     .unwrap_or_else(|| locate(model, history, Suspicion::Core(&core), tracker)),

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::cases::Cases;
 use super::claim::Claim;
 use super::edge_kind::Kind;
-use crate::transactions::finding::{Edge, Proof, Step};
+use crate::transactions::finding::{Edge, Proof, Step, is_closed};
 use crate::transactions::graph::{Graph, View};
 use crate::transactions::history::Access;
 use crate::transactions::search::Chain;
@@ -150,10 +150,11 @@ impl Analysis<'_> {
             let steps: Option<Vec<_>> =
                 cycle.iter().filter_map(|edge| edge.step).map(|step| assumed.get(&step)).collect();
             let steps = steps.ok_or("a step refers to a later one")?;
-            let is_closed = !cycle.is_empty()
-                && cycle.iter().zip(cycle.iter().cycle().skip(1)).all(|(edge, next)| edge.to == next.from);
+
             demand(
-                is_closed && cycle.iter().all(|edge| self.is_justified(proof, *edge)),
+                !cycle.is_empty()
+                    && is_closed(cycle)
+                    && cycle.iter().all(|edge| self.is_justified(proof, *edge)),
                 "the history does not contain this cycle",
             )?;
             Ok::<BTreeSet<(Id, Id)>, String>(steps.into_iter().flatten().copied().collect())

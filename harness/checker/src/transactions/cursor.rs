@@ -13,6 +13,7 @@ const NAME: &str = "G-cursor";
 
 /// The finding of a search that has found no order of the versions.
 pub(crate) fn refuted(proof: Proof) -> Finding {
+    proof.assert_closed();
     Finding { name: NAME.to_owned(), level: LEVEL, evidence: Evidence::Cycle(proof) }
 }
 

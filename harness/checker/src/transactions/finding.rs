@@ -68,6 +68,11 @@ pub(crate) struct Edge {
     pub step: Option<Id>,
 }
 
+/// Whether each edge ends where the next one starts, and the last one where the first starts.
+pub(crate) fn is_closed(cycle: &[Edge]) -> bool {
+    cycle.iter().zip(cycle.iter().cycle().skip(1)).all(|(edge, next)| edge.to == next.from)
+}
+
 /// A statement that one [chain](crate::transactions::search::Chain) of versions comes before another. Each is named by its
 /// first version.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -129,6 +134,11 @@ impl Proof {
         self.steps.values().map(|step| step.otherwise.as_slice()).chain([self.cycle.as_slice()])
     }
 
+    /// Asserts that each edge starts where the previous one ends. Not for the proof in a certificate, which is input.
+    pub fn assert_closed(&self) {
+        assert!(!self.cycle.is_empty() && self.cycles().all(is_closed), "the cycles of a proof are closed");
+    }
+
     /// The mildest of its cycles: whatever the order of the versions is, there is one at least as bad.
     pub fn class(&self) -> (Shape, OrderConstraint) {
         let order =
@@ -143,6 +153,7 @@ impl Finding {
     /// Creates the finding for a cycle. `has_phantom` indicates whether any of its anti-dependencies comes
     /// from a predicate read.
     pub fn new(proof: Proof, has_phantom: bool) -> Self {
+        proof.assert_closed();
         let (shape, order) = proof.class();
         let g2 = if has_phantom { "G2" } else { "G2-item" };
         let name = ["G0", "G1c", "G-single", "G-nonadjacent", g2][shape as usize].to_owned()

@@ -100,6 +100,12 @@ impl Analysis<'_> {
                 format!("the transactions have no sessions, so {} cannot be checked", self.level),
             );
         }
+        // Only the named levels are decided.
+        let is_named = Level::ALL.iter().any(|(_, level)| *level == self.level);
+        assert!(
+            !is_named || judgement.valid >= self.verdict(self.level),
+            "a level that is not shown to hold has a finding"
+        );
         let verdict = |level| {
             let is_proved = doubts.is_empty() && !lacks_sessions(level);
             self.verdict(level).max(if is_proved { Verdict::Valid } else { Verdict::Unknown })

@@ -62,6 +62,11 @@ impl<'a, M: Model> Numbers<'a, M> {
         let Self { model, history, tracker, .. } = *self;
         match outcome {
             Outcome::Legal { mutators } => {
+                let completed = history.calls.iter().filter(|call| call.complete.is_some());
+                let required = completed.filter(|call| !model.is_observation(&call.op)).count();
+                let placed =
+                    mutators.iter().filter(|call| history.calls[**call as usize].complete.is_some()).count();
+                assert_eq!(placed, required, "a legal order has every completed mutator");
                 let order = Replay { model, history, mutators }.order(tracker, &|_| true)?;
                 Ok(LinearizationResult::Linearizable { order })
             }

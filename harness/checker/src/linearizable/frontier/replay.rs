@@ -35,6 +35,7 @@ impl<M: Model> Replay<'_, M> {
         let mut positions = BudgetedVec::new(tracker);
         positions.resize(calls.len(), OUT)?;
         for (position, call) in (1u32..).zip(&self.mutators) {
+            assert_eq!(positions[*call as usize], OUT, "a mutator is placed once");
             positions[*call as usize] = position;
         }
         self.place_observations(&mut positions, observed);

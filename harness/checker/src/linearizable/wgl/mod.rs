@@ -242,7 +242,8 @@ impl<'a, M: Model> Search<'a, M> {
             self.place_observations();
             self.steps.reach(self.placed.count());
             if self.placed.is_full() {
-                let order = self.order.iter().map(|frame| frame.call).collect();
+                let order: Vec<usize> = self.order.iter().map(|frame| frame.call).collect();
+                self.history.assert_well_formed(&order, "wgl");
                 return Ok(LinearizationResult::Linearizable { order });
             }
             self.note_depth();

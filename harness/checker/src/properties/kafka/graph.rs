@@ -117,6 +117,9 @@ impl Graph {
             }
         }
         cycle.reverse();
+        let is_closed =
+            cycle.iter().zip(cycle.iter().cycle().skip(1)).all(|(edge, next)| edge.to == next.from);
+        assert!(!cycle.is_empty() && is_closed, "an edge within a component lies on a cycle");
         cycle
     }
 }

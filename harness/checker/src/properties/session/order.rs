@@ -115,6 +115,7 @@ impl Order<'_, '_> {
             path.push(*step);
             at = step.from;
         }
+        assert_eq!(at, start, "a constraint within a component lies on a cycle");
         path.reverse();
         path
     }

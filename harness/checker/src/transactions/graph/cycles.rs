@@ -151,6 +151,7 @@ pub(crate) fn cycles(graph: &Graph) -> Vec<Proof> {
                 .flat_map(|class| class.iter().take(EXAMPLES).cloned()),
         );
     }
+    assert!(!found.is_empty(), "a graph with a nontrivial component has a cycle of some class");
     found
 }
 

@@ -59,6 +59,7 @@ impl<'g> Sorted<'g> {
         for (position, vertex) in between.zip(stayed.iter().chain(&moved)) {
             (self.vertices[position], self.positions[*vertex as usize]) = (*vertex, position as u32);
         }
+        assert!(self.is_forward((from, hop)), "the new order respects the new edge");
         Ok(moved)
     }
 }
