@@ -108,7 +108,7 @@ impl<S: SequentialSpec> Recorder<S> {
         drop(log);
         let history =
             History::new(events).expect("a process has one operation at a time, and time does not go back");
-        Linearizable::new(Typed::<S> { calls }).check(&history, budget)
+        Linearizable::new(SpecModel::<S> { calls }).check(&history, budget)
     }
 
     /// Checks the operations recorded so far, using the default [`Budget`].
@@ -152,12 +152,13 @@ impl<S: SequentialSpec> PendingOperation<'_, S> {
     }
 }
 
-/// A [`SequentialSpec`] as a [`Model`]. It parses nothing: the typed operations are found by the index of their invocation.
-struct Typed<S: SequentialSpec> {
+/// Adapts a [`SequentialSpec`] to [`Model`]. It parses nothing, and looks up each typed operation by its invocation
+/// index.
+struct SpecModel<S: SequentialSpec> {
     calls: Vec<Option<Call<S>>>,
 }
 
-impl<S: SequentialSpec> Model for Typed<S> {
+impl<S: SequentialSpec> Model for SpecModel<S> {
     type State = S;
     type Op = Call<S>;
 
@@ -183,26 +184,26 @@ impl<S: SequentialSpec> Model for Typed<S> {
         Ok(if call.1.is_some() { ParsedOp::Required(call) } else { ParsedOp::Optional(call) })
     }
 
-    fn step(&self, state: &S, (op, seen): &Call<S>) -> Option<S> {
+    fn step(&self, state: &S, (op, result): &Call<S>) -> Option<S> {
         let mut next = state.clone();
         let output = next.step(op);
-        seen.as_ref().is_none_or(|seen| *seen == output).then_some(next)
+        result.as_ref().is_none_or(|result| *result == output).then_some(next)
     }
 
-    fn depends_on_state(&self, (_, seen): &Call<S>) -> bool {
-        seen.is_some()
+    fn depends_on_state(&self, (_, result): &Call<S>) -> bool {
+        result.is_some()
     }
 
     fn show_state(&self, state: &S, _: &ValueInterner) -> String {
         format!("{state:?}")
     }
 
-    fn show(&self, (op, seen): &Call<S>, _: &ValueInterner) -> String {
-        seen.as_ref().map_or_else(|| format!("{op:?}"), |seen| format!("{op:?} → {seen:?}"))
+    fn show(&self, (op, result): &Call<S>, _: &ValueInterner) -> String {
+        result.as_ref().map_or_else(|| format!("{op:?}"), |result| format!("{op:?} → {result:?}"))
     }
 
-    fn claim(&self, (_, seen): &Call<S>, _: &ValueInterner) -> String {
-        seen.as_ref().map_or_else(|| "did not return".to_owned(), |seen| format!("returned {seen:?}"))
+    fn claim(&self, (_, result): &Call<S>, _: &ValueInterner) -> String {
+        result.as_ref().map_or_else(|| "did not return".to_owned(), |result| format!("returned {result:?}"))
     }
 
     fn legal(&self, state: &S, (op, _): &Call<S>, values: &ValueInterner) -> String {

@@ -8,7 +8,7 @@ use std::collections::{BTreeSet, HashMap};
 use ordalia_history::verdict::only_reads;
 use ordalia_history::{Operations, Outcome};
 
-use super::overwritten::Overwritten;
+use super::overwritten::OverwriteProof;
 use super::partition::KeyHistory;
 use super::{Call, Model};
 
@@ -38,7 +38,7 @@ pub(super) struct Aftermath<'a, M: Model> {
 }
 
 impl<M: Model> Aftermath<'_, M> {
-    pub fn classify(&self, proof: Overwritten) -> Anomaly {
+    pub fn classify(&self, proof: OverwriteProof) -> Anomaly {
         // If only a read suggests that the state was overwritten, that read may be the stale one.
         if self.model.produces(&self.key.history.calls[proof.by].op).is_none() {
             return Anomaly::StaleRead;
@@ -97,7 +97,7 @@ impl<M: Model> Aftermath<'_, M> {
     }
 
     /// Whether an update was based on the old state, or all nodes in service returned it.
-    fn has_system_adopted_old_state(&self, observers: &[usize], proof: Overwritten) -> bool {
+    fn has_system_adopted_old_state(&self, observers: &[usize], proof: OverwriteProof) -> bool {
         let calls = &self.key.history.calls;
         if observers.iter().any(|observer| self.model.produces(&calls[*observer].op).is_some()) {
             return true;
@@ -120,7 +120,7 @@ impl<M: Model> Aftermath<'_, M> {
 
     /// Whether only the node that took the write returned the old state, and only while it acknowledged no writes. A node that
     /// serves reads while it replays its log does that.
-    fn may_be_replaying(&self, observers: &[usize], proof: Overwritten) -> bool {
+    fn may_be_replaying(&self, observers: &[usize], proof: OverwriteProof) -> bool {
         let last = *observers.last().expect("the stuck call is an observer");
         let is_final = last + 1 == self.key.history.calls.len();
         if is_final || observers.iter().any(|observer| self.node(*observer) != self.node(proof.by)) {

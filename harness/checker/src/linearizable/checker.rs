@@ -12,11 +12,11 @@ use ordalia_history::verdict::{
 
 use super::algorithm::{Algorithm, LinearizationResult};
 use super::model::Model;
-use super::online::{Online, WINDOW};
+use super::online::{OnlineLinearizability, WINDOW};
 use super::partition::{KeyHistory, partition};
 use super::portfolio::AutoAlgorithm;
 use super::schedule::{Status, in_rounds};
-use super::searched::{Searched, SearchedKey};
+use super::searched::{SearchedKey, TypedSearchedKey};
 use super::tracker::BudgetTracker;
 use super::verify::verify;
 use super::{judgement, shrink, visualization};
@@ -44,7 +44,7 @@ impl<M: Model> Linearizable<M> {
     /// buffered `window` of them. A larger window uses more memory but defers fewer keys to the end of the
     /// history. The window size does not affect the verdict.
     pub fn online_with_window(&self, budget: &Budget, window: usize) -> Box<dyn OnlineChecker + '_> {
-        Box::new(Online::new(self, (&self.model, self.algorithm.as_ref()), budget, window))
+        Box::new(OnlineLinearizability::new(self, (&self.model, self.algorithm.as_ref()), budget, window))
     }
 
     /// The result for each key, and the algorithm that decided it, in the order of the tasks.
@@ -95,7 +95,7 @@ impl<M: Model> Linearizable<M> {
         let (findings, deciders): (Vec<_>, Vec<_>) = self.decide(&keys, &tracker).into_iter().unzip();
         let mut searched: Vec<Box<dyn SearchedKey>> = Vec::new();
         for (key, finding) in keys.iter().zip(&findings) {
-            searched.push(Box::new(Searched { model, key, finding }));
+            searched.push(Box::new(TypedSearchedKey { model, key, finding }));
         }
         let decided_by = tally(&findings, &deciders);
         let failures = judgement::conclude(model.object(), operations, &searched, decided_by, &mut judgement);

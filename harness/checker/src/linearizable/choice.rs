@@ -48,17 +48,17 @@ pub fn algorithm<M: Model + 'static>(
     let mut known: Vec<&str> = ALGORITHMS.iter().map(|(name, _)| *name).collect();
     for procedure in model.decision_procedures() {
         if procedure.name() == name {
-            return Ok(Box::new(Alone(procedure)));
+            return Ok(Box::new(StandaloneProcedure(procedure)));
         }
         known.push(procedure.name());
     }
     Err(UnknownAlgorithmError { name: name.to_owned(), model: model.name(), known: known.join(", ") })
 }
 
-/// One polynomial algorithm alone: if it abstains, the result is unknown.
-struct Alone<M: Model>(Box<dyn DecisionProcedure<M>>);
+/// Runs a single decision procedure. If it abstains, the result is unknown.
+struct StandaloneProcedure<M: Model>(Box<dyn DecisionProcedure<M>>);
 
-impl<M: Model> Algorithm<M> for Alone<M> {
+impl<M: Model> Algorithm<M> for StandaloneProcedure<M> {
     fn name(&self) -> &'static str {
         self.0.name()
     }

@@ -8,7 +8,7 @@ use ordalia_history::verdict::Message;
 use ordalia_history::{Operation, Operations, Outcome, Value};
 
 use super::aftermath::{Aftermath, Anomaly};
-use super::overwritten::{Overwritten, overwritten};
+use super::overwritten::{OverwriteProof, overwritten};
 use super::partition::KeyHistory;
 use super::{Counterexample, Model, ParsedOp};
 
@@ -50,7 +50,7 @@ pub(super) enum Cause<'a> {
     /// The first call that produces the state began too late.
     FutureRead { state: String, writer: usize },
     /// The state had been overwritten. `by_write` is false if only a read of a newer state shows that.
-    Overwritten { state: String, proof: Overwritten, by_write: bool, anomaly: Anomaly },
+    Overwritten { state: String, proof: OverwriteProof, by_write: bool, anomaly: Anomaly },
     /// Any other failure, with the model's own reason if it gives one.
     Other(Option<Box<Message>>),
 }

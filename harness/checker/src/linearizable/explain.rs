@@ -7,7 +7,7 @@ use ordalia_history::{Operation, Operations};
 
 use super::aftermath::Anomaly;
 use super::diagnosis::{Cause, Diagnosis};
-use super::overwritten::Overwritten;
+use super::overwritten::OverwriteProof;
 use super::searched::SearchedKey;
 use super::{Counterexample, LinearizabilityFailure};
 
@@ -150,8 +150,8 @@ impl<'a> FailureContext<'a> {
         )
     }
 
-    fn overwritten(&self, text: &str, proof: Overwritten, by_write: bool) -> Message {
-        let Overwritten { by, after } = proof;
+    fn overwritten(&self, text: &str, proof: OverwriteProof, by_write: bool) -> Message {
+        let OverwriteProof { by, after } = proof;
         let stuck = self.stuck();
         let newer = self.operation(by);
         let earlier = between(newer.completed_ns.unwrap_or(newer.invoked_ns), stuck.invoked_ns);

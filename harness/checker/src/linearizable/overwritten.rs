@@ -2,9 +2,10 @@
 
 use super::{Call, Model, ObjectHistory};
 
-/// The proof that a state was gone before a call began that observed it. Calls are named by their position in the history.
+/// Proof that a state was overwritten before a call that observed it began. Calls are identified by their position in
+/// the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Overwritten {
+pub(super) struct OverwriteProof {
     /// A call that left or observed another state, and completed before the stale call began.
     pub by: usize,
     /// The call that shows that the state was there before `by`: its write, or a read of it. Absent for the initial state.
@@ -19,7 +20,7 @@ pub(super) fn overwritten<M: Model>(
     history: &ObjectHistory<M>,
     stale: usize,
     state: &M::State,
-) -> Option<Overwritten> {
+) -> Option<OverwriteProof> {
     let search = Search { model, history, stale, state };
     search
         .by(|op| model.produces(op))
@@ -33,9 +34,10 @@ struct Search<'a, M: Model> {
     state: &'a M::State,
 }
 
-/// A call that shows another state: its invocation, and the earliest completion of it and the later ones, with that call.
+/// The invocation of a call that shows another state, with the earliest completion among it and the later such calls.
+/// `call` is the one with that completion.
 #[derive(Clone, Copy)]
-struct Other {
+struct OtherStateCall {
     invoke: u64,
     complete: u64,
     call: usize,
@@ -44,7 +46,7 @@ struct Other {
 impl<M: Model> Search<'_, M> {
     /// Looks for a proof among the calls whose resulting state `leaves` can determine. Every source of the
     /// stale state must have been followed by such a call. Returns the proof for the last source.
-    fn by(&self, leaves: impl Fn(&M::Op) -> Option<M::State>) -> Option<Overwritten> {
+    fn by(&self, leaves: impl Fn(&M::Op) -> Option<M::State>) -> Option<OverwriteProof> {
         let others = self.others(leaves);
         let first_after = |end: u64| others.get(others.partition_point(|other| other.invoke <= end));
         let mut latest = None;
@@ -57,24 +59,25 @@ impl<M: Model> Search<'_, M> {
                 latest = Some((found, Some(call)));
             }
         }
-        latest.map(|(other, after)| Overwritten { by: other.call, after })
+        latest.map(|(other, after)| OverwriteProof { by: other.call, after })
     }
 
     /// The calls that show another state and completed before the stale call began, in order of invocation.
-    fn others(&self, leaves: impl Fn(&M::Op) -> Option<M::State>) -> Vec<Other> {
+    fn others(&self, leaves: impl Fn(&M::Op) -> Option<M::State>) -> Vec<OtherStateCall> {
         let began = self.history.calls[self.stale].invoke;
         let other = |(call, candidate): (usize, &Call<M::Op>)| {
             let complete = candidate.complete.filter(|complete| *complete < began)?;
-            (leaves(&candidate.op)? != *self.state).then_some(Other {
+            (leaves(&candidate.op)? != *self.state).then_some(OtherStateCall {
                 invoke: candidate.invoke,
                 complete,
                 call,
             })
         };
-        let mut others: Vec<Other> = self.history.calls.iter().enumerate().filter_map(other).collect();
+        let mut others: Vec<OtherStateCall> =
+            self.history.calls.iter().enumerate().filter_map(other).collect();
         for at in (1..others.len()).rev() {
             if others[at].complete < others[at - 1].complete {
-                others[at - 1] = Other { invoke: others[at - 1].invoke, ..others[at] };
+                others[at - 1] = OtherStateCall { invoke: others[at - 1].invoke, ..others[at] };
             }
         }
         others

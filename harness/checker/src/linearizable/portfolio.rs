@@ -17,8 +17,8 @@ use super::{
 #[derive(Clone, Copy, Debug, Default)]
 pub struct AutoAlgorithm;
 
-/// A finding, and the name of the algorithm that produced it.
-type Decided<M> = (LinearizationResult<<M as Model>::State>, &'static str);
+/// A result, and the name of the algorithm that produced it.
+type Decision<M> = (LinearizationResult<<M as Model>::State>, &'static str);
 
 impl<M: Model> Algorithm<M> for AutoAlgorithm {
     fn name(&self) -> &'static str {
@@ -34,7 +34,7 @@ impl<M: Model> Algorithm<M> for AutoAlgorithm {
         self.decide(model, history, tracker).0
     }
 
-    fn decide(&self, model: &M, history: &ObjectHistory<M>, tracker: &BudgetTracker) -> Decided<M> {
+    fn decide(&self, model: &M, history: &ObjectHistory<M>, tracker: &BudgetTracker) -> Decision<M> {
         let mut rounds = ResumableSearchState::default();
         loop {
             let (finding, name) = self.attempt(model, history, tracker, &mut rounds);
@@ -50,10 +50,10 @@ impl<M: Model> Algorithm<M> for AutoAlgorithm {
         history: &ObjectHistory<M>,
         tracker: &BudgetTracker,
         rounds: &mut ResumableSearchState,
-    ) -> Decided<M> {
+    ) -> Decision<M> {
         let mut round = Round { model, history, tracker, rounds };
         match round.run() {
-            Some(decided) => decided,
+            Some(decision) => decision,
             None => (rounds.end(), "frontier"),
         }
     }
@@ -69,41 +69,41 @@ struct Round<'a, M: Model> {
 
 impl<M: Model> Round<'_, M> {
     /// Gives each algorithm its turn, and returns the first decision.
-    fn run(&mut self) -> Option<Decided<M>> {
+    fn run(&mut self) -> Option<Decision<M>> {
         let is_first_round = self.rounds.is_first();
         if is_first_round {
             // These algorithms have no limit on their steps, so a later round would only repeat their work.
-            if let Some(decided) = self.decide_without_search() {
-                return Some(decided);
+            if let Some(decision) = self.decide_without_search() {
+                return Some(decision);
             }
 
             // The frontier search needs no preparation, decides most histories in this turn, and explains failures best.
-            if let Some(decided) = self.search(Turn::Frontier, None) {
-                return Some(decided);
+            if let Some(decision) = self.search(Turn::Frontier, None) {
+                return Some(decision);
             }
         }
 
-        if let Some(decided) = self.search_guided() {
-            return Some(decided);
+        if let Some(decision) = self.search_guided() {
+            return Some(decision);
         }
 
         // The remaining searches use the reduced model if there is one. In the first round the frontier search has already
         // run on the full model, so it runs again only if the model differs.
         let reduced = self.model.reduced(self.history);
         if (!is_first_round || reduced.is_some())
-            && let Some(decided) = self.search(Turn::Frontier, reduced.as_ref())
+            && let Some(decision) = self.search(Turn::Frontier, reduced.as_ref())
         {
-            return Some(decided);
+            return Some(decision);
         }
 
-        if let Some(decided) = self.search(Turn::DepthFirst, reduced.as_ref()) {
-            return Some(decided);
+        if let Some(decision) = self.search(Turn::DepthFirst, reduced.as_ref()) {
+            return Some(decision);
         }
         self.search_recent(reduced.as_ref())
     }
 
     /// Runs the depth-first search that forgets crashed calls after a while. This search can only prove that a history is legal.
-    fn search_recent(&mut self, reduced: Option<&M>) -> Option<Decided<M>> {
+    fn search_recent(&mut self, reduced: Option<&M>) -> Option<Decision<M>> {
         let Self { model, history, tracker, .. } = *self;
 
         // Without crashed calls, this would repeat the plain depth-first search.
@@ -134,7 +134,7 @@ impl<M: Model> Round<'_, M> {
     }
 
     /// Runs the decision procedures of the model. If none decides, looks for a result that no order can explain.
-    fn decide_without_search(&mut self) -> Option<Decided<M>> {
+    fn decide_without_search(&mut self) -> Option<Decision<M>> {
         let Self { model, history, tracker, .. } = *self;
         for procedure in model.decision_procedures() {
             let finding = match procedure.decide(model, history, tracker) {
@@ -160,7 +160,7 @@ impl<M: Model> Round<'_, M> {
     }
 
     /// Checks the necessary conditions of the model's guide, and then runs the guide's search.
-    fn search_guided(&mut self) -> Option<Decided<M>> {
+    fn search_guided(&mut self) -> Option<Decision<M>> {
         let Self { model, history, tracker, .. } = *self;
         let steps = self.rounds.begin(Turn::Guided, tracker)?;
         let allowance = self.rounds.allowance(Turn::Guided);
@@ -201,7 +201,7 @@ impl<M: Model> Round<'_, M> {
     }
 
     /// Runs the depth-first search or the frontier search, as `turn` says. Uses the model `reduced` if it is given.
-    fn search(&mut self, turn: Turn, reduced: Option<&M>) -> Option<Decided<M>> {
+    fn search(&mut self, turn: Turn, reduced: Option<&M>) -> Option<Decision<M>> {
         let model = reduced.unwrap_or(self.model);
         let history = self.history;
         let steps = self.rounds.begin(turn, self.tracker)?;
@@ -222,7 +222,7 @@ impl<M: Model> Round<'_, M> {
                 let counterexample = Counterexample::after(self.model, history, prefix, stuck);
                 Some((LinearizationResult::NotLinearizable(counterexample), name))
             }
-            decided => Some((decided, name)),
+            decision => Some((decision, name)),
         }
     }
 }

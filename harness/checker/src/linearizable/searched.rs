@@ -37,14 +37,14 @@ pub(super) trait SearchedKey {
     fn diagnose<'a>(&'a self, operations: Operations<'a>) -> Option<Diagnosis<'a>>;
 }
 
-/// The [`SearchedKey`] of a model.
-pub(super) struct Searched<'a, M: Model> {
+/// The [`SearchedKey`] implementation for a specific model.
+pub(super) struct TypedSearchedKey<'a, M: Model> {
     pub model: &'a M,
     pub key: &'a KeyHistory<M>,
     pub finding: &'a LinearizationResult<M::State>,
 }
 
-impl<M: Model> SearchedKey for Searched<'_, M> {
+impl<M: Model> SearchedKey for TypedSearchedKey<'_, M> {
     fn key(&self) -> &Option<Value> {
         &self.key.key
     }

@@ -13,7 +13,7 @@ use ordalia_history::verdict::wording::at_event;
 use ordalia_history::verdict::{Message, message};
 use ordalia_history::{Operation, Outcome, Value};
 
-use super::value_set::EverHeld;
+use super::value_set::ReachableValues;
 use super::words::{ParseContext, brief, returned_false};
 use crate::linearizable::{
     BudgetLimit, Call, DecisionProcedure, MemoryReservation, Model, ObjectHistory, OperationDependency,
@@ -187,7 +187,7 @@ impl<D: QueueDiscipline> Model for QueueOrStack<D> {
     }
 
     fn reachable(&self, init: &D::State) -> Option<Box<dyn ReachableResults<QueueOrStackOp>>> {
-        Some(Box::new(EverHeld {
+        Some(Box::new(ReachableValues {
             values: D::held(init).into_iter().collect(),
             found: |op: &QueueOrStackOp, values| match *op {
                 QueueOrStackOp::Take(value) => values.has(value),

@@ -8,7 +8,7 @@
 
 use ordalia_history::{Operation, Outcome, Value};
 
-use super::value_set::EverHeld;
+use super::value_set::ReachableValues;
 use super::words::{ParseContext, found_held};
 use crate::linearizable::model_info::{HistoryOperationNames, ModelError, ModelInfo, checker};
 use crate::linearizable::{
@@ -203,7 +203,7 @@ impl Model for FencedLock {
     }
 
     fn reachable(&self, init: &FencedLockState) -> Option<Box<dyn ReachableResults<FencedLockOp>>> {
-        Some(Box::new(EverHeld {
+        Some(Box::new(ReachableValues {
             values: init.last.iter().map(|last| last.value).collect(),
             found: |op: &FencedLockOp, tokens| match *op {
                 FencedLockOp::Release(_, Some(token)) => tokens.has(token.value),

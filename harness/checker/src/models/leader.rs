@@ -140,7 +140,7 @@ impl Model for Leader {
     }
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
-        vec![Box::new(OnePerTerm)]
+        vec![Box::new(LeaderDecisionProcedure)]
     }
 
     fn show_state(&self, state: &LeadersByTerm, values: &ValueInterner) -> String {
@@ -167,14 +167,14 @@ impl Model for Leader {
     }
 }
 
-/// The polynomial algorithm: one pass that remembers the first leader of each term.
+/// The `leader` decision procedure: one pass that remembers each term's first leader.
 #[derive(Clone, Copy, Debug, Default)]
-struct OnePerTerm;
+struct LeaderDecisionProcedure;
 
 /// Memory for each term in the table, in bytes.
 const BYTES_PER_CALL: usize = 64;
 
-impl DecisionProcedure<Leader> for OnePerTerm {
+impl DecisionProcedure<Leader> for LeaderDecisionProcedure {
     fn name(&self) -> &'static str {
         "leader"
     }

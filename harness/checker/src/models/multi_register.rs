@@ -172,13 +172,13 @@ fn name(register: ValueId, values: &ValueInterner) -> String {
     values.value(register).as_str().map_or_else(|| values.text(register), str::to_owned)
 }
 
-/// The initial values, and all pairs of register and value that may have been written.
-struct EverWritten {
+/// The initial values, and every register-value pair that may have been written.
+struct ReachableRegisters {
     init: MultiRegisterState,
     pairs: ValueSet,
 }
 
-impl ReachableResults<MultiRegisterTxn> for EverWritten {
+impl ReachableResults<MultiRegisterTxn> for ReachableRegisters {
     fn allows(&self, op: &MultiRegisterTxn) -> bool {
         op.iter().enumerate().filter(|(_, step)| !step.writes).all(|(at, read)| {
             self.pairs.has(read.pair)
@@ -253,7 +253,7 @@ impl Model for MultiRegister {
     }
 
     fn reachable(&self, init: &MultiRegisterState) -> Option<Box<dyn ReachableResults<MultiRegisterTxn>>> {
-        Some(Box::new(EverWritten { init: Arc::clone(init), pairs: ValueSet::default() }))
+        Some(Box::new(ReachableRegisters { init: Arc::clone(init), pairs: ValueSet::default() }))
     }
 
     /// Here a value is a pair of register and value: a read depends only on the last write to its register,

@@ -14,7 +14,7 @@
 
 use ordalia_history::{Operation, Outcome, Value};
 
-use super::value_set::EverHeld;
+use super::value_set::ReachableValues;
 use super::words::{ParseContext, returned_false};
 use crate::linearizable::model_info::{ModelInfo, any, checker};
 use crate::linearizable::{
@@ -224,7 +224,7 @@ impl Model for RevisionRegister {
     }
 
     fn reachable(&self, init: &RevisionRegisterState) -> Option<Box<dyn ReachableResults<RevisionOp>>> {
-        Some(Box::new(EverHeld {
+        Some(Box::new(ReachableValues {
             values: init.iter().map(|(value, _)| *value).collect(),
             found: |op: &RevisionOp, written| !matches!(op, RevisionOp::Read(Some((value, _))) if !written.has(*value)),
             put: |op| match *op {

@@ -13,7 +13,7 @@ use ordalia_history::verdict::{Message, message};
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::persistent::Multiset;
-use super::value_set::EverHeld;
+use super::value_set::ReachableValues;
 use super::words::{ParseContext, brief};
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, checker, list};
@@ -203,7 +203,7 @@ impl Model for Set {
     }
 
     fn reachable(&self, init: &Multiset) -> Option<Box<dyn ReachableResults<SetOp>>> {
-        Some(Box::new(EverHeld {
+        Some(Box::new(ReachableValues {
             values: init.iter().collect(),
             found: |op: &SetOp, values| match op {
                 SetOp::Contains(element, true) => values.has(*element),

@@ -31,7 +31,7 @@ impl FromIterator<ValueId> for ValueSet {
 }
 
 /// The reachable results of an object whose operations write and observe single values.
-pub(super) struct EverHeld<Op> {
+pub(super) struct ReachableValues<Op> {
     /// The values that the object may have had so far.
     pub(super) values: ValueSet,
     /// Whether an operation observed only such values.
@@ -40,7 +40,7 @@ pub(super) struct EverHeld<Op> {
     pub(super) put: fn(&Op) -> Option<ValueId>,
 }
 
-impl<Op> ReachableResults<Op> for EverHeld<Op> {
+impl<Op> ReachableResults<Op> for ReachableValues<Op> {
     fn allows(&self, op: &Op) -> bool {
         (self.found)(op, &self.values)
     }

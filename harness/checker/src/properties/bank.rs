@@ -31,8 +31,8 @@ pub struct Bank {
 /// Balances by account.
 type Balances = BTreeMap<String, i128>;
 
-/// Balances by account, as a read has returned them. `None` stands for nil.
-type Returned = BTreeMap<String, Option<i128>>;
+/// Balances by account, as a read returned them. `None` stands for nil.
+type RawBalances = BTreeMap<String, Option<i128>>;
 
 impl Checker for Bank {
     fn name(&self) -> &str {
@@ -73,7 +73,7 @@ impl Bank {
         let mut reads_of_nil = 0;
         for operation in &of.operations {
             match part(operation) {
-                Ok(Some(returned)) => match without_nil(of.key, operation, returned, findings) {
+                Ok(Some(raw_balances)) => match without_nil(of.key, operation, raw_balances, findings) {
                     Some(balances) => reads.push((operation, balances)),
                     None => reads_of_nil += 1,
                 },
@@ -139,12 +139,12 @@ impl Bank {
 fn without_nil(
     key: Option<&Value>,
     read: &Operation,
-    returned: Returned,
+    raw_balances: RawBalances,
     findings: &mut FindingCollector,
 ) -> Option<Balances> {
     let mut balances = Balances::new();
     let mut lacking = Vec::new();
-    for (account, balance) in returned {
+    for (account, balance) in raw_balances {
         if let Some(balance) = balance {
             balances.insert(account, balance);
         } else {
@@ -198,7 +198,7 @@ fn other_accounts(balances: &Balances, expected: &Balances) -> Option<Message> {
 }
 
 /// The balances that an operation returned; `None` if it returns none.
-fn part(operation: &Operation) -> Result<Option<Returned>, Message> {
+fn part(operation: &Operation) -> Result<Option<RawBalances>, Message> {
     match operation.f.as_str() {
         "read" if operation.outcome == Outcome::Ok => balances(&operation.output)
             .map(Some)
@@ -215,7 +215,7 @@ fn part(operation: &Operation) -> Result<Option<Returned>, Message> {
     }
 }
 
-fn balances(value: &Value) -> Option<Returned> {
+fn balances(value: &Value) -> Option<RawBalances> {
     let number = |value: &Value| match value {
         Value::Null => Some(None),
         other => other.as_i64().map(|balance| Some(i128::from(balance))),

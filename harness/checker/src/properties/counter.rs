@@ -60,8 +60,8 @@ impl Sums {
     }
 }
 
-/// A parsed operation.
-enum Parsed {
+/// What an operation did to the counter.
+enum CounterStep {
     /// The number that was added (0 for a read), and the value that was returned, if any.
     Counted(i128, Option<i128>),
     /// The operation has no effect and shows nothing about the object, like a failed write.
@@ -110,7 +110,7 @@ impl Counter {
                 findings.unknown("unsupported", || {
                     message!("{}: counter expected {}", wording::event(event), expected)
                 });
-                Parsed::Ignored
+                CounterStep::Ignored
             });
             parts.push(part);
             changes.push((operation.invoke_index, false, at));
@@ -125,7 +125,7 @@ impl Counter {
         let mut reads = 0;
         let mut before = vec![Sums::default(); operations.len()];
         for (_, completed, at) in changes {
-            let Parsed::Counted(delta, returned) = parts[at] else { continue };
+            let CounterStep::Counted(delta, returned) = parts[at] else { continue };
             if !completed {
                 before[at] = sums;
                 sums.invoked(delta);
@@ -173,7 +173,7 @@ impl Counter {
 }
 
 /// Parses an operation. The error says what was expected.
-fn part(operation: &Operation) -> Result<Parsed, Message> {
+fn part(operation: &Operation) -> Result<CounterStep, Message> {
     let f = &operation.f;
     let ok = operation.outcome == Outcome::Ok;
     let sum = |value: &Value| {
@@ -181,12 +181,12 @@ fn part(operation: &Operation) -> Result<Parsed, Message> {
     };
     let misshapen = |expected: &str| message!("{f} with {expected}, found {}", show(&operation.input));
     match change(operation).map_err(misshapen)? {
-        Some(_) if operation.outcome == Outcome::Fail => Ok(Parsed::Ignored),
-        Some(delta) => Ok(Parsed::Counted(delta, returned(operation).map(sum).transpose()?)),
+        Some(_) if operation.outcome == Outcome::Fail => Ok(CounterStep::Ignored),
+        Some(delta) => Ok(CounterStep::Counted(delta, returned(operation).map(sum).transpose()?)),
         None if f != "read" => Err(message!("add, increment, decrement or read, found {f:?}")),
         // A counter that does not exist yet reads as nil.
-        None if ok && operation.output.is_null() => Ok(Parsed::Counted(0, Some(0))),
-        None if ok => Ok(Parsed::Counted(0, Some(sum(&operation.output)?))),
-        None => Ok(Parsed::Ignored),
+        None if ok && operation.output.is_null() => Ok(CounterStep::Counted(0, Some(0))),
+        None if ok => Ok(CounterStep::Counted(0, Some(sum(&operation.output)?))),
+        None => Ok(CounterStep::Ignored),
     }
 }

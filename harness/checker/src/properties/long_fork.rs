@@ -26,14 +26,14 @@ use crate::{Budget, Checker, FindingCollector, HistoryView, Judgement, Message, 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LongFork;
 
-/// The value of each key that a read returned, by the JSON text of the key.
-type Seen<'a> = BTreeMap<String, &'a Value>;
+/// The values that a read returned, keyed by each key's JSON text.
+type ReadValues<'a> = BTreeMap<String, &'a Value>;
 
 /// The writes and the reads of a transaction.
-type Parts<'a> = (Vec<(String, &'a Value)>, Seen<'a>);
+type Parts<'a> = (Vec<(String, &'a Value)>, ReadValues<'a>);
 
 /// The reads of each group of keys.
-type Groups<'a> = BTreeMap<Vec<String>, Vec<(&'a Operation, Seen<'a>)>>;
+type Groups<'a> = BTreeMap<Vec<String>, Vec<(&'a Operation, ReadValues<'a>)>>;
 
 impl Checker for LongFork {
     fn name(&self) -> &str {
@@ -47,11 +47,13 @@ impl Checker for LongFork {
     fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["fork"]);
         let mut groups = Groups::new();
-        let mut written = Written::default();
+        let mut writes_by_key = WritesByKey::default();
         for operation in history.operations.iter() {
             match parts(operation) {
                 Ok((writes, reads)) => {
-                    for write in writes { written.add(operation, write, &mut findings); }
+                    for write in writes {
+                        writes_by_key.add(operation, write, &mut findings);
+                    }
                     if reads.len() > 1 && operation.outcome == Outcome::Ok {
                         let group = reads.keys().cloned().collect();
                         groups.entry(group).or_default().push((operation, reads));
@@ -66,10 +68,10 @@ impl Checker for LongFork {
         let mut compared = 0;
         for reads in groups.values_mut() {
             compared += reads.len() - 1;
-            for (read, history) in reads.iter() {
-                written.expect(read, history, &mut findings);
+            for (read, values) in reads.iter() {
+                writes_by_key.expect(read, values, &mut findings);
             }
-            reads.sort_by_key(|(read, history)| (count(history), read.invoke_index));
+            reads.sort_by_key(|(read, values)| (count(values), read.invoke_index));
             for pair in reads.windows(2) {
                 compare(&pair[0], &pair[1], &mut findings);
             }
@@ -83,11 +85,11 @@ impl Checker for LongFork {
     }
 }
 
-/// For each key its only write that did not fail.
+/// Each key's only write that did not fail.
 #[derive(Default)]
-struct Written<'a>(HashMap<String, (&'a Operation, &'a Value)>);
+struct WritesByKey<'a>(HashMap<String, (&'a Operation, &'a Value)>);
 
-impl<'a> Written<'a> {
+impl<'a> WritesByKey<'a> {
     fn add(
         &mut self,
         operation: &'a Operation,
@@ -112,8 +114,8 @@ impl<'a> Written<'a> {
     }
 
     /// Checks that a read saw only values that were written.
-    fn expect(&self, read: &Operation, seen: &Seen<'_>, findings: &mut FindingCollector) {
-        for (key, value) in seen.iter().filter(|(_, value)| !value.is_null()) {
+    fn expect(&self, read: &Operation, values: &ReadValues<'_>, findings: &mut FindingCollector) {
+        for (key, value) in values.iter().filter(|(_, value)| !value.is_null()) {
             if self.0.get(key).is_none_or(|(_, written)| written != value) {
                 findings.unknown("unsupported", || {
                     message!("key {key}: {} saw {}, which was never written", describe(read), show(value))
@@ -124,14 +126,18 @@ impl<'a> Written<'a> {
 }
 
 /// The number of keys that a read saw written.
-fn count(seen: &Seen<'_>) -> usize {
-    seen.values().filter(|value| !value.is_null()).count()
+fn count(values: &ReadValues<'_>) -> usize {
+    values.values().filter(|value| !value.is_null()).count()
 }
 
 /// Checks that the second read saw all writes that the first saw. The first saw no more keys than the second.
-fn compare(first: &(&Operation, Seen<'_>), second: &(&Operation, Seen<'_>), findings: &mut FindingCollector) {
-    let only_in = |seen: &Seen<'_>, other: &Seen<'_>| {
-        let (key, _) = seen
+fn compare(
+    first: &(&Operation, ReadValues<'_>),
+    second: &(&Operation, ReadValues<'_>),
+    findings: &mut FindingCollector,
+) {
+    let only_in = |values: &ReadValues<'_>, other: &ReadValues<'_>| {
+        let (key, _) = values
             .iter()
             .find(|(key, value)| !value.is_null() && other.get(*key).is_some_and(|value| value.is_null()))?;
         Some(key.clone())
@@ -156,7 +162,7 @@ fn parts(operation: &Operation) -> Result<Parts<'_>, Message> {
     let txn = if operation.outcome == Outcome::Ok { &operation.output } else { &operation.input };
     let steps = txn.as_array().ok_or_else(|| show(txn))?;
     let mut writes = Vec::new();
-    let mut reads = Seen::new();
+    let mut reads = ReadValues::new();
     for step in steps {
         match step.as_array().map(Vec::as_slice) {
             Some([Value::String(kind), key, value]) if kind == "w" => writes.push((key.to_string(), value)),

@@ -241,9 +241,9 @@ impl<'h> Analysis<'h> {
 
     /// In a serial order, appends that nobody has read may come in any order.
     fn needs_search(&self, base: BaseIsolationLevel) -> bool {
-        let has_update = |key| self.facts.known(self.facts.root(key)).child != NONE;
+        let has_update = |key| self.facts.version(self.facts.root(key)).child != NONE;
         let is_cursor = base == BaseIsolationLevel::CursorStability;
-        let has_updates = is_cursor && self.facts.versions.iter().any(|known| known.child != NONE);
+        let has_updates = is_cursor && self.facts.versions.iter().any(|version| version.child != NONE);
         (0..self.unplaced().count()).any(|key| {
             match (self.facts.history.is_list(key), self.unplaced().get(key).len()) {
                 (true, open) => {

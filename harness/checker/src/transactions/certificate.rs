@@ -162,7 +162,7 @@ impl Analysis<'_> {
         for (id, &Step { earlier, later, ref otherwise }) in &proof.steps {
             demand(heads.contains(&later) && earlier != later, "a step does not identify two chains")?;
             let key = history.key_of(later);
-            let is_first = earlier == self.facts.root(key) && self.facts.known(earlier).child != later;
+            let is_first = earlier == self.facts.root(key) && self.facts.version(earlier).child != later;
             demand(
                 is_first || heads.contains(&earlier) && history.key_of(earlier) == key,
                 "a step does not identify two chains",

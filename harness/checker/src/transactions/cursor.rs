@@ -23,7 +23,7 @@ pub(crate) fn violation(facts: &Facts<'_>) -> Option<Finding> {
     let of_read = |(txn, (key, read)): (Id, (Id, Id))| {
         let writes = facts.writes.get(txn);
         let written = writes[writes.binary_search_by_key(&key, |item| item.0).ok()?].1;
-        let parent = Some(facts.known(written).parent).filter(|parent| *parent != NONE)?;
+        let parent = Some(facts.version(written).parent).filter(|parent| *parent != NONE)?;
         let other = if read != parent { read } else { successor(facts, key, parent)? };
         (history.writer(other) != txn).then_some((txn, key, [parent, other, written]))
     };
@@ -44,7 +44,7 @@ pub(crate) fn violation(facts: &Facts<'_>) -> Option<Finding> {
 /// Returns the element that follows `version` in the list of `key`, if a read shows that element.
 fn successor(facts: &Facts<'_>, key: Id, version: Id) -> Option<Id> {
     let next =
-        if facts.history.is_initial(version) { 0 } else { facts.known(version).position.checked_add(1)? };
+        if facts.history.is_initial(version) { 0 } else { facts.version(version).position.checked_add(1)? };
     if !facts.is_ordered_list(key) {
         return None;
     }
@@ -55,7 +55,8 @@ fn successor(facts: &Facts<'_>, key: Id, version: Id) -> Option<Id> {
 pub(crate) fn is_stable(facts: &Facts<'_>, execution: &[Id]) -> bool {
     let mut current: Vec<Id> = facts.history.keys.iter().map(|key| key.initial).collect();
     let follows = |&(key, version): &(Id, Id)| {
-        [NONE, std::mem::replace(&mut current[key as usize], version)].contains(&facts.known(version).parent)
+        [NONE, std::mem::replace(&mut current[key as usize], version)]
+            .contains(&facts.version(version).parent)
     };
     violation(facts).is_none()
         && execution.iter().step_by(2).flat_map(|txn| facts.writes.get(*txn)).all(follows)

@@ -297,7 +297,7 @@ impl Analysis<'_> {
         let key = history.key(history.key_of(later));
         let first = history.text(earlier);
         let second = history.text(later);
-        vec![match key.longest.get(..=self.facts.known(later).position as usize) {
+        vec![match key.longest.get(..=self.facts.version(later).position as usize) {
             _ if key.longest.is_empty() => {
                 format!("{} read {first} before it wrote {second}", history.name(edge.to))
             }

@@ -123,19 +123,19 @@ impl Analysis<'_> {
     }
 
     fn levels(&self, verdict: &dyn Fn(Level) -> Verdict) -> ConsistencyLevelVerdicts {
-        type Named = (&'static str, Level);
+        type NamedLevel = (&'static str, Level);
         let verdicts = Level::ALL.map(|(name, level)| ((name, self.effective_level(level)), verdict(level)));
         let with =
             |wanted| verdicts.iter().filter(move |(_, verdict)| *verdict == wanted).map(|(named, _)| *named);
-        let is_strongest = |(name, level): &Named| {
+        let is_strongest = |(name, level): &NamedLevel| {
             with(Verdict::Valid)
                 .find(|(_, other)| other.implies(*level))
                 .is_some_and(|first| first.0 == *name)
         };
-        let is_weakest = |(_, level): &Named| {
+        let is_weakest = |(_, level): &NamedLevel| {
             with(Verdict::Invalid).all(|(_, other)| other == *level || !level.implies(other))
         };
-        let name = |(name, _): Named| name.to_owned();
+        let name = |(name, _): NamedLevel| name.to_owned();
         ConsistencyLevelVerdicts {
             holds: with(Verdict::Valid).map(name).collect(),
             violated: with(Verdict::Invalid).map(name).collect(),

@@ -12,15 +12,16 @@ use crate::transactions::groups::Groups;
 use crate::transactions::history::Access;
 use crate::transactions::{BaseIsolationLevel, Id, Level, NONE, OrderConstraint};
 
-/// A reader has read a version, although another writer of its key is visible to it.
+/// `reader` read `version` while `other`, another writer of that key, was visible to it. So `other` must commit before
+/// the version's writer.
 #[derive(Clone, Copy)]
-struct Sight {
+struct VisibilityConstraint {
     reader: Id,
     version: Id,
     other: Id,
 }
 
-type Visit<'a> = &'a mut dyn FnMut(Sight);
+type Visit<'a> = &'a mut dyn FnMut(VisibilityConstraint);
 
 pub(crate) struct Visibility<'a> {
     facts: &'a Facts<'a>,
@@ -42,14 +43,14 @@ impl<'a> Visibility<'a> {
     pub fn check(&self, mut edges: Edges<'_>) -> Result<Graph, Finding> {
         let history = self.facts.history;
         let mut of_nothing = None;
-        self.sights(&mut |sight| match history.writer(sight.version) {
-            NONE => of_nothing = of_nothing.or(Some(sight)),
-            writer => edges.add(sight.other, Kind::Ww, writer),
+        self.constraints(&mut |constraint| match history.writer(constraint.version) {
+            NONE => of_nothing = of_nothing.or(Some(constraint)),
+            writer => edges.add(constraint.other, Kind::Ww, writer),
         });
         let graph = edges.graph();
         let view = View::new(&graph, self.level);
-        if let Some(sight) = of_nothing {
-            return Err(self.finding(view, &[sight], Vec::new()));
+        if let Some(constraint) = of_nothing {
+            return Err(self.finding(view, &[constraint], Vec::new()));
         }
         let components = view.components(|_| true);
         if components.iter().max().is_none_or(|last| last + 1 == view.vertices()) {
@@ -59,41 +60,47 @@ impl<'a> Visibility<'a> {
     }
 
     fn cycle(&self, view: View<'_>, components: &[Id]) -> Finding {
-        let writer = |sight: &Sight| self.facts.history.writer(sight.version);
+        let writer = |constraint: &VisibilityConstraint| self.facts.history.writer(constraint.version);
         let component = |txn: Id| components[txn as usize];
         let mut inner = Vec::new();
-        self.sights(&mut |sight| {
-            if sight.other != writer(&sight) && component(sight.other) == component(writer(&sight)) {
-                inner.push(sight);
+        self.constraints(&mut |constraint| {
+            if constraint.other != writer(&constraint)
+                && component(constraint.other) == component(writer(&constraint))
+            {
+                inner.push(constraint);
             }
         });
         // The likely culprit is a read of a version older than the visible writer's.
-        inner.sort_by_key(|sight| sight.other < writer(sight));
+        inner.sort_by_key(|constraint| constraint.other < writer(constraint));
         let mut paths = Paths::new(view.vertices());
-        let through = |sight: &Sight| {
+        let through = |constraint: &VisibilityConstraint| {
             let hops = |txn| view.hops(txn).filter(move |hop| component(hop.to) == component(txn));
             Some(view.cycle(
-                sight.other,
-                paths.find(view.hop(sight.other, Kind::Ww, writer(sight)).1, sight.other, hops)?,
+                constraint.other,
+                paths.find(
+                    view.hop(constraint.other, Kind::Ww, writer(constraint)).1,
+                    constraint.other,
+                    hops,
+                )?,
             ))
         };
         let cycle = inner.iter().take(20).filter_map(through).min_by_key(Vec::len).unwrap_or_default();
         let inferred = cycle.iter().filter(|edge| self.facts.reason(**edge).is_none());
-        let sights: Vec<Sight> = inferred
+        let constraints: Vec<VisibilityConstraint> = inferred
             .filter_map(|edge| {
-                inner.iter().find(|sight| (sight.other, writer(sight)) == (edge.from, edge.to))
+                inner.iter().find(|constraint| (constraint.other, writer(constraint)) == (edge.from, edge.to))
             })
             .copied()
             .collect();
-        self.finding(view, &sights, cycle.iter().map(|edge| edge.from).collect())
+        self.finding(view, &constraints, cycle.iter().map(|edge| edge.from).collect())
     }
 
-    fn finding(&self, view: View<'_>, sights: &[Sight], mut txns: Vec<Id>) -> Finding {
+    fn finding(&self, view: View<'_>, constraints: &[VisibilityConstraint], mut txns: Vec<Id>) -> Finding {
         let history = self.facts.history;
         let cycle: Vec<String> = txns.iter().chain(txns.first()).map(|txn| history.name(*txn)).collect();
         let mut paths = Paths::new(view.vertices());
         let mut sentences = Vec::new();
-        for &Sight { reader, version, other } in sights.iter().take(8) {
+        for &VisibilityConstraint { reader, version, other } in constraints.iter().take(8) {
             let path = paths.find(Hop { to: other, kind: Kind::Wr, step: NONE }, reader, |txn| {
                 view.hops(txn).filter(|hop| hop.kind != Kind::Ww)
             });
@@ -118,8 +125,9 @@ impl<'a> Visibility<'a> {
             Level(_, OrderConstraint::Any) => "non-monotonic-read",
             Level(..) => "non-monotonic-read-process",
         };
-        let read = |sight: &Sight| Subject::read(history, sight.reader, sight.version);
-        let subject = sights.first().map_or(Subject::key(NONE), read);
+        let read =
+            |constraint: &VisibilityConstraint| Subject::read(history, constraint.reader, constraint.version);
+        let subject = constraints.first().map_or(Subject::key(NONE), read);
         Finding {
             name: name.to_owned(),
             level: self.level,
@@ -127,19 +135,19 @@ impl<'a> Visibility<'a> {
         }
     }
 
-    /// Visits enough [`Sight`]s that all others follow from them.
-    fn sights(&self, visit: Visit<'_>) {
+    /// Visits enough [`VisibilityConstraint`]s that all others follow from them.
+    fn constraints(&self, visit: Visit<'_>) {
         if let Some(clocks) = &self.clocks {
-            return clocks.sights(self.facts, visit);
+            return clocks.constraints(self.facts, visit);
         }
-        self.visit_writer_sights(visit);
+        self.visit_writer_constraints(visit);
         if self.level == Level(BaseIsolationLevel::ReadAtomic, OrderConstraint::Session) {
-            self.visit_session_sights(visit);
+            self.visit_session_constraints(visit);
         }
     }
 
-    /// Visits the [`Sight`]s in which the reader has read from the other writer, which makes that writer visible.
-    fn visit_writer_sights(&self, visit: Visit<'_>) {
+    /// Visits the constraints in which the reader has read from the other writer, which makes that writer visible.
+    fn visit_writer_constraints(&self, visit: Visit<'_>) {
         let facts = self.facts;
         let history = self.facts.history;
         let mut last_reader = vec![NONE; history.txns.len()];
@@ -163,7 +171,7 @@ impl<'a> Visibility<'a> {
             by_key.sort_unstable();
             for pair in by_key.windows(2).filter(|pair| pair[0].0 == pair[1].0 && pair[0].2 != pair[1].2) {
                 if let Some(other) = facts.installer(pair[0].2) {
-                    visit(Sight { reader, version: pair[1].2, other });
+                    visit(VisibilityConstraint { reader, version: pair[1].2, other });
                 }
             }
             for (at, other) in (0..)
@@ -183,7 +191,7 @@ impl<'a> Visibility<'a> {
                 let look = |key: Id| {
                     let first = by_key.get(by_key.partition_point(|read| (read.0, read.1) < (key, since)));
                     if let Some(read) = first.filter(|read| read.0 == key) {
-                        visit(Sight { reader, version: read.2, other });
+                        visit(VisibilityConstraint { reader, version: read.2, other });
                     }
                 };
                 // To go through the shorter list gives the bound.
@@ -199,15 +207,15 @@ impl<'a> Visibility<'a> {
         }
     }
 
-    /// Visits the [`Sight`]s in which the other writer is an earlier transaction of the reader's session.
-    fn visit_session_sights(&self, visit: Visit<'_>) {
+    /// Visits the constraints in which the other writer is an earlier transaction of the reader's session.
+    fn visit_session_constraints(&self, visit: Visit<'_>) {
         let mut last = foldhash::HashMap::default();
         for (reader, txn) in
             (0..).zip(&self.facts.history.txns).filter(|(_, txn)| txn.outcome == ordalia_history::Outcome::Ok)
         {
             for &(key, version) in self.facts.reads.get(reader) {
                 if let Some(&other) = last.get(&(txn.process, key)) {
-                    visit(Sight { reader, version, other });
+                    visit(VisibilityConstraint { reader, version, other });
                 }
             }
             last.extend(self.facts.writes.get(reader).iter().map(|(key, _)| ((txn.process, *key), reader)));
@@ -330,7 +338,7 @@ impl Clocks {
 
     /// Visits each session's last writer in the reader's causal past, unless it also causally precedes the
     /// version's writer.
-    fn sights(&self, facts: &Facts<'_>, visit: Visit<'_>) {
+    fn constraints(&self, facts: &Facts<'_>, visit: Visit<'_>) {
         let keys = facts.history.keys.len();
         let writers = Groups::from_pairs(
             keys,
@@ -355,7 +363,7 @@ impl Clocks {
                     *visible = gallop(writers, *visible, past[*session]);
                     let last = writers[..*visible].last().filter(|(_, other)| *other >= known[*session]);
                     if let Some(&(_, other)) = last {
-                        visit(Sight { reader, version, other });
+                        visit(VisibilityConstraint { reader, version, other });
                     }
                 }
             }

@@ -42,18 +42,18 @@ fn points(operations: &[Operation]) -> Vec<Point> {
 /// Whether there is an order that real time and the barrier allow.
 fn oracle(operations: &[Operation], parties: Option<u64>) -> bool {
     let points = points(operations);
-    let mut arrived = BTreeMap::new();
-    extend(operations, &points, parties, &mut vec![false; points.len()], &mut arrived)
+    let mut arrivals = BTreeMap::new();
+    extend(operations, &points, parties, &mut vec![false; points.len()], &mut arrivals)
 }
 
-type Arrived = BTreeMap<String, BTreeSet<String>>;
+type Arrivals = BTreeMap<String, BTreeSet<String>>;
 
 fn extend(
     operations: &[Operation],
     points: &[Point],
     parties: Option<u64>,
     placed: &mut Vec<bool>,
-    arrived: &mut Arrived,
+    arrivals: &mut Arrivals,
 ) -> bool {
     if points.iter().zip(&*placed).all(|(point, placed)| *placed || !point.certain) {
         return true;
@@ -67,24 +67,24 @@ fn extend(
         };
         let waiting =
             points.iter().zip(&*placed).any(|(other, placed)| !placed && other.certain && due(other));
-        if placed[next] || waiting || !may_be_next(points, point, parties, arrived) {
+        if placed[next] || waiting || !may_be_next(points, point, parties, arrivals) {
             return false;
         }
-        let before = arrived.clone();
+        let before = arrivals.clone();
         if point.arrives {
-            arrived.entry(point.generation.to_string()).or_default().insert(point.party.to_string());
+            arrivals.entry(point.generation.to_string()).or_default().insert(point.party.to_string());
         }
         placed[next] = true;
-        let found = extend(operations, points, parties, placed, arrived);
+        let found = extend(operations, points, parties, placed, arrivals);
         placed[next] = false;
-        *arrived = before;
+        *arrivals = before;
         found
     })
 }
 
-fn may_be_next(points: &[Point], point: &Point, parties: Option<u64>, arrived: &Arrived) -> bool {
+fn may_be_next(points: &[Point], point: &Point, parties: Option<u64>, arrivals: &Arrivals) -> bool {
     let none = BTreeSet::new();
-    let here = arrived.get(&point.generation.to_string()).unwrap_or(&none);
+    let here = arrivals.get(&point.generation.to_string()).unwrap_or(&none);
     let awaited = |other: &&Point| other.arrives && other.certain && other.generation == point.generation;
     point.arrives
         || (here.contains(&point.party.to_string())

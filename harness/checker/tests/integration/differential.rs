@@ -24,13 +24,13 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::{Map, Value, json};
 
 use crate::support::objects::{
-    Cell, Elements, End, Entry, Line, Maker, Numbered, Pair, Tally, Terms, flip, history, simulate,
+    Cell, Elements, End, Entry, Line, Maker, Pair, Tally, Terms, VersionedCell, flip, history, simulate,
 };
 use crate::support::{compare, oracle, replay, shapes};
 
-/// The results for the histories of one model.
+/// Counts the verdicts on one model's histories.
 #[derive(Debug, Default)]
-struct Tried {
+struct VerdictCounts {
     legal: u64,
     illegal: u64,
     crashed: u64,
@@ -38,7 +38,7 @@ struct Tried {
     decided: u64,
 }
 
-impl Tried {
+impl VerdictCounts {
     fn verdict(&mut self, legal: bool) {
         *(if legal { &mut self.legal } else { &mut self.illegal }) += 1;
     }
@@ -75,8 +75,8 @@ fn judge<M: Model>(model: &M, history: &ObjectHistory<M>) -> (bool, u64) {
 
 /// Random histories of a model. Histories without modified results must be legal.
 #[expect(clippy::print_stderr, reason = "the test runner captures this")]
-fn random<M: Model>(model: &M, make: Maker, rounds: u64, seed: u64) -> Tried {
-    let mut tried = Tried::default();
+fn random<M: Model>(model: &M, make: Maker, rounds: u64, seed: u64) -> VerdictCounts {
+    let mut counts = VerdictCounts::default();
     for round in 0..rounds {
         let number = seed.wrapping_mul(1_000_003).wrapping_add(round);
         let rng = &mut ChaCha8Rng::seed_from_u64(number);
@@ -92,16 +92,16 @@ fn random<M: Model>(model: &M, make: Maker, rounds: u64, seed: u64) -> Tried {
             let history = history(model, &operations);
             let (legal, decided) = judge(model, &history);
             assert!(legal || flips > 0, "a real object did this: {operations:#?}");
-            tried.crashed += history.calls.iter().filter(|call| call.complete.is_none()).count() as u64;
-            tried.decided += decided;
-            tried.verdict(legal);
+            counts.crashed += history.calls.iter().filter(|call| call.complete.is_none()).count() as u64;
+            counts.decided += decided;
+            counts.verdict(legal);
         }));
         if let Err(panic) = result {
             eprintln!("the model {}, seed {seed}, round {round}", model.name());
             std::panic::resume_unwind(panic);
         }
     }
-    tried
+    counts
 }
 
 /// Parses an operation and applies it. Returns the state after it; `None` if it is illegal. Ignored
@@ -166,7 +166,7 @@ fn each_model_rejects_unsupported_operations() {
             "versioned-register",
             alone(
                 &VersionedRegister::default(),
-                || Box::<Numbered>::default(),
+                || Box::<VersionedCell>::default(),
                 |operation| operation.error.as_ref().is_some_and(|error| error.kind == "precondition-failed"),
             ),
         ),
@@ -184,7 +184,7 @@ fn each_model_rejects_unsupported_operations() {
 }
 
 /// All models with their objects, and random histories of each.
-fn random_of_all(rounds: u64, seed: u64) -> Vec<(&'static str, Tried)> {
+fn random_of_all(rounds: u64, seed: u64) -> Vec<(&'static str, VerdictCounts)> {
     let null = || Value::Null;
     let entry: Maker = || Box::new(Entry { value: None, missing: Value::Null });
     let empty: Maker = || Box::new(Entry { value: None, missing: json!("") });
@@ -193,7 +193,7 @@ fn random_of_all(rounds: u64, seed: u64) -> Vec<(&'static str, Tried)> {
         ("register", random(&Register::new(null()), || Box::new(Cell::default()), rounds, seed)),
         (
             "versioned-register",
-            random(&VersionedRegister::default(), || Box::<Numbered>::default(), rounds, seed),
+            random(&VersionedRegister::default(), || Box::<VersionedCell>::default(), rounds, seed),
         ),
         ("cas-register", random(&Register::with_cas(null()), cas, rounds, seed)),
         ("kv", random(&Kv::new(null()), entry, rounds, seed)),
@@ -217,10 +217,10 @@ const HISTORIES: u64 = 20_000;
 #[test]
 fn random_histories_of_every_model() {
     let models = random_of_all(0, 0).len() as u64;
-    for (name, tried) in random_of_all(HISTORIES.div_ceil(models), 1) {
+    for (name, counts) in random_of_all(HISTORIES.div_ceil(models), 1) {
         // A crashed election shows nothing about the leader.
-        let crashed = tried.crashed > 200 || name == "leader";
-        assert!(tried.legal > 500 && tried.illegal > 150 && crashed, "{name}: {tried:?}");
+        let crashed = counts.crashed > 200 || name == "leader";
+        assert!(counts.legal > 500 && counts.illegal > 150 && crashed, "{name}: {counts:?}");
     }
 }
 
@@ -234,8 +234,8 @@ fn soak() {
     let seed = setting("ORDALIA_SEED", 1);
     println!("ORDALIA_SOAK={histories} ORDALIA_SEED={seed}");
     let models = random_of_all(0, 0).len() as u64;
-    for (name, tried) in random_of_all(histories.div_ceil(models), seed) {
-        println!("{name}: {tried:?}");
+    for (name, counts) in random_of_all(histories.div_ceil(models), seed) {
+        println!("{name}: {counts:?}");
     }
 }
 
@@ -266,7 +266,7 @@ fn letter(f: &str, input: Value, answer: Result<Value, &str>) -> Operation {
 fn exhaust<M: Model>(model: &M, alphabet: &[Operation], count: usize) {
     let read = history(model, alphabet);
     assert_eq!(read.calls.len(), alphabet.len(), "each letter says something");
-    let mut tried = Tried::default();
+    let mut counts = VerdictCounts::default();
     shapes(count, &mut |spans| {
         for choice in 0..alphabet.len().pow(count as u32) {
             let op = |at: usize| &read.calls[choice / alphabet.len().pow(at as u32) % alphabet.len()].op;
@@ -274,11 +274,11 @@ fn exhaust<M: Model>(model: &M, alphabet: &[Operation], count: usize) {
             let calls = calls.map(|(at, span)| Call { op: op(at).clone(), invoke: span.0, complete: span.1 });
             let (legal, decided) =
                 judge(model, &ObjectHistory { init: read.init.clone(), calls: calls.collect() });
-            tried.verdict(legal);
-            tried.decided += decided;
+            counts.verdict(legal);
+            counts.decided += decided;
         }
     });
-    assert!(tried.legal > 50 && tried.illegal > 50, "{}: {tried:?}", model.name());
+    assert!(counts.legal > 50 && counts.illegal > 50, "{}: {counts:?}", model.name());
 }
 
 #[second_tier]

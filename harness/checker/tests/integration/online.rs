@@ -19,12 +19,12 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::{Map, Value, json};
 
 use crate::support::objects::{
-    Cell, Elements, End, Entry, Line, Maker, Numbered, Object, OperationResult, Pair, Table, Tally, Terms,
-    flip, simulate,
+    Cell, Elements, End, Entry, Line, Maker, Object, OperationResult, Pair, Table, Tally, Terms,
+    VersionedCell, flip, simulate,
 };
 
-/// What the online checker made of a history.
-struct Followed {
+/// The online checker's results for one history.
+struct OnlineOutcome {
     /// The status after the last event.
     status: OnlineCheckerStatus,
     judgement: Judgement,
@@ -43,7 +43,7 @@ fn follow<M: Model>(
     operations: &[Operation],
     window: usize,
     period: usize,
-) -> Followed {
+) -> OnlineOutcome {
     let events =
         operations.iter().map(|one| [(one.invoke_index, one), (one.complete_index.unwrap_or(u64::MAX), one)]);
     let mut events: Vec<_> = events.flatten().collect();
@@ -67,20 +67,20 @@ fn follow<M: Model>(
         reread.set(keys.len());
         Some(history(&Vec::from_iter(operations.iter().filter(|one| keys.contains(&one.key)).cloned())))
     });
-    Followed { status, judgement, files, reread: reread.get() }
+    OnlineOutcome { status, judgement, files, reread: reread.get() }
 }
 
 /// Asserts that the two checkers agree, and that a violation that was reported early is one.
-fn compare<M: Model>(checker: &Linearizable<M>, operations: &[Operation], followed: &Followed) {
+fn compare<M: Model>(checker: &Linearizable<M>, operations: &[Operation], outcome: &OnlineOutcome) {
     let (expected, files) = checker.check_with_evidence(&history(operations), &Budget::default());
-    let Followed { status, judgement, .. } = followed;
+    let OnlineOutcome { status, judgement, .. } = outcome;
     assert_eq!((judgement.valid, &judgement.findings), (expected.valid, &expected.findings));
     assert!(status.violation.is_none() || expected.valid == Verdict::Invalid, "{status:?}");
     for name in ["keys_checked", "keys_observed", "operations", "crashed", "failing_key_count"] {
         assert_eq!(json!(judgement).get(name), json!(expected).get(name), "{name}");
     }
     let minimal = |files: &[EvidenceFile]| files.iter().find(|file| file.name == MINIMAL).cloned();
-    assert_eq!(minimal(&followed.files), minimal(&files));
+    assert_eq!(minimal(&outcome.files), minimal(&files));
 }
 
 /// Gives most crashed operations a completion, as a client does that gives up. The others stay open.
@@ -104,18 +104,18 @@ fn assign_processes(operations: &mut [Operation]) {
     }
 }
 
-/// How the online checker has decided the histories of a model.
+/// Counts the online checker's verdicts on one model's histories.
 #[derive(Debug, Default)]
-struct Tried {
+struct VerdictCounts {
     valid: u64,
     violated: u64,
     deferred: u64,
 }
 
-fn random<M: Model>(model: M, make: Maker, rounds: u64) -> (&'static str, Tried) {
+fn random<M: Model>(model: M, make: Maker, rounds: u64) -> (&'static str, VerdictCounts) {
     let name = model.name();
     let checker = Linearizable::new(model);
-    let mut tried = Tried::default();
+    let mut counts = VerdictCounts::default();
     for round in 0..rounds {
         let rng = &mut ChaCha8Rng::seed_from_u64(round);
         let domain = [2, 3, 1_000][rng.random_range(0..3)];
@@ -129,16 +129,16 @@ fn random<M: Model>(model: M, make: Maker, rounds: u64) -> (&'static str, Tried)
         assign_processes(&mut operations);
         let window = [1, 2, 4, 8, 16][rng.random_range(0..5)];
         let period = rng.random_range(1..9);
-        let followed = follow(&checker, &operations, window, period);
-        let compared = std::panic::AssertUnwindSafe(|| compare(&checker, &operations, &followed));
+        let outcome = follow(&checker, &operations, window, period);
+        let compared = std::panic::AssertUnwindSafe(|| compare(&checker, &operations, &outcome));
         assert!(std::panic::catch_unwind(compared).is_ok(), "{name}, round {round}");
-        *match followed.status.violation {
-            Some(_) => &mut tried.violated,
-            None if followed.reread > 0 => &mut tried.deferred,
-            None => &mut tried.valid,
+        *match outcome.status.violation {
+            Some(_) => &mut counts.violated,
+            None if outcome.reread > 0 => &mut counts.deferred,
+            None => &mut counts.valid,
         } += 1;
     }
-    (name, tried)
+    (name, counts)
 }
 
 /// A lock that returns a fencing token.
@@ -167,11 +167,11 @@ fn cas_register() -> Box<dyn Object> {
     Box::new(Cell { value: Value::Null, with_cas: true })
 }
 
-fn random_of_all(rounds: u64) -> Vec<(&'static str, Tried)> {
+fn random_of_all(rounds: u64) -> Vec<(&'static str, VerdictCounts)> {
     vec![
         random(Register::new(Value::Null), || Box::<Cell>::default(), rounds),
         random(Register::with_cas(Value::Null), cas_register, rounds),
-        random(VersionedRegister::default(), || Box::<Numbered>::default(), rounds),
+        random(VersionedRegister::default(), || Box::<VersionedCell>::default(), rounds),
         random(Kv::default(), || Box::new(Entry { value: None, missing: Value::Null }), rounds),
         random(Kv::new(json!("")), || Box::new(Entry { value: None, missing: json!("") }), rounds),
         random(MultiRegister::new(Map::new()), || Box::<Pair>::default(), rounds),
@@ -184,15 +184,15 @@ fn random_of_all(rounds: u64) -> Vec<(&'static str, Tried)> {
         random(Counter::new(0), || Box::<Tally>::default(), rounds),
         random(Mutex::default(), || Box::<Lock>::default(), rounds),
         random(Lease, || Box::<Lock>::default(), rounds),
-        random(RevisionRegister::default(), || Box::<Numbered>::default(), rounds),
+        random(RevisionRegister::default(), || Box::<VersionedCell>::default(), rounds),
         random(FencedLock, || Box::<Lock>::default(), rounds),
     ]
 }
 
 #[test]
 fn random_histories_of_every_model_get_the_ordinary_verdict() {
-    for (name, tried) in random_of_all(40) {
-        assert!(tried.valid > 0 && tried.violated > 0, "{name}: {tried:?}");
+    for (name, counts) in random_of_all(40) {
+        assert!(counts.valid > 0 && counts.violated > 0, "{name}: {counts:?}");
     }
 }
 
@@ -200,8 +200,8 @@ fn random_histories_of_every_model_get_the_ordinary_verdict() {
 #[ignore = "runs for minutes; the command is at the top of this file"]
 fn soak() {
     let histories = std::env::var("ORDALIA_SOAK").map_or(200_000, |text| text.parse().unwrap());
-    for (name, tried) in random_of_all(histories / random_of_all(0).len() as u64) {
-        println!("{name}: {tried:?}");
+    for (name, counts) in random_of_all(histories / random_of_all(0).len() as u64) {
+        println!("{name}: {counts:?}");
     }
 }
 
@@ -242,19 +242,19 @@ fn a_busy_key_with_crashes_is_never_read_again() {
     let rng = &mut ChaCha8Rng::seed_from_u64(1);
     let mut operations = simulate(rng, cas_register().as_mut(), 5, 5_000, i64::MAX);
     time_out(rng, &mut operations);
-    let followed = follow(&register(), &operations, 64, usize::MAX);
-    assert_eq!((followed.judgement.valid, followed.reread), (Verdict::Valid, 0));
-    assert_eq!(followed.status, OnlineCheckerStatus { checked: 5_000, ..OnlineCheckerStatus::default() });
+    let outcome = follow(&register(), &operations, 64, usize::MAX);
+    assert_eq!((outcome.judgement.valid, outcome.reread), (Verdict::Valid, 0));
+    assert_eq!(outcome.status, OnlineCheckerStatus { checked: 5_000, ..OnlineCheckerStatus::default() });
 }
 
 #[test]
 fn a_stale_read_is_found_after_its_write_was_forgotten() {
     let operations = in_turn(0, 0, written_and_read(0..100).chain([("read", 3)]));
-    let followed = follow(&register(), &operations, 16, usize::MAX);
-    let violation = followed.status.violation.as_ref().unwrap();
+    let outcome = follow(&register(), &operations, 16, usize::MAX);
+    let violation = outcome.status.violation.as_ref().unwrap();
     assert_eq!((violation.property.as_str(), violation.facts.wrong), ("linearizable", Some(800)));
-    assert_eq!(followed.judgement.kinds(), ["stale-read"]);
-    compare(&register(), &operations, &followed);
+    assert_eq!(outcome.judgement.kinds(), ["stale-read"]);
+    compare(&register(), &operations, &outcome);
 }
 
 #[test]
@@ -270,9 +270,9 @@ fn a_write_that_crashed_or_is_open_may_take_effect_after_many_cuts() {
         let seen = written_and_read(1..100).chain([("read", 0)]).chain(written_and_read(100..200));
         let mut operations = in_turn(0, 0, [("write", 0)].into_iter().chain(seen));
         operations[0] = Operation { outcome, complete_index, ..operations[0].clone() };
-        let followed = follow(&register(), &operations, 2, 1);
-        assert_eq!((followed.judgement.valid, followed.reread == 0), (expected, expected == Verdict::Valid));
-        compare(&register(), &operations, &followed);
+        let online = follow(&register(), &operations, 2, 1);
+        assert_eq!((online.judgement.valid, online.reread == 0), (expected, expected == Verdict::Valid));
+        compare(&register(), &operations, &online);
     }
 }
 
@@ -281,9 +281,9 @@ fn a_crashed_write_takes_effect_only_once() {
     let twice = [("write", 0), ("read", 0)].into_iter().chain(written_and_read(1..50)).chain([("read", 0)]);
     let mut operations = in_turn(0, 0, twice);
     operations[0].outcome = Outcome::Info;
-    let followed = follow(&register(), &operations, 4, 1);
+    let outcome = follow(&register(), &operations, 4, 1);
     assert_eq!(
-        (followed.judgement.valid, &followed.status.deferred),
+        (outcome.judgement.valid, &outcome.status.deferred),
         (Verdict::Invalid, &vec![Some(json!(0))])
     );
 }
@@ -292,15 +292,15 @@ fn a_crashed_write_takes_effect_only_once() {
 fn only_the_first_invalid_keys_are_read_again_and_all_are_listed() {
     let key = |key: u64| in_turn(key, 3 * key, [("write", 1), ("write", 2), ("read", 1 + key % 2)]);
     let operations: Vec<_> = (0..140).flat_map(key).collect();
-    let followed = follow(&register(), &operations, 4, usize::MAX);
-    assert_eq!((followed.reread, &json!(followed.judgement)["failing_key_count"]), (50, &json!(70)));
-    compare(&register(), &operations, &followed);
+    let outcome = follow(&register(), &operations, 4, usize::MAX);
+    assert_eq!((outcome.reread, &json!(outcome.judgement)["failing_key_count"]), (50, &json!(70)));
+    compare(&register(), &operations, &outcome);
 }
 
 #[test]
 fn an_unsupported_operation_makes_the_verdict_unknown() {
     let operations = in_turn(0, 0, [("write", 1), ("read", 2), ("launch", 3), ("land", 4)]);
-    let followed = follow(&register(), &operations, 4, 1);
-    assert_eq!(followed.judgement.valid, Verdict::Unknown);
-    compare(&register(), &operations, &followed);
+    let outcome = follow(&register(), &operations, 4, 1);
+    assert_eq!(outcome.judgement.valid, Verdict::Unknown);
+    compare(&register(), &operations, &outcome);
 }

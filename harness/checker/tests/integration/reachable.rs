@@ -19,7 +19,9 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::{Map, Value, json};
 
 use crate::support;
-use crate::support::objects::{Cell, Elements, End, Entry, Line, Maker, Numbered, Pair, Tally, simulate};
+use crate::support::objects::{
+    Cell, Elements, End, Entry, Line, Maker, Pair, Tally, VersionedCell, simulate,
+};
 
 /// An operation: its name, its argument and its result.
 type Exchange = (&'static str, Value, Value);
@@ -174,7 +176,7 @@ fn results_of_legal_orders_are_always_possible() {
         || -> Box<dyn support::objects::Object> { Box::new(Entry { value: None, missing: Value::Null }) };
     let refused = [
         allows(&Register::with_cas(Value::Null), || Box::new(Cell { with_cas: true, ..Cell::default() })),
-        allows(&VersionedRegister::default(), || Box::new(Numbered::default())),
+        allows(&VersionedRegister::default(), || Box::new(VersionedCell::default())),
         allows(&Kv::default(), entry),
         allows(&MultiRegister::new(Map::new()), || Box::new(Pair::default())),
         allows(&Set::default(), || Box::new(Elements::default())),

@@ -20,7 +20,7 @@ use serde_json::json;
 use crate::support::{confirm, oracle, replay, shapes};
 
 type Calls = Vec<Call<VersionedOp>>;
-type Held = Option<(ValueId, u64)>;
+type RegisterState = Option<(ValueId, u64)>;
 
 fn model() -> VersionedRegister {
     VersionedRegister::default()
@@ -106,7 +106,7 @@ struct Shape {
 }
 
 impl Shape {
-    fn op(&self, rng: &mut ChaCha8Rng, held: Held) -> VersionedOp {
+    fn op(&self, rng: &mut ChaCha8Rng, held: RegisterState) -> VersionedOp {
         let value = values(self.domain)[rng.random_range(0..self.domain)];
         let version = held.map_or(0, |(_, version)| version);
         match rng.random_range(0..10) {
@@ -118,7 +118,7 @@ impl Shape {
 }
 
 /// The operation with its result, and the state after it.
-fn effect(op: VersionedOp, held: Held) -> (VersionedOp, Held) {
+fn effect(op: VersionedOp, held: RegisterState) -> (VersionedOp, RegisterState) {
     let next = held.map_or(0, |(_, version)| version + 1);
     match op {
         VersionedOp::Read(_) => (VersionedOp::Read(held), held),

@@ -69,19 +69,19 @@ struct Passage {
     complete: u64,
 }
 
-/// A party that passed too early.
+/// A passage that completed before the barrier could have opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct TooEarly {
+pub(super) struct EarlyPassage {
     /// The operation that passed.
     pub(super) passage: usize,
     /// The index of the event that completed the passage.
     pub(super) complete: u64,
-    pub(super) why: Why,
+    pub(super) cause: EarlyPassageCause,
 }
 
 /// Why a party passed the barrier too early.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Why {
+pub(super) enum EarlyPassageCause {
     /// This party certainly arrived later.
     Later { arrival: usize, party: ValueId },
     /// The party that passed had not arrived.
@@ -115,31 +115,36 @@ impl Generation {
     }
 
     /// The first passage that was too early.
-    pub(super) fn too_early(&self, parties: Option<u64>) -> Option<TooEarly> {
+    pub(super) fn too_early(&self, parties: Option<u64>) -> Option<EarlyPassage> {
         let first = self.passages.iter().min_by_key(|passage| passage.complete)?;
-        let early =
-            |passage: &Passage, why| TooEarly { passage: passage.operation, complete: passage.complete, why };
+        let early = |passage: &Passage, cause| EarlyPassage {
+            passage: passage.operation,
+            complete: passage.complete,
+            cause,
+        };
         let not_arrived = |passage: &&Passage| {
             self.arrivals.get(&passage.party).is_none_or(|arrival| arrival.invoke > passage.complete)
         };
-        if let Some(why) = self.later(first).or_else(|| self.too_few(first, parties)) {
-            return Some(early(first, why));
+        if let Some(cause) = self.later(first).or_else(|| self.too_few(first, parties)) {
+            return Some(early(first, cause));
         }
         let not_arrived = self.passages.iter().filter(not_arrived).min_by_key(|passage| passage.complete)?;
-        Some(early(not_arrived, Why::NotArrived { party: not_arrived.party }))
+        Some(early(not_arrived, EarlyPassageCause::NotArrived { party: not_arrived.party }))
     }
 
     /// The first party that certainly arrived after the passage.
-    fn later(&self, first: &Passage) -> Option<Why> {
+    fn later(&self, first: &Passage) -> Option<EarlyPassageCause> {
         let later = |(_, arrival): &(&ValueId, &Arrival)| arrival.certain && arrival.invoke > first.complete;
         let (party, arrival) =
             self.arrivals.iter().filter(later).min_by_key(|(_, arrival)| arrival.invoke)?;
-        Some(Why::Later { arrival: arrival.operation, party: *party })
+        Some(EarlyPassageCause::Later { arrival: arrival.operation, party: *party })
     }
 
-    fn too_few(&self, first: &Passage, parties: Option<u64>) -> Option<Why> {
+    fn too_few(&self, first: &Passage, parties: Option<u64>) -> Option<EarlyPassageCause> {
         let arrived = self.arrived(first.complete).len() as u64;
-        parties.filter(|parties| arrived < *parties).map(|parties| Why::TooFew { arrived, parties })
+        parties
+            .filter(|parties| arrived < *parties)
+            .map(|parties| EarlyPassageCause::TooFew { arrived, parties })
     }
 
     /// The parties that can have arrived by an event.

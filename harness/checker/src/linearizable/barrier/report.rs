@@ -10,7 +10,7 @@ use super::super::{
     BudgetLimit, KeyLinearizabilityAnalysis, LinearizabilityAnalysis, LinearizabilityFailure,
     UnsupportedOperation, ValueId, ValueInterner,
 };
-use super::generation::{Generation, KeyVisits, TooEarly, Why};
+use super::generation::{EarlyPassage, EarlyPassageCause, Generation, KeyVisits};
 use crate::wording::{describe, key_prefix, wrong};
 use crate::{Judgement, Message, Verdict, message};
 
@@ -130,15 +130,15 @@ impl Report<'_> {
         key: &Option<Value>,
         number: ValueId,
         generation: &Generation,
-        early: TooEarly,
+        early: EarlyPassage,
     ) -> LinearizabilityFailure {
         let stuck = &self.operations[early.passage];
         let number = self.values.text(number);
         let arrived = self.arrived(generation, early.complete);
-        let why = self.why(early.why);
+        let cause = self.cause(early.cause);
         let end_ns = stuck.completed_ns.unwrap_or(stuck.invoked_ns);
-        let later_ns = match early.why {
-            Why::Later { arrival, .. } => self.operations[arrival].invoked_ns,
+        let later_ns = match early.cause {
+            EarlyPassageCause::Later { arrival, .. } => self.operations[arrival].invoked_ns,
             _ => end_ns,
         };
         let margin_ns = (later_ns.saturating_sub(stuck.invoked_ns) / 10).max(MIN_MARGIN_NS);
@@ -150,7 +150,7 @@ impl Report<'_> {
                     "{}{} passed in generation {number}, but {}",
                     key_prefix(key.as_ref()),
                     wrong(stuck),
-                    why
+                    cause
                 ),
             ),
             shown: format!("pass in generation {number}"),
@@ -164,17 +164,17 @@ impl Report<'_> {
         }
     }
 
-    fn why(&self, why: Why) -> Message {
-        match why {
-            Why::Later { arrival, party } => {
+    fn cause(&self, cause: EarlyPassageCause) -> Message {
+        match cause {
+            EarlyPassageCause::Later { arrival, party } => {
                 let later = &self.operations[arrival];
                 let party = self.values.text(party);
                 message!("party {party} did not arrive until later: {}", describe(later))
             }
-            Why::NotArrived { party } => {
+            EarlyPassageCause::NotArrived { party } => {
                 message!("party {} had not arrived", self.values.text(party))
             }
-            Why::TooFew { arrived, parties } => {
+            EarlyPassageCause::TooFew { arrived, parties } => {
                 message!("only {arrived} of {parties} parties could have arrived by then")
             }
         }

@@ -53,14 +53,14 @@ impl DecisionProcedure<Counter> for CounterDecisionProcedure {
 }
 
 /// Memory for each call in bytes.
-const BYTES_PER_CALL: usize = size_of::<Fixed>() + 6 * size_of::<u64>();
+const BYTES_PER_CALL: usize = size_of::<FixedCall>() + 6 * size_of::<u64>();
 
 /// The completion of a crashed call.
 const NEVER: u64 = u64::MAX;
 
 /// A call with a fixed position: the value of the counter before and after it, in steps.
 #[derive(Clone, Copy, Debug)]
-struct Fixed {
+struct FixedCall {
     start: i128,
     end: i128,
     call: usize,
@@ -68,9 +68,9 @@ struct Fixed {
     complete: u64,
 }
 
-/// An increment without a result.
+/// An increment without a result, so that its position is not fixed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Loose {
+struct LooseIncrement {
     complete: u64,
     invoke: u64,
     call: usize,
@@ -80,9 +80,9 @@ struct Loose {
 struct Positions<'a> {
     history: &'a ObjectHistory<Counter>,
     /// The calls with a fixed position, sorted by position.
-    fixed: Vec<Fixed>,
+    fixed: Vec<FixedCall>,
     /// The increments without a result, sorted by invocation.
-    loose: Vec<Loose>,
+    loose: Vec<LooseIncrement>,
     /// Adds of 0, which fit everywhere.
     idle: Vec<usize>,
 }
@@ -125,14 +125,16 @@ impl<'a> Positions<'a> {
             let complete = call.complete.unwrap_or(NEVER);
             match call.op {
                 CounterOp::Add(0) => positions.idle.extend(call.complete.map(|_| at)),
-                CounterOp::Add(_) => positions.loose.push(Loose { complete, invoke: call.invoke, call: at }),
+                CounterOp::Add(_) => {
+                    positions.loose.push(LooseIncrement { complete, invoke: call.invoke, call: at })
+                }
                 CounterOp::Read(_) | CounterOp::AddAndGet(0, _) if call.complete.is_none() => {}
                 CounterOp::AddAndGet(..) if call.complete.is_none() => {
                     return Err(DecisionProcedureResult::Abstain("a crashed increment has a result"));
                 }
                 CounterOp::Read(value) | CounterOp::AddAndGet(_, value) => {
                     let (start, end) = positions.place(at, delta(&call.op), value, step)?;
-                    positions.fixed.push(Fixed { start, end, call: at, invoke: call.invoke, complete });
+                    positions.fixed.push(FixedCall { start, end, call: at, invoke: call.invoke, complete });
                 }
             }
         }
@@ -247,7 +249,7 @@ struct GapFiller<'a> {
     /// The next increment to consider.
     next: usize,
     /// The candidates; the first to complete is on top.
-    heap: BinaryHeap<Reverse<Loose>>,
+    heap: BinaryHeap<Reverse<LooseIncrement>>,
     /// The order, each call with its invocation.
     order: Vec<(u64, usize)>,
 }
@@ -277,7 +279,11 @@ impl GapFiller<'_> {
         Ok(())
     }
 
-    fn take(&mut self, loose: Loose, begun: (u64, Option<usize>)) -> Result<(), DecisionProcedureResult> {
+    fn take(
+        &mut self,
+        loose: LooseIncrement,
+        begun: (u64, Option<usize>),
+    ) -> Result<(), DecisionProcedureResult> {
         if loose.complete < begun.0 {
             return Err(self.positions.too_many(begun.1));
         }

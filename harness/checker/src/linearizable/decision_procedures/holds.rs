@@ -95,24 +95,24 @@ fn arrange(
         return Err(Stop::Abstain("there are too many operations"));
     }
     reservation.charge(calls.len() * (size_of::<Hold>() + size_of::<usize>()))?;
-    let mut gathered = Gathered::default();
+    let mut collector = HoldCollector::default();
     for (at, call) in (0u32..).zip(calls) {
         if at % CALLS_PER_CLOCK_CHECK == 0 {
             tracker.check_time()?;
         }
-        gathered.add(at, call, calls, reservation)?;
+        collector.add(at, call, calls, reservation)?;
     }
-    if let Some(calls) = gathered.failure {
+    if let Some(calls) = collector.failure {
         return Err(Stop::Illegal(calls));
     }
-    let mut holds = gathered.holds;
+    let mut holds = collector.holds;
     if !holds.is_sorted_by_key(|hold| hold.token) {
         holds.sort_by_key(|hold| hold.token);
     }
     let order = chain(calls, &holds)?;
     // Refused operations do not change the lock, so a history that is illegal without them is also illegal with them. But
     // a legal order would have to include them, and this procedure does not place them.
-    if gathered.observations {
+    if collector.observations {
         return Err(Stop::Abstain("the history contains rejected operations"));
     }
     Ok(order)
@@ -121,8 +121,9 @@ fn arrange(
 /// Calls between two checks of the clock.
 const CALLS_PER_CLOCK_CHECK: u32 = 1 << 16;
 
+/// Pairs each acquire with its release, in one pass over the calls.
 #[derive(Default)]
-struct Gathered {
+struct HoldCollector {
     holds: Vec<Hold>,
     /// Indexed by the number of the process.
     processes: Vec<Process>,
@@ -132,7 +133,7 @@ struct Gathered {
     failure: Option<Vec<u32>>,
 }
 
-impl Gathered {
+impl HoldCollector {
     fn add(
         &mut self,
         at: u32,

@@ -4,7 +4,7 @@ use super::budgeted_vec::BudgetedVec;
 use super::events::Events;
 use super::layer::Configuration;
 use super::mask::Mask;
-use super::pending::Underway;
+use super::pending::PendingSnapshot;
 use super::search::{Search, Stop};
 use crate::linearizable::{BudgetLimit, BudgetTracker};
 
@@ -14,7 +14,7 @@ const SPACING: u64 = 64;
 /// The state of a pass between two events.
 pub(super) struct Checkpoint<'a, K> {
     pub(super) frontier: BudgetedVec<'a, Configuration<K>>,
-    underway: Underway<'a, K>,
+    snapshot: PendingSnapshot<'a, K>,
     events: Events,
     cut: bool,
     passed: u64,
@@ -44,7 +44,7 @@ impl<'a, K: Mask> Search<'a, K> {
         frontier.copy(&self.frontier)?;
         let new = Checkpoint {
             frontier,
-            underway: self.pending.underway(tracker)?,
+            snapshot: self.pending.snapshot(tracker)?,
             events: self.events.clone(),
             cut: self.cut,
             passed: self.passed,
@@ -81,7 +81,7 @@ impl<'a, K: Mask> Search<'a, K> {
         // Restore what the checkpoint has copied.
         self.frontier.clear();
         self.frontier.copy(&point.frontier)?;
-        self.pending.restore(&point.underway)?;
+        self.pending.restore(&point.snapshot)?;
         self.events = point.events.clone();
         self.cut = point.cut;
         self.passed = point.passed;

@@ -104,15 +104,15 @@ integer_mask!(u128, |mask: u128| mix(mask as u64 ^ mix((mask >> 64) as u64)));
 
 /// A set of `64 * N` slots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Wide<const N: usize>([u64; N]);
+pub(super) struct WideMask<const N: usize>([u64; N]);
 
-impl<const N: usize> Wide<N> {
+impl<const N: usize> WideMask<N> {
     fn join(self, other: Self, word: impl Fn(u64, u64) -> u64) -> Self {
         Self(std::array::from_fn(|at| word(self.0[at], other.0[at])))
     }
 }
 
-impl<const N: usize> Mask for Wide<N> {
+impl<const N: usize> Mask for WideMask<N> {
     const SLOTS: usize = 64 * N;
     const EMPTY: Self = Self([0; N]);
 
@@ -165,7 +165,7 @@ mod tests {
     fn masks_of_every_width_work_as_sets() {
         holds::<u64>();
         holds::<u128>();
-        holds::<Wide<4>>();
-        holds::<Wide<64>>();
+        holds::<WideMask<4>>();
+        holds::<WideMask<64>>();
     }
 }

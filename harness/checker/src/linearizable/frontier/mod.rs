@@ -63,9 +63,9 @@ mod steps;
 #[cfg(test)]
 mod tests;
 
-use mask::{Mask, Wide};
+use mask::{Mask, WideMask};
 use numbers::Numbers;
-use objects::Numbered;
+use objects::NumberedHistory;
 use search::{Outcome, Search, Stop};
 
 use super::{
@@ -110,7 +110,7 @@ impl FrontierSearch {
 
         // Begin with the smallest bit mask for the slots and the narrowest beam, because they are the fastest. A pass that
         // runs out of slots is repeated with a larger mask. A pass whose beam was too narrow is repeated with a wider beam.
-        let passes = [pass::<u64>, pass::<u128>, pass::<Wide<8>>, pass::<Wide<64>>];
+        let passes = [pass::<u64>, pass::<u128>, pass::<WideMask<8>>, pass::<WideMask<64>>];
         let mut mask_index = 0;
         let mut width_index = 0;
         loop {
@@ -135,7 +135,7 @@ impl FrontierSearch {
 
 /// Runs one pass. Returns its result and its progress: the number of completed calls that were placed, and the event reached.
 fn pass<K: Mask>(
-    history: &mut dyn Numbered,
+    history: &mut dyn NumberedHistory,
     steps: &StepCounter<'_>,
     width: usize,
 ) -> (Result<Outcome, Stop>, (usize, Option<SearchStopPosition>)) {

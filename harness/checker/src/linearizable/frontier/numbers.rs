@@ -5,7 +5,7 @@ use std::hash::{Hash, Hasher};
 use super::budgeted_vec::BudgetedVec;
 use super::index::{Index, NONE};
 use super::mask::mix;
-use super::objects::{Interval, Numbered};
+use super::objects::{Interval, NumberedHistory};
 use super::replay::Replay;
 use super::search::Outcome;
 use crate::linearizable::wgl::Mix;
@@ -88,7 +88,7 @@ impl<'a, M: Model> Numbers<'a, M> {
     }
 }
 
-impl<M: Model> Numbered for Numbers<'_, M> {
+impl<M: Model> NumberedHistory for Numbers<'_, M> {
     fn call(&self, at: usize) -> Option<Interval> {
         let call = self.history.calls.get(at)?;
         let observes = self.model.is_observation(&call.op);
@@ -148,7 +148,7 @@ impl<M: Model> Numbered for Numbers<'_, M> {
         Ok(())
     }
 
-    fn again(&self, states: &[u32]) -> Result<(Box<dyn Numbered + '_>, Vec<u32>), BudgetLimit> {
+    fn again(&self, states: &[u32]) -> Result<(Box<dyn NumberedHistory + '_>, Vec<u32>), BudgetLimit> {
         let mut new = Numbers::new(self.model, self.history, self.tracker);
         let number = |state: &u32| new.number(self.states[*state as usize].clone());
         let numbers = states.iter().map(number).collect::<Result<_, _>>()?;

@@ -16,7 +16,7 @@ pub(super) struct Interval {
 /// The history of one object, with numbers for its states and for the classes of identical operations.
 ///
 /// This is all that the search knows about a model. So the search is compiled once, and not for each model.
-pub(super) trait Numbered {
+pub(super) trait NumberedHistory {
     /// The call at this position of the history.
     fn call(&self, at: usize) -> Option<Interval>;
 
@@ -40,12 +40,12 @@ pub(super) trait Numbered {
     fn keep_states(&mut self, marks: &mut [u32]) -> Result<(), BudgetLimit>;
 
     /// Creates a new numbering of the same history, and returns it with the numbers that `states` have in it.
-    fn again(&self, states: &[u32]) -> Result<(Box<dyn Numbered + '_>, Vec<u32>), BudgetLimit>;
+    fn again(&self, states: &[u32]) -> Result<(Box<dyn NumberedHistory + '_>, Vec<u32>), BudgetLimit>;
 }
 
 /// A numbered history with a cache of its steps: the states of a model can be large.
 pub(super) struct Objects<'a> {
-    history: &'a mut dyn Numbered,
+    history: &'a mut dyn NumberedHistory,
     steps: Steps<'a>,
     /// The steps of effort since the search last took them.
     pub(super) work: usize,
@@ -53,36 +53,36 @@ pub(super) struct Objects<'a> {
 
 impl<'a> Objects<'a> {
     /// An empty cache. All methods fail if the memory runs out.
-    pub(super) fn new(history: &'a mut dyn Numbered, tracker: &'a BudgetTracker) -> Self {
+    pub(super) fn new(history: &'a mut dyn NumberedHistory, tracker: &'a BudgetTracker) -> Self {
         Self { history, steps: Steps::new(tracker), work: 0 }
     }
 
-    /// See [`Numbered::call`].
+    /// See [`NumberedHistory::call`].
     pub(super) fn call(&self, at: usize) -> Option<Interval> {
         self.history.call(at)
     }
 
-    /// See [`Numbered::class_of`].
+    /// See [`NumberedHistory::class_of`].
     pub(super) fn class_of(&mut self, call: usize) -> Result<u32, BudgetLimit> {
         self.history.class_of(call)
     }
 
-    /// See [`Numbered::classes`].
+    /// See [`NumberedHistory::classes`].
     pub(super) fn classes(&self) -> usize {
         self.history.classes()
     }
 
-    /// See [`Numbered::init`].
+    /// See [`NumberedHistory::init`].
     pub(super) fn init(&mut self) -> Result<u32, BudgetLimit> {
         self.history.init()
     }
 
-    /// See [`Numbered::states`].
+    /// See [`NumberedHistory::states`].
     pub(super) fn states(&self) -> usize {
         self.history.states()
     }
 
-    /// See [`Numbered::step`].
+    /// See [`NumberedHistory::step`].
     #[inline]
     pub(super) fn step(&mut self, state: u32, class: u32) -> Result<u32, BudgetLimit> {
         self.work += 1;
@@ -101,15 +101,18 @@ impl<'a> Objects<'a> {
         Ok(after)
     }
 
-    /// See [`Numbered::keep_states`].
+    /// See [`NumberedHistory::keep_states`].
     pub(super) fn keep_states(&mut self, marks: &mut [u32]) -> Result<(), BudgetLimit> {
         self.history.keep_states(marks)?;
         self.steps.clear();
         Ok(())
     }
 
-    /// See [`Numbered::again`].
-    pub(super) fn again(&self, states: &[u32]) -> Result<(Box<dyn Numbered + '_>, Vec<u32>), BudgetLimit> {
+    /// See [`NumberedHistory::again`].
+    pub(super) fn again(
+        &self,
+        states: &[u32],
+    ) -> Result<(Box<dyn NumberedHistory + '_>, Vec<u32>), BudgetLimit> {
         self.history.again(states)
     }
 

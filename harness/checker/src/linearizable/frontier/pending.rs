@@ -27,8 +27,8 @@ struct Row<K> {
     legal: K,
 }
 
-/// The pending operations.
-pub(super) struct Pending<'a, K> {
+/// The pending calls, and a cache of which ones are legal in each state.
+pub(super) struct PendingCalls<'a, K> {
     slots: BudgetedVec<'a, Slot<K>>,
     occupied: K,
     /// The slots of observations.
@@ -41,15 +41,15 @@ pub(super) struct Pending<'a, K> {
     rows: BudgetedVec<'a, Row<K>>,
 }
 
-/// A copy of the pending operations.
-pub(super) struct Underway<'a, K> {
+/// A copy of the pending calls, for a checkpoint.
+pub(super) struct PendingSnapshot<'a, K> {
     slots: BudgetedVec<'a, Slot<K>>,
     occupied: K,
     observations: K,
     mutators: K,
 }
 
-impl<'a, K: Mask> Pending<'a, K> {
+impl<'a, K: Mask> PendingCalls<'a, K> {
     /// Creates an empty set of pending operations.
     pub(super) fn new(tracker: &'a BudgetTracker) -> Self {
         Self {
@@ -181,18 +181,18 @@ impl<'a, K: Mask> Pending<'a, K> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn underway(&self, tracker: &'a BudgetTracker) -> Result<Underway<'a, K>, BudgetLimit> {
+    pub(super) fn snapshot(&self, tracker: &'a BudgetTracker) -> Result<PendingSnapshot<'a, K>, BudgetLimit> {
         let mut slots = BudgetedVec::new(tracker);
         slots.copy(&self.slots)?;
         let Self { occupied, observations, mutators, .. } = *self;
-        Ok(Underway { slots, occupied, observations, mutators })
+        Ok(PendingSnapshot { slots, occupied, observations, mutators })
     }
 
     /// Restores a copy, and resets the cache of legal operations.
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn restore(&mut self, copy: &Underway<'a, K>) -> Result<(), BudgetLimit> {
+    pub(super) fn restore(&mut self, copy: &PendingSnapshot<'a, K>) -> Result<(), BudgetLimit> {
         self.slots.truncate(0);
         self.slots.copy(&copy.slots)?;
         self.occupied = copy.occupied;

@@ -8,8 +8,8 @@ use super::index::NONE;
 use super::layer::{Configuration, DOMINATED, Layer};
 use super::log::Log;
 use super::mask::Mask;
-use super::objects::{Numbered, Objects};
-use super::pending::Pending;
+use super::objects::{NumberedHistory, Objects};
+use super::pending::PendingCalls;
 use super::refute::{refutes, states};
 use super::steps::Steps;
 use crate::linearizable::{BudgetLimit, BudgetTracker, Counterexample, SearchStopPosition, StepCounter};
@@ -73,7 +73,7 @@ pub(super) struct Search<'a, K> {
     steps: &'a StepCounter<'a>,
     pub(super) events: Events,
     pub(super) objects: Objects<'a>,
-    pub(super) pending: Pending<'a, K>,
+    pub(super) pending: PendingCalls<'a, K>,
     pub(super) crashes: Crashes<'a, K>,
     pub(super) log: Log<'a>,
     pub(super) frontier: BudgetedVec<'a, Configuration<K>>,
@@ -104,7 +104,7 @@ pub(super) struct Search<'a, K> {
 impl<'a, K: Mask> Search<'a, K> {
     /// Starts before the first event, with the given beam width.
     pub(super) fn begin(
-        history: &'a mut dyn Numbered,
+        history: &'a mut dyn NumberedHistory,
         steps: &'a StepCounter<'a>,
         width: usize,
     ) -> Result<Self, BudgetLimit> {
@@ -119,7 +119,7 @@ impl<'a, K: Mask> Search<'a, K> {
             steps,
             events: Events::default(),
             objects,
-            pending: Pending::new(tracker),
+            pending: PendingCalls::new(tracker),
             crashes,
             log: Log::new(tracker)?,
             frontier,

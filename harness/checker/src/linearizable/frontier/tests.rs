@@ -6,7 +6,7 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
 
-use super::mask::{Mask, Wide};
+use super::mask::{Mask, WideMask};
 use super::numbers::Numbers;
 use super::objects::Objects;
 use super::refute::refutes;
@@ -125,7 +125,7 @@ fn every_beam_width_agrees_with_the_depth_first_search() {
             "{:#?}",
             object_history.calls
         );
-        assert_eq!(verdict::<Wide<4>>(&object_history, usize::MAX, stuck), Some(legal));
+        assert_eq!(verdict::<WideMask<4>>(&object_history, usize::MAX, stuck), Some(legal));
         for width in [1, 3] {
             let found = verdict::<u128>(&object_history, width, stuck);
             assert!(found.is_none_or(|found| found == legal), "{width}: {:#?}", object_history.calls);

@@ -25,7 +25,7 @@ struct Uses {
 }
 
 /// The history without the crashed transactions that cannot matter.
-struct Settled {
+struct SettledHistory {
     history: ObjectHistory<MultiRegister>,
     /// For each of its calls, the position in the whole history.
     positions: Vec<usize>,
@@ -38,7 +38,7 @@ pub(crate) fn multi_register_guide(
 ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
     reserve(history.calls.iter().map(|call| call.op.len()).sum(), reservation)?;
     let uses = uses(history);
-    let mut settled = Settled {
+    let mut settled = SettledHistory {
         history: ObjectHistory { init: history.init.clone(), calls: Vec::new() },
         positions: Vec::new(),
     };
@@ -88,7 +88,7 @@ fn deadline(
     deadline.filter(|deadline| *deadline > call.invoke)
 }
 
-impl SearchHeuristic for Settled {
+impl SearchHeuristic for SettledHistory {
     fn contradiction(&self, _: &BudgetTracker) -> Result<Option<u64>, BudgetLimit> {
         Ok(None)
     }

@@ -7,13 +7,13 @@ use ordalia_history::verdict::{
     EvidenceFile, Finding, HistoryReloader, LinearizabilityAnalysis, LinearizabilityFailure, evidence,
 };
 
-use super::{Key, Online, Stage};
+use super::{Key, OnlineLinearizability, Stage};
 use crate::linearizable::judgement::{MAX_EXPLAINED, NOTHING, also_failing};
 use crate::{History, Judgement, Verdict};
 
-/// The keys of a history, by what becomes of them.
+/// The keys of a history, grouped by how the final verdict handles them.
 #[derive(Default)]
-struct Sorted<'k, 'a> {
+struct KeyGroups<'k, 'a> {
     /// The keys that are read again.
     reread: Vec<Option<Value>>,
     /// The invalid keys that failed too late to be explained, in the order of their failures.
@@ -22,9 +22,9 @@ struct Sorted<'k, 'a> {
     counted: Vec<&'k Key<'a>>,
 }
 
-impl<'a> Online<'a> {
+impl<'a> OnlineLinearizability<'a> {
     pub(super) fn conclude(&self, reread: &HistoryReloader<'_>) -> (Judgement, Vec<EvidenceFile>) {
-        let Sorted { reread: names, unexplained, counted } = self.sort_keys();
+        let KeyGroups { reread: names, unexplained, counted } = self.sort_keys();
         // Without operations, the ordinary checker still names the model and the algorithm.
         let mut history =
             History { events: Vec::new(), operations: self.unsupported.iter().cloned().collect() };
@@ -48,22 +48,22 @@ impl<'a> Online<'a> {
         (found.judgement, files)
     }
 
-    fn sort_keys(&self) -> Sorted<'_, 'a> {
-        let mut sorted = Sorted::default();
+    fn sort_keys(&self) -> KeyGroups<'_, 'a> {
+        let mut groups = KeyGroups::default();
         let mut violated = Vec::new();
         for key in &self.keys {
             match key.stage {
-                Stage::Followed(_) if key.unchecked == 0 => sorted.counted.push(key),
-                Stage::Followed(_) | Stage::Deferred => sorted.reread.push(key.name.clone()),
+                Stage::Followed(_) if key.unchecked == 0 => groups.counted.push(key),
+                Stage::Followed(_) | Stage::Deferred => groups.reread.push(key.name.clone()),
                 Stage::Violated(index) => violated.push((index, key)),
             }
         }
         violated.sort_by_key(|(index, _)| *index);
         let unexplained = violated.split_off(MAX_EXPLAINED.min(violated.len()));
-        sorted.reread.extend(violated.iter().map(|(_, key)| key.name.clone()));
-        sorted.unexplained.extend(unexplained.iter().map(|(_, key)| key.name.clone()));
-        sorted.counted.extend(unexplained.iter().map(|(_, key)| *key));
-        sorted
+        groups.reread.extend(violated.iter().map(|(_, key)| key.name.clone()));
+        groups.unexplained.extend(unexplained.iter().map(|(_, key)| key.name.clone()));
+        groups.counted.extend(unexplained.iter().map(|(_, key)| *key));
+        groups
     }
 
     /// Adds information unavailable to the offline checker, and derives the verdict from the findings.

@@ -73,14 +73,14 @@ struct Key<'a> {
     /// The completions since the last search.
     unchecked: u32,
     is_observed: bool,
-    /// Whether the key is in [`Online::in_use`].
+    /// Whether the key is in [`OnlineLinearizability::in_use`].
     is_in_use: bool,
     /// Whether it had an event since the last sweep.
     is_recent: bool,
 }
 
-/// The online checker of any model.
-pub(super) struct Online<'a> {
+/// The online linearizability checker, for any model.
+pub(super) struct OnlineLinearizability<'a> {
     checker: &'a dyn LinearizabilityChecker,
     budget: Budget,
     context: Context<'a>,
@@ -99,7 +99,7 @@ pub(super) struct Online<'a> {
     status: OnlineCheckerStatus,
 }
 
-impl<'a> Online<'a> {
+impl<'a> OnlineLinearizability<'a> {
     /// A checker that cuts a key when it holds `window` completed operations. `checker` has that model and algorithm.
     pub(super) fn new<M: Model>(
         checker: &'a dyn LinearizabilityChecker,
@@ -219,7 +219,7 @@ impl<'a> Online<'a> {
     }
 }
 
-impl OnlineChecker for Online<'_> {
+impl OnlineChecker for OnlineLinearizability<'_> {
     /// Searches run here and not at completions, because a wrapper may turn one completion into several.
     fn invoked(&mut self, operation: &Operation) {
         if self.since_sweep >= WINDOWS_PER_SWEEP * self.context.size {

@@ -20,8 +20,8 @@ pub(super) enum Role {
     Ignored,
 }
 
-/// The result of a search. Operations are named by their position in its input.
-pub(super) enum Found {
+/// The outcome of a search. Operations are identified by their position in its input.
+pub(super) enum SearchOutcome {
     /// This order is legal.
     Legal(Vec<usize>),
     /// No order passes the completion of this operation.
@@ -42,7 +42,7 @@ pub(super) trait Object<'a>: Send {
 
     /// Searches for a legal order from this state. The operations are in order of invocation, each with the index of its
     /// completion, or `None` if it need not take effect.
-    fn search(&self, operations: &[(&Operation, Option<u64>)], tracker: &BudgetTracker) -> Found;
+    fn search(&self, operations: &[(&Operation, Option<u64>)], tracker: &BudgetTracker) -> SearchOutcome;
 
     /// The object after these operations; `None` if they are not legal, or if its state is too large.
     fn after(&self, order: &[&Operation]) -> Option<Box<dyn Object<'a> + 'a>>;
@@ -54,7 +54,8 @@ pub(super) trait Object<'a>: Send {
     fn claim(&self, operation: &Operation) -> String;
 }
 
-struct InState<'a, M: Model> {
+/// An [`Object`] backed by a model and one of its states.
+struct ModelObject<'a, M: Model> {
     model: &'a M,
     algorithm: &'a dyn Algorithm<M>,
     state: M::State,
@@ -69,10 +70,10 @@ pub(super) fn initial<'a, M: Model>(
 ) -> Box<dyn Object<'a> + 'a> {
     let mut values = ValueInterner::default();
     let state = model.init(&mut values);
-    Box::new(InState { model, algorithm, state, values: values.into_list() })
+    Box::new(ModelObject { model, algorithm, state, values: values.into_list() })
 }
 
-impl<'a, M: Model> InState<'a, M> {
+impl<'a, M: Model> ModelObject<'a, M> {
     /// The parsed operation; `None` if it is ignored or not supported.
     fn op(&self, operation: &Operation, values: &mut ValueInterner) -> Option<M::Op> {
         match self.model.parse(operation, values).ok()? {
@@ -89,7 +90,7 @@ impl<'a, M: Model> InState<'a, M> {
     }
 }
 
-impl<'a, M: Model> Object<'a> for InState<'a, M> {
+impl<'a, M: Model> Object<'a> for ModelObject<'a, M> {
     fn role(&self, operation: &Operation, values: &mut ValueInterner) -> Option<Role> {
         Some(match self.model.parse(operation, values).ok()? {
             ParsedOp::Required(op) => Role::Required { observes: self.model.depends_on_state(&op) },
@@ -103,7 +104,7 @@ impl<'a, M: Model> Object<'a> for InState<'a, M> {
         self.op(first, values) == self.op(second, values)
     }
 
-    fn search(&self, operations: &[(&Operation, Option<u64>)], tracker: &BudgetTracker) -> Found {
+    fn search(&self, operations: &[(&Operation, Option<u64>)], tracker: &BudgetTracker) -> SearchOutcome {
         let mut values = ValueInterner::from_list(&self.values);
         let mut sources = Vec::new();
         let mut history =
@@ -115,7 +116,7 @@ impl<'a, M: Model> Object<'a> for InState<'a, M> {
                     sources.push(source);
                 }
                 Ok(ParsedOp::Ignored) => {}
-                Err(_) => return Found::Unsupported,
+                Err(_) => return SearchOutcome::Unsupported,
             }
         }
         let step = |state, call: &usize| self.model.step(&state, &history.calls[*call].op);
@@ -124,15 +125,15 @@ impl<'a, M: Model> Object<'a> for InState<'a, M> {
             LinearizationResult::Linearizable { order }
                 if order.iter().try_fold(history.init.clone(), step).is_none() =>
             {
-                Found::Exhausted
+                SearchOutcome::Exhausted
             }
             LinearizationResult::Linearizable { order } => {
-                Found::Legal(order.iter().map(|call| sources[*call]).collect())
+                SearchOutcome::Legal(order.iter().map(|call| sources[*call]).collect())
             }
             LinearizationResult::NotLinearizable(counterexample) => {
-                Found::Illegal(sources[counterexample.stuck])
+                SearchOutcome::Illegal(sources[counterexample.stuck])
             }
-            LinearizationResult::Exhausted { .. } => Found::Exhausted,
+            LinearizationResult::Exhausted { .. } => SearchOutcome::Exhausted,
         }
     }
 

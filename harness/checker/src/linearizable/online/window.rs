@@ -5,7 +5,7 @@ use ordalia_history::verdict::text::shorten;
 use ordalia_history::verdict::wording::{key_prefix, wrong};
 use ordalia_history::verdict::{Finding, LinearizabilityFailure, Verdict, message};
 
-use super::object::{Found, Object, Role};
+use super::object::{Object, Role, SearchOutcome};
 use crate::Budget;
 use crate::linearizable::BudgetTracker;
 
@@ -54,8 +54,8 @@ pub(super) enum Stop {
     Exhausted,
 }
 
-/// An operation that need not take effect: it is open, or has crashed.
-struct Uncertain {
+/// An open or crashed operation, which need not take effect.
+struct UncertainOperation {
     operation: Operation,
     is_open: bool,
     /// Whether it is open, and a cut must wait for its result.
@@ -72,7 +72,7 @@ pub(super) struct Window<'a> {
     /// The operations that took effect and are not cut off, in order of completion.
     required: Vec<Operation>,
     /// In order of their latest events.
-    uncertain: Vec<Uncertain>,
+    uncertain: Vec<UncertainOperation>,
     /// The index of the last completion that was cut off. An anchor must be invoked after it.
     cut_index: u64,
     /// The number of operations after the last cut.
@@ -105,7 +105,12 @@ impl<'a> Window<'a> {
 
     pub(super) fn begin(&mut self, operation: &Operation) {
         let operation = operation.clone();
-        self.uncertain.push(Uncertain { operation, is_open: true, is_awaited: true, is_used: false });
+        self.uncertain.push(UncertainOperation {
+            operation,
+            is_open: true,
+            is_awaited: true,
+            is_used: false,
+        });
     }
 
     /// Takes the result of an operation.
@@ -118,7 +123,7 @@ impl<'a> Window<'a> {
         operation: &Operation,
         role: Role,
     ) -> Result<(), Stop> {
-        let is_same_operation = |uncertain: &Uncertain| {
+        let is_same_operation = |uncertain: &UncertainOperation| {
             uncertain.is_open && uncertain.operation.invoke_index == operation.invoke_index
         };
         let open = self.uncertain.iter().rposition(is_same_operation).map(|at| self.uncertain.remove(at));
@@ -135,7 +140,12 @@ impl<'a> Window<'a> {
             Role::Optional => {
                 let operation = operation.clone();
                 let is_used = used.is_some();
-                self.uncertain.push(Uncertain { operation, is_open: false, is_awaited: false, is_used });
+                self.uncertain.push(UncertainOperation {
+                    operation,
+                    is_open: false,
+                    is_awaited: false,
+                    is_used,
+                });
                 self.forget_crashed(MAX_CRASHED * context.size);
             }
         }
@@ -183,7 +193,7 @@ impl<'a> Window<'a> {
         from: &dyn Object<'a>,
         places: &mut [Place],
         first: u64,
-    ) -> Found {
+    ) -> SearchOutcome {
         places.sort_by_key(|place| self.operation(*place).invoke_index);
         let with_completion = |place: &Place| {
             let operation = self.operation(*place);
@@ -205,11 +215,13 @@ impl<'a> Window<'a> {
                 open.iter().chain(crashed.iter().take(max_crashed)).copied().map(Place::Uncertain);
             let mut places: Vec<Place> = (0..self.len()).map(Place::Required).chain(uncertain).collect();
             match self.search(context, start, &mut places, 0) {
-                Found::Legal(order) => return Ok(Some(order.iter().map(|at| places[*at]).collect())),
-                Found::Illegal(_) if max_crashed < crashed.len() => max_crashed = usize::MAX,
-                Found::Illegal(stuck) => return Err(self.prove(context, self.operation(places[stuck]))),
-                Found::Exhausted => return Err(Stop::Exhausted),
-                Found::Unsupported => return Ok(None),
+                SearchOutcome::Legal(order) => return Ok(Some(order.iter().map(|at| places[*at]).collect())),
+                SearchOutcome::Illegal(_) if max_crashed < crashed.len() => max_crashed = usize::MAX,
+                SearchOutcome::Illegal(stuck) => {
+                    return Err(self.prove(context, self.operation(places[stuck])));
+                }
+                SearchOutcome::Exhausted => return Err(Stop::Exhausted),
+                SearchOutcome::Unsupported => return Ok(None),
             }
         }
     }
@@ -249,7 +261,7 @@ impl<'a> Window<'a> {
         let uncertain = (0..self.uncertain.len()).map(Place::Uncertain);
         let mut places: Vec<Place> = may_follow.map(Place::Required).chain(uncertain).collect();
         match self.search(context, object, &mut places, ended.saturating_add(1)) {
-            Found::Illegal(stuck) => Some(self.operation(places[stuck])),
+            SearchOutcome::Illegal(stuck) => Some(self.operation(places[stuck])),
             _ => None,
         }
     }

@@ -12,15 +12,15 @@ use crate::linearizable::{
 
 /// A state or an operation of some model. Only the model that created the value can use it.
 #[derive(Clone)]
-pub(super) struct Opaque(Rc<dyn AnyValue>);
+pub(super) struct ErasedValue(Rc<dyn AnyValue>);
 
 trait AnyValue: Any {
-    fn equals(&self, other: &Opaque) -> bool;
+    fn equals(&self, other: &ErasedValue) -> bool;
     fn hash_into(&self, hasher: &mut dyn Hasher);
 }
 
 impl<T: Any + Eq + Hash> AnyValue for T {
-    fn equals(&self, other: &Opaque) -> bool {
+    fn equals(&self, other: &ErasedValue) -> bool {
         self == other.get::<T>()
     }
 
@@ -29,7 +29,7 @@ impl<T: Any + Eq + Hash> AnyValue for T {
     }
 }
 
-impl Opaque {
+impl ErasedValue {
     fn new(value: impl AnyValue) -> Self {
         Self(Rc::new(value))
     }
@@ -40,15 +40,15 @@ impl Opaque {
     }
 }
 
-impl PartialEq for Opaque {
+impl PartialEq for ErasedValue {
     fn eq(&self, other: &Self) -> bool {
         (*self.0).equals(other)
     }
 }
 
-impl Eq for Opaque {}
+impl Eq for ErasedValue {}
 
-impl Hash for Opaque {
+impl Hash for ErasedValue {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         (*self.0).hash_into(hasher);
     }
@@ -57,20 +57,20 @@ impl Hash for Opaque {
 /// The methods of [`Model`] that the verifier uses.
 pub(super) trait ErasedModel {
     fn object(&self) -> &'static str;
-    fn init(&self, values: &mut ValueInterner) -> Opaque;
+    fn init(&self, values: &mut ValueInterner) -> ErasedValue;
     fn parse(
         &self,
         operation: &Operation,
         values: &mut ValueInterner,
-    ) -> Result<ParsedOp<Opaque>, UnsupportedOperation>;
-    fn step(&self, state: &Opaque, op: &Opaque) -> Option<Opaque>;
-    fn heap_bytes(&self, state: &Opaque) -> usize;
-    fn is_observation(&self, op: &Opaque) -> bool;
-    fn depends_on_state(&self, op: &Opaque) -> bool;
-    fn dependency(&self, op: &Opaque) -> OperationDependency;
-    fn reachable(&self, init: &Opaque) -> Option<Box<dyn ReachableResults<Opaque>>>;
-    fn show(&self, op: &Opaque, values: &ValueInterner) -> String;
-    fn show_state(&self, state: &Opaque, values: &ValueInterner) -> String;
+    ) -> Result<ParsedOp<ErasedValue>, UnsupportedOperation>;
+    fn step(&self, state: &ErasedValue, op: &ErasedValue) -> Option<ErasedValue>;
+    fn heap_bytes(&self, state: &ErasedValue) -> usize;
+    fn is_observation(&self, op: &ErasedValue) -> bool;
+    fn depends_on_state(&self, op: &ErasedValue) -> bool;
+    fn dependency(&self, op: &ErasedValue) -> OperationDependency;
+    fn reachable(&self, init: &ErasedValue) -> Option<Box<dyn ReachableResults<ErasedValue>>>;
+    fn show(&self, op: &ErasedValue, values: &ValueInterner) -> String;
+    fn show_state(&self, state: &ErasedValue, values: &ValueInterner) -> String;
 }
 
 impl<M: Model> ErasedModel for M {
@@ -78,64 +78,64 @@ impl<M: Model> ErasedModel for M {
         Model::object(self)
     }
 
-    fn init(&self, values: &mut ValueInterner) -> Opaque {
-        Opaque::new(Model::init(self, values))
+    fn init(&self, values: &mut ValueInterner) -> ErasedValue {
+        ErasedValue::new(Model::init(self, values))
     }
 
     fn parse(
         &self,
         operation: &Operation,
         values: &mut ValueInterner,
-    ) -> Result<ParsedOp<Opaque>, UnsupportedOperation> {
+    ) -> Result<ParsedOp<ErasedValue>, UnsupportedOperation> {
         Ok(match Model::parse(self, operation, values)? {
-            ParsedOp::Required(op) => ParsedOp::Required(Opaque::new(op)),
-            ParsedOp::Optional(op) => ParsedOp::Optional(Opaque::new(op)),
+            ParsedOp::Required(op) => ParsedOp::Required(ErasedValue::new(op)),
+            ParsedOp::Optional(op) => ParsedOp::Optional(ErasedValue::new(op)),
             ParsedOp::Ignored => ParsedOp::Ignored,
         })
     }
 
-    fn step(&self, state: &Opaque, op: &Opaque) -> Option<Opaque> {
-        Model::step(self, state.get(), op.get()).map(Opaque::new)
+    fn step(&self, state: &ErasedValue, op: &ErasedValue) -> Option<ErasedValue> {
+        Model::step(self, state.get(), op.get()).map(ErasedValue::new)
     }
 
-    fn heap_bytes(&self, state: &Opaque) -> usize {
+    fn heap_bytes(&self, state: &ErasedValue) -> usize {
         size_of::<M::State>() + Model::heap_bytes(self, state.get())
     }
 
-    fn is_observation(&self, op: &Opaque) -> bool {
+    fn is_observation(&self, op: &ErasedValue) -> bool {
         Model::is_observation(self, op.get())
     }
 
-    fn depends_on_state(&self, op: &Opaque) -> bool {
+    fn depends_on_state(&self, op: &ErasedValue) -> bool {
         Model::depends_on_state(self, op.get())
     }
 
-    fn dependency(&self, op: &Opaque) -> OperationDependency {
+    fn dependency(&self, op: &ErasedValue) -> OperationDependency {
         Model::dependency(self, op.get())
     }
 
-    fn reachable(&self, init: &Opaque) -> Option<Box<dyn ReachableResults<Opaque>>> {
+    fn reachable(&self, init: &ErasedValue) -> Option<Box<dyn ReachableResults<ErasedValue>>> {
         let typed = Model::reachable(self, init.get())?;
         Some(Box::new(ErasedReachable(typed)))
     }
 
-    fn show(&self, op: &Opaque, values: &ValueInterner) -> String {
+    fn show(&self, op: &ErasedValue, values: &ValueInterner) -> String {
         Model::show(self, op.get(), values)
     }
 
-    fn show_state(&self, state: &Opaque, values: &ValueInterner) -> String {
+    fn show_state(&self, state: &ErasedValue, values: &ValueInterner) -> String {
         Model::show_state(self, state.get(), values)
     }
 }
 
 struct ErasedReachable<Op>(Box<dyn ReachableResults<Op>>);
 
-impl<Op: Any> ReachableResults<Opaque> for ErasedReachable<Op> {
-    fn allows(&self, op: &Opaque) -> bool {
+impl<Op: Any> ReachableResults<ErasedValue> for ErasedReachable<Op> {
+    fn allows(&self, op: &ErasedValue) -> bool {
         self.0.allows(op.get())
     }
 
-    fn note(&mut self, op: &Opaque) {
+    fn note(&mut self, op: &ErasedValue) {
         self.0.note(op.get());
     }
 }

@@ -17,7 +17,7 @@ mod erased;
 
 use std::collections::{HashMap, HashSet};
 
-use erased::{ErasedModel, Opaque};
+use erased::{ErasedModel, ErasedValue};
 use ordalia_history::{Operation, Outcome, Process, Value};
 
 use super::{Model, OperationDependency, ParsedOp, ValueId, ValueInterner};
@@ -35,9 +35,9 @@ fn refuted<T>(reason: String) -> Result<T, VerificationError> {
     Err(VerificationError::Refuted(reason))
 }
 
-/// An operation of the certificate.
-struct Used {
-    op: Opaque,
+/// An operation as parsed by the model, with its interval.
+struct ParsedCall {
+    op: ErasedValue,
     invoke: u64,
     /// The index of the completion; `None` if the operation may take effect at any later time, or never.
     complete: Option<u64>,
@@ -120,9 +120,9 @@ fn replayed(
     let mut values = ValueInterner::default();
     let mut state = model.init(&mut values);
     let mut observed = false;
-    let mut left: HashMap<u64, Used> = HashMap::new();
+    let mut left: HashMap<u64, ParsedCall> = HashMap::new();
     for operation in operations {
-        left.extend(used(model, operation, &mut values)?.map(|call| (call.invoke, call)));
+        left.extend(parse_call(model, operation, &mut values)?.map(|call| (call.invoke, call)));
     }
     let mut last_begun = 0;
     for (number, invoke) in order.iter().enumerate() {
@@ -169,13 +169,14 @@ fn violated(
     let init = model.init(&mut values);
 
     // Split the operations on the key into those that the certificate keeps and those that it leaves out.
-    let mut uses = Vec::new();
+    let mut calls = Vec::new();
     let mut stays = Vec::new();
     let mut goes = Vec::new();
     let mut ended: HashMap<Process, u64> = HashMap::new();
     for (_, operation) in clients(&history.operations).filter(|(_, operation)| operation.key == violation.key)
     {
-        let Some(call) = used(model, operation, &mut values)?.filter(|call| call.invoke <= until) else {
+        let Some(call) = parse_call(model, operation, &mut values)?.filter(|call| call.invoke <= until)
+        else {
             continue;
         };
         let dependency = (call.invoke, model.dependency(&call.op));
@@ -193,7 +194,7 @@ fn violated(
             if forget {
                 ended.insert(operation.process, call.invoke);
             }
-            uses.push(if forget { forgotten(model, operation, &mut values)? } else { call });
+            calls.push(if forget { forgotten(model, operation, &mut values)? } else { call });
             stays.push(dependency);
         } else if !model.is_observation(&call.op) {
             goes.push(dependency);
@@ -208,10 +209,10 @@ fn violated(
         ));
     }
     apart(&stays, &goes)?;
-    if orderable(model, init, &uses)? {
-        return refuted(format!("the {} operations can be ordered", uses.len()));
+    if orderable(model, init, &calls)? {
+        return refuted(format!("the {} operations can be ordered", calls.len()));
     }
-    Ok(VerifiedVerdict::Invalid { operations: uses.len() })
+    Ok(VerifiedVerdict::Invalid { operations: calls.len() })
 }
 
 /// Whether one of the given operations has a result that no order of the operations up to the last event
@@ -227,7 +228,7 @@ fn unexplained(
     let mut waiting = Vec::new();
     for (_, operation) in clients(&history.operations).filter(|(_, operation)| operation.key == violation.key)
     {
-        waiting.extend(used(model, operation, &mut values)?.filter(|call| call.invoke <= until));
+        waiting.extend(parse_call(model, operation, &mut values)?.filter(|call| call.invoke <= until));
     }
     let mut left = usize::MAX;
     while waiting.len() < left {
@@ -240,9 +241,10 @@ fn unexplained(
             !allowed
         });
     }
-    let ended = |call: &&Used| call.complete.is_some_and(|end| end <= until);
-    let kept =
-        |call: &Used| violation.operations.contains(&call.invoke) && !violation.open.contains(&call.invoke);
+    let ended = |call: &&ParsedCall| call.complete.is_some_and(|end| end <= until);
+    let kept = |call: &ParsedCall| {
+        violation.operations.contains(&call.invoke) && !violation.open.contains(&call.invoke)
+    };
     Ok(waiting.iter().filter(ended).any(kept))
 }
 
@@ -287,17 +289,17 @@ fn distinct(events: &[u64]) -> Result<HashSet<u64>, VerificationError> {
 }
 
 /// Parses a recorded operation; `None` if the model ignores it.
-fn used(
+fn parse_call(
     model: &dyn ErasedModel,
     operation: &Operation,
     values: &mut ValueInterner,
-) -> Result<Option<Used>, VerificationError> {
+) -> Result<Option<ParsedCall>, VerificationError> {
     let invoke = operation.invoke_index;
     Ok(match model.parse(operation, values)? {
         ParsedOp::Required(op) => {
-            Some(Used { op, invoke, complete: Some(operation.complete_index.unwrap_or(u64::MAX)) })
+            Some(ParsedCall { op, invoke, complete: Some(operation.complete_index.unwrap_or(u64::MAX)) })
         }
-        ParsedOp::Optional(op) => Some(Used { op, invoke, complete: None }),
+        ParsedOp::Optional(op) => Some(ParsedCall { op, invoke, complete: None }),
         ParsedOp::Ignored => None,
     })
 }
@@ -307,29 +309,33 @@ fn forgotten(
     model: &dyn ErasedModel,
     operation: &Operation,
     values: &mut ValueInterner,
-) -> Result<Used, VerificationError> {
+) -> Result<ParsedCall, VerificationError> {
     let invoke = operation.invoke_index;
     let mut open =
         Operation { outcome: Outcome::Info, output: Value::Null, error: None, ..operation.clone() };
     open.complete_index = None;
     open.completed_ns = None;
     match model.parse(&open, values)? {
-        ParsedOp::Optional(op) => Ok(Used { op, invoke, complete: None }),
+        ParsedOp::Optional(op) => Ok(ParsedCall { op, invoke, complete: None }),
         _ => refuted(format!("the completion of event {invoke} cannot be ignored")),
     }
 }
 
 /// Whether the operations have a legal order. At each completion, it tries every way in which that operation
 /// can have taken effect by then.
-fn orderable(model: &dyn ErasedModel, init: Opaque, uses: &[Used]) -> Result<bool, VerificationError> {
-    let invoked = uses.iter().enumerate().map(|(at, call)| (call.invoke, at, false));
-    let completed = uses.iter().enumerate().filter_map(|(at, call)| Some((call.complete?, at, true)));
+fn orderable(
+    model: &dyn ErasedModel,
+    init: ErasedValue,
+    calls: &[ParsedCall],
+) -> Result<bool, VerificationError> {
+    let invoked = calls.iter().enumerate().map(|(at, call)| (call.invoke, at, false));
+    let completed = calls.iter().enumerate().filter_map(|(at, call)| Some((call.complete?, at, true)));
     let mut events: Vec<(u64, usize, bool)> = invoked.chain(completed).collect();
     events.sort_unstable();
     let mut pending: Vec<usize> = Vec::new();
     let mut steps: u64 = 0;
     // Which pending operations have taken effect, in order of invocation, and the state.
-    let mut reached: HashSet<(Vec<usize>, Opaque)> = HashSet::from([(Vec::new(), init)]);
+    let mut reached: HashSet<(Vec<usize>, ErasedValue)> = HashSet::from([(Vec::new(), init)]);
     for (event, at, completes) in events {
         if !completes {
             pending.push(at);
@@ -337,7 +343,7 @@ fn orderable(model: &dyn ErasedModel, init: Opaque, uses: &[Used]) -> Result<boo
         }
         let mut seen = reached.clone();
         let mut bytes = 0;
-        let mut waiting: Vec<(Vec<usize>, Opaque)> = reached.drain().collect();
+        let mut waiting: Vec<(Vec<usize>, ErasedValue)> = reached.drain().collect();
         while let Some((mut done, state)) = waiting.pop() {
             if let Ok(position) = done.binary_search(&at) {
                 done.remove(position);
@@ -345,7 +351,7 @@ fn orderable(model: &dyn ErasedModel, init: Opaque, uses: &[Used]) -> Result<boo
                 continue;
             }
             steps += (pending.len() * (1 + model.heap_bytes(&state) / 256)) as u64;
-            for next in ways(model, uses, &pending, &done, &state) {
+            for next in ways(model, calls, &pending, &done, &state) {
                 if seen.insert(next.clone()) {
                     bytes += 3 * (size_of_val(&next) + size_of_val(&*next.0) + model.heap_bytes(&next.1));
                     waiting.push(next);
@@ -368,15 +374,15 @@ fn orderable(model: &dyn ErasedModel, init: Opaque, uses: &[Used]) -> Result<boo
 /// other operation. Of identical crashed operations only the first is tried.
 fn ways(
     model: &dyn ErasedModel,
-    uses: &[Used],
+    calls: &[ParsedCall],
     pending: &[usize],
     done: &[usize],
-    state: &Opaque,
-) -> Vec<(Vec<usize>, Opaque)> {
+    state: &ErasedValue,
+) -> Vec<(Vec<usize>, ErasedValue)> {
     let mut ways = Vec::new();
-    let mut open: HashSet<&Opaque> = HashSet::new();
+    let mut open: HashSet<&ErasedValue> = HashSet::new();
     for next in pending.iter().filter(|next| !done.contains(next)) {
-        let call = &uses[*next];
+        let call = &calls[*next];
         if call.complete.is_none() && !open.insert(&call.op) {
             continue;
         }

@@ -9,7 +9,7 @@ use crate::linearizable::Call;
 /// The crashed calls of a history. Identical calls can replace each other. So only the first unused call of each
 /// class is tried, and a count says which calls of a class are used.
 #[derive(Debug)]
-pub(super) struct Crashed {
+pub(super) struct CrashedCalls {
     classes: Vec<Class>,
     /// Which calls are used, by crash number.
     words: Vec<u64>,
@@ -36,7 +36,7 @@ struct Member {
     opened: u32,
 }
 
-impl Crashed {
+impl CrashedCalls {
     /// Memory for each crashed call, in bytes.
     pub(super) const BYTES_PER_CALL: usize = 2 * size_of::<Member>() + 2 * size_of::<Class>() + 2 * 24;
 
@@ -92,7 +92,7 @@ impl Crashed {
         self.used += 1;
     }
 
-    /// Undoes the last [`Crashed::take`] of a class.
+    /// Undoes the last [`CrashedCalls::take`] of a class.
     pub(super) fn undo_take(&mut self, class: usize) {
         let class = &mut self.classes[class];
         let member = class.members[class.used - 1];

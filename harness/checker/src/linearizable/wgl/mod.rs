@@ -23,17 +23,17 @@
 //! Not included: dominance between configurations, and the frontier search, whose cost is linear in the
 //! length of the history.
 
+mod cache;
 mod crashed;
 mod placed;
-mod seen;
 mod timeline;
 
 use std::collections::HashMap;
 
-use crashed::Crashed;
-use placed::Placed;
-pub(super) use seen::Mix;
-use seen::{Configuration, Seen};
+pub(super) use cache::Mix;
+use cache::{Configuration, ConfigurationCache};
+use crashed::CrashedCalls;
+use placed::PlacedRanks;
 use timeline::{ENDS, Timeline};
 
 use super::{
@@ -130,12 +130,12 @@ struct Frame<S> {
     call: usize,
     state_before: S,
     unobserved_before: Option<S>,
-    /// The value that [`Placed::add`] returned, for [`Placed::remove`]. Unused for a crashed call.
+    /// The value that [`PlacedRanks::add`] returned, for [`PlacedRanks::remove`]. Unused for a crashed call.
     high_before: usize,
 }
 
 /// The furthest point that any order has reached.
-struct Deepest<S> {
+struct DeepestPoint<S> {
     /// The completion that could not be passed, and the number of completed calls placed.
     depth: (u32, usize),
     /// The calls of the order that reached this point.
@@ -158,8 +158,8 @@ struct Search<'a, M: Model> {
     /// Equal numbers for identical operations, by position in the history.
     identity: Vec<u32>,
     timeline: Timeline,
-    crashed: Crashed,
-    placed: Placed,
+    crashed: CrashedCalls,
+    placed: PlacedRanks,
     state: M::State,
     /// The state before the last crashed call, as long as no later call has shown the effect of that call.
     unobserved: Option<M::State>,
@@ -167,8 +167,8 @@ struct Search<'a, M: Model> {
     frontier: u32,
     /// The placed calls in order. This is the stack of the search.
     order: Vec<Frame<M::State>>,
-    deepest: Deepest<M::State>,
-    seen: Seen<'a, M::State>,
+    deepest: DeepestPoint<M::State>,
+    cache: ConfigurationCache<'a, M::State>,
     /// The number of pending calls when the frontier was last found. A choice looks at each of them.
     concurrent: usize,
 }
@@ -184,13 +184,13 @@ impl<'a, M: Model> Search<'a, M> {
         steps.tracker().check_time()?;
 
         // Reserve the memory that grows with the number of calls, before any of it is allocated.
-        let mut seen = Seen::new(steps.tracker());
+        let mut cache = ConfigurationCache::new(steps.tracker());
         let per_call = size_of::<Frame<M::State>>() + 2 * size_of::<M::Op>() + 64;
-        let per_call = per_call + Timeline::BYTES_PER_CALL.max(Crashed::BYTES_PER_CALL);
+        let per_call = per_call + Timeline::BYTES_PER_CALL.max(CrashedCalls::BYTES_PER_CALL);
         // An entry number has 32 bits: each call has two entries, and one bit is for the kind. A history with too many calls
         // for that is charged an amount of memory that no machine has.
         let calls = if history.calls.len() < 1 << 29 { history.calls.len() } else { usize::MAX / per_call };
-        seen.reservation().charge(calls * per_call)?;
+        cache.reservation().charge(calls * per_call)?;
 
         // Completed calls go into the timeline. Crashed calls have no completion, so they are kept apart.
         let mut completed = Vec::new();
@@ -214,21 +214,21 @@ impl<'a, M: Model> Search<'a, M> {
             steps,
             identity: identities(history),
             timeline,
-            crashed: Crashed::new(&crashed_calls, &opened, horizon),
-            placed: Placed::new(completed.len()),
+            crashed: CrashedCalls::new(&crashed_calls, &opened, horizon),
+            placed: PlacedRanks::new(completed.len()),
             completed,
             state: history.init.clone(),
             unobserved: None,
             frontier: ENDS,
             order: Vec::with_capacity(history.calls.len()),
-            deepest: Deepest {
+            deepest: DeepestPoint {
                 depth: (0, 0),
                 prefix: Vec::new(),
                 shared: 0,
                 states: Vec::new(),
                 completed: 0,
             },
-            seen,
+            cache,
             concurrent: 0,
         })
     }
@@ -438,7 +438,7 @@ impl<'a, M: Model> Search<'a, M> {
     fn remember(&mut self) -> Result<bool, BudgetLimit> {
         let state = self.state.clone();
         let unobserved = self.unobserved.clone();
-        self.seen.insert(Configuration::new(&self.placed, &self.crashed, self.frontier, state, unobserved))
+        self.cache.insert(Configuration::new(&self.placed, &self.crashed, self.frontier, state, unobserved))
     }
 
     /// Stores the current order if it is the furthest so far.

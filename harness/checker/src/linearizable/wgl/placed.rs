@@ -2,7 +2,7 @@
 
 /// A set of ranks that grows mostly from below: it contains all ranks below `low`, and none from `high` on.
 #[derive(Debug)]
-pub(super) struct Placed {
+pub(super) struct PlacedRanks {
     words: Vec<u64>,
     low: usize,
     high: usize,
@@ -10,7 +10,7 @@ pub(super) struct Placed {
     capacity: usize,
 }
 
-impl Placed {
+impl PlacedRanks {
     /// The empty set of ranks below `capacity`.
     pub(super) fn new(capacity: usize) -> Self {
         // With one extra word a window can be read at the end.
@@ -32,7 +32,7 @@ impl Placed {
         self.low
     }
 
-    /// Adds a rank, and returns the previous upper bound for [`Placed::remove`].
+    /// Adds a rank, and returns the previous upper bound for [`PlacedRanks::remove`].
     pub(super) fn add(&mut self, rank: usize) -> usize {
         let former = self.high;
         self.words[rank / 64] |= 1 << (rank % 64);
@@ -74,7 +74,7 @@ mod tests {
 
     #[test]
     fn the_window_starts_at_the_lowest_gap() {
-        let mut set = Placed::new(200);
+        let mut set = PlacedRanks::new(200);
         for rank in 0..70 {
             set.add(rank);
         }
@@ -91,7 +91,7 @@ mod tests {
 
     #[test]
     fn a_set_can_be_filled_to_its_last_word() {
-        let mut set = Placed::new(128);
+        let mut set = PlacedRanks::new(128);
         for rank in (0..128).rev() {
             set.add(rank);
         }

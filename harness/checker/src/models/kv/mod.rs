@@ -23,7 +23,7 @@ use std::sync::Arc;
 use foldhash::HashSet;
 pub use op::{KvOp, KvState, KvValue};
 use ordalia_history::{Operation, Outcome, Value};
-use reachable::EverHeld;
+use reachable::ReachableStrings;
 pub use text::PersistentString;
 
 use super::words::{is_contradicted, returned_false};
@@ -232,7 +232,7 @@ impl Model for Kv {
     }
 
     fn reachable(&self, init: &KvState) -> Option<Box<dyn ReachableResults<KvOp>>> {
-        Some(Box::new(EverHeld::from(init)))
+        Some(Box::new(ReachableStrings::from(init)))
     }
 
     fn dependency(&self, op: &KvOp) -> OperationDependency {

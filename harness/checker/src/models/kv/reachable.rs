@@ -11,8 +11,9 @@ use crate::models::value_set::ValueSet;
 /// The number of strings that are remembered: most reads extend one of the last ones.
 const RECENT: usize = 8;
 
+/// The whole values, and the beginnings and ends of strings, that the key may have held.
 #[derive(Default)]
-pub(super) struct EverHeld {
+pub(super) struct ReachableStrings {
     whole: ValueSet,
     begins: Strings,
     ends: Strings,
@@ -41,7 +42,7 @@ impl Strings {
     }
 }
 
-impl EverHeld {
+impl ReachableStrings {
     /// For a key with this initial value.
     pub(super) fn from(init: &KvState) -> Self {
         let mut held = Self::default();
@@ -84,7 +85,7 @@ impl EverHeld {
     }
 }
 
-impl ReachableResults<KvOp> for EverHeld {
+impl ReachableResults<KvOp> for ReachableStrings {
     fn allows(&self, op: &KvOp) -> bool {
         match op {
             KvOp::Get(value) | KvOp::Cas(value, _) | KvOp::Missing(value) => self.has(value),

@@ -104,10 +104,10 @@ fn show(op: &MapOp, values: &ValueInterner) -> String {
     }
 }
 
-/// The initial entries, and all that may have been written.
-struct EverWritten(HashSet<MapEntry>);
+/// The initial entries, and every entry that may have been written.
+struct ReachableEntries(HashSet<MapEntry>);
 
-impl ReachableResults<MapOp> for EverWritten {
+impl ReachableResults<MapOp> for ReachableEntries {
     fn allows(&self, op: &MapOp) -> bool {
         match op {
             MapOp::Put(_) | MapOp::Get((_, ValueId::NIL)) => true,
@@ -179,7 +179,7 @@ impl Model for OrderedMap {
     }
 
     fn reachable(&self, init: &MapEntries) -> Option<Box<dyn ReachableResults<MapOp>>> {
-        Some(Box::new(EverWritten(init.iter().cloned().collect())))
+        Some(Box::new(ReachableEntries(init.iter().cloned().collect())))
     }
 
     /// A result depends on the puts of its values, and on the deletes of the keys that it lacks. It does not name these keys,

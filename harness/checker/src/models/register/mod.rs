@@ -9,7 +9,7 @@ mod op;
 pub use op::RegisterOp;
 use ordalia_history::{Operation, Outcome, Value};
 
-use super::value_set::{EverHeld, ValueSet};
+use super::value_set::{ReachableValues, ValueSet};
 use super::words::{is_contradicted, returned_false};
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, any, checker};
@@ -160,7 +160,7 @@ impl Model for Register {
     }
 
     fn reachable(&self, init: &ValueId) -> Option<Box<dyn ReachableResults<RegisterOp>>> {
-        Some(Box::new(EverHeld {
+        Some(Box::new(ReachableValues {
             values: ValueSet::from_iter([*init]),
             found: |op: &RegisterOp, values| match *op {
                 RegisterOp::Read(value) | RegisterOp::Cas(value, _) => values.has(value),

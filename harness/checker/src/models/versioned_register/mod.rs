@@ -117,12 +117,12 @@ fn found(output: &Value, values: &mut ValueInterner) -> Option<VersionedRegister
 }
 
 /// The values that may have been written, and the largest possible number of versions.
-struct EverWritten {
+struct ReachableVersions {
     values: ValueSet,
     versions: u64,
 }
 
-impl ReachableResults<VersionedOp> for EverWritten {
+impl ReachableResults<VersionedOp> for ReachableVersions {
     fn allows(&self, op: &VersionedOp) -> bool {
         match *op {
             VersionedOp::Read(Some((value, version))) => self.values.has(value) && version < self.versions,
@@ -224,7 +224,7 @@ impl Model for VersionedRegister {
 
     fn reachable(&self, init: &VersionedRegisterState) -> Option<Box<dyn ReachableResults<VersionedOp>>> {
         let values = ValueSet::from_iter(init.map(|(value, _)| value));
-        Some(Box::new(EverWritten {
+        Some(Box::new(ReachableVersions {
             values,
             versions: init.map_or(0, |(_, version)| version.saturating_add(1)),
         }))

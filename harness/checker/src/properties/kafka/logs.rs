@@ -34,12 +34,12 @@ struct Trace<'a> {
 }
 
 /// The highest offset that a poll has certainly returned, and its operation.
-type Reached<'a> = (i64, &'a Operation);
+type HighestOffset<'a> = (i64, &'a Operation);
 
-/// For each offset that a poll has asked for, how far the polls from there or from an earlier offset have come.
-type Covered<'a> = BTreeMap<i64, Reached<'a>>;
+/// For each start offset that a poll requested, the highest offset returned by polls that started at or before it.
+type PollCoverage<'a> = BTreeMap<i64, HighestOffset<'a>>;
 
-fn further<'a>(first: Reached<'a>, second: Reached<'a>) -> Reached<'a> {
+fn further<'a>(first: HighestOffset<'a>, second: HighestOffset<'a>) -> HighestOffset<'a> {
     if second.0 > first.0 { second } else { first }
 }
 
@@ -188,7 +188,7 @@ impl<'a> Logs<'a> {
     /// Reports committed messages that were never polled, and says if the history shows too little.
     pub fn check_sent(&self, anomalies: &mut Anomalies) {
         let history = self.history;
-        let covered = self.covered();
+        let coverage = self.coverage();
         let mut unseen = Vec::new();
         let mut acknowledged = 0;
         let ends = Ends::new(history);
@@ -196,7 +196,7 @@ impl<'a> Logs<'a> {
             acknowledged += if txn.is_ok() { txn.sends.len() } else { 0 };
             for send in txn.sends.iter().filter(|send| self.traces[send.message].reader.is_none()) {
                 let offset = self.traces[send.message].offsets.iter().max();
-                match offset.zip(offset.and_then(|offset| covered[send.key].range(..=offset).next_back())) {
+                match offset.zip(offset.and_then(|offset| coverage[send.key].range(..=offset).next_back())) {
                     Some((offset, (_, &(later, reader)))) if *offset <= later => anomalies.add("lost-write", || {
                         message!(
                             "{}{} sent {} to offset {offset}; no poll returned it, although {} reached offset {later}",
@@ -237,24 +237,24 @@ impl<'a> Logs<'a> {
     }
 
     /// For each key, how far ok transactions have polled. A poll that asks for an offset says nothing about earlier ones.
-    fn covered(&self) -> Vec<Covered<'a>> {
-        let mut covered = vec![Covered::new(); self.entries.len()];
+    fn coverage(&self) -> Vec<PollCoverage<'a>> {
+        let mut coverage = vec![PollCoverage::new(); self.entries.len()];
         for txn in self.history.list.iter().filter(|txn| txn.is_ok()) {
             for batch in &txn.batches {
                 let certain = |record: &Record| self.traces[record.message].offsets.iter().min().copied();
                 let Some(offset) = batch.records.iter().filter_map(certain).max() else { continue };
-                let reached = (offset, txn.operation);
-                let known = covered[batch.key].entry(batch.from.unwrap_or(i64::MIN)).or_insert(reached);
-                *known = further(*known, reached);
+                let highest = (offset, txn.operation);
+                let known = coverage[batch.key].entry(batch.from.unwrap_or(i64::MIN)).or_insert(highest);
+                *known = further(*known, highest);
             }
         }
-        for of_key in &mut covered {
+        for of_key in &mut coverage {
             of_key.values_mut().reduce(|earlier, later| {
                 *later = further(*earlier, *later);
                 later
             });
         }
-        covered
+        coverage
     }
 
     /// Reports the gaps in the history that make the verdict unknown, and adds the counts of messages.

@@ -13,7 +13,7 @@ use std::ops::Bound;
 use foldhash::HashMap;
 use ordalia_history::{Operation, Value};
 
-use super::floors::{Floors, Shown};
+use super::floors::{Floors, ObservedRevision};
 use crate::linearizable::{Model, ParsedOp, ValueInterner};
 use crate::models::{RevisionOp, RevisionRegister};
 use crate::wording::{key_prefix, wrong};
@@ -66,20 +66,20 @@ impl Checker for RevisionOrderChecker {
     fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["stale-revision"]);
         let accesses = accesses(&history.operations, &mut findings);
-        let mut shown = Vec::new();
+        let mut observed = Vec::new();
         let mut of_keys: HashMap<&Option<Value>, BTreeSet<u64>> = HashMap::default();
         for (operation, access) in &accesses {
             let revisions = of_keys.entry(&operation.key).or_default();
             if let Some(revision) = access.revision() {
                 revisions.insert(revision);
-                shown.push(Shown { revision, by: operation });
+                observed.push(ObservedRevision { revision, by: operation });
             }
         }
-        if shown.is_empty() {
+        if observed.is_empty() {
             findings.unknown("nothing", || "no operation returned a revision");
         }
 
-        let floors = Floors::new(shown);
+        let floors = Floors::new(observed);
         for (operation, access) in &accesses {
             if let Some(floor) = floors.before(operation) {
                 check(operation, *access, floor, &of_keys[&operation.key], &mut findings);
@@ -110,7 +110,7 @@ fn accesses<'a>(
 fn check(
     operation: &Operation,
     access: Access,
-    floor: Shown<'_>,
+    floor: ObservedRevision<'_>,
     revisions: &BTreeSet<u64>,
     findings: &mut FindingCollector,
 ) {

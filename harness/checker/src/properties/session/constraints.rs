@@ -17,12 +17,12 @@ pub(super) struct Constraint<'a> {
     /// Whether the constraint belongs to the guarantee; otherwise it is only assumed.
     pub(super) own: bool,
     /// The operations that give rise to the constraint.
-    pub(super) why: Why<'a>,
+    pub(super) cause: ConstraintCause<'a>,
 }
 
-/// The reason for a constraint: operations in the order in which the message names them.
+/// The operations that give rise to a constraint, in the order in which the message names them.
 #[derive(Clone, Copy)]
-pub(super) enum Why<'a> {
+pub(super) enum ConstraintCause<'a> {
     /// One session did the first operation and then the second.
     Did(&'a Operation, &'a Operation),
     /// A session did `saw` and then `then`. The session that wrote the value that `saw` read had done
@@ -50,7 +50,7 @@ pub(super) fn constraints<'a>(
     tracker: &BudgetTracker,
 ) -> Result<Vec<Vec<Constraint<'a>>>, BudgetLimit> {
     let mut constraints: Vec<Vec<Constraint<'a>>> = traces.keys.iter().map(|_| Vec::new()).collect();
-    let past = Past::new(guarantee, traces);
+    let past = SessionPast::new(guarantee, traces);
     for (number, session) in traces.sessions.iter().enumerate() {
         let mut walk =
             Walk { guarantee, number, traces, past: &past, last: HashMap::new(), seen: BTreeMap::new() };
@@ -66,12 +66,12 @@ pub(super) fn constraints<'a>(
 
 /// For each write, the earlier operations of its session that a reader of the write must respect: its writes,
 /// or the versions that it read.
-struct Past<'a> {
+struct SessionPast<'a> {
     /// By session and key: events, and the versions that were written or read there, in order.
-    by_key: HashMap<(usize, usize), Vec<(usize, Touched<'a>)>>,
+    by_key: HashMap<(usize, usize), Vec<(usize, VersionAccess<'a>)>>,
 }
 
-impl<'a> Past<'a> {
+impl<'a> SessionPast<'a> {
     fn new(guarantee: SessionGuaranteeKind, traces: &Traces<'a>) -> Self {
         let mut by_key: HashMap<_, Vec<_>> = HashMap::new();
         for (number, session) in traces.sessions.iter().enumerate() {
@@ -91,23 +91,23 @@ impl<'a> Past<'a> {
     }
 
     /// The last such version of a key before an event of a session.
-    fn before(&self, session: usize, key: usize, event: usize) -> Option<Touched<'a>> {
+    fn before(&self, session: usize, key: usize, event: usize) -> Option<VersionAccess<'a>> {
         let from_others = self.by_key.get(&(session, key))?;
-        let (_, touched) = from_others[..from_others.partition_point(|(at, _)| *at < event)].last()?;
-        Some(*touched)
+        let (_, access) = from_others[..from_others.partition_point(|(at, _)| *at < event)].last()?;
+        Some(*access)
     }
 }
 
 /// A version with the operation that read or wrote it.
-type Touched<'a> = (usize, &'a Operation);
+type VersionAccess<'a> = (usize, &'a Operation);
 
-/// The last operations of a session on a key.
+/// A session's latest accesses to one key.
 #[derive(Default)]
-struct Last<'a> {
-    write: Option<Touched<'a>>,
-    read: Option<Touched<'a>>,
+struct LastAccesses<'a> {
+    write: Option<VersionAccess<'a>>,
+    read: Option<VersionAccess<'a>>,
     /// The versions read since that write.
-    reads: Vec<Touched<'a>>,
+    reads: Vec<VersionAccess<'a>>,
 }
 
 /// Goes through one session.
@@ -115,8 +115,8 @@ struct Walk<'t, 'a> {
     guarantee: SessionGuaranteeKind,
     number: usize,
     traces: &'t Traces<'a>,
-    past: &'t Past<'a>,
-    last: HashMap<usize, Last<'a>>,
+    past: &'t SessionPast<'a>,
+    last: HashMap<usize, LastAccesses<'a>>,
     /// For each other session, the event of its latest write that was read, and the read.
     seen: BTreeMap<usize, (usize, &'a Operation)>,
 }
@@ -131,12 +131,12 @@ impl<'a> Walk<'_, 'a> {
 
     fn write(&mut self, step: &Step<'a>, version: usize, constraints: &mut Vec<Constraint<'a>>) {
         let last = self.last.entry(step.key).or_default();
-        let mut constraint = |(from, before): Touched<'a>, own| {
+        let mut constraint = |(from, before): VersionAccess<'a>, own| {
             constraints.push(Constraint {
                 from,
                 to: Some(version),
                 own,
-                why: Why::Did(before, step.operation),
+                cause: ConstraintCause::Did(before, step.operation),
             });
         };
         if let Some(write) = last.write {
@@ -151,9 +151,14 @@ impl<'a> Walk<'_, 'a> {
 
     fn read(&mut self, step: &Step<'a>, version: Option<usize>, constraints: &mut Vec<Constraint<'a>>) {
         let last = self.last.entry(step.key).or_default();
-        let mut constraint = |before: Option<Touched<'a>>, own: bool| {
+        let mut constraint = |before: Option<VersionAccess<'a>>, own: bool| {
             let Some((from, operation)) = before.filter(|(from, _)| Some(*from) != version) else { return };
-            constraints.push(Constraint { from, to: version, own, why: Why::Did(operation, step.operation) });
+            constraints.push(Constraint {
+                from,
+                to: version,
+                own,
+                cause: ConstraintCause::Did(operation, step.operation),
+            });
         };
         match self.guarantee {
             SessionGuaranteeKind::ReadYourWrites => constraint(last.write, true),
@@ -188,8 +193,8 @@ impl<'a> Walk<'_, 'a> {
             let Some((from, earlier)) = from_others.filter(|(from, _)| Some(*from) != version) else {
                 continue;
             };
-            let why = Why::ReadFrom { earlier, saw, then: step.operation };
-            constraints.push(Constraint { from, to: version, own: true, why });
+            let cause = ConstraintCause::ReadFrom { earlier, saw, then: step.operation };
+            constraints.push(Constraint { from, to: version, own: true, cause });
         }
         let Some(version) = version else { return };
         let write = &self.traces.keys[step.key].writes[version];

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
-use super::constraints::{Constraint, Why};
+use super::constraints::{Constraint, ConstraintCause};
 use super::traces::{Key, Traces};
 use crate::wording::{actor, events, key_prefix, listed, show, wrong};
 use crate::{FindingCollector, Message, components, message};
@@ -133,12 +133,12 @@ impl Order<'_, '_> {
             "write" => message!("wrote {}{}", value, events(operation)),
             _ => message!("read {}{}", value, events(operation)),
         };
-        match constraint.why {
-            Why::Did(first, then) => {
+        match constraint.cause {
+            ConstraintCause::Did(first, then) => {
                 let later = did(then, to).with([wrong(then)]);
                 message!("{} {} and later {}", actor(first), did(first, from), later)
             }
-            Why::ReadFrom { earlier, saw, then } => {
+            ConstraintCause::ReadFrom { earlier, saw, then } => {
                 let process = actor(then);
                 let writer = actor(earlier);
                 let had = did(earlier, from);

@@ -86,10 +86,10 @@ impl<'a> Traces<'a> {
     }
 
     /// Splits the history into keys and sessions.
-    fn sort(&mut self, operations: &'a [Operation], findings: &mut FindingCollector) -> Recorded<'a> {
+    fn sort(&mut self, operations: &'a [Operation], findings: &mut FindingCollector) -> RecordedSteps<'a> {
         let mut at_key: HashMap<Option<&Value>, usize> = HashMap::new();
         let mut session_by_process: HashMap<Process, usize> = HashMap::new();
-        let mut recorded = Recorded::default();
+        let mut recorded = RecordedSteps::default();
         for operation in operations {
             let name = operation.key.as_ref();
             let key = *at_key.entry(name).or_insert(self.keys.len());
@@ -166,8 +166,9 @@ impl<'a> Traces<'a> {
     }
 }
 
+/// The reads and writes of all sessions, before they are assigned versions.
 #[derive(Default)]
-struct Recorded<'a> {
+struct RecordedSteps<'a> {
     steps: Vec<RecordedStep<'a>>,
     session_count: usize,
 }

@@ -13,9 +13,9 @@ use crate::transactions::finding::Subject;
 use crate::transactions::history::{Access, Flaw, Op};
 use crate::transactions::{BaseIsolationLevel, Id};
 
-/// What a transaction has done to a key so far.
+/// A transaction's first read and its writes of one key so far.
 #[derive(Default)]
-struct Own {
+struct OwnAccesses {
     read: Option<Op>,
     writes: Vec<Id>,
 }
@@ -42,7 +42,7 @@ impl Facts<'_> {
         }
         let mut values: BTreeMap<Id, Uses> = BTreeMap::new();
         for txn in 0..history.count() {
-            let mut keys: HashMap<Id, Own> = HashMap::default();
+            let mut keys: HashMap<Id, OwnAccesses> = HashMap::default();
             for op in history.ops.get(txn).iter().filter(|op| is_duplicated(op.key)) {
                 let own = keys.entry(op.key).or_default();
                 match op.kind {
@@ -56,7 +56,7 @@ impl Facts<'_> {
         }
     }
 
-    fn note_write(&self, txn: Id, op: &Op, own: &mut Own, values: &mut BTreeMap<Id, Uses>) {
+    fn note_write(&self, txn: Id, op: &Op, own: &mut OwnAccesses, values: &mut BTreeMap<Id, Uses>) {
         let is_first = own.writes.is_empty();
         own.writes.push(op.version);
         let outcome = self.history.txn(txn).outcome;
@@ -116,7 +116,7 @@ impl Facts<'_> {
         }
     }
 
-    fn check_read(&mut self, txn: Id, op: &Op, own: &mut Own) {
+    fn check_read(&mut self, txn: Id, op: &Op, own: &mut OwnAccesses) {
         let history = self.history;
         let subject = Subject::read(self.history, txn, op.version);
         if !matches!(op.kind, Access::Prefix(_)) {

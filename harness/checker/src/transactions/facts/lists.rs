@@ -79,7 +79,7 @@ impl Facts<'_> {
 
     /// Checks that two appends of one transaction keep their order.
     pub(super) fn check_own_order(&mut self, key: Id, earlier: Id, later: Id) {
-        if self.known(later).position < self.known(earlier).position {
+        if self.version(later).position < self.version(earlier).position {
             let writer = self.history.writer(later);
             let reader = self.history.key(key).witness;
             self.is_disordered[key as usize] = true;

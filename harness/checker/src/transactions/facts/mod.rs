@@ -33,15 +33,15 @@ pub(crate) struct Facts<'h> {
     kinds: Groups<Access>,
     /// The final versions with one key and one commit timestamp, sorted by these.
     ties: Groups<Id>,
-    pub versions: Vec<Known>,
+    pub versions: Vec<VersionFacts>,
     /// For each key, whether its lists contradict each other. Their order then gives no edges, which would be artefacts.
     pub is_disordered: Vec<bool>,
     pub findings: Vec<Finding>,
 }
 
-/// What is known of a version. `NONE` stands for nothing.
+/// What is known about a version. `NONE` marks an absent field.
 #[derive(Clone, Copy)]
-pub(crate) struct Known {
+pub(crate) struct VersionFacts {
     /// The position of the version in the longest list of its key.
     pub position: u32,
     /// The version that the writer of this version had read before.
@@ -62,7 +62,7 @@ impl<'h> Facts<'h> {
             kinds: Groups::new(),
             ties: Groups::new(),
             versions: vec![
-                Known { position: NONE, parent: NONE, child: NONE, overwritten_by: NONE };
+                VersionFacts { position: NONE, parent: NONE, child: NONE, overwritten_by: NONE };
                 history.versions.len()
             ],
             is_disordered: vec![false; history.keys.len()],
@@ -77,7 +77,7 @@ impl<'h> Facts<'h> {
         facts
     }
 
-    pub fn known(&self, version: Id) -> &Known {
+    pub fn version(&self, version: Id) -> &VersionFacts {
         &self.versions[version as usize]
     }
 
@@ -159,8 +159,8 @@ impl<'h> Facts<'h> {
     /// For each key, the versions whose place nothing shows: appends that nobody has read, and writes without a read.
     pub fn unplaced(&self) -> Groups<Id> {
         let is_open = |(key, version): &Item| match self.history.is_list(*key) {
-            true => self.known(*version).position == NONE && self.is_ordered_list(*key),
-            false => self.known(*version).parent == NONE,
+            true => self.version(*version).position == NONE && self.is_ordered_list(*key),
+            false => self.version(*version).parent == NONE,
         };
         let open: Vec<Item> = self.writes.pairs().map(|(_, item)| item).filter(is_open).collect();
         Groups::from_pairs(self.history.keys.len(), open.iter().copied())
@@ -305,13 +305,13 @@ impl<'h> Facts<'h> {
     fn check_versions(&mut self) {
         // Report reads of a version that its own writer has overwritten later (G1b).
         let is_overwritten: Vec<bool> =
-            self.versions.iter().map(|known| known.overwritten_by != NONE).collect();
+            self.versions.iter().map(|version| version.overwritten_by != NONE).collect();
         let is_intermediate = |(_, (_, version)): &(Id, Item)| is_overwritten[*version as usize];
         for (reader, (key, version)) in
             self.reads.pairs().filter(is_intermediate).take(EXAMPLES).collect::<Vec<_>>()
         {
             let writer = self.history.writer(version);
-            let next = self.known(version).overwritten_by;
+            let next = self.version(version).overwritten_by;
             let subject = Subject::read(self.history, reader, version);
             self.report("G1b", BaseIsolationLevel::ReadCommitted, subject, &[writer, reader], |h| {
                 let key = h.key_name(key);
@@ -331,11 +331,11 @@ impl<'h> Facts<'h> {
         for start in 0..walked.len() as Id {
             let mut at = start;
             while at != NONE && walked[at as usize] == NONE {
-                (walked[at as usize], at) = (start, self.known(at).parent);
+                (walked[at as usize], at) = (start, self.version(at).parent);
             }
             if at != NONE && walked[at as usize] == start {
                 let cycle = std::iter::successors(Some(at), |version| {
-                    Some(self.known(*version).parent).filter(|parent| *parent != at)
+                    Some(self.version(*version).parent).filter(|parent| *parent != at)
                 });
                 let (versions, writers): (Vec<Id>, Vec<Id>) =
                     cycle.map(|version| (version, self.history.writer(version))).unzip();
@@ -356,8 +356,10 @@ impl<'h> Facts<'h> {
         match self.history.is_list(key) {
             _ if key != self.history.key_of(later) => false,
             _ if self.history.is_initial(earlier) => true,
-            true => self.is_ordered_list(key) && self.known(earlier).position < self.known(later).position,
-            false => self.known(later).parent == earlier,
+            true => {
+                self.is_ordered_list(key) && self.version(earlier).position < self.version(later).position
+            }
+            false => self.version(later).parent == earlier,
         }
     }
 

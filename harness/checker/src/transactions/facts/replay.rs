@@ -5,9 +5,9 @@ use crate::transactions::finding::Subject;
 use crate::transactions::history::{Access, Op};
 use crate::transactions::{BaseIsolationLevel, Id, NONE};
 
-/// What the current transaction has done to a key.
+/// The current transaction's reads and writes of one key.
 #[derive(Clone, Copy)]
-struct Touched {
+struct KeyAccesses {
     txn: Id,
     /// The version of another that it read first.
     read: Id,
@@ -20,7 +20,7 @@ struct Touched {
     writes: usize,
 }
 
-const UNTOUCHED: Touched = Touched {
+const NO_ACCESSES: KeyAccesses = KeyAccesses {
     txn: NONE,
     read: NONE,
     item: NONE,
@@ -33,19 +33,19 @@ const UNTOUCHED: Touched = Touched {
 impl Facts<'_> {
     pub(super) fn replay(&mut self) {
         let history = self.history;
-        let mut keys = vec![UNTOUCHED; history.keys.len()];
+        let mut keys = vec![NO_ACCESSES; history.keys.len()];
         for txn in 0..history.count() {
             let ops = if self.is_committed[txn as usize] { history.ops.get(txn) } else { &[] };
             let ops = ops.iter().filter(|op| history.is_judged(op.key));
             for op in ops.clone() {
-                let touched = &mut keys[op.key as usize];
-                if touched.txn != txn {
-                    *touched = Touched { txn, ..UNTOUCHED };
+                let accesses = &mut keys[op.key as usize];
+                if accesses.txn != txn {
+                    *accesses = KeyAccesses { txn, ..NO_ACCESSES };
                 }
                 match op.kind {
-                    Access::Write => self.write(op, touched),
+                    Access::Write => self.write(op, accesses),
                     Access::Open(_) => {}
-                    _ => self.read(op, touched),
+                    _ => self.read(op, accesses),
                 }
             }
             for op in
@@ -61,24 +61,24 @@ impl Facts<'_> {
         }
     }
 
-    fn write(&mut self, op: &Op, touched: &mut Touched) {
-        if touched.writes == 0 {
-            touched.first_write = op.version;
-            touched.parent = touched.item;
+    fn write(&mut self, op: &Op, accesses: &mut KeyAccesses) {
+        if accesses.writes == 0 {
+            accesses.first_write = op.version;
+            accesses.parent = accesses.item;
         } else {
-            self.versions[touched.last_write as usize].overwritten_by = op.version;
-            self.check_own_order(op.key, touched.last_write, op.version);
+            self.versions[accesses.last_write as usize].overwritten_by = op.version;
+            self.check_own_order(op.key, accesses.last_write, op.version);
         }
-        touched.last_write = op.version;
-        touched.writes += 1;
+        accesses.last_write = op.version;
+        accesses.writes += 1;
     }
 
-    fn read(&mut self, op: &Op, touched: &mut Touched) {
+    fn read(&mut self, op: &Op, accesses: &mut KeyAccesses) {
         let history = self.history;
-        let txn = touched.txn;
+        let txn = accesses.txn;
         let read = || history.describe_read(txn, op);
         let subject = Subject { wrong: txn, key: op.key, found: op.version };
-        let version = match self.before_own_writes(op, touched) {
+        let version = match self.before_own_writes(op, accesses) {
             Ok(Some(version)) => version,
             Ok(None) => return,
             Err(own) => {
@@ -95,9 +95,9 @@ impl Facts<'_> {
                 format!("{}, before it wrote {} itself", read(), h.text(version))
             });
         }
-        let first = touched.read;
+        let first = accesses.read;
         if first == NONE {
-            touched.read = version;
+            accesses.read = version;
         } else if first != version {
             self.report(
                 "internal",
@@ -113,8 +113,8 @@ impl Facts<'_> {
                 },
             );
         }
-        if touched.item == NONE && !matches!(op.kind, Access::Absent(_)) {
-            touched.item = version;
+        if accesses.item == NONE && !matches!(op.kind, Access::Absent(_)) {
+            accesses.item = version;
         }
         self.reads.push((op.key, version));
         if history.has_predicates() {
@@ -123,33 +123,33 @@ impl Facts<'_> {
     }
 
     /// The version that a read shows under the transaction's own writes, if any. The error is a write that it does not show.
-    fn before_own_writes(&self, op: &Op, touched: &Touched) -> Result<Option<Id>, Id> {
-        if touched.writes == 0 {
+    fn before_own_writes(&self, op: &Op, accesses: &KeyAccesses) -> Result<Option<Id>, Id> {
+        if accesses.writes == 0 {
             return Ok(Some(op.version));
         }
         if !self.history.is_list(op.key) {
-            return if op.version == touched.last_write { Ok(None) } else { Err(touched.last_write) };
+            return if op.version == accesses.last_write { Ok(None) } else { Err(accesses.last_write) };
         }
         let seen = self.history.seen(op);
-        let (others, end) = seen.split_at(seen.len().saturating_sub(touched.writes));
-        let own = std::iter::successors(Some(touched.first_write), |version| {
-            Some(self.known(*version).overwritten_by).filter(|next| *next != NONE)
+        let (others, end) = seen.split_at(seen.len().saturating_sub(accesses.writes));
+        let own = std::iter::successors(Some(accesses.first_write), |version| {
+            Some(self.version(*version).overwritten_by).filter(|next| *next != NONE)
         });
         match own.eq(end.iter().copied()) {
             true => Ok(Some(*others.last().unwrap_or(&self.history.key(op.key).initial))),
-            false => Err(touched.last_write),
+            false => Err(accesses.last_write),
         }
     }
 
-    fn install(&mut self, op: &Op, &Touched { txn, parent, .. }: &Touched) {
+    fn install(&mut self, op: &Op, &KeyAccesses { txn, parent, .. }: &KeyAccesses) {
         self.writes.push((op.key, op.version));
         self.versions[op.version as usize].parent = parent;
-        let Some(known) = self.versions.get_mut(parent as usize) else { return };
-        if known.child == NONE {
-            known.child = op.version;
+        let Some(version) = self.versions.get_mut(parent as usize) else { return };
+        if version.child == NONE {
+            version.child = op.version;
             return;
         }
-        let rival = self.history.writer(known.child);
+        let rival = self.history.writer(version.child);
         self.report(
             "lost-update",
             BaseIsolationLevel::CursorStability,

@@ -92,7 +92,7 @@ impl<'a> Edges<'a> {
         }
         let of_registers = facts.writes.pairs().filter(|(_, (key, _))| !history.is_list(*key));
         let pairs = of_registers
-            .map(|(_, (_, version))| (facts.known(version).parent, version))
+            .map(|(_, (_, version))| (facts.version(version).parent, version))
             .filter(|(parent, _)| *parent != NONE);
         let children = Groups::from_pairs(facts.versions.len(), pairs);
         for parent in 0..children.count() {

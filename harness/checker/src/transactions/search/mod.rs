@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use ordalia_history::Outcome;
-use order::Sorted;
+use order::TopologicalOrder;
 
 use super::edge_kind::Kind;
 use crate::transactions::facts::Facts;
@@ -30,7 +30,7 @@ pub(crate) struct Chain {
 impl Chain {
     pub fn versions(facts: &Facts<'_>, first: Id) -> impl Iterator<Item = Id> {
         std::iter::successors(Some(first), move |version| {
-            Some(facts.known(*version).child).filter(|child| ![NONE, first].contains(child))
+            Some(facts.version(*version).child).filter(|child| ![NONE, first].contains(child))
         })
     }
 
@@ -53,8 +53,8 @@ pub(crate) enum Stop {
     GaveUp(&'static str),
 }
 
-/// A step, while the search runs.
-struct Taken {
+/// A [`Step`], with the bookkeeping that the search needs to retract it.
+struct SearchStep {
     chains: [Chain; 2],
     otherwise: Vec<Edge>,
     /// The guesses that the step rests on; a guess rests on itself.
@@ -67,8 +67,8 @@ struct Taken {
 struct Search<'a> {
     facts: &'a Facts<'a>,
     readers: &'a Groups<Id>,
-    sorted: Sorted<'a>,
-    steps: Vec<Taken>,
+    order: TopologicalOrder<'a>,
+    steps: Vec<SearchStep>,
     /// The keys whose chains may overlap.
     unsettled: BTreeSet<Id>,
     limits: Limits,
@@ -90,7 +90,7 @@ pub(crate) fn search(
     let mut search = Search {
         facts,
         readers,
-        sorted: Sorted::new(view, vertices),
+        order: TopologicalOrder::new(view, vertices),
         steps: Vec::new(),
         unsettled: BTreeSet::new(),
         limits,
@@ -100,7 +100,7 @@ pub(crate) fn search(
         // The anti-dependencies in the graph say what follows the part of a list that was read. Without them, a chain must.
         let needs_root_chain = !facts.history.is_list(key) || !view.has_anti_dependencies();
         let root = if needs_root_chain { Some(facts.root(key)) } else { None };
-        let is_first = |version: &Id| root.is_none_or(|root| facts.known(root).child != *version);
+        let is_first = |version: &Id| root.is_none_or(|root| facts.version(root).child != *version);
         let firsts = root.into_iter().chain(unplaced.get(key).iter().copied().filter(is_first));
         firsts.map(|first| Chain::from(facts, first)).collect()
     };
@@ -113,7 +113,7 @@ pub(crate) fn search(
             }
         }
     }
-    Ok(search.sorted.vertices)
+    Ok(search.order.vertices)
 }
 
 /// When each transaction has probably committed. One that only reads disturbs nobody, so it comes as early as it can.
@@ -140,7 +140,7 @@ fn ranks(facts: &Facts<'_>) -> Vec<u32> {
 impl<'a> Search<'a> {
     /// The edges that put one chain before another: its last version is written and read before the other begins.
     fn edges(&self, [earlier, later]: [Chain; 2], step: Id) -> impl Iterator<Item = (Id, Hop)> + use<'a> {
-        let view = self.sorted.view;
+        let view = self.order.view;
         let history = self.facts.history;
         let readers = self.readers;
         let to = history.writer(later.first);
@@ -157,14 +157,14 @@ impl<'a> Search<'a> {
         let position = |own: &Self, chain: &Chain| {
             own.facts
                 .installer(chain.first)
-                .map(|txn| own.sorted.positions[own.sorted.view.commit(txn) as usize])
+                .map(|txn| own.order.positions[own.order.view.commit(txn) as usize])
         };
         chains.sort_by_key(|chain| position(self, chain));
-        self.sorted.paths.work += chains.len() as u64;
+        self.order.paths.work += chains.len() as u64;
         for pair in chains.windows(2) {
             let mut pair = [pair[0], pair[1]];
             pair.sort_by_key(|chain| position(self, chain));
-            if self.edges(pair, NONE).all(|edge| self.sorted.is_forward(edge)) {
+            if self.edges(pair, NONE).all(|edge| self.order.is_forward(edge)) {
                 continue;
             }
             self.check_limits()?;
@@ -190,7 +190,7 @@ impl<'a> Search<'a> {
             }
             _ if crate::shutdown::is_shutting_down() => Err(Stop::GaveUp("the search was interrupted")),
             Limits { work, deadline, .. }
-                if self.sorted.paths.work > work || deadline.is_some_and(|end| Instant::now() > end) =>
+                if self.order.paths.work > work || deadline.is_some_and(|end| Instant::now() > end) =>
             {
                 Err(Stop::GaveUp("the search for a version order ran out of time"))
             }
@@ -201,8 +201,8 @@ impl<'a> Search<'a> {
     fn take(&mut self, chains: [Chain; 2], otherwise: Vec<Edge>, guesses: Vec<Id>) -> Id {
         let step = self.steps.len() as Id;
         self.bytes += (192 + 32 * otherwise.len() + 12 * guesses.len()) as u64;
-        self.sorted.paths.work += guesses.len() as u64;
-        self.steps.push(Taken {
+        self.order.paths.work += guesses.len() as u64;
+        self.steps.push(SearchStep {
             chains,
             otherwise,
             guesses: guesses.clone(),
@@ -222,7 +222,7 @@ impl<'a> Search<'a> {
     /// The step to this order, if the opposite gives a cycle.
     fn forced(&mut self, [earlier, later]: [Chain; 2]) -> Option<Id> {
         let cycle =
-            self.edges([later, earlier], self.steps.len() as Id).find_map(|edge| self.sorted.cycle(edge))?;
+            self.edges([later, earlier], self.steps.len() as Id).find_map(|edge| self.order.cycle(edge))?;
         self.guess([later, earlier]);
         let Ok(step) = self.reverse(cycle) else { unreachable!("the cycle rests on the guess just made") };
         Some(step)
@@ -250,7 +250,7 @@ impl<'a> Search<'a> {
 
     fn remove_edges(&mut self, step: Id) {
         for (from, _) in self.edges(self.steps[step as usize].chains, step) {
-            self.sorted.added[from as usize].retain(|hop| hop.step != step);
+            self.order.added[from as usize].retain(|hop| hop.step != step);
         }
     }
 
@@ -259,7 +259,7 @@ impl<'a> Search<'a> {
         let mut pending = vec![step];
         while let Some(step) = pending.pop() {
             self.check_limits()?;
-            let Taken { chains, is_retracted: false, .. } = self.steps[step as usize] else { continue };
+            let SearchStep { chains, is_retracted: false, .. } = self.steps[step as usize] else { continue };
             if let Err(cycle) = self.edges(chains, step).try_for_each(|edge| self.add(edge)) {
                 self.remove_edges(step);
                 pending.extend([self.reverse(cycle)?, step]);
@@ -269,9 +269,9 @@ impl<'a> Search<'a> {
     }
 
     fn add(&mut self, edge: (Id, Hop)) -> Result<(), Vec<Edge>> {
-        let view = self.sorted.view;
+        let view = self.order.view;
         let history = self.facts.history;
-        let moved = self.sorted.add(edge)?.into_iter().filter_map(|vertex| view.txn(vertex));
+        let moved = self.order.add(edge)?.into_iter().filter_map(|vertex| view.txn(vertex));
         self.unsettled.extend(moved.flat_map(|txn| history.ops.get(txn)).map(|op| op.key));
         Ok(())
     }
@@ -280,7 +280,7 @@ impl<'a> Search<'a> {
         let mut steps = BTreeMap::new();
         let mut needed = cycle.iter().filter_map(|edge| edge.step).collect::<BTreeSet<_>>();
         while let Some(step) = needed.pop_last() {
-            let Taken { chains: [earlier, later], otherwise, .. } = &self.steps[step as usize];
+            let SearchStep { chains: [earlier, later], otherwise, .. } = &self.steps[step as usize];
             needed.extend(otherwise.iter().filter_map(|edge| edge.step));
             steps.insert(
                 step,

@@ -4,7 +4,7 @@ use crate::transactions::Id;
 use crate::transactions::finding::Edge;
 use crate::transactions::graph::{Hop, Paths, View};
 
-pub(super) struct Sorted<'g> {
+pub(super) struct TopologicalOrder<'g> {
     pub view: View<'g>,
     pub vertices: Vec<Id>,
     pub positions: Vec<u32>,
@@ -13,7 +13,7 @@ pub(super) struct Sorted<'g> {
     pub paths: Paths,
 }
 
-impl<'g> Sorted<'g> {
+impl<'g> TopologicalOrder<'g> {
     pub fn new(view: View<'g>, vertices: Vec<Id>) -> Self {
         let mut positions = vec![0; vertices.len()];
         for (position, vertex) in (0..).zip(&vertices) {

@@ -103,9 +103,9 @@ fn random<W: World>(seed: u64, count: usize, shape: impl Fn(usize) -> Shape) -> 
 }
 
 #[derive(Debug)]
-struct Qualifying;
+struct QualifyingHistories;
 
-impl Tests for Qualifying {
+impl Tests for QualifyingHistories {
     fn run<W: World>(&self) {
         let shape = |round| Shape { clients: 2 + round % 5, count: 4 + round % 5, domain: 0, crashes: 0.0 };
         let tally = random::<W>(21, 2_000, shape);
@@ -117,13 +117,13 @@ impl Tests for Qualifying {
 
 #[test]
 fn random_histories_of_distinct_values() {
-    each(&Qualifying);
+    each(&QualifyingHistories);
 }
 
 #[derive(Debug)]
-struct Crashing;
+struct CrashingHistories;
 
-impl Tests for Crashing {
+impl Tests for CrashingHistories {
     fn run<W: World>(&self) {
         let shape =
             |round| Shape { clients: 2 + round % 4, count: 4 + round % 5, domain: round % 3, crashes: 0.2 };
@@ -135,7 +135,7 @@ impl Tests for Crashing {
 
 #[test]
 fn random_histories_with_crashes_and_duplicates() {
-    each(&Crashing);
+    each(&CrashingHistories);
 }
 
 /// Queues with unique values are always decided, in spite of crashes.

@@ -9,9 +9,9 @@ use crate::collections::worlds::{Shape, Tests, World, each, mutate, name, simula
 use crate::support::{compare, compare_all, oracle};
 
 #[derive(Debug)]
-struct AllOfTwo;
+struct AllHistoriesOfTwo;
 
-impl Tests for AllOfTwo {
+impl Tests for AllHistoriesOfTwo {
     fn run<W: World>(&self) {
         let verdicts = compare_all(&W::model(), &W::first(), &W::alphabet(), 2);
         assert!(verdicts.iter().all(|count| *count > 50), "{}: {verdicts:?}", name::<W>());
@@ -20,13 +20,13 @@ impl Tests for AllOfTwo {
 
 #[test]
 fn all_histories_of_two_operations() {
-    each(&AllOfTwo);
+    each(&AllHistoriesOfTwo);
 }
 
 #[derive(Debug)]
-struct RandomOnes;
+struct RandomHistories;
 
-impl Tests for RandomOnes {
+impl Tests for RandomHistories {
     fn run<W: World>(&self) {
         let mut rng = ChaCha8Rng::seed_from_u64(11);
         let mut verdicts = [0u32; 2];
@@ -49,7 +49,7 @@ impl Tests for RandomOnes {
 
 #[test]
 fn random_histories_with_crashes_and_duplicates() {
-    each(&RandomOnes);
+    each(&RandomHistories);
 }
 
 /// The verdict of brute force if each crashed dequeue took one fixed value, for all choices of these values.
@@ -92,9 +92,9 @@ fn unknown_removals_agree_with_trying_every_value() {
 }
 
 #[derive(Debug)]
-struct LongOnes;
+struct LongHistories;
 
-impl Tests for LongOnes {
+impl Tests for LongHistories {
     fn run<W: World>(&self) {
         let mut rng = ChaCha8Rng::seed_from_u64(13);
         for round in 0..20 {
@@ -109,7 +109,7 @@ impl Tests for LongOnes {
 
 #[test]
 fn histories_of_real_objects_are_linearizable() {
-    each(&LongOnes);
+    each(&LongHistories);
 }
 
 #[test]

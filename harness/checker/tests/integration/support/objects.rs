@@ -99,11 +99,11 @@ impl Object for Cell {
 
 /// A register with versions.
 #[derive(Default)]
-pub struct Numbered {
+pub struct VersionedCell {
     held: Option<(Value, u64)>,
 }
 
-impl Object for Numbered {
+impl Object for VersionedCell {
     fn request(&self, rng: &mut ChaCha8Rng, domain: i64) -> (&'static str, Value) {
         let version = rng.random_range(0..4u64);
         let value = number(rng, domain);

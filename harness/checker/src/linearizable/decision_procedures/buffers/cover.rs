@@ -1,6 +1,6 @@
 //! The times at which some value was certainly in the buffer.
 
-use super::pairs::{BufferHistory, Empty, Pair, Pairs};
+use super::pairs::{BufferHistory, EmptyTake, Pair, Pairs};
 use crate::linearizable::{DecisionProcedureResult, ValueId};
 
 /// The open intervals in which values were certainly in the buffer.
@@ -84,7 +84,7 @@ pub(super) fn free_moments(
     }
     let cover = Cover::new(&pairs.pairs);
     let moments = pairs.empties.iter().map(|empty| cover.gap(empty.from, empty.by).ok_or(empty));
-    moments.collect::<Result<_, &Empty>>().map_err(|empty| {
+    moments.collect::<Result<_, &EmptyTake>>().map_err(|empty| {
         if pairs.crashed_takes {
             return DecisionProcedureResult::Abstain("a crashed operation may have removed the last value");
         }

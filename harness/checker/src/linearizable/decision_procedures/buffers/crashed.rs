@@ -20,8 +20,8 @@ use super::cover::Cover;
 use super::pairs::{BufferHistory, NEVER, NO_CALL, Pair, Pairs};
 use crate::linearizable::{DecisionProcedureResult, ValueId};
 
-/// The loose values and the crashed takes.
-struct Loose {
+/// The loose values, and the crashed takes that may have removed them.
+struct LooseValues {
     /// Positions of the pairs, sorted by the ends of their puts.
     pairs: Vec<usize>,
     /// The end of the put of each pair in `pairs`.
@@ -30,7 +30,7 @@ struct Loose {
     takes: Vec<(u64, u32)>,
 }
 
-impl Loose {
+impl LooseValues {
     fn new(pairs: &Pairs) -> Self {
         let mut loose: Vec<usize> =
             (0..pairs.pairs.len()).filter(|at| !pairs.pairs[*at].is_taken()).collect();
@@ -64,7 +64,7 @@ pub(super) fn assign(
     history: &BufferHistory<'_>,
     pairs: &mut Pairs,
 ) -> Result<Vec<u64>, DecisionProcedureResult> {
-    let loose = Loose::new(pairs);
+    let loose = LooseValues::new(pairs);
     let overtaken = overtaken(history, pairs, &loose)?;
     remove_loose(history, pairs, &loose, overtaken)
 }
@@ -77,7 +77,7 @@ pub(super) fn assign_unordered(
     history: &BufferHistory<'_>,
     pairs: &mut Pairs,
 ) -> Result<Vec<u64>, DecisionProcedureResult> {
-    let loose = Loose::new(pairs);
+    let loose = LooseValues::new(pairs);
     remove_loose(history, pairs, &loose, 0)
 }
 
@@ -89,14 +89,14 @@ pub(super) fn empty_moments(
     history: &BufferHistory<'_>,
     pairs: &Pairs,
 ) -> Result<Vec<u64>, DecisionProcedureResult> {
-    moments(history, pairs, &Loose::new(pairs))
+    moments(history, pairs, &LooseValues::new(pairs))
 }
 
 /// Lets crashed takes remove at least so many loose values, and all that were put before the buffer was found empty.
 fn remove_loose(
     history: &BufferHistory<'_>,
     pairs: &mut Pairs,
-    loose: &Loose,
+    loose: &LooseValues,
     at_least: usize,
 ) -> Result<Vec<u64>, DecisionProcedureResult> {
     let moments = moments(history, pairs, loose)?;
@@ -111,7 +111,7 @@ fn remove_loose(
 fn overtaken(
     history: &BufferHistory<'_>,
     pairs: &Pairs,
-    loose: &Loose,
+    loose: &LooseValues,
 ) -> Result<usize, DecisionProcedureResult> {
     let mut taken: Vec<&Pair> = pairs.pairs.iter().filter(|pair| pair.is_taken()).collect();
     taken.sort_by_key(|pair| pair.put_from);
@@ -138,7 +138,7 @@ fn overtaken(
 fn moments(
     history: &BufferHistory<'_>,
     pairs: &Pairs,
-    loose: &Loose,
+    loose: &LooseValues,
 ) -> Result<Vec<u64>, DecisionProcedureResult> {
     let taken: Vec<Pair> = pairs.pairs.iter().filter(|pair| pair.is_taken()).copied().collect();
     let cover = Cover::new(&taken);

@@ -38,7 +38,7 @@ impl Pair {
 
 /// A take that found the buffer empty.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Empty {
+pub(super) struct EmptyTake {
     pub(super) call: u32,
     pub(super) from: u64,
     pub(super) by: u64,
@@ -48,7 +48,7 @@ pub(super) struct Empty {
 #[derive(Debug, Default)]
 pub(super) struct Pairs {
     pub(super) pairs: Vec<Pair>,
-    pub(super) empties: Vec<Empty>,
+    pub(super) empties: Vec<EmptyTake>,
     /// Whether there are crashed takes. They are in none of the pairs.
     pub(super) crashed_takes: bool,
     /// The crashed takes without a known value: invocation and call.
@@ -137,7 +137,7 @@ impl BufferHistory<'_> {
         for (at, call) in self.calls.iter().enumerate() {
             match (call.op, call.complete) {
                 (QueueOrStackOp::Empty, Some(_)) => {
-                    let empty = Empty { call: at as u32, from: self.from(call), by: self.by(call) };
+                    let empty = EmptyTake { call: at as u32, from: self.from(call), by: self.by(call) };
                     others.empties.push(empty);
                 }
                 (QueueOrStackOp::TakeUnknown, _) => others.unknown_takes.push((self.from(call), at as u32)),

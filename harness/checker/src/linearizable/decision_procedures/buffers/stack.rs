@@ -16,8 +16,8 @@
 
 use super::cover::free_moments;
 use super::crashed_pops;
-use super::pairs::{BYTES_PER_CALL, BufferHistory, Empty, NO_CALL, Pair};
-use super::trees::{Coverage, Greatest};
+use super::pairs::{BYTES_PER_CALL, BufferHistory, EmptyTake, NO_CALL, Pair};
+use super::trees::{Coverage, MaxTree};
 use crate::linearizable::{
     BudgetLimit, BudgetTracker, DecisionProcedure, DecisionProcedureResult, ObjectHistory,
 };
@@ -50,9 +50,9 @@ impl DecisionProcedure<Stack> for StackDecisionProcedure {
     }
 }
 
-/// A call, and the start of its interval.
+/// A call, and the earliest time at which it can take effect.
 #[derive(Clone, Copy)]
-struct Placed {
+struct TimedCall {
     from: u64,
     call: u32,
 }
@@ -85,12 +85,19 @@ fn judge(
 ///
 /// # Errors
 /// Fails with some values that have no legal order even without the others.
-pub(super) fn arrange(pairs: &[Pair], empties: &[Empty], moments: &[u64]) -> Result<Vec<usize>, Vec<Pair>> {
+pub(super) fn arrange(
+    pairs: &[Pair],
+    empties: &[EmptyTake],
+    moments: &[u64],
+) -> Result<Vec<usize>, Vec<Pair>> {
     let (mut certain, passing): (Vec<Pair>, Vec<Pair>) =
         pairs.iter().partition(|pair| pair.put_by < pair.take_from);
     certain.sort_unstable_by_key(|pair| pair.put_by);
-    let mut empties: Vec<Placed> =
-        empties.iter().zip(moments).map(|(empty, from)| Placed { from: *from, call: empty.call }).collect();
+    let mut empties: Vec<TimedCall> = empties
+        .iter()
+        .zip(moments)
+        .map(|(empty, from)| TimedCall { from: *from, call: empty.call })
+        .collect();
     empties.sort_unstable_by_key(|empty| empty.from);
     match Nesting::new(&certain).unfold(&empties) {
         Ok(nested) => Ok(merge(&nested, passing)),
@@ -105,28 +112,28 @@ enum Work {
     /// Place the pop of a value.
     Pop(usize),
     /// Place a pop that found the stack empty.
-    Empty(Placed),
+    Empty(TimedCall),
 }
 
 /// The values that were certainly in the stack, sorted by the end of their push.
 struct Nesting<'a> {
     values: &'a [Pair],
     coverage: Coverage,
-    pop_starts: Greatest,
+    pop_starts: MaxTree,
     /// The ends of the pops of the values that can be at the bottom.
-    bottoms: Greatest,
+    bottoms: MaxTree,
     /// The values sorted by the start of their push. The first `begun` of them are in `bottoms`, or are
     /// placed already.
     by_start: Vec<u32>,
     begun: usize,
     gone: Vec<bool>,
-    order: Vec<Placed>,
+    order: Vec<TimedCall>,
 }
 
 impl<'a> Nesting<'a> {
     fn new(values: &'a [Pair]) -> Self {
         let mut coverage = Coverage::new(values.len());
-        let mut pop_starts = Greatest::new(values.len());
+        let mut pop_starts = MaxTree::new(values.len());
         for (at, pair) in values.iter().enumerate() {
             coverage.add(at + 1, covered(values, at), 1);
             pop_starts.set(at, pair.take_from);
@@ -137,7 +144,7 @@ impl<'a> Nesting<'a> {
             values,
             coverage,
             pop_starts,
-            bottoms: Greatest::new(values.len()),
+            bottoms: MaxTree::new(values.len()),
             by_start,
             begun: 0,
             gone: vec![false; values.len()],
@@ -149,7 +156,7 @@ impl<'a> Nesting<'a> {
     ///
     /// # Errors
     /// Fails with some values that have no legal order even without the others.
-    fn unfold(mut self, empties: &[Placed]) -> Result<Vec<Placed>, Vec<usize>> {
+    fn unfold(mut self, empties: &[TimedCall]) -> Result<Vec<TimedCall>, Vec<usize>> {
         let mut work = self.parts(0, self.values.len(), empties);
         while let Some(next) = work.pop() {
             match next {
@@ -159,7 +166,7 @@ impl<'a> Nesting<'a> {
                 }
                 Work::Pop(at) => {
                     let pair = &self.values[at];
-                    self.order.push(Placed { from: pair.take_from, call: pair.take });
+                    self.order.push(TimedCall { from: pair.take_from, call: pair.take });
                 }
                 Work::Empty(empty) => self.order.push(empty),
             }
@@ -169,12 +176,12 @@ impl<'a> Nesting<'a> {
 
     /// Splits a range where the stack may have been empty, and adds the pops that found it empty. Returns the
     /// parts in reverse order.
-    fn parts(&self, start: usize, end: usize, empties: &[Placed]) -> Vec<Work> {
+    fn parts(&self, start: usize, end: usize, empties: &[TimedCall]) -> Vec<Work> {
         let mut parts = Vec::new();
         let mut empties = empties.iter().copied().peekable();
         let mut next = self.coverage.first_bare(start, end);
         while let Some(first) = next {
-            let ahead = |empty: &Placed| empty.from <= self.values[first].put_by;
+            let ahead = |empty: &TimedCall| empty.from <= self.values[first].put_by;
             while let Some(empty) = empties.next_if(ahead) {
                 parts.push(Work::Empty(empty));
             }
@@ -197,7 +204,7 @@ impl<'a> Nesting<'a> {
             found = true;
             let pair = &self.values[at];
             if pair.put != NO_CALL {
-                self.order.push(Placed { from: pair.put_from, call: pair.put });
+                self.order.push(TimedCall { from: pair.put_from, call: pair.put });
             }
             if pair.is_taken() {
                 work.push(Work::Pop(at));
@@ -254,7 +261,7 @@ fn covered(values: &[Pair], at: usize) -> usize {
 }
 
 /// Adds the values whose push and pop are placed directly after each other.
-fn merge(nested: &[Placed], mut passing: Vec<Pair>) -> Vec<usize> {
+fn merge(nested: &[TimedCall], mut passing: Vec<Pair>) -> Vec<usize> {
     passing.sort_unstable_by_key(|pair| pair.take_from);
     let mut order = Vec::with_capacity(nested.len() + 2 * passing.len());
     let mut passing = passing.iter().peekable();
@@ -263,12 +270,12 @@ fn merge(nested: &[Placed], mut passing: Vec<Pair>) -> Vec<usize> {
         order
             .extend([pair.put, pair.take].iter().filter(|call| **call != NO_CALL).map(|call| *call as usize));
     };
-    for placed in nested {
-        time = time.max(placed.from);
+    for timed in nested {
+        time = time.max(timed.from);
         while let Some(pair) = passing.next_if(|pair| pair.take_from < time) {
             add(pair, &mut order);
         }
-        order.push(placed.call as usize);
+        order.push(timed.call as usize);
     }
     for pair in passing {
         add(pair, &mut order);

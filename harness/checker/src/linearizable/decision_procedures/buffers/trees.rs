@@ -1,12 +1,12 @@
 //! Segment trees over positions.
 
-/// The maximum over ranges; 0 stands for no number.
-pub(super) struct Greatest {
+/// A segment tree for range maximum queries. 0 marks an empty position.
+pub(super) struct MaxTree {
     leaves: usize,
     nodes: Vec<u64>,
 }
 
-impl Greatest {
+impl MaxTree {
     pub(super) fn new(count: usize) -> Self {
         let leaves = count.next_power_of_two();
         Self { leaves, nodes: vec![0; 2 * leaves] }
@@ -173,7 +173,7 @@ mod tests {
 
         #[test]
         fn the_maximum_of_each_range_is_found(numbers in proptest::collection::vec(0u64..9, 1..20)) {
-            let mut greatest = Greatest::new(numbers.len());
+            let mut greatest = MaxTree::new(numbers.len());
             for (at, number) in numbers.iter().enumerate() { greatest.set(at, *number); }
             for start in 0..numbers.len() {
                 for end in start..=numbers.len() {

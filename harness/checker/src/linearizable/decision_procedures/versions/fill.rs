@@ -8,7 +8,7 @@ use crate::linearizable::ValueId;
 
 /// The crashed writes of one value.
 #[derive(Default)]
-struct Equal<'a> {
+struct CrashedWrites<'a> {
     writes: Vec<&'a Span>,
     /// How many of these writes are invoked so far.
     begun: usize,
@@ -16,7 +16,7 @@ struct Equal<'a> {
     waiting: Vec<&'a Span>,
 }
 
-impl<'a> Equal<'a> {
+impl<'a> CrashedWrites<'a> {
     /// Takes the last write that was invoked by then.
     fn take(&mut self, latest: u64) -> Option<&'a Span> {
         while let Some(write) = self.writes.get(self.begun).filter(|write| write.from <= latest) {
@@ -32,9 +32,9 @@ impl<'a> Equal<'a> {
 /// # Errors
 /// Fails if there are too few crashed writes.
 pub(super) fn fill(levels: &Levels, bounds: &Bounds) -> Result<Vec<usize>, Stop> {
-    let mut equal: BTreeMap<ValueId, Equal<'_>> = BTreeMap::new();
+    let mut crashed_writes: BTreeMap<ValueId, CrashedWrites<'_>> = BTreeMap::new();
     for (value, write) in &levels.free {
-        equal.entry(*value).or_default().writes.push(write);
+        crashed_writes.entry(*value).or_default().writes.push(write);
     }
     let mut writers: Vec<Option<usize>> = vec![None; levels.by_number.len()];
     for (level, current) in levels.by_number.iter().enumerate().skip(1) {
@@ -44,7 +44,8 @@ pub(super) fn fill(levels: &Levels, bounds: &Bounds) -> Result<Vec<usize>, Stop>
             (Some(call), _) => Some(call),
             (None, None) => None,
             (None, Some((value, _))) => {
-                let write = equal.get_mut(&value).and_then(|equal| equal.take(latest));
+                let write =
+                    crashed_writes.get_mut(&value).and_then(|crashed_writes| crashed_writes.take(latest));
                 Some(write.ok_or_else(|| vacant(levels))?.call)
             }
         };

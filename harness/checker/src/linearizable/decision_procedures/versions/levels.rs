@@ -54,12 +54,12 @@ pub(super) struct Levels {
     /// The cas operations that were refused at versions that the register never had.
     pub(super) refused_elsewhere: Vec<Span>,
     /// Crashed and refused cas operations above the highest level, by level.
-    pub(super) above: BTreeMap<usize, Vec<Above>>,
+    pub(super) above: BTreeMap<usize, Vec<CallAboveTop>>,
 }
 
 /// A call that names a level above the highest one.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Above {
+pub(super) enum CallAboveTop {
     Bound(ValueId, Span),
     Refused(Span),
 }
@@ -152,7 +152,7 @@ impl Levels {
         match (call.op, level, completed) {
             (VersionedOp::Refused(_), Some(level), true) => match self.by_number.get_mut(level) {
                 Some(entry) => entry.refused.push(span),
-                None => self.above.entry(level).or_default().push(Above::Refused(span)),
+                None => self.above.entry(level).or_default().push(CallAboveTop::Refused(span)),
             },
             (VersionedOp::Refused(_), None, true) => self.refused_elsewhere.push(span),
             (VersionedOp::Refused(_) | VersionedOp::Read(_), _, false) | (VersionedOp::Attempt(..), ..) => {}
@@ -184,7 +184,7 @@ impl Levels {
 
     fn write(&mut self, level: usize, value: ValueId, span: Span, completed: bool) -> Result<(), Stop> {
         let Some(entry) = self.by_number.get_mut(level) else {
-            self.above.entry(level).or_default().push(Above::Bound(value, span));
+            self.above.entry(level).or_default().push(CallAboveTop::Bound(value, span));
             return Ok(());
         };
         if !completed {
@@ -203,8 +203,8 @@ impl Levels {
         let mut entry = Level::default();
         for above in self.above.remove(&level).unwrap_or_default() {
             match above {
-                Above::Bound(value, span) => entry.bound.push((value, span)),
-                Above::Refused(span) => entry.refused.push(span),
+                CallAboveTop::Bound(value, span) => entry.bound.push((value, span)),
+                CallAboveTop::Refused(span) => entry.refused.push(span),
             }
         }
         self.by_number.push(entry);
@@ -213,7 +213,7 @@ impl Levels {
     /// Collects the cas operations that were refused above the highest level.
     pub(super) fn settle(&mut self) {
         for above in std::mem::take(&mut self.above).into_values().flatten() {
-            if let Above::Refused(span) = above {
+            if let CallAboveTop::Refused(span) = above {
                 self.refused_elsewhere.push(span);
             }
         }

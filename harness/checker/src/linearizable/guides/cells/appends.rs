@@ -9,9 +9,9 @@ use super::{Access, Appends};
 /// The observers that are looked at besides the pending ones.
 const LOOKAHEAD: usize = 3;
 
-/// What may be used to build a string.
+/// The starting value and the calls that a plan may use to build a string.
 #[derive(Clone, Copy)]
-struct Means {
+struct PlanConstraints {
     /// The value to start from.
     held: u32,
     /// A call that is used up.
@@ -25,7 +25,7 @@ impl Search<'_> {
         let held = self.order.instead_of(0);
         if self.order.unmet(call).is_some() {
             let plan = [false, true].into_iter().find_map(|may_use_crashed| {
-                self.plan(call, Means { held, without: None, may_use_crashed }, appends)
+                self.plan(call, PlanConstraints { held, without: None, may_use_crashed }, appends)
             });
             return plan.is_some_and(|plan| self.begin(&plan));
         }
@@ -52,9 +52,9 @@ impl Search<'_> {
         appends: &Appends,
     ) -> Option<bool> {
         for may_use_crashed in [false, true] {
-            let before = Means { held: self.order.instead_of(0), without: None, may_use_crashed };
+            let before = PlanConstraints { held: self.order.instead_of(0), without: None, may_use_crashed };
             if let Some(later) =
-                self.plan(observer, Means { held: after, without: Some(call), ..before }, appends)
+                self.plan(observer, PlanConstraints { held: after, without: Some(call), ..before }, appends)
             {
                 // Observers compete for calls. So if the search is stuck, it also tries to build a string while that is cheaper.
                 let may_build_now =
@@ -93,21 +93,26 @@ impl Search<'_> {
     }
 
     /// Calls that build the string of an observer in time, in their order.
-    fn plan(&mut self, observer: usize, means: Means, appends: &Appends) -> Option<Vec<usize>> {
+    fn plan(
+        &mut self,
+        observer: usize,
+        constraints: PlanConstraints,
+        appends: &Appends,
+    ) -> Option<Vec<usize>> {
         let mut value = *self.cells.calls[observer].op.needs().first()?;
         let end = self.cells.deadline(observer);
         // What the calls must produce, the last first.
         let mut wanted = Vec::new();
         loop {
             self.order.steps += 2;
-            if value == means.held
-                && let Some(plan) = self.assign(&wanted, end, means)
+            if value == constraints.held
+                && let Some(plan) = self.assign(&wanted, end, constraints)
             {
                 return Some(plan);
             }
             if !self.cells.sources[value as usize].is_empty() {
                 wanted.push(value);
-                if let Some(plan) = self.assign(&wanted, end, means) {
+                if let Some(plan) = self.assign(&wanted, end, constraints) {
                     return Some(plan);
                 }
                 wanted.pop();
@@ -122,7 +127,7 @@ impl Search<'_> {
     ///
     /// Returns the calls in the order in which they must take effect, without placing them. `end` is the completion of the
     /// observer, by which all of them must be invoked. Returns `None` if no call is found for one of the entries.
-    fn assign(&mut self, wanted: &[u32], end: u64, means: Means) -> Option<Vec<usize>> {
+    fn assign(&mut self, wanted: &[u32], end: u64, constraints: PlanConstraints) -> Option<Vec<usize>> {
         let cells = self.cells;
         let mut plan = Vec::new();
         // The latest invocation in the plan. A call that completed before it cannot come next.
@@ -131,8 +136,8 @@ impl Search<'_> {
             // Charge the work to the search's budget of steps.
             self.order.steps += 4 + self.order.pending().len() / 2;
             let fits = |call: &usize| {
-                let is_free = Some(*call) != means.without && !plan.contains(call);
-                let is_allowed = means.may_use_crashed || cells.calls[*call].complete.is_some();
+                let is_free = Some(*call) != constraints.without && !plan.contains(call);
+                let is_allowed = constraints.may_use_crashed || cells.calls[*call].complete.is_some();
                 cells.calls[*call].op.produces() == Some(*value)
                     && is_free
                     && is_allowed
@@ -143,7 +148,8 @@ impl Search<'_> {
             let sources = &cells.sources[*value as usize];
             let future = &sources[sources.partition_point(|call| self.order.is_invoked(*call))..];
             let future = future.iter().copied().take_while(|call| cells.calls[*call].invoke <= end);
-            let spare = means.may_use_crashed.then(|| self.spare(*value as usize)).into_iter().flatten();
+            let spare =
+                constraints.may_use_crashed.then(|| self.spare(*value as usize)).into_iter().flatten();
             let call = self.order.pending().iter().copied().chain(spare).chain(future).find(fits)?;
             time = time.max(cells.calls[call].invoke);
             plan.push(call);

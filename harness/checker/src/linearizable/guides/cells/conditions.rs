@@ -29,9 +29,9 @@ struct Window {
 
 /// The latest times at which a cell certainly held two different values, the later one first.
 #[derive(Clone, Copy, Default)]
-struct Latest([(Time, u32); 2]);
+struct LatestValues([(Time, u32); 2]);
 
-impl Latest {
+impl LatestValues {
     fn note(&mut self, time: Time, value: u32) {
         let [first, second] = &mut self.0;
         if first.1 == value {
@@ -63,7 +63,7 @@ pub(super) fn too_few_sources(cells: &Cells) -> Option<u64> {
 /// The windows of all observers, sorted by value and then by end. With unique values, a list for each would take more memory.
 fn windows(cells: &Cells) -> Vec<Window> {
     let mut windows = Vec::new();
-    let mut latest = vec![Latest::default(); cells.initial.len()];
+    let mut latest = vec![LatestValues::default(); cells.initial.len()];
     let mut completed = cells.completed.iter().peekable();
     for call in &cells.calls {
         while let Some(earlier) = completed.next_if(|at| cells.deadline(**at) < call.invoke) {

@@ -2,8 +2,8 @@
 
 use super::{Access, Cells};
 
-/// A placed call, and the data to undo it.
-struct Placed {
+/// A placed call, and the data needed to undo it.
+struct Placement {
     call: usize,
     /// The value that the call has replaced.
     replaced: Option<u32>,
@@ -16,7 +16,7 @@ pub(super) struct Order<'a> {
     cells: &'a Cells,
     /// The value of each cell.
     held: Vec<u32>,
-    placed: Vec<Placed>,
+    placed: Vec<Placement>,
     is_placed: Vec<bool>,
     /// The calls before this position are invoked: no unplaced call completed before their invocation.
     invoked: usize,
@@ -107,7 +107,7 @@ impl<'a> Order<'a> {
     }
 
     fn push(&mut self, call: usize, replaced: Option<u32>) {
-        self.placed.push(Placed { call, replaced, invoked: self.invoked });
+        self.placed.push(Placement { call, replaced, invoked: self.invoked });
         self.is_placed[call] = true;
     }
 
@@ -140,7 +140,7 @@ impl<'a> Order<'a> {
         self.invoked = invoked;
         self.pending.retain(|call| *call < invoked);
         while self.placed.len() > length
-            && let Some(Placed { call, replaced, .. }) = self.placed.pop()
+            && let Some(Placement { call, replaced, .. }) = self.placed.pop()
         {
             self.is_placed[call] = false;
             if let Some(value) = replaced {

@@ -12,7 +12,7 @@ use std::rc::Rc;
 
 use foldhash::HashMap;
 
-use super::prefix::{Pair, Part, Prefix, Successors, Unpaired};
+use super::prefix::{Pair, Part, Prefix, Successors, UnpairedCalls};
 use super::{NEVER, Queue, Span};
 use crate::linearizable::partition::sorted_by;
 use crate::linearizable::{BudgetLimit, HeuristicResult, MemoryReservation, StepCounter};
@@ -121,7 +121,7 @@ impl Pass<'_> {
     fn select(&mut self, mut candidates: Vec<Candidate>) -> Result<Vec<Rc<Node>>, BudgetLimit> {
         self.steps.spend(4 * candidates.len())?;
         candidates.sort_by_key(|candidate| candidate.cost);
-        let mut seen: HashMap<(Unpaired, Unpaired), Vec<Rc<[u32]>>> = HashMap::default();
+        let mut seen: HashMap<(UnpairedCalls, UnpairedCalls), Vec<Rc<[u32]>>> = HashMap::default();
         let mut beam = Vec::new();
         let mut bytes = size_of_val(&*candidates);
         for Candidate { cost, parent, pair } in candidates {

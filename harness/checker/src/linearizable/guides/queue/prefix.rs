@@ -31,7 +31,7 @@ pub(super) struct Pair {
 
 /// The unpaired calls among the completed puts, or among the completed takes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Unpaired {
+pub(super) struct UnpairedCalls {
     /// The calls from this position on were invoked after the completion of a pending one.
     next: u32,
     /// The unpaired calls before that position, in order of completion.
@@ -40,7 +40,7 @@ pub(super) struct Unpaired {
     inversions: u64,
 }
 
-impl Unpaired {
+impl UnpairedCalls {
     /// The first completion.
     fn deadline(&self, spans: &[Span]) -> u64 {
         self.pending.first().map_or(NEVER, |first| spans[*first as usize].by)
@@ -74,8 +74,8 @@ impl Unpaired {
 /// A sequence of pairs, without their order.
 #[derive(Clone, Debug)]
 pub(super) struct Prefix {
-    pub(super) puts: Unpaired,
-    pub(super) takes: Unpaired,
+    pub(super) puts: UnpairedCalls,
+    pub(super) takes: UnpairedCalls,
     /// The number of used calls in each class of crashed calls.
     pub(super) used: Rc<[u32]>,
     /// The latest invocation of a paired take.
@@ -96,7 +96,7 @@ impl Prefix {
     /// The prefix with one more pair. `placed` is called with its put, its take, and each take that then finds nothing.
     pub(super) fn then(&self, pair: Pair, queue: &Queue, placed: &mut dyn FnMut(&Span)) -> Self {
         let mut next = self.clone();
-        let mut remove = |part, unpaired: &mut Unpaired, spans: &[Span]| match part {
+        let mut remove = |part, unpaired: &mut UnpairedCalls, spans: &[Span]| match part {
             Part::Completed(at) => {
                 unpaired.remove(at, spans);
                 spans[at as usize]
@@ -132,7 +132,7 @@ impl Prefix {
 
     /// How far the pairs, with this one, depart from the order of completion. Calls that complete late are better kept.
     pub(super) fn inversions_after(&self, pair: Pair, queue: &Queue) -> u64 {
-        let of = |part, unpaired: &Unpaired, spans: &[Span]| match part {
+        let of = |part, unpaired: &UnpairedCalls, spans: &[Span]| match part {
             Part::Completed(at) => unpaired.inversions_after(&spans[at as usize]),
             Part::Crashed(_) => unpaired.inversions,
         };

@@ -24,7 +24,7 @@ mod watches;
 
 use requests::{Exchange, Requests};
 
-use super::floors::{Floors, Shown};
+use super::floors::{Floors, ObservedRevision};
 use crate::linearizable::BudgetTracker;
 use crate::properties::watch;
 use crate::wording::wrong;
@@ -62,11 +62,11 @@ impl Checker for EtcdRobustnessChecker {
         if !requests.completed.iter().any(|exchange| exchange.revision > 1) {
             findings.unknown("nothing", || "no response shows a change to the store");
         }
-        let shown = requests
+        let observed = requests
             .completed
             .iter()
-            .map(|request| Shown { revision: request.revision, by: request.operation });
-        let floors = Floors::new(shown.collect());
+            .map(|request| ObservedRevision { revision: request.revision, by: request.operation });
+        let floors = Floors::new(observed.collect());
         for exchange in &requests.completed {
             check_real_time(exchange, &floors, &mut findings);
         }

@@ -30,8 +30,9 @@ pub(super) struct Exchange<'a> {
     pub is_change: bool,
 }
 
-/// Equal requests with an unknown outcome. They can replace each other, so only the earliest unused one need be tried.
-pub(super) struct Crashed {
+/// Identical requests with an unknown outcome. They are interchangeable, so only the earliest unused one needs to be
+/// tried.
+pub(super) struct CrashedRequests {
     pub request: Request,
     /// The indices of their invocations, in order.
     pub invocations: Vec<u64>,
@@ -40,7 +41,7 @@ pub(super) struct Crashed {
 /// The requests that may have changed the store or have shown it.
 pub(super) struct Requests<'a> {
     pub completed: Vec<Exchange<'a>>,
-    pub crashed: Vec<Crashed>,
+    pub crashed: Vec<CrashedRequests>,
     pub watches: Vec<Watch>,
 }
 
@@ -157,11 +158,11 @@ fn classes(
     indeterminate: Vec<(Request, u64)>,
     completed: &[Exchange<'_>],
     watches: &[Watch],
-) -> Vec<Crashed> {
+) -> Vec<CrashedRequests> {
     let mut seen: BTreeSet<&Content> =
         completed.iter().flat_map(Exchange::found).filter_map(|found| found.1).collect();
     seen.extend(watches.iter().flat_map(Watch::values));
-    let mut classes: Vec<Crashed> = Vec::new();
+    let mut classes: Vec<CrashedRequests> = Vec::new();
     for (mut request, invocation) in indeterminate {
         if let Request::Txn(txn) = &mut request {
             for step in txn.on_success.iter_mut().chain(&mut txn.on_failure) {
@@ -170,7 +171,7 @@ fn classes(
         }
         match classes.iter_mut().find(|class| class.request == request) {
             Some(class) => class.invocations.push(invocation),
-            None => classes.push(Crashed { request, invocations: vec![invocation] }),
+            None => classes.push(CrashedRequests { request, invocations: vec![invocation] }),
         }
     }
     classes

@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 use std::hash::{BuildHasherDefault, Hash, Hasher};
 
-use super::crashed::Crashed;
-use super::placed::Placed;
+use super::crashed::CrashedCalls;
+use super::placed::PlacedRanks;
 use crate::linearizable::tracker::MemoryReservation;
 use crate::linearizable::{BudgetLimit, BudgetTracker};
 
@@ -31,8 +31,8 @@ pub(super) struct Configuration<S> {
 impl<S> Configuration<S> {
     /// The current configuration of the search.
     pub(super) fn new(
-        placed: &Placed,
-        crashed: &Crashed,
+        placed: &PlacedRanks,
+        crashed: &CrashedCalls,
         frontier: u32,
         state: S,
         unobserved: Option<S>,
@@ -54,13 +54,13 @@ impl<S> Configuration<S> {
     }
 }
 
-/// A set of configurations whose memory counts against the budget.
-pub(super) struct Seen<'a, S> {
+/// The visited configurations. Their memory counts against the budget.
+pub(super) struct ConfigurationCache<'a, S> {
     table: HashSet<Configuration<S>, BuildHasherDefault<Mix>>,
     reservation: MemoryReservation<'a>,
 }
 
-impl<'a, S: Clone + Eq + Hash> Seen<'a, S> {
+impl<'a, S: Clone + Eq + Hash> ConfigurationCache<'a, S> {
     /// An empty set.
     pub(super) fn new(tracker: &'a BudgetTracker) -> Self {
         Self { table: HashSet::default(), reservation: tracker.reservation() }
@@ -160,8 +160,8 @@ mod tests {
     #[test]
     fn crashed_and_completed_calls_give_different_configurations() {
         let call = Call { op: (), invoke: 0, complete: None };
-        let mut crashed = Crashed::new(&[(0, &call)], &[0], None);
-        let mut placed = Placed::new(65);
+        let mut crashed = CrashedCalls::new(&[(0, &call)], &[0], None);
+        let mut placed = PlacedRanks::new(65);
         let bare = placed.window().count();
         placed.add(64);
         assert_eq!((bare, placed.window().count()), (1, 2));
