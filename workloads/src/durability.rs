@@ -38,7 +38,7 @@ const SETTLE_NS: u64 = 3_000_000_000;
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "durable",
     about: "no write acknowledged as durable is lost, and no failed write takes effect",
-    make: |_| Box::new(Durable),
+    make: |_| Box::new(DurabilityChecker),
 }];
 
 /// The `durability` workload.
@@ -136,7 +136,7 @@ impl Workload for Durability {
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats = Stats::default().expecting(["cas"]).observing(&["cas"], reads_value).exempting(["read"]);
-        with_general(vec![Box::new(Durable)], stats)
+        with_general(vec![Box::new(DurabilityChecker)], stats)
     }
 }
 
@@ -163,9 +163,9 @@ fn fates<'a>(of: &KeyOperations<'a>) -> Option<Vec<(&'a Operation, bool)>> {
     Some(writes.iter().map(|(number, write)| (*write, survivors.contains(number))).collect())
 }
 
-struct Durable;
+struct DurabilityChecker;
 
-impl Checker for Durable {
+impl Checker for DurabilityChecker {
     fn name(&self) -> &str {
         "durable"
     }

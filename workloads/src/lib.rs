@@ -42,7 +42,7 @@ use coordination::{
 use ordalia_generator::WorkloadInfo;
 use ordalia_report::Section;
 use replicated::{Data, Replicated};
-use revisions::{Extra, Revisions};
+use revisions::{ExtraActivity, Revisions};
 use transactions::{Bank, Pattern, Transactions};
 
 /// Returns the `register` workload: reads, writes and compare-and-set on many keys, each of which must be
@@ -187,14 +187,14 @@ pub static ALL: &[WorkloadInfo] = &[
     WorkloadInfo {
         name: "watch-revisions",
         about: "watches resume from a revision and must report every change exactly once and in order",
-        make: |settings| Box::new(Revisions::new(Extra::Nothing, settings)),
+        make: |settings| Box::new(Revisions::new(ExtraActivity::Nothing, settings)),
         requires: revisions::REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: "watch-compaction",
         about: "like watch-revisions, but clients also compact old revisions",
-        make: |settings| Box::new(Revisions::new(Extra::Compaction, settings)),
+        make: |settings| Box::new(Revisions::new(ExtraActivity::Compaction, settings)),
         requires: revisions::COMPACTION_REQUIRES,
         checkers: &[],
     },
@@ -202,7 +202,7 @@ pub static ALL: &[WorkloadInfo] = &[
         name: "watch-progress",
         about: "like watch-revisions, but also checks that a progress notification never precedes the \
              changes it covers",
-        make: |settings| Box::new(Revisions::new(Extra::Progress, settings)),
+        make: |settings| Box::new(Revisions::new(ExtraActivity::Progress, settings)),
         requires: revisions::REQUIRES,
         checkers: &[],
     },

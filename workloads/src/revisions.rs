@@ -42,9 +42,9 @@ const LISTEN_MS: u64 = 250;
 /// Each client is told of each change, so the history grows with the rate times the number of clients.
 const DEFAULT_RATE: f64 = 200.0;
 
-/// What the clients do beside their writes and watches.
+/// What the clients do in addition to their writes and watches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Extra {
+pub(crate) enum ExtraActivity {
     Nothing,
     /// After most deletes a client compacts up to the delete, and watches from there. That is the oldest change that the
     /// store must keep, although its key is gone.
@@ -56,19 +56,19 @@ pub(crate) enum Extra {
 /// The generators and checkers of the workloads `watch-revisions`, `watch-compaction` and `watch-progress`.
 pub(crate) struct Revisions {
     settings: WorkloadSettings,
-    extra: Extra,
+    extra: ExtraActivity,
     /// A revision of this run from which on no compaction can have discarded a change; 0 before the first write.
     kept: Arc<AtomicU64>,
 }
 
 impl Revisions {
-    pub(crate) fn new(extra: Extra, settings: &WorkloadSettings) -> Self {
+    pub(crate) fn new(extra: ExtraActivity, settings: &WorkloadSettings) -> Self {
         Self { settings: *settings, extra, kept: Arc::default() }
     }
 
     fn client(&self) -> impl Fn(Thread) -> Client + use<> {
         let seed = self.settings.seed;
-        let compacts = self.extra == Extra::Compaction;
+        let compacts = self.extra == ExtraActivity::Compaction;
         let kept = Arc::clone(&self.kept);
         move |thread| Client {
             rng: rng(seed, thread),
@@ -206,7 +206,7 @@ impl Workload for Revisions {
                 is_prefix: op.key.is_none(),
                 from: op.value["from"].as_u64(),
                 for_ms: LISTEN_MS,
-                asks_progress: self.extra == Extra::Progress,
+                asks_progress: self.extra == ExtraActivity::Progress,
             }),
         })
     }
@@ -226,7 +226,7 @@ impl Workload for Revisions {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        let compact = (self.extra == Extra::Compaction).then_some("compact");
+        let compact = (self.extra == ExtraActivity::Compaction).then_some("compact");
         let stats = Stats::default()
             .expecting(["write", "delete", "txn", "watch"].into_iter().chain(compact))
             .observing(&["write", "txn"], |operation| {
@@ -242,7 +242,7 @@ mod tests {
 
     use super::*;
 
-    fn client(extra: Extra) -> Client {
+    fn client(extra: ExtraActivity) -> Client {
         Revisions::new(extra, &WorkloadSettings::default()).client()(0)
     }
 
@@ -266,7 +266,7 @@ mod tests {
 
     #[test]
     fn a_watch_resumes_after_the_last_event_of_the_one_before() {
-        let mut client = client(Extra::Nothing);
+        let mut client = client(ExtraActivity::Nothing);
         client.observe(&ok("write", json!({"revision": 4})));
         assert_eq!(client.resumed_watch(), watch_prefix(Some(4)));
         client
@@ -283,8 +283,8 @@ mod tests {
             let delete = ok("delete", json!({"revision": 8}));
             (0..100).filter_map(|_| client.next(Some(&delete))).find(|op| op.f == "compact")
         };
-        assert_eq!(compaction(&mut client(Extra::Nothing)), None);
-        let mut client = client(Extra::Compaction);
+        assert_eq!(compaction(&mut client(ExtraActivity::Nothing)), None);
+        let mut client = client(ExtraActivity::Compaction);
         assert_eq!(compaction(&mut client).map(|op| op.value), Some(8.into()));
         assert_eq!(client.next(Some(&ok("compact", 8.into()))), Some(watch_prefix(Some(8))));
         assert_eq!(client.resumed_watch(), watch_prefix(Some(8)), "earlier revisions are gone");

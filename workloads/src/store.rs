@@ -23,7 +23,7 @@ use serde_json::json;
 
 use crate::shared::keys::{Keys, OperationSampler, key};
 use crate::shared::settings::{read_of_changed_key, reads_value, request_key, with_general};
-use crate::shared::translated::{Translated, Translation};
+use crate::shared::translated::{TranslatingChecker, Translation};
 
 /// The name of the workload with transfers, and of its operation.
 pub(crate) const TRANSFER: &str = "transfer";
@@ -198,7 +198,8 @@ impl Workload for Store {
         let mut linearizable = models::Kv::default().checker();
         if self.has_transfers {
             let translate = Translation::Each(unless_transfer);
-            linearizable = Box::new(Translated { name: "linearizable", translate, checker: linearizable });
+            linearizable =
+                Box::new(TranslatingChecker { name: "linearizable", translate, checker: linearizable });
         }
         let kinds = if self.has_cas { STORE_REQUIRES } else { PLAIN_REQUIRES };
         let stats = Stats::default()

@@ -27,8 +27,8 @@ const LASTING: [(&str, &[&str]); 8] = [
 /// An operation of the nemesis: its first event, and its last.
 struct Step<'a>(&'a Event, &'a Event);
 
-/// A fault that is not healed yet.
-struct Open<'a> {
+/// A fault that has not been healed yet.
+struct OpenFault<'a> {
     at: usize,
     subject: &'a str,
     ended_by: &'static [&'static str],
@@ -38,7 +38,7 @@ struct Open<'a> {
 pub(crate) fn windows(events: &[Event]) -> Vec<FaultWindow> {
     let steps = steps(events);
     let mut windows = Vec::<FaultWindow>::new();
-    let mut open = Vec::<Open<'_>>::new();
+    let mut open = Vec::<OpenFault<'_>>::new();
     // Where nodes are killed, `start` starts them again, also if they are running.
     let revivals: Vec<&str> = steps
         .iter()
@@ -49,7 +49,7 @@ pub(crate) fn windows(events: &[Event]) -> Vec<FaultWindow> {
         .collect();
     for step in &steps {
         let (verb, subject) = step.words();
-        let is_ended = |fault: &mut Open<'_>| {
+        let is_ended = |fault: &mut OpenFault<'_>| {
             fault.ended_by.contains(&verb)
                 && (fault.subject == subject || verb == "heal" || fault.subject.is_empty() && verb != "start")
         };
@@ -66,14 +66,15 @@ pub(crate) fn windows(events: &[Event]) -> Vec<FaultWindow> {
         let mut window = step.window(windows.len() as u64);
         if let Some((_, ended_by)) = LASTING.iter().find(|(begin, _)| *begin == verb) {
             // A further partition or change of the clocks replaces the one before.
-            let is_replaced = |fault: &mut Open<'_>| fault.subject == subject && fault.ended_by == *ended_by;
+            let is_replaced =
+                |fault: &mut OpenFault<'_>| fault.subject == subject && fault.ended_by == *ended_by;
             if !window.has(FaultEffect::KeepsDown) && !window.has(FaultEffect::Pauses) {
                 for fault in open.extract_if(.., is_replaced) {
                     windows[fault.at].end_ns = Some(step.0.time);
                 }
             }
             window.end_ns = None;
-            open.push(Open { at: windows.len(), subject, ended_by });
+            open.push(OpenFault { at: windows.len(), subject, ended_by });
         }
         windows.push(window);
     }

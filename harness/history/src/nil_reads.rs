@@ -20,11 +20,11 @@ struct Invocation {
     key: Option<Value>,
 }
 
-/// For each register, the time and the process of the first completion that shows that it was written.
+/// For each register, the time and process of the first completion that shows it was written.
 #[derive(Default)]
-struct Written(HashMap<Register, (u64, Process)>);
+struct FirstWrites(HashMap<Register, (u64, Process)>);
 
-impl Written {
+impl FirstWrites {
     fn add(&mut self, invocation: &Invocation, name: Option<String>, completed: u64) {
         self.0.entry((invocation.key.clone(), name)).or_insert((completed, invocation.process));
     }
@@ -47,20 +47,22 @@ impl Written {
             return 0;
         };
         let count = steps.len();
-        let mut written = Vec::new();
+        let mut first_writes = Vec::new();
         steps.retain(|step| {
             let name = step[1].as_str().map_or_else(|| step[1].to_string(), str::to_owned);
             let first = initial.get(&name).unwrap_or(&Value::Null);
             let is_read = step[0] == "read" || step[0] == "r";
             if is_read && step[2].is_null() {
-                return first.is_null() || written.contains(&name) || self.is_before(invocation, Some(name));
+                return first.is_null()
+                    || first_writes.contains(&name)
+                    || self.is_before(invocation, Some(name));
             }
             if !is_read || step[2] != *first {
-                written.push(name);
+                first_writes.push(name);
             }
             true
         });
-        for name in written {
+        for name in first_writes {
             self.add(invocation, Some(name), event.time);
         }
         count - steps.len()
@@ -92,7 +94,7 @@ impl LoadedHistory {
             return 0;
         }
         let mut open: HashMap<Process, Invocation> = HashMap::new();
-        let mut written = Written::default();
+        let mut first_writes = FirstWrites::default();
         let mut reads = 0;
         let mut steps = 0;
         for event in &mut self.events {
@@ -108,14 +110,14 @@ impl LoadedHistory {
             }
             invocation.key = invocation.key.or_else(|| event.key.clone());
             if let Value::Object(registers) = initial {
-                steps += written.add_steps(&invocation, event, registers);
+                steps += first_writes.add_steps(&invocation, event, registers);
             }
-            if is_read_of_nil(event) && !written.is_before(&invocation, None) {
+            if is_read_of_nil(event) && !first_writes.is_before(&invocation, None) {
                 event.kind = EventType::Info;
                 event.error = Some(OpError::new("value-unknown"));
                 reads += 1;
             } else if shows_write(event, initial) {
-                written.add(&invocation, None, event.time);
+                first_writes.add(&invocation, None, event.time);
             }
         }
         self.reading.drop_records(RecordDropReason::NilRead, reads as u64);

@@ -175,7 +175,7 @@ impl EventPairingError {
 /// Fails at the first event that is inconsistent with earlier events; see [`EventPairingError`].
 pub fn pair(events: &[Event]) -> Result<Vec<Operation>, EventPairingError> {
     let mut operations: Vec<Operation> = Vec::with_capacity(events.len() / 2 + 1);
-    let mut open = Open::default();
+    let mut open = OpenOperations::default();
     let mut previous = 0;
     for event in events {
         if event.time < previous {
@@ -211,15 +211,15 @@ pub fn pair(events: &[Event]) -> Result<Vec<Operation>, EventPairingError> {
 /// Clients with numbers below this are stored in a table.
 const NUMBERED: usize = 1 << 12;
 
-/// The pending operation of each process, by its position. In most histories clients have low numbers, so
-/// these are stored in a table, and all others in a map.
+/// The position of each process's open operation. Clients usually have low numbers, so they are stored in a table, and
+/// all other processes in a map.
 #[derive(Default)]
-pub(crate) struct Open {
+pub(crate) struct OpenOperations {
     numbered: Vec<Option<usize>>,
     others: HashMap<Process, usize>,
 }
 
-impl Open {
+impl OpenOperations {
     /// Adds a pending operation. Returns the previous one, if any.
     #[inline]
     pub(crate) fn insert(&mut self, process: Process, operation: usize) -> Option<usize> {

@@ -11,11 +11,11 @@ use flate2::write::GzEncoder;
 const ZSTD_LEVEL: i32 = 1;
 
 /// A history file opened for writing. The file is incomplete until [`HistoryFileWriter::finish`] is called.
-pub struct HistoryFileWriter(Inner);
+pub struct HistoryFileWriter(Encoder);
 
 type Output = BufWriter<Box<dyn Write>>;
 
-enum Inner {
+enum Encoder {
     Plain(Output),
     Gzip(GzEncoder<Output>),
     Zstd(zstd::Encoder<'static, Output>),
@@ -31,15 +31,15 @@ impl HistoryFileWriter {
         let output = BufWriter::new(Box::new(File::create(path)?) as Box<dyn Write>);
         let extension = path.extension().map(|extension| extension.to_string_lossy().to_ascii_lowercase());
         Ok(Self(match extension.as_deref() {
-            Some("gz") => Inner::Gzip(GzEncoder::new(output, Compression::default())),
+            Some("gz") => Encoder::Gzip(GzEncoder::new(output, Compression::default())),
             Some("zst") => zstd_encoder(output)?,
-            _ => Inner::Plain(output),
+            _ => Encoder::Plain(output),
         }))
     }
 
     /// Writes to any output, uncompressed.
     pub fn plain(output: impl Write + 'static) -> Self {
-        Self(Inner::Plain(BufWriter::new(Box::new(output))))
+        Self(Encoder::Plain(BufWriter::new(Box::new(output))))
     }
 
     /// Writes to any output, compressed with zstd.
@@ -56,35 +56,35 @@ impl HistoryFileWriter {
     /// Fails if the output returns an error.
     pub fn finish(self) -> io::Result<()> {
         match self.0 {
-            Inner::Plain(output) => output,
-            Inner::Gzip(encoder) => encoder.finish()?,
-            Inner::Zstd(encoder) => encoder.finish()?,
+            Encoder::Plain(output) => output,
+            Encoder::Gzip(encoder) => encoder.finish()?,
+            Encoder::Zstd(encoder) => encoder.finish()?,
         }
         .flush()
     }
 }
 
-fn zstd_encoder(output: Output) -> io::Result<Inner> {
+fn zstd_encoder(output: Output) -> io::Result<Encoder> {
     let mut encoder = zstd::Encoder::new(output, ZSTD_LEVEL)?;
     // Without a checksum, a damaged file could be read as another history.
     encoder.include_checksum(true)?;
-    Ok(Inner::Zstd(encoder))
+    Ok(Encoder::Zstd(encoder))
 }
 
 impl Write for HistoryFileWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         match &mut self.0 {
-            Inner::Plain(output) => output.write(bytes),
-            Inner::Gzip(encoder) => encoder.write(bytes),
-            Inner::Zstd(encoder) => encoder.write(bytes),
+            Encoder::Plain(output) => output.write(bytes),
+            Encoder::Gzip(encoder) => encoder.write(bytes),
+            Encoder::Zstd(encoder) => encoder.write(bytes),
         }
     }
 
     fn flush(&mut self) -> io::Result<()> {
         match &mut self.0 {
-            Inner::Plain(output) => output.flush(),
-            Inner::Gzip(encoder) => encoder.flush(),
-            Inner::Zstd(encoder) => encoder.flush(),
+            Encoder::Plain(output) => output.flush(),
+            Encoder::Gzip(encoder) => encoder.flush(),
+            Encoder::Zstd(encoder) => encoder.flush(),
         }
     }
 }

@@ -26,8 +26,8 @@ const MAX_EXPANSION: u64 = 1_000;
 /// What a compressed file may hold in any case, in bytes.
 const EXPANDED_BYTES: u64 = 256 << 20;
 
-/// A stream with the bytes that were already read put back.
-pub(crate) type Rejoined<R> = io::Chain<Cursor<Vec<u8>>, R>;
+/// A stream whose already consumed bytes have been put back.
+pub(crate) type RewoundStream<R> = io::Chain<Cursor<Vec<u8>>, R>;
 
 /// Opens a file, decompressing it if it starts with a gzip or zstd header. Reading fails if the contents
 /// exceed both 256 MiB and 1,000 times the file size.
@@ -54,7 +54,10 @@ pub fn decompress(file: File) -> io::Result<Box<dyn BufRead>> {
     }
     let content = decoder(file, is_gzip)?;
     let format = if is_gzip { "gzip" } else { "zstd" };
-    Ok(Box::new(BufReader::with_capacity(CHUNK_BYTES, Expanded { content, format, left, newlines: 0 })))
+    Ok(Box::new(BufReader::with_capacity(
+        CHUNK_BYTES,
+        DecompressedStream { content, format, left, newlines: 0 },
+    )))
 }
 
 #[cfg(feature = "compression")]
@@ -71,8 +74,8 @@ fn decoder(_: impl BufRead, _: bool) -> io::Result<Box<dyn Read>> {
     Err(io::Error::new(io::ErrorKind::Unsupported, why))
 }
 
-/// The content of a compressed file. It fails if it is longer than expected, and its errors say how far it could be read.
-struct Expanded<R> {
+/// A compressed file's content. Reading fails if it is longer than expected, and errors report how much was read.
+struct DecompressedStream<R> {
     content: R,
     /// The name of the compression.
     format: &'static str,
@@ -80,7 +83,7 @@ struct Expanded<R> {
     newlines: u64,
 }
 
-impl<R> Expanded<R> {
+impl<R> DecompressedStream<R> {
     fn locate(&self, error: io::Error) -> io::Error {
         let found = match error.kind() {
             io::ErrorKind::UnexpectedEof => "the end of the file, which is truncated".to_owned(),
@@ -96,7 +99,7 @@ impl<R> Expanded<R> {
     }
 }
 
-impl<R: Read> Read for Expanded<R> {
+impl<R: Read> Read for DecompressedStream<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let length = self.content.read(buffer).map_err(|error| self.locate(error))?;
         self.newlines += memchr::memchr_iter(b'\n', &buffer[..length]).count() as u64;
@@ -112,7 +115,7 @@ impl<R: Read> Read for Expanded<R> {
 }
 
 /// The first bytes of a stream (fewer only if it ends), and the stream with these bytes.
-pub(crate) fn with_head<R: BufRead>(mut reader: R, length: usize) -> io::Result<(Vec<u8>, Rejoined<R>)> {
+pub(crate) fn with_head<R: BufRead>(mut reader: R, length: usize) -> io::Result<(Vec<u8>, RewoundStream<R>)> {
     let mut head = Vec::new();
     reader.by_ref().take(length as u64).read_to_end(&mut head)?;
     Ok((head.clone(), Cursor::new(head).chain(reader)))
@@ -140,8 +143,9 @@ mod tests {
 
     #[test]
     fn a_stream_is_read_up_to_its_limit() {
-        let read =
-            |left| io::read_to_string(Expanded { content: &b"abc"[..], format: "gzip", left, newlines: 0 });
+        let read = |left| {
+            io::read_to_string(DecompressedStream { content: &b"abc"[..], format: "gzip", left, newlines: 0 })
+        };
         assert_eq!(read(3).unwrap(), "abc");
         assert!(read(2).unwrap_err().to_string().contains("decompress it first"));
     }

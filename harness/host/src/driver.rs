@@ -72,8 +72,8 @@ pub(crate) enum Outbound {
     HttpCall { call: u64, url: String, body: Value, timeout: Duration },
 }
 
-/// An effect that is not carried out yet.
-enum Pending {
+/// An effect that has not been executed yet.
+enum PendingEffect {
     Out(Outbound),
     Trace { event: &'static str, detail: String },
 }
@@ -94,9 +94,9 @@ pub(crate) struct NodeLoop<D, O> {
     byzantine: Option<MessageCorruptor>,
     outlet: O,
     /// Effects before the first persisted record.
-    immediate: Vec<Pending>,
+    immediate: Vec<PendingEffect>,
     /// Effects after it, which wait until the records are durable.
-    held: Vec<Pending>,
+    held: Vec<PendingEffect>,
 }
 
 impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> NodeLoop<D, O> {
@@ -212,20 +212,20 @@ impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> NodeLoop<D, O> {
             Inbound::Request { handle, request } => match self.program.read_request(&request) {
                 Ok(request) => self.step(Input::Request { handle, request }),
                 Err(refusal) => {
-                    self.queue(Pending::Out(Outbound::Reply { handle, result: Err(refusal) }));
+                    self.queue(PendingEffect::Out(Outbound::Reply { handle, result: Err(refusal) }));
                     Ok(())
                 }
             },
             Inbound::HttpReply { call, outcome } => self.step(Input::HttpReply { call, outcome }),
             Inbound::Inspect { handle } => {
                 let result = Ok(Body::new(&InspectBody { inspection: self.process.inspect() }));
-                self.queue(Pending::Out(Outbound::Reply { handle, result }));
+                self.queue(PendingEffect::Out(Outbound::Reply { handle, result }));
                 Ok(())
             }
             Inbound::Status { handle } => {
                 let status = self.process.status();
                 let fsyncs = self.storage.fsyncs();
-                self.queue(Pending::Out(Outbound::Status { handle, status, fsyncs }));
+                self.queue(PendingEffect::Out(Outbound::Status { handle, status, fsyncs }));
                 Ok(())
             }
         }
@@ -256,19 +256,19 @@ impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> NodeLoop<D, O> {
         for effect in effects.drain() {
             match effect {
                 Effect::Send { to, message } if self.peers.contains(&to) => {
-                    self.queue(Pending::Out(Outbound::Send { to, message }));
+                    self.queue(PendingEffect::Out(Outbound::Send { to, message }));
                 }
                 // To itself, or to a node that does not exist.
                 Effect::Send { .. } => {}
                 Effect::Reply { handle, result } => {
                     let result = result.map(|reply| reply.body());
-                    self.queue(Pending::Out(Outbound::Reply { handle, result }));
+                    self.queue(PendingEffect::Out(Outbound::Reply { handle, result }));
                 }
-                Effect::Trace { event, detail } => self.queue(Pending::Trace { event, detail }),
-                Effect::NodeEvent(event) => self.queue(Pending::Out(Outbound::NodeEvent(*event))),
+                Effect::Trace { event, detail } => self.queue(PendingEffect::Trace { event, detail }),
+                Effect::NodeEvent(event) => self.queue(PendingEffect::Out(Outbound::NodeEvent(*event))),
                 Effect::HttpCall { call, url, body, timeout } => {
                     let http_call = Outbound::HttpCall { call, url, body, timeout };
-                    self.queue(Pending::Out(http_call));
+                    self.queue(PendingEffect::Out(http_call));
                 }
 
                 Effect::WriteBehind(record) => self.storage.stage(&record)?,
@@ -283,7 +283,7 @@ impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> NodeLoop<D, O> {
         Ok(())
     }
 
-    fn queue(&mut self, pending: Pending) {
+    fn queue(&mut self, pending: PendingEffect) {
         let queue = if self.storage.needs_commit() { &mut self.held } else { &mut self.immediate };
         queue.push(pending);
     }
@@ -302,13 +302,13 @@ impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> NodeLoop<D, O> {
     }
 
     /// Carries out effects in order, and returns the empty list for reuse.
-    fn release(&mut self, mut list: Vec<Pending>) -> Result<Vec<Pending>, HostError> {
+    fn release(&mut self, mut list: Vec<PendingEffect>) -> Result<Vec<PendingEffect>, HostError> {
         let mut out = Vec::with_capacity(list.len());
         for pending in list.drain(..) {
             match pending {
-                Pending::Out(outbound @ Outbound::Status { .. }) => out.push(outbound),
-                Pending::Out(outbound) => out.extend(self.faults.survives_effect().then_some(outbound)),
-                Pending::Trace { event, detail } => tracing::info!(node = %self.id, event, "{detail}"),
+                PendingEffect::Out(outbound @ Outbound::Status { .. }) => out.push(outbound),
+                PendingEffect::Out(outbound) => out.extend(self.faults.survives_effect().then_some(outbound)),
+                PendingEffect::Trace { event, detail } => tracing::info!(node = %self.id, event, "{detail}"),
             }
         }
         if !out.is_empty() {

@@ -52,14 +52,14 @@ fn run_node(listen: SocketAddr, data: &str) -> ExitCode {
 }
 
 /// A running node, with its directory and the socket that reserves its port.
-struct Started {
+struct RunningNode {
     child: Child,
     address: SocketAddr,
     _reserved: Socket,
     directory: tempfile::TempDir,
 }
 
-fn spawn(damage: bool) -> Started {
+fn spawn(damage: bool) -> RunningNode {
     let reserved = Socket::new(Domain::IPV4, Type::STREAM, None).unwrap();
     reserved.set_reuse_port(true).unwrap();
     reserved.bind(&SocketAddr::from(([127, 0, 0, 1], 0)).into()).unwrap();
@@ -74,11 +74,11 @@ fn spawn(damage: bool) -> Started {
         .stdin(Stdio::piped())
         .spawn()
         .unwrap();
-    Started { child, address, _reserved: reserved, directory }
+    RunningNode { child, address, _reserved: reserved, directory }
 }
 
 /// Waits until the started process answers.
-fn wait_until_ready(started: &Started) {
+fn wait_until_ready(started: &RunningNode) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let begun = Instant::now();
     loop {
@@ -90,7 +90,7 @@ fn wait_until_ready(started: &Started) {
 }
 
 /// Waits until the node ends by itself; returns its exit status.
-fn wait_for_end(mut started: Started) -> Option<i32> {
+fn wait_for_end(mut started: RunningNode) -> Option<i32> {
     let begun = Instant::now();
     loop {
         if let Some(status) = started.child.try_wait().unwrap() {

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use etherparse::PacketBuilder;
 use ordalia_node::NodeId;
-use ordalia_store::record::{Capture, Captured, ConfinedPath, Framing, Transfer};
+use ordalia_store::record::{Capture, CapturedEvent, ConfinedPath, Framing, Transfer};
 use pcap_file::DataLink;
 use pcap_file::pcapng::PcapNgWriter;
 use pcap_file::pcapng::blocks::enhanced_packet::{EnhancedPacketBlock, EnhancedPacketOption};

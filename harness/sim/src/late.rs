@@ -24,9 +24,9 @@ pub(crate) struct LateMessages<M> {
     kept: Vec<(u64, usize, M)>,
 }
 
-/// What has happened to a message.
+/// Whether a link fault keeps a message, or a copy of it, for later delivery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Kept {
+pub(crate) enum Retention {
     Nothing,
     Copy,
     /// It must not be sent now.
@@ -41,16 +41,20 @@ impl<M: Clone> LateMessages<M> {
     }
 
     /// Offers a message that is being sent. `json` is its text.
-    pub(crate) fn offer(&mut self, number: u64, message: &M, json: &[u8], rng: &mut Rng) -> Kept {
+    pub(crate) fn offer(&mut self, number: u64, message: &M, json: &[u8], rng: &mut Rng) -> Retention {
         let of_type = self.types.number(json);
         let copies = || self.kept.iter().filter(|(_, other, _)| *other == of_type).count();
-        let kept = match self.change {
-            LinkChange::Hold(nth) if usize::from(nth) == of_type && self.kept.len() < HELD => Kept::Original,
-            LinkChange::Replay(probability) if copies() < COPIES && rng.chance(probability) => Kept::Copy,
-            _ => return Kept::Nothing,
+        let retention = match self.change {
+            LinkChange::Hold(nth) if usize::from(nth) == of_type && self.kept.len() < HELD => {
+                Retention::Original
+            }
+            LinkChange::Replay(probability) if copies() < COPIES && rng.chance(probability) => {
+                Retention::Copy
+            }
+            _ => return Retention::Nothing,
         };
         self.kept.push((number, of_type, message.clone()));
-        kept
+        retention
     }
 
     /// The messages with their numbers, in the order in which they were sent.

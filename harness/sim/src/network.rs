@@ -12,7 +12,7 @@ use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, compose};
 use ordalia_node::{MessageTypes, NodeId};
 
 use crate::Latency;
-use crate::late::{Kept, LateMessages};
+use crate::late::{LateMessages, Retention};
 use crate::rng::Rng;
 
 /// The maximum number of messages that a cut link holds. Beyond that, the oldest is dropped.
@@ -132,7 +132,7 @@ impl<M: Clone> Network<M> {
         }
 
         // Faults that select single messages may keep this one for later.
-        if connection.offer_to_late(number, &message, &json, rng) == Kept::Original {
+        if connection.offer_to_late(number, &message, &json, rng) == Retention::Original {
             return Delivery::NotSent;
         }
         if state.held_types != 0 && connection.types.is_selected(&json(&message), state.held_types) {
@@ -284,22 +284,28 @@ impl<M> Connection<M> {
     }
 
     /// Offers a message to the faults that keep late ones, until one of them takes it.
-    fn offer_to_late(&mut self, number: u64, message: &M, json: impl Fn(&M) -> Vec<u8>, rng: &mut Rng) -> Kept
+    fn offer_to_late(
+        &mut self,
+        number: u64,
+        message: &M,
+        json: impl Fn(&M) -> Vec<u8>,
+        rng: &mut Rng,
+    ) -> Retention
     where
         M: Clone,
     {
         if self.late.is_empty() {
-            return Kept::Nothing;
+            return Retention::Nothing;
         }
         let json = json(message);
-        let mut kept = Kept::Nothing;
+        let mut retention = Retention::Nothing;
         for late in self.late.values_mut() {
-            if kept != Kept::Original {
-                kept = kept.max(late.offer(number, message, &json, rng));
+            if retention != Retention::Original {
+                retention = retention.max(late.offer(number, message, &json, rng));
             }
         }
-        self.affected += u64::from(kept != Kept::Nothing);
-        kept
+        self.affected += u64::from(retention != Retention::Nothing);
+        retention
     }
 
     /// Keeps a message until a fault ends.

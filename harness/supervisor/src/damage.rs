@@ -89,12 +89,12 @@ pub struct DamageRecord {
     pub file: Option<String>,
     /// The offset of the flipped bit, or the new length, in bytes.
     pub offset: Option<u64>,
-    former: Former,
+    original: OriginalData,
 }
 
-/// What a repair needs.
+/// The data that a repair restores.
 #[derive(Clone, Debug)]
-enum Former {
+enum OriginalData {
     Byte { inode: Inode, offset: u64, right: u8, wrong: u8 },
     Tail { inode: Inode, offset: u64, used: Vec<u8>, length: u64 },
     Contents { backup: PathBuf },
@@ -135,7 +135,7 @@ impl Damage {
                 data.copy_to(&backup).and_then(|()| data.remove(|path| !is_spared(spared, path)))?
             }
         }
-        Ok(Some(DamageRecord { file: None, offset: None, former: Former::Contents { backup } }))
+        Ok(Some(DamageRecord { file: None, offset: None, original: OriginalData::Contents { backup } }))
     }
 }
 
@@ -166,7 +166,7 @@ impl Victim {
         let right = byte[0];
         let wrong = byte[0] ^ 1 << rng.random_range(0..8);
         self.file.write_all_at(&[wrong], offset)?;
-        Ok(self.damaged(offset, Former::Byte { inode, offset, right, wrong }))
+        Ok(self.damaged(offset, OriginalData::Byte { inode, offset, right, wrong }))
     }
 
     fn truncate(self, rng: &mut ChaCha8Rng) -> io::Result<DamageRecord> {
@@ -175,11 +175,12 @@ impl Victim {
         let offset = self.used - used.len() as u64;
         self.file.read_exact_at(&mut used, offset)?;
         self.file.set_len(offset)?;
-        Ok(self.damaged(offset, Former::Tail { inode, offset, used, length: self.entry.metadata.len() }))
+        Ok(self
+            .damaged(offset, OriginalData::Tail { inode, offset, used, length: self.entry.metadata.len() }))
     }
 
-    fn damaged(&self, offset: u64, former: Former) -> DamageRecord {
-        DamageRecord { file: Some(self.entry.path.display().to_string()), offset: Some(offset), former }
+    fn damaged(&self, offset: u64, original: OriginalData) -> DamageRecord {
+        DamageRecord { file: Some(self.entry.path.display().to_string()), offset: Some(offset), original }
     }
 }
 
@@ -214,22 +215,22 @@ impl DamageRecord {
                 .map(|entry| File::options().read(true).write(true).open(data.path().join(entry.path)))
                 .transpose()
         };
-        match &self.former {
-            Former::Byte { inode, offset, right, wrong } => {
+        match &self.original {
+            OriginalData::Byte { inode, offset, right, wrong } => {
                 let (Some(file), mut byte) = (open(*inode)?, [0]) else { return Ok(false) };
                 if file.read_at(&mut byte, *offset)? == 0 || byte != [*wrong] {
                     return Ok(false);
                 }
                 file.write_all_at(&[*right], *offset)?;
             }
-            Former::Tail { inode, offset, used, length } => {
+            OriginalData::Tail { inode, offset, used, length } => {
                 let Some(file) = open(*inode)? else { return Ok(false) };
                 if file.metadata()?.len() != *offset {
                     return Ok(false);
                 }
                 file.write_all_at(used, *offset).and_then(|()| file.set_len(*length))?;
             }
-            Former::Contents { backup } => data.restore(backup)?,
+            OriginalData::Contents { backup } => data.restore(backup)?,
         }
         Ok(true)
     }

@@ -19,7 +19,7 @@ use crate::interruptions::Interruptions;
 use crate::seccomp::{Notification, SyscallResponse};
 use crate::stalls::Stalls;
 use crate::transient::{SinceError, TransientError, TransientProgress};
-use crate::unsynced::{Descriptor, Unsynced};
+use crate::unsynced::{Descriptor, UnsyncedChanges};
 use crate::write::Write;
 use crate::{
     AioOperation, AioRequest, DataDirectory, FileChange, InterceptOptions, SupervisorError, restarts,
@@ -74,7 +74,7 @@ pub struct SyscallFaultEffect {
 }
 
 #[derive(Debug)]
-struct InForce {
+struct ActiveFault {
     disturbance: SyscallFault,
     since: Instant,
     effect: SyscallFaultEffect,
@@ -82,7 +82,7 @@ struct InForce {
     stalls: Option<Stalls>,
 }
 
-impl InForce {
+impl ActiveFault {
     fn new(disturbance: SyscallFault) -> Self {
         Self {
             disturbance,
@@ -145,12 +145,12 @@ const HOLD: Duration = Duration::from_secs(3600);
 /// All that the supervisor and its thread share.
 #[derive(Debug)]
 pub(crate) struct State {
-    pub unsynced: Unsynced,
+    pub unsynced: UnsyncedChanges,
     pub interruptions: Interruptions,
     pub steps: Steps,
     data: DataDirectory,
     intercept: InterceptOptions,
-    faults: BTreeMap<u64, InForce>,
+    faults: BTreeMap<u64, ActiveFault>,
     /// Present if the clock is watched.
     patch: Option<Patch>,
     /// Why the clock of a process could not be changed.
@@ -168,7 +168,7 @@ pub(crate) struct State {
 impl State {
     pub(crate) fn new(data: &DataDirectory, intercept: InterceptOptions) -> Result<Self, SupervisorError> {
         Ok(Self {
-            unsynced: Unsynced::new(data, intercept.directories),
+            unsynced: UnsyncedChanges::new(data, intercept.directories),
             interruptions: Interruptions::default(),
             steps: Steps::default(),
             data: data.clone(),
@@ -188,11 +188,11 @@ impl State {
         if let SyscallFault::Clock(skew) = disturbance {
             self.file_times.begin(fault, skew);
         }
-        self.faults.insert(fault, InForce::new(disturbance));
+        self.faults.insert(fault, ActiveFault::new(disturbance));
     }
 
     pub(crate) fn effect(&self, fault: u64) -> SyscallFaultEffect {
-        self.faults.get(&fault).map(InForce::effect).unwrap_or_default()
+        self.faults.get(&fault).map(ActiveFault::effect).unwrap_or_default()
     }
 
     pub(crate) fn end(&mut self, fault: u64) -> Result<SyscallFaultEffect, SupervisorError> {
@@ -346,8 +346,8 @@ impl State {
     }
 
     fn write(&mut self, caller: Caller, write: Write, since: Option<Instant>) -> io::Result<Decision> {
-        let opened = self.unsynced.look_up(caller.link(write.descriptor))?;
-        let Some(file) = opened.filter(|opened| opened.is_file) else { return Ok(CONTINUE) };
+        let target = self.unsynced.look_up(caller.link(write.descriptor))?;
+        let Some(file) = target.filter(|target| target.is_file) else { return Ok(CONTINUE) };
         let extent = caller.extent(write)?;
         let access = if extent.is_durable { Access::DurableWrite } else { Access::Write };
         if file.is_data
@@ -437,15 +437,15 @@ impl State {
                 path_of(&handle)
             }
         };
-        if let Some(opened) = self.unsynced.look_up(link)? {
-            self.unsynced.resize(&opened, length);
+        if let Some(target) = self.unsynced.look_up(link)? {
+            self.unsynced.resize(&target, length);
         }
         Ok(CONTINUE)
     }
 
     fn map(&mut self, caller: Caller, descriptor: i32, is_writable: bool) -> io::Result<Decision> {
-        let opened = self.unsynced.look_up(caller.link(descriptor))?;
-        let Some(file) = opened.filter(|opened| opened.is_file) else { return Ok(CONTINUE) };
+        let target = self.unsynced.look_up(caller.link(descriptor))?;
+        let Some(file) = target.filter(|target| target.is_file) else { return Ok(CONTINUE) };
         if is_writable {
             self.unsynced.map(&file);
         } else if caller.is_open_for_writing(descriptor)? {
@@ -465,22 +465,22 @@ impl State {
     }
 
     fn sync(&mut self, caller: Caller, descriptor: i32, since: Option<Instant>) -> io::Result<Decision> {
-        let Some(opened) = self.unsynced.look_up(caller.link(descriptor))? else { return Ok(CONTINUE) };
-        if opened.is_data && self.holds_growth(opened.inode, since) {
+        let Some(target) = self.unsynced.look_up(caller.link(descriptor))? else { return Ok(CONTINUE) };
+        if target.is_data && self.holds_growth(target.inode, since) {
             return Ok(Decision::Wait(Instant::now() + HOLD));
         }
         let descriptor = || Some(Descriptor { process: caller.process()?, number: descriptor });
-        if opened.is_data
-            && let Some(decision) = self.disturb_sync(&[opened.inode.number], descriptor, since)
+        if target.is_data
+            && let Some(decision) = self.disturb_sync(&[target.inode.number], descriptor, since)
         {
             if decision.is_failure() {
-                self.unsynced.observe(&opened, FileChange::Sync { has_failed: true });
+                self.unsynced.observe(&target, FileChange::Sync { has_failed: true });
             }
             return Ok(decision);
         }
-        self.unsynced.observe(&opened, FileChange::Sync { has_failed: false });
-        self.unsynced.skip_failed_writes(opened.inode, descriptor);
-        self.unsynced.sync(&opened);
+        self.unsynced.observe(&target, FileChange::Sync { has_failed: false });
+        self.unsynced.skip_failed_writes(target.inode, descriptor);
+        self.unsynced.sync(&target);
         Ok(CONTINUE)
     }
 
@@ -552,7 +552,7 @@ impl State {
 
     /// How far the wall clock of the node is ahead now, in nanoseconds.
     fn ahead_ns(&self) -> i64 {
-        self.faults.values().map(InForce::ahead_ns).fold(0, i64::saturating_add)
+        self.faults.values().map(ActiveFault::ahead_ns).fold(0, i64::saturating_add)
     }
 
     /// Notes that a call has met this time of a clock that is so far ahead.

@@ -15,8 +15,8 @@ use crate::decision::{Decision, State};
 use crate::lock;
 use crate::seccomp::{Listener, Notification};
 
-/// A call that a fault holds back, or that waits for a time of the wall clock.
-struct Delayed {
+/// A call that a fault is delaying, or that is waiting for a wall-clock time.
+struct DelayedCall {
     listener: Rc<Listener>,
     call: Notification,
     /// The time of its first decision. `None` if it has stalled before that.
@@ -30,7 +30,7 @@ struct Service<'a> {
     state: &'a Mutex<State>,
     /// One for each incarnation that still has a process.
     listeners: Vec<Rc<Listener>>,
-    delayed: Vec<Delayed>,
+    delayed: Vec<DelayedCall>,
 }
 
 /// Serves until the supervisor is dropped. After an error, the calls of the node fail, and the state says why.
@@ -61,8 +61,8 @@ impl Service<'_> {
         if is_woken {
             self.accept()?;
         }
-        let is_due = |delayed: &mut Delayed| is_woken || delayed.until <= Instant::now();
-        for Delayed { listener, call, since, .. } in Vec::from_iter(self.delayed.extract_if(.., is_due)) {
+        let is_due = |delayed: &mut DelayedCall| is_woken || delayed.until <= Instant::now();
+        for DelayedCall { listener, call, since, .. } in Vec::from_iter(self.delayed.extract_if(.., is_due)) {
             if listener.is_waiting(&call) {
                 self.decide(&listener, call, since)?;
             }
@@ -75,7 +75,7 @@ impl Service<'_> {
         lock(self.state).interruptions.note_call(Caller(call.thread), call.follows_gap);
         let stall = lock(self.state).stall(&call);
         let Some(until) = stall else { return self.decide(listener, call, None) };
-        self.delayed.push(Delayed { listener: Rc::clone(listener), call, since: None, until });
+        self.delayed.push(DelayedCall { listener: Rc::clone(listener), call, since: None, until });
         Ok(())
     }
 
@@ -128,7 +128,7 @@ impl Service<'_> {
             Decision::Wait(until) => {
                 let listener = Rc::clone(listener);
                 let since = since.or_else(|| Some(Instant::now()));
-                self.delayed.push(Delayed { listener, call, since, until });
+                self.delayed.push(DelayedCall { listener, call, since, until });
                 Ok(())
             }
         }

@@ -70,7 +70,8 @@ fn check_size<S: Service>(nodes: u16, _: &BTreeMap<String, String>) -> Result<()
 }
 
 /// Runs a job in this process. The workload is made inside of the sandbox.
-type Run = fn(&Job, &(dyn Fn() -> Box<dyn Workload> + Sync), sandbox::Fail) -> Result<SimRun, String>;
+type Run =
+    fn(&Job, &(dyn Fn() -> Box<dyn Workload> + Sync), sandbox::FailureHandler) -> Result<SimRun, String>;
 
 #[derive(Debug)]
 struct Turmoil {

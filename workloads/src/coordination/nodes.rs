@@ -17,7 +17,7 @@ use serde_json::json;
 
 use crate::shared::keys::{Keys, OperationSampler, key};
 use crate::shared::settings::{SESSION_TIMEOUT_MS, key_text, reads_value, with_general};
-use crate::shared::translated::{Translated, Translation};
+use crate::shared::translated::{TranslatingChecker, Translation};
 
 /// The `nodes` workload.
 pub struct Nodes {
@@ -139,7 +139,7 @@ impl Workload for Nodes {
                 operation.f == "remove" || reads_value(operation)
             });
         with_general(
-            vec![Box::new(Translated { name: "linearizable", translate, checker })],
+            vec![Box::new(TranslatingChecker { name: "linearizable", translate, checker })],
             stats.exempting(["open", "close", "replace"]),
         )
     }

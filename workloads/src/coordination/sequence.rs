@@ -15,7 +15,7 @@ use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse
 
 use crate::shared::keys::{Keys, OperationSampler, keyed};
 use crate::shared::settings::{has_elements, key_text, with_general};
-use crate::shared::translated::{Translated, Translation};
+use crate::shared::translated::{TranslatingChecker, Translation};
 
 /// The `sequence` workload.
 pub struct Sequence {
@@ -132,12 +132,12 @@ impl Workload for Sequence {
             .exempting(["parent"]);
         with_general(
             vec![
-                Box::new(Translated {
+                Box::new(TranslatingChecker {
                     name: "numbers",
                     translate: Translation::Each(in_words_of_a_counter),
                     checker: numbers,
                 }),
-                Box::new(Translated {
+                Box::new(TranslatingChecker {
                     name: "lists",
                     translate: Translation::Whole(in_words_of_a_set),
                     checker: nodes,

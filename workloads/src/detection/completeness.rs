@@ -25,11 +25,11 @@ use crate::shared::outages::Outages;
 
 /// The number of kills that lasted long enough to be judged.
 #[derive(Default, Serialize, Deserialize)]
-struct KillsJudged {
+struct JudgedKillCount {
     kills_judged: usize,
 }
 
-impl Details for KillsJudged {}
+impl Details for JudgedKillCount {}
 
 /// A real process runs a little before the end of its kill is recorded.
 const RESTART_NS: u64 = 250_000_000;
@@ -67,14 +67,14 @@ impl Checker for Completeness {
         if queries.is_empty() {
             findings.unknown("nothing", || "no failure detector responded".to_owned());
         }
-        findings.set(&KillsJudged { kills_judged: judged.len() });
+        findings.set(&JudgedKillCount { kills_judged: judged.len() });
         findings.conclude()
     }
 
     /// A short kill proves nothing, so each run says how many it could judge.
     fn metrics(&self, run: &MetricInputs<'_>) -> Vec<Metric> {
         let judgement = self.check(run.history, &Budget::default());
-        let judged = judgement.get::<KillsJudged>().unwrap_or_default().kills_judged as f64;
+        let judged = judgement.get::<JudgedKillCount>().unwrap_or_default().kills_judged as f64;
         vec![Metric::quality(
             "kills_judged",
             "outages long enough to check completeness",

@@ -29,14 +29,14 @@ const ENOUGH_LISTINGS: usize = 5;
 const ENOUGH_COMMITS: usize = 4;
 const ENOUGH_LOGS: usize = 2;
 
-/// The highest offset that was listed for a log, and the invocation of its last listing.
+/// A log's highest listed offset, and the invocation of its last listing.
 #[derive(Default)]
-struct Listed {
+struct ListedOffset {
     highest: i64,
     last: u64,
 }
 
-impl Listed {
+impl ListedOffset {
     fn note(&mut self, listing: &Operation, offset: i64) {
         *self = Self { highest: self.highest.max(offset), last: listing.invoke_index };
     }
@@ -67,7 +67,7 @@ impl Checker for CommittedOffsets {
         let mut findings = FindingCollector::new(&[TOO_HIGH]);
         let mut asked = 0;
         let mut shown = 0;
-        let mut listed = BTreeMap::<String, Listed>::new();
+        let mut listed = BTreeMap::<String, ListedOffset>::new();
         for listing in history.operations.iter() {
             if listing.f != LIST || listing.outcome != Outcome::Ok {
                 continue;
@@ -186,14 +186,14 @@ impl<'a> Log<'a> {
     }
 
     /// Whether many commits were acknowledged before the last listing, and no listing went beyond the first of them.
-    fn is_stuck(&self, listed: Option<&Listed>) -> bool {
+    fn is_stuck(&self, listed: Option<&ListedOffset>) -> bool {
         let Some(listed) = listed else { return false };
         let before: Vec<_> = self.acknowledged_commits().filter(|(_, at)| *at < listed.last).collect();
         before.len() >= ENOUGH_COMMITS && listed.highest <= before[0].0.saturating_add(1)
     }
 
     /// Whether the log was listed after its last commit, and all listings are below each of its last commits.
-    fn is_behind(&self, listed: Option<&Listed>) -> bool {
+    fn is_behind(&self, listed: Option<&ListedOffset>) -> bool {
         let last = self.in_order.last_chunk::<ENOUGH_COMMITS>();
         last.zip(listed).is_some_and(|(last, listed)| {
             last.iter().all(|(offset, at)| listed.highest < *offset && *at < listed.last)

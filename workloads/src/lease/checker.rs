@@ -37,8 +37,8 @@ const GRACE: Duration = Duration::from_secs(10);
 /// Checks the time for which leases exist.
 pub(super) struct TimeToLive;
 
-/// The operations on a lease that was granted.
-struct Granted<'a> {
+/// The operations on a granted lease.
+struct GrantedLease<'a> {
     of: &'a KeyOperations<'a>,
     grant: &'a Operation,
     ttl_ms: u64,
@@ -53,7 +53,7 @@ fn done_ns(operation: &Operation) -> u64 {
     operation.completed_ns.unwrap_or(operation.invoked_ns)
 }
 
-impl<'a> Granted<'a> {
+impl<'a> GrantedLease<'a> {
     /// `None` if no grant has succeeded.
     fn new(of: &'a KeyOperations<'a>) -> Option<Self> {
         let ok = |f| {
@@ -191,7 +191,7 @@ impl Checker for TimeToLive {
         let keys = by_key(&history.operations);
         let mut kept = 0_u64;
         let mut over = 0_u64;
-        for lease in keys.iter().filter_map(Granted::new) {
+        for lease in keys.iter().filter_map(GrantedLease::new) {
             lease.check_early(&faults, &mut findings);
             lease.check_late(&faults, &mut findings);
             kept += u64::from(lease.has_outlasted_its_grant());

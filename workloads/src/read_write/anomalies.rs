@@ -18,7 +18,7 @@ use serde::Deserialize;
 use super::atomic::{LINEARIZABLE, OnlineAtomic};
 
 /// Checks one guarantee, if the reads promise it.
-pub(super) struct Promised(pub ConsistencyGuarantee);
+pub(super) struct GuaranteeChecker(pub ConsistencyGuarantee);
 
 /// A read, and the earlier operation that had a newer value. Without one, nobody wrote the value of the read.
 type Anomaly<'a> = (&'a Operation, Option<&'a Operation>);
@@ -95,7 +95,7 @@ fn sentence((read, witness): Anomaly<'_>) -> Message {
     }
 }
 
-impl Checker for Promised {
+impl Checker for GuaranteeChecker {
     fn name(&self) -> &str {
         match self.0 {
             ConsistencyGuarantee::Authentic => "authentic",

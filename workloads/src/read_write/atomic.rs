@@ -10,11 +10,11 @@ use ordalia_history::{Operation, Value};
 use ordalia_vocabulary::kv::ConsistencyGuarantee;
 use serde::Deserialize;
 
-use super::anomalies::{Promised, is_read, value};
-use crate::shared::translated::{Translated, Translation};
+use super::anomalies::{GuaranteeChecker, is_read, value};
+use crate::shared::translated::{TranslatingChecker, Translation};
 
 /// Linearizability of the values, without the guarantees that reads return with them.
-pub(super) static LINEARIZABLE: LazyLock<Translated> = LazyLock::new(|| Translated {
+pub(super) static LINEARIZABLE: LazyLock<TranslatingChecker> = LazyLock::new(|| TranslatingChecker {
     name: "atomic",
     translate: Translation::Each(|operation| {
         vec![Operation { output: value(operation).clone(), ..operation.clone() }]
@@ -78,7 +78,7 @@ impl OnlineChecker for OnlineAtomic {
         {
             return inner.finish(reread);
         }
-        let checker = Promised(ConsistencyGuarantee::Atomic);
+        let checker = GuaranteeChecker(ConsistencyGuarantee::Atomic);
         let Some(history) = reread(&Vec::from_iter(keys.into_keys())) else {
             let mut judgement = Judgement::new(Verdict::Unknown);
             judgement.unknown("unread", "cannot reread the history to check it as a whole");

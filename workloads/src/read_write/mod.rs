@@ -7,7 +7,7 @@ mod anomalies;
 mod atomic;
 mod balance;
 
-use anomalies::Promised;
+use anomalies::GuaranteeChecker;
 use ordalia_checker::{Checker, CheckerInfo};
 use ordalia_generator::{Completion, Generator, Op, Reply, ValueSizeSupport, Workload, generators};
 use ordalia_history::Value;
@@ -27,24 +27,24 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
     CheckerInfo {
         name: "authentic",
         about: "every read returns a value that was written",
-        make: |_| Box::new(Promised(ConsistencyGuarantee::Authentic)),
+        make: |_| Box::new(GuaranteeChecker(ConsistencyGuarantee::Authentic)),
     },
     CheckerInfo {
         name: "monotonic-at-node",
         about: "a node never returns a value older than one it has already read or written, if the target \
              guarantees this",
-        make: |_| Box::new(Promised(ConsistencyGuarantee::Monotonic)),
+        make: |_| Box::new(GuaranteeChecker(ConsistencyGuarantee::Monotonic)),
     },
     CheckerInfo {
         name: "regular",
         about: "a read never returns a value that was overwritten before the read started, if the target \
              guarantees this",
-        make: |_| Box::new(Promised(ConsistencyGuarantee::Regular)),
+        make: |_| Box::new(GuaranteeChecker(ConsistencyGuarantee::Regular)),
     },
     CheckerInfo {
         name: "atomic",
         about: "reads and writes are linearizable, if the target guarantees this",
-        make: |_| Box::new(Promised(ConsistencyGuarantee::Atomic)),
+        make: |_| Box::new(GuaranteeChecker(ConsistencyGuarantee::Atomic)),
     },
 ];
 

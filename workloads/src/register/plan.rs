@@ -42,7 +42,7 @@ pub(crate) fn key(number: u64) -> Value {
 
 /// A key in use.
 #[derive(Clone, Debug)]
-struct Active {
+struct ActiveKey {
     number: u64,
     /// The number of operations until the key is replaced, at least one.
     operations_left: u64,
@@ -57,7 +57,7 @@ struct Active {
 pub(crate) struct Plan {
     rng: ChaCha8Rng,
     shape: LoadShape,
-    active: Vec<Active>,
+    active: Vec<ActiveKey>,
     next_key: u64,
     /// The number of cas so far.
     cas_count: u64,
@@ -91,11 +91,11 @@ impl Plan {
     }
 
     /// Creates the next key, which lasts for a random number of operations in the given range.
-    fn fresh_key(&mut self, min_operations: u64, max_operations: u64) -> Active {
+    fn fresh_key(&mut self, min_operations: u64, max_operations: u64) -> ActiveKey {
         let number = self.next_key;
         let operations_left = self.rng.random_range(min_operations..=max_operations);
         self.next_key += 1;
-        Active { number, operations_left, next_value: 0, expected: None }
+        ActiveKey { number, operations_left, next_value: 0, expected: None }
     }
 
     /// The next operation: the number of its key, its name and its value.
@@ -129,7 +129,7 @@ impl Plan {
     }
 }
 
-impl Active {
+impl ActiveKey {
     /// The operation for a random number from 0 to 99. A cas expects the last value that the plan wrote, so it succeeds
     /// unless another operation or a failure comes in between. If nothing was written yet, a write replaces the cas.
     /// If `is_mismatch_due`, a cas expects a value that is never written instead.

@@ -7,15 +7,15 @@ use ordalia_history::{EventType, Value};
 
 use super::final_sum::{counted, possible_sums};
 
-/// The elements or deltas of the updates that have completed.
+/// The elements or deltas of the completed updates.
 #[derive(Default)]
-pub(super) struct Acknowledged {
+pub(super) struct CompletedUpdates {
     certain: Vec<i64>,
     /// The values of the updates with an unknown outcome.
     uncertain: Vec<i64>,
 }
 
-impl Acknowledged {
+impl CompletedUpdates {
     /// Records an update that has completed with this outcome.
     pub(super) fn note(&mut self, update: &Op, outcome: EventType) {
         match outcome {
@@ -51,8 +51,8 @@ mod tests {
 
     use super::*;
 
-    fn updates() -> Acknowledged {
-        Acknowledged { certain: vec![1, 2], uncertain: vec![10] }
+    fn updates() -> CompletedUpdates {
+        CompletedUpdates { certain: vec![1, 2], uncertain: vec![10] }
     }
 
     #[test]

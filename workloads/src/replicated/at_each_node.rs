@@ -13,9 +13,9 @@ use super::final_reads;
 ///
 /// Only nodes that were read after all messages had time to arrive are checked. A node with a damaged disk may not run
 /// then.
-pub(super) struct AtEachNode(pub SetFull);
+pub(super) struct PerNodeChecker(pub SetFull);
 
-impl Checker for AtEachNode {
+impl Checker for PerNodeChecker {
     fn name(&self) -> &str {
         self.0.name()
     }
@@ -87,7 +87,7 @@ mod tests {
             serde_json::from_value(event).unwrap()
         });
         let history = History::new(events.collect()).unwrap();
-        let details = json!(AtEachNode(SetFull::default()).check(&history, &Budget::default()));
+        let details = json!(PerNodeChecker(SetFull::default()).check(&history, &Budget::default()));
         assert_eq!((&details["lost_count"], &details["made_up_count"]), (&json!(2), &json!(1)));
         let elements = json!({"attempted": 3, "acknowledged": 3, "stable": 1, "never_read": 0, "reads": 3});
         assert_eq!(details["elements"], elements);

@@ -6,14 +6,14 @@ use ordalia_checker::{Checker, ClaimInfo, models};
 use ordalia_history::Value;
 
 use super::FINAL_SUM;
-use super::at_each_node::AtEachNode;
+use super::at_each_node::PerNodeChecker;
 use super::final_sum::FinalSum;
 use crate::shared::claims::{linearizable, property};
 
 /// The checker `set-full` or `set-full-linearizable` as a claim about the copy at each node.
 fn at_each_node(checker: SetFull) -> Option<ClaimInfo> {
     let claim = property(checker.name())?;
-    Some(ClaimInfo { checkers: vec![Box::new(AtEachNode(checker))], ..claim })
+    Some(ClaimInfo { checkers: vec![Box::new(PerNodeChecker(checker))], ..claim })
 }
 
 /// The claims of broadcast messages.
@@ -27,7 +27,7 @@ pub(super) fn messages() -> Vec<ClaimInfo> {
 /// The claims of a set that only grows.
 pub(super) fn sets() -> Vec<ClaimInfo> {
     let strongest =
-        linearizable(vec![models::Set::default().checker(), Box::new(AtEachNode(SetFull::default()))]);
+        linearizable(vec![models::Set::default().checker(), Box::new(PerNodeChecker(SetFull::default()))]);
     let mut claims = vec![strongest.also_named(&["set"]).implying(&["set-full-linearizable", "set-full"])];
     claims.extend(messages());
     claims

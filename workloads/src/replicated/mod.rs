@@ -16,7 +16,7 @@ mod stable_latency;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use acknowledged::Acknowledged;
+use acknowledged::CompletedUpdates;
 use causal_order::CausalOrder;
 use final_sum::FinalSum;
 use ordalia_checker::{Checker, CheckerInfo, ClaimInfo};
@@ -98,7 +98,7 @@ impl Data {
 pub struct Replicated {
     data: Data,
     settings: WorkloadSettings,
-    acknowledged: Mutex<Acknowledged>,
+    acknowledged: Mutex<CompletedUpdates>,
 }
 
 impl Replicated {
@@ -107,7 +107,7 @@ impl Replicated {
         Self { data, settings: *settings, acknowledged: Mutex::default() }
     }
 
-    fn acknowledged(&self) -> MutexGuard<'_, Acknowledged> {
+    fn acknowledged(&self) -> MutexGuard<'_, CompletedUpdates> {
         self.acknowledged.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -156,7 +156,7 @@ impl Workload for Replicated {
     }
 
     fn load(&self) -> Box<dyn Generator> {
-        *self.acknowledged() = Acknowledged::default();
+        *self.acknowledged() = CompletedUpdates::default();
         let data = self.data;
         let mut rng = rng(self.settings.seed, 0);
         let update = move |value: i64| Op { f: data.update(), key: None, value: value.into() };

@@ -9,19 +9,19 @@ use ordalia_history::{Operation, Outcome, Value};
 
 /// Translates one operation to some on the same key, with the same invocation. One that is open must become those that it may
 /// have done.
-pub(crate) type TranslateOne = fn(&Operation) -> Vec<Operation>;
+pub(crate) type OperationTranslation = fn(&Operation) -> Vec<Operation>;
 
 /// How the operations of clients are translated.
 #[derive(Clone, Copy)]
 pub(crate) enum Translation {
     /// Each operation alone.
-    Each(TranslateOne),
+    Each(OperationTranslation),
     /// All operations together. Later ones can change the translation of earlier ones, so only a whole history is judged.
     Whole(fn(&[Operation]) -> Vec<Operation>),
 }
 
-/// A checker of the translated history.
-pub(crate) struct Translated {
+/// A checker that translates the history and passes it to another checker.
+pub(crate) struct TranslatingChecker {
     /// The name of the checker in `verdict.json`.
     pub(crate) name: &'static str,
     /// The translation of the clients' operations.
@@ -30,7 +30,7 @@ pub(crate) struct Translated {
     pub(crate) checker: Box<dyn Checker>,
 }
 
-impl Checker for Translated {
+impl Checker for TranslatingChecker {
     fn name(&self) -> &str {
         self.name
     }
@@ -45,7 +45,12 @@ impl Checker for Translated {
 
     fn online(&self, budget: &Budget) -> Option<Box<dyn OnlineChecker + '_>> {
         let Translation::Each(translate) = self.translate else { return None };
-        Some(Box::new(Online { name: self.name, translate, inner: self.checker.online(budget)?, surplus: 0 }))
+        Some(Box::new(OnlineTranslator {
+            name: self.name,
+            translate,
+            inner: self.checker.online(budget)?,
+            surplus: 0,
+        }))
     }
 
     fn judges_prefixes(&self) -> bool {
@@ -54,15 +59,15 @@ impl Checker for Translated {
 }
 
 /// Translates the operations for an online checker.
-struct Online<'a> {
+struct OnlineTranslator<'a> {
     name: &'static str,
-    translate: TranslateOne,
+    translate: OperationTranslation,
     inner: Box<dyn OnlineChecker + 'a>,
     /// How many more completions the inner checker has seen than this one.
     surplus: i64,
 }
 
-impl OnlineChecker for Online<'_> {
+impl OnlineChecker for OnlineTranslator<'_> {
     fn invoked(&mut self, operation: &Operation) {
         for translated in &(self.translate)(operation) {
             self.inner.invoked(translated);

@@ -27,7 +27,7 @@ const FINAL_READ_BYTES: u64 = 1 << 20;
 
 /// A key in use, its writes so far, and the number after which it is replaced. For `txn-scan` it is a group of keys.
 #[derive(Clone, Copy, Default)]
-struct Active {
+struct ActiveKey {
     key: u64,
     written: u64,
     lifetime: u64,
@@ -37,7 +37,7 @@ pub(super) struct Plan {
     pattern: Pattern,
     rng: ChaCha8Rng,
     shape: LoadShape,
-    active: Vec<Active>,
+    active: Vec<ActiveKey>,
     /// The number of keys, or groups of keys, so far. All that are in use are below it.
     keys: u64,
     turn: u64,
@@ -66,7 +66,7 @@ impl Plan {
             pattern,
             rng: rng(settings.seed, 0),
             shape: settings.shape,
-            active: vec![Active::default(); active as usize],
+            active: vec![ActiveKey::default(); active as usize],
             keys: 0,
             turn: 0,
         }
@@ -92,12 +92,12 @@ impl Plan {
 
     /// Unless the writes per key are given, most keys are replaced soon, and a few live long: a lifetime
     /// of n has a chance of 1/n, as in Zipf's law.
-    fn choose(&mut self) -> &mut Active {
+    fn choose(&mut self) -> &mut ActiveKey {
         let at = self.rng.random_range(0..self.active.len() as u32) as usize;
         if self.active[at].written == self.active[at].lifetime {
             let drawn = libm::pow(WRITES, self.rng.random()) as u64 + 1;
             let lifetime = self.shape.max_writes_per_key.unwrap_or(drawn.min(self.max_lifetime()));
-            self.active[at] = Active { key: self.keys, written: 0, lifetime };
+            self.active[at] = ActiveKey { key: self.keys, written: 0, lifetime };
             self.keys += 1;
         }
         &mut self.active[at]
@@ -149,10 +149,10 @@ impl Plan {
     fn scan(&mut self) -> Vec<MicroOp> {
         let at = self.rng.random_range(0..self.active.len() as u32) as usize;
         if self.active[at].written == self.active[at].lifetime {
-            self.active[at] = Active { key: self.keys, written: 0, lifetime: GROUP_KEYS };
+            self.active[at] = ActiveKey { key: self.keys, written: 0, lifetime: GROUP_KEYS };
             self.keys += 1;
         }
-        let Active { key: number, written, .. } = self.active[at];
+        let ActiveKey { key: number, written, .. } = self.active[at];
         let group = Group(number);
         let mut steps = vec![MicroOp::reading(group.random_range(&mut self.rng))];
 

@@ -46,9 +46,9 @@ pub(crate) enum Protocol {
     Udp,
 }
 
-/// The result of a read.
+/// The data that a read returned.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Received {
+pub(crate) struct ReceivedData {
     /// A datagram is whole, even if it is longer than the limit of the read.
     pub bytes: Vec<u8>,
     /// The sender of a datagram.
@@ -175,14 +175,14 @@ impl Network {
         sent
     }
 
-    pub fn receive(&mut self, id: SocketId, limit: usize, is_peek: bool) -> Result<Received, Errno> {
+    pub fn receive(&mut self, id: SocketId, limit: usize, is_peek: bool) -> Result<ReceivedData, Errno> {
         let bytes = match &mut self.socket_mut(id)?.role {
             Role::Datagrams(udp) => return udp.read(is_peek),
             Role::Stream(stream) => stream.read(limit, is_peek)?,
             Role::Idle | Role::Stopped | Role::Listener(_) => return Err(Errno::ENOTCONN),
         };
         self.flush(id);
-        Ok(Received { bytes, sender: None })
+        Ok(ReceivedData { bytes, sender: None })
     }
 
     pub fn shut_down(&mut self, id: SocketId, reading: bool, writing: bool) -> Result<(), Errno> {

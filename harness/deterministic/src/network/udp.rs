@@ -6,7 +6,7 @@ use nix::errno::Errno;
 
 use super::packet::{Packet, Payload};
 use super::socket::{Datagrams, Role};
-use super::{Network, Received, SocketId};
+use super::{Network, ReceivedData, SocketId};
 
 const MAX_DATAGRAM_BYTES: usize = 65_507;
 
@@ -14,14 +14,14 @@ const MAX_DATAGRAM_BYTES: usize = 65_507;
 const OVERHEAD_BYTES: usize = 768;
 
 impl Datagrams {
-    pub(super) fn read(&mut self, is_peek: bool) -> Result<Received, Errno> {
+    pub(super) fn read(&mut self, is_peek: bool) -> Result<ReceivedData, Errno> {
         if let Some(error) = self.error.take() {
             return Err(error);
         }
         let next = if is_peek { self.queue.front().cloned() } else { self.queue.pop_front() };
         match next {
-            Some((sender, bytes)) => Ok(Received { bytes, sender: Some(sender) }),
-            None if self.is_closed => Ok(Received { bytes: Vec::new(), sender: None }),
+            Some((sender, bytes)) => Ok(ReceivedData { bytes, sender: Some(sender) }),
+            None if self.is_closed => Ok(ReceivedData { bytes: Vec::new(), sender: None }),
             None => Err(Errno::EAGAIN),
         }
     }

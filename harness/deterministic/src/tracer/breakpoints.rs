@@ -14,7 +14,7 @@ use nix::unistd::Pid;
 use ordalia_supervisor::Mapping;
 
 use super::Tracer;
-use super::call::{self, Action, Call, Handled};
+use super::call::{self, Action, Call, HandlerResult};
 use super::instructions::{decode, find_random, is_random, read_code, snapshot};
 use super::spin::{Halt, TRAPPED, single_step};
 use crate::{CodeLocation, Failure};
@@ -80,7 +80,7 @@ fn scan(path: &str, segment: &Range<u64>) -> io::Result<Vec<u64>> {
 
 impl Tracer {
     /// Handles an `mmap` with `PROT_EXEC`.
-    pub(super) fn map_code(&mut self, call: &mut Call) -> Handled {
+    pub(super) fn map_code(&mut self, call: &mut Call) -> HandlerResult {
         let start = call.perform_ok(call.number, call.arguments)?;
         self.insert_breakpoints(call.tid, start as u64..start as u64 + call.arguments[1])?;
         Ok(Action::Return(start))

@@ -75,7 +75,7 @@ pub(super) enum CallError {
     Engine(Failure),
 }
 
-pub(super) type Handled = Result<Action, CallError>;
+pub(super) type HandlerResult = Result<Action, CallError>;
 
 /// Fails with `EINVAL` unless the arguments of a call are valid.
 pub(super) fn require(is_valid: bool) -> Result<(), Errno> {

@@ -9,7 +9,7 @@ use nix::sys::epoll::EpollFlags;
 use nix::sys::stat::fstat;
 
 use super::call::{Call, CallError};
-use super::schedule::Watched;
+use super::schedule::EventSource;
 use super::signals::Masks;
 use super::state::{Descriptor, Key, Kind, OpenFile, TimerId};
 use super::{Tracer, sys};
@@ -64,7 +64,7 @@ impl Tracer {
         if let Some(twin) = &stand_in.twin {
             // A hang-up is reported without being asked for.
             self.poller
-                .add(twin, Watched::Twin(key).event(EpollFlags::empty()))
+                .add(twin, EventSource::Twin(key).event(EpollFlags::empty()))
                 .map_err(Failure::internal("watch a stand-in descriptor"))?;
         }
         let kind = make(self);

@@ -41,9 +41,9 @@ pub(super) fn stall_odds(seed: u64) -> u64 {
     CHOICES[mix(&[seed]) as usize % CHOICES.len()]
 }
 
-/// What the poller watches. The order is that in which simultaneous events are handled.
+/// An event source that the poller watches. Simultaneous events are handled in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Watched {
+pub(super) enum EventSource {
     /// The twin of a stand-in, which hangs up when the guests have closed the stand-in.
     Twin(Key),
     /// The twin of a seccomp listener, which is readable when the supervisor has responded. It is watched permanently.
@@ -52,7 +52,7 @@ pub(super) enum Watched {
     FileOf(i32),
 }
 
-impl Watched {
+impl EventSource {
     pub fn event(self, flags: EpollFlags) -> EpollEvent {
         match self {
             Self::Twin(Key(key)) => EpollEvent::new(flags | EpollFlags::EPOLLONESHOT, key << 2),
@@ -113,7 +113,7 @@ impl Tracer {
                 Err(Errno::EINTR) => continue,
                 count => count.map_err(Failure::internal("poll"))?,
             };
-            ready.extend(events[..count].iter().map(Watched::of));
+            ready.extend(events[..count].iter().map(EventSource::of));
             if count < events.len() {
                 break;
             }
@@ -122,9 +122,9 @@ impl Tracer {
         ready.dedup();
         for watched in ready {
             match watched {
-                Watched::Twin(key) => self.close_descriptor(key),
-                Watched::Answers(key) => self.take_answers(key),
-                Watched::FileOf(tid) => self.wake(tid),
+                EventSource::Twin(key) => self.close_descriptor(key),
+                EventSource::Answers(key) => self.take_answers(key),
+                EventSource::FileOf(tid) => self.wake(tid),
             }
         }
         Ok(())
@@ -169,7 +169,7 @@ impl Tracer {
     /// Wakes a thread when a file is ready. `file` is the engine's own copy of the descriptor.
     pub(super) fn watch(&mut self, tid: i32, file: OwnedFd, events: i16) -> Result<(), Failure> {
         let flags = EpollFlags::from_bits_truncate(i32::from(events as u16));
-        match self.poller.add(&file, Watched::FileOf(tid).event(flags)) {
+        match self.poller.add(&file, EventSource::FileOf(tid).event(flags)) {
             // A regular file cannot be watched, and its readiness never changes.
             Err(Errno::EPERM) => return Ok(()),
             added => added.map_err(Failure::internal("watch a file"))?,

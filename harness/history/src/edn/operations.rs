@@ -45,8 +45,8 @@ struct Operations<'a> {
     around: Option<(u8, u64)>,
 }
 
-/// What a file has at its top level.
-enum Next {
+/// The next item at the top level of a file.
+enum TopLevelItem {
     /// An operation is in the draft. It begins in this line.
     Draft(u64),
     Record(serde_json::Map<String, Value>, u64),
@@ -63,9 +63,9 @@ impl Operations<'_> {
         let mut length = 0;
         loop {
             match (self.next(&mut parser), &mut self.draft) {
-                (Ok(Next::Draft(line)), Some(draft)) => entries(Entry::Event(draft), line)?,
-                (Ok(Next::Record(fields, line)), _) => entries(Entry::Record(fields), line)?,
-                (Ok(Next::End), _) => break,
+                (Ok(TopLevelItem::Draft(line)), Some(draft)) => entries(Entry::Event(draft), line)?,
+                (Ok(TopLevelItem::Record(fields, line)), _) => entries(Entry::Record(fields), line)?,
+                (Ok(TopLevelItem::End), _) => break,
                 (Ok(_), _) => {}
                 (Err(_), _) if !is_last && parser.is_near_end() => break,
                 (Err(error), _) => return Err(*error),
@@ -79,9 +79,9 @@ impl Operations<'_> {
     }
 
     #[inline]
-    fn next(&mut self, parser: &mut Parser<'_>) -> Result<Next, Box<ParseError>> {
+    fn next(&mut self, parser: &mut Parser<'_>) -> Result<TopLevelItem, Box<ParseError>> {
         match (parser.next_form()?, self.around) {
-            (None, None) => return Ok(Next::End),
+            (None, None) => return Ok(TopLevelItem::End),
             (None, Some((closer, begun))) => return Err(parser.ends(&closing(closer, begun))),
             (Some(byte), Some((closer, _))) if byte == closer => self.around = None,
             (Some(opener @ (b'[' | b'(')), None) => {
@@ -90,12 +90,12 @@ impl Operations<'_> {
             (Some(_), _) => {
                 let line = parser.line;
                 if self.draft.as_mut().is_some_and(|draft| parser.draft(draft)) {
-                    return Ok(Next::Draft(line));
+                    return Ok(TopLevelItem::Draft(line));
                 }
-                return Ok(Next::Record(parser.operation()?, line));
+                return Ok(TopLevelItem::Record(parser.operation()?, line));
             }
         }
         parser.at += 1;
-        Ok(Next::Bracket)
+        Ok(TopLevelItem::Bracket)
     }
 }

@@ -14,8 +14,8 @@ const MAX_DEPTH: u32 = 128;
 /// The tags of key-value pairs in Jepsen's independent tests.
 const TUPLES: [&str; 3] = ["jepsen.independent/tuple", "jepsen.independent.Tuple", "clojure.lang.MapEntry"];
 
-/// The error is boxed, so that a result is no larger than a value.
-pub(super) type Parsed<T> = Result<T, Box<ParseError>>;
+/// A parser's result. The error is boxed, so that the result is no larger than a value.
+pub(super) type ParseResult<T> = Result<T, Box<ParseError>>;
 
 /// The classes of bytes. `BLANK` includes the comma, and `PLAIN` is a printable byte of ASCII that ends no word.
 const OTHER: u8 = 0;
@@ -106,7 +106,7 @@ impl<'a> Parser<'a> {
 
     /// Skips white space, comments and discarded forms. Returns the next byte without taking it.
     #[inline]
-    pub(crate) fn next_form(&mut self) -> Parsed<Option<u8>> {
+    pub(crate) fn next_form(&mut self) -> ParseResult<Option<u8>> {
         loop {
             match self.peek(0) {
                 Some(byte) if is_blank(byte) => _ = self.take(),
@@ -118,7 +118,7 @@ impl<'a> Parser<'a> {
 
     /// Skips a comment, or `#_` and the form after it. Returns whether one of them was next.
     #[inline(never)]
-    fn skip_remark(&mut self) -> Parsed<bool> {
+    fn skip_remark(&mut self) -> ParseResult<bool> {
         if self.take_text(b";") {
             while !matches!(self.take(), Some(b'\n') | None) {}
             return Ok(true);
@@ -127,7 +127,7 @@ impl<'a> Parser<'a> {
     }
 
     /// The next form.
-    pub(crate) fn value(&mut self) -> Parsed<Value> {
+    pub(crate) fn value(&mut self) -> ParseResult<Value> {
         match self.next_form()? {
             None => Err(self.ends("a value")),
             Some(b'[') => self.nested(|parser| parser.sequence(b']')),
@@ -162,7 +162,7 @@ impl<'a> Parser<'a> {
 
     /// An operation map, with or without its tag. A tagged key-value pair as its `:value` is split into the
     /// members `key` and `value`.
-    pub(super) fn operation(&mut self) -> Parsed<Map<String, Value>> {
+    pub(super) fn operation(&mut self) -> ParseResult<Map<String, Value>> {
         const EXPECTED: &str = "an operation such as {:process 0, :type :invoke, :f :read}";
         let line = self.line;
         if self.peek(0) == Some(b'#') {
@@ -177,7 +177,7 @@ impl<'a> Parser<'a> {
 
     /// Reads a nested form, if it is not too deep.
     #[inline]
-    fn nested<T>(&mut self, read: impl FnOnce(&mut Self) -> Parsed<T>) -> Parsed<T> {
+    fn nested<T>(&mut self, read: impl FnOnce(&mut Self) -> ParseResult<T>) -> ParseResult<T> {
         if self.depth == MAX_DEPTH {
             return Err(refuse(
                 self.line,
@@ -192,7 +192,7 @@ impl<'a> Parser<'a> {
     }
 
     /// The forms up to a closing bracket; the opening one is next.
-    fn sequence(&mut self, closer: u8) -> Parsed<Value> {
+    fn sequence(&mut self, closer: u8) -> ParseResult<Value> {
         let begun = self.line;
         let first = self.items.len();
         self.at += 1;
@@ -206,7 +206,7 @@ impl<'a> Parser<'a> {
     }
 
     /// The members of a map; its opening brace is next.
-    fn map(&mut self, of_operation: bool) -> Parsed<Map<String, Value>> {
+    fn map(&mut self, of_operation: bool) -> ParseResult<Map<String, Value>> {
         let begun = self.line;
         self.at += 1;
         let mut members = Map::new();
@@ -233,7 +233,7 @@ impl<'a> Parser<'a> {
 
     /// Takes the closing bracket if it is next. Returns whether it was.
     #[inline]
-    fn closes(&mut self, closer: u8, begun: u64) -> Parsed<bool> {
+    fn closes(&mut self, closer: u8, begun: u64) -> ParseResult<bool> {
         match self.next_form()? {
             Some(byte) if byte == closer => Ok(self.take().is_some()),
             Some(byte @ (b']' | b')' | b'}')) => {
@@ -245,7 +245,7 @@ impl<'a> Parser<'a> {
     }
 
     /// The next form, with its key if it is a tagged pair.
-    pub(super) fn keyed(&mut self) -> Parsed<(Option<Value>, Value)> {
+    pub(super) fn keyed(&mut self) -> ParseResult<(Option<Value>, Value)> {
         if self.next_form()? != Some(b'#') || matches!(self.peek(1), Some(b'{' | b'#' | b'\'')) {
             return Ok((None, self.value()?));
         }
@@ -267,7 +267,7 @@ impl<'a> Parser<'a> {
     }
 
     /// A form that begins with `#`: a set, or a tagged form.
-    fn dispatch(&mut self) -> Parsed<Value> {
+    fn dispatch(&mut self) -> ParseResult<Value> {
         if self.peek(1) == Some(b'{') {
             self.at += 1;
             return self.nested(|parser| parser.sequence(b'}'));
@@ -278,13 +278,13 @@ impl<'a> Parser<'a> {
     }
 
     /// A tag without its `#`; the tag is next.
-    pub(super) fn tag(&mut self) -> Parsed<&'a str> {
+    pub(super) fn tag(&mut self) -> ParseResult<&'a str> {
         self.at += 1;
         self.word()
     }
 
     /// A keyword, symbol or number.
-    fn word_value(&mut self) -> Parsed<Value> {
+    fn word_value(&mut self) -> ParseResult<Value> {
         let word = self.word()?;
         Ok(match word.as_bytes() {
             [b':'] if self.rest().is_empty() => return Err(self.ends("the rest of a keyword")),
@@ -307,7 +307,7 @@ impl<'a> Parser<'a> {
     }
 
     /// The text up to white space, a bracket or a quote.
-    fn word(&mut self) -> Parsed<&'a str> {
+    fn word(&mut self) -> ParseResult<&'a str> {
         let bytes = self.word_bytes();
         let word = utf8(bytes, self.line)?;
         let is_plain = bytes.iter().all(|byte| CLASSES[usize::from(*byte)] == PLAIN);
@@ -344,7 +344,7 @@ pub(super) fn refuse(line: u64, expected: impl Into<String>, found: impl Into<St
 }
 
 /// Adds a member to a map. Duplicates are errors.
-fn insert(members: &mut Map<String, Value>, name: String, value: Value, line: u64) -> Parsed<()> {
+fn insert(members: &mut Map<String, Value>, name: String, value: Value, line: u64) -> ParseResult<()> {
     if members.contains_key(&name) {
         return Err(refuse(line, "unique map keys", format!("{} again", excerpt(name.as_bytes()))));
     }

@@ -2,13 +2,13 @@
 
 use serde_json::Value;
 
-use super::parser::{Parsed, Parser, refuse};
+use super::parser::{ParseResult, Parser, refuse};
 use crate::encoding::utf8;
 use crate::read_error::excerpt;
 
 impl Parser<'_> {
     /// Parses a string, starting at its opening quote.
-    pub(super) fn string(&mut self) -> Parsed<Value> {
+    pub(super) fn string(&mut self) -> ParseResult<Value> {
         let begun = self.line;
         self.take();
         let mut text = Vec::new();
@@ -31,7 +31,7 @@ impl Parser<'_> {
     }
 
     /// An escape in a string; its backslash is already taken.
-    fn escape(&mut self) -> Parsed<char> {
+    fn escape(&mut self) -> ParseResult<char> {
         let line = self.line;
         let escaped = self.take();
         Ok(match escaped {
@@ -52,7 +52,7 @@ impl Parser<'_> {
 
     /// A character with four hexadecimal digits. Characters beyond the first plane are two such escapes,
     /// because Java strings are UTF-16.
-    fn unicode(&mut self, line: u64) -> Parsed<char> {
+    fn unicode(&mut self, line: u64) -> ParseResult<char> {
         let mut unit = self.hexadecimal(line)?;
         if (0xd800..0xdc00).contains(&unit) && (self.peek(0), self.peek(1)) == (Some(b'\\'), Some(b'u')) {
             self.take();
@@ -66,7 +66,7 @@ impl Parser<'_> {
         char::from_u32(unit).ok_or_else(|| refuse(line, "a character", found()))
     }
 
-    fn hexadecimal(&mut self, line: u64) -> Parsed<u32> {
+    fn hexadecimal(&mut self, line: u64) -> ParseResult<u32> {
         let mut number = 0;
         for _ in 0..4 {
             let digit = self.take().and_then(|byte| char::from(byte).to_digit(16));
@@ -77,7 +77,7 @@ impl Parser<'_> {
     }
 
     /// A character such as `\a` or `\newline`, as a string; its backslash is next.
-    pub(super) fn character(&mut self) -> Parsed<Value> {
+    pub(super) fn character(&mut self) -> ParseResult<Value> {
         let line = self.line;
         self.take();
         // The first character may be one that normally ends a word, such as a bracket.

@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::fields::{FIELDS, Field};
 use super::settings::{ARGUMENT, ImportOptions, RESULT};
 use super::unused_data::UnusedData;
-use super::words::{Suggests, folded, is_data, is_failure, kind, text};
+use super::words::{NameHint, folded, is_data, is_failure, kind, text};
 use crate::name::SharedName;
 use crate::read_error::excerpt;
 use crate::{EventType, ImportReport, ImportSetting, Name, ParseError};
@@ -33,19 +33,19 @@ pub(super) struct Column {
     /// Whether the user has mapped this column to one of our fields.
     pub is_mapped: bool,
     pub is_in_first_record: bool,
-    pub suggests: Suggests,
+    pub hint: NameHint,
     pub used_as: Option<Field>,
     /// Whether it is a member of the input or of the output of an operation of Porcupine.
     pub is_member: bool,
     /// Whether the user has said that it does not matter.
     is_dismissed: bool,
-    ignored: Ignored,
+    ignored: IgnoredValues,
     unused: UnusedData,
 }
 
-/// The values of a field in the completions of clients in which it was ignored.
+/// A summary of a field's values in the client completions that ignored it.
 #[derive(Default)]
-struct Ignored {
+struct IgnoredValues {
     count: u64,
     first_line: u64,
     hashes: HashSet<u64>,
@@ -63,9 +63,9 @@ struct Ignored {
     goes_back: bool,
 }
 
-/// How it is known that an operation was ok.
+/// The evidence that an operation succeeded.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Success {
+pub(super) enum SuccessEvidence {
     /// The record has Jepsen's `:type :ok`, or the operation was not ok.
     Certain,
     /// A field of the record says that the operation succeeded.
@@ -120,11 +120,11 @@ impl<'a> Columns<'a> {
             role: if is_dismissed { None } else { self.import.role(name) },
             is_mapped: mapped.is_some(),
             is_in_first_record: self.is_first_record,
-            suggests: Suggests::new(name),
+            hint: NameHint::new(name),
             used_as: None,
             is_member: false,
             is_dismissed,
-            ignored: Ignored::default(),
+            ignored: IgnoredValues::default(),
             unused: UnusedData::default(),
         });
         Ok(self.all.len() - 1)
@@ -153,11 +153,11 @@ impl<'a> Columns<'a> {
         &mut self,
         f: &Name,
         fields: &[(usize, Value)],
-        success: Success,
+        success: SuccessEvidence,
         line: u64,
     ) -> Result<(), ParseError> {
         self.completions += 1;
-        self.assumed_ok += u64::from(success == Success::Assumed);
+        self.assumed_ok += u64::from(success == SuccessEvidence::Assumed);
         for (at, value) in fields {
             let column = &mut self.all[*at];
             if column.is_dismissed || value.is_null() {
@@ -166,8 +166,8 @@ impl<'a> Columns<'a> {
             // A cas is the one operation whose result is a truth value.
             let denies_cas = *f == "cas"
                 && *value == false
-                && success != Success::Certain
-                && column.suggests == Suggests::Nothing;
+                && success != SuccessEvidence::Certain
+                && column.hint == NameHint::Nothing;
             if denies_cas || column.denies(success, value) {
                 return Err(
                     column.outcome_error(line, &format!("contains {}", excerpt(text(value).as_bytes())))
@@ -206,9 +206,9 @@ impl<'a> Columns<'a> {
             return Err(column.time_error());
         }
         let has_groups = |column: &Column| judges_values && column.has_groups(self.completions);
-        let is_key = |column: &&Column| match column.suggests {
-            Suggests::KeySpace => column.varies(),
-            Suggests::Key => !is_used(Field::Key) && column.varies(),
+        let is_key = |column: &&Column| match column.hint {
+            NameHint::KeySpace => column.varies(),
+            NameHint::Key => !is_used(Field::Key) && column.varies(),
             _ => !is_used(Field::Key) && (has_groups(column) || judges_values && column.has_inner_keys()),
         };
         if has_objects && let Some(column) = self.all.iter().find(is_key) {
@@ -217,9 +217,9 @@ impl<'a> Columns<'a> {
         self.require_used_data(judges_values && has_objects)?;
 
         // The history is accepted. Record how its fields were read.
-        let is_session = |column: &&Column| match column.suggests {
-            Suggests::Session => column.ignored.count > 0,
-            Suggests::Process => !is_used(Field::Process) && column.ignored.count > 0,
+        let is_session = |column: &&Column| match column.hint {
+            NameHint::Session => column.ignored.count > 0,
+            NameHint::Process => !is_used(Field::Process) && column.ignored.count > 0,
             _ => !is_used(Field::Process) && has_groups(column),
         };
         reading.session_candidate = self.all.iter().find(is_session).map(|column| column.name.clone());
@@ -253,13 +253,13 @@ impl<'a> Columns<'a> {
     /// without a value, and either other operations do have values, or its values recur as they would across
     /// writes and reads.
     fn has_the_values(&self, column: &Column) -> bool {
-        let Ignored { count, hashes, operations, has_others, .. } = &column.ignored;
+        let IgnoredValues { count, hashes, operations, has_others, .. } = &column.ignored;
         let repeats = column.varies() && (hashes.len() as u64) < *count && !has_others;
-        matches!(column.suggests, Suggests::Nothing | Suggests::Code)
+        matches!(column.hint, NameHint::Nothing | NameHint::Code)
             && column.used_as.is_none()
             && !operations.is_empty()
             && !operations.iter().any(|f| self.with_values.contains(f))
-            && (!self.with_values.is_empty() || repeats && column.suggests == Suggests::Nothing)
+            && (!self.with_values.is_empty() || repeats && column.hint == NameHint::Nothing)
     }
 
     /// The settings that name no field of the file, or one that is not used as they say.
@@ -288,22 +288,22 @@ fn remember(names: &mut Vec<Name>, f: &Name) {
 
 impl Column {
     /// Whether this value of the ignored field contradicts the success of its operation.
-    fn denies(&self, success: Success, value: &Value) -> bool {
+    fn denies(&self, success: SuccessEvidence, value: &Value) -> bool {
         let is_other_outcome =
             || value.is_string() && matches!(kind(value), Some(EventType::Fail | EventType::Info));
-        match (success, self.suggests.is_ok(value)) {
-            (Success::Certain, _) | (_, Some(true)) | (Success::Stated, None) => false,
-            (Success::Stated, Some(false)) => value.is_boolean() || is_failure(value),
-            (Success::Assumed, Some(false)) => true,
-            (Success::Assumed, None) if self.suggests == Suggests::Nothing => {
+        match (success, self.hint.is_ok(value)) {
+            (SuccessEvidence::Certain, _) | (_, Some(true)) | (SuccessEvidence::Stated, None) => false,
+            (SuccessEvidence::Stated, Some(false)) => value.is_boolean() || is_failure(value),
+            (SuccessEvidence::Assumed, Some(false)) => true,
+            (SuccessEvidence::Assumed, None) if self.hint == NameHint::Nothing => {
                 is_failure(value) || is_other_outcome()
             }
             // `info` is also a level of logging.
-            (Success::Assumed, None) => is_failure(value),
+            (SuccessEvidence::Assumed, None) => is_failure(value),
         }
     }
 
-    fn observe(&mut self, value: &Value, success: Success, line: u64) {
+    fn observe(&mut self, value: &Value, success: SuccessEvidence, line: u64) {
         let ignored = &mut self.ignored;
         if ignored.count == 0 {
             ignored.first_line = line;
@@ -317,15 +317,15 @@ impl Column {
             ignored.hashes.insert(FixedState::default().hash_one(value));
         }
         if let Some((_, key)) =
-            value.as_object().into_iter().flatten().find(|(name, _)| Suggests::new(name) == Suggests::Key)
+            value.as_object().into_iter().flatten().find(|(name, _)| NameHint::new(name) == NameHint::Key)
         {
             let (first, varies) = ignored.inner_key.get_or_insert_with(|| (key.clone(), false));
             *varies |= first != key;
         }
-        let signal = match self.suggests {
-            _ if success != Success::Assumed => None,
-            Suggests::Abort | Suggests::Error => None,
-            Suggests::Success | Suggests::Code => Some(true),
+        let signal = match self.hint {
+            _ if success != SuccessEvidence::Assumed => None,
+            NameHint::Abort | NameHint::Error => None,
+            NameHint::Success | NameHint::Code => Some(true),
             _ => value.as_bool().or_else(|| (kind(value) == Some(EventType::Ok)).then_some(true)),
         };
         if let Some(signal) = signal {
@@ -345,9 +345,9 @@ impl Column {
 
     /// Whether the name of the column says nothing, and the column divides all operations into groups, as keys and sessions do.
     fn has_groups(&self, completions: u64) -> bool {
-        let Ignored { count, ref hashes, has_others, .. } = self.ignored;
+        let IgnoredValues { count, ref hashes, has_others, .. } = self.ignored;
         let repeats = hashes.len() < MAX_VALUES && 4 * hashes.len() as u64 <= 3 * count;
-        self.suggests == Suggests::Nothing
+        self.hint == NameHint::Nothing
             && self.role.is_none()
             && self.varies()
             && count == completions
@@ -357,9 +357,9 @@ impl Column {
 
     fn outcome_error(&self, line: u64, what: &str) -> ParseError {
         let name = &self.name;
-        let ours = if self.suggests == Suggests::Error { "error" } else { "type" };
+        let ours = if self.hint == NameHint::Error { "error" } else { "type" };
         let result =
-            (self.suggests == Suggests::Code).then(|| format!("--map output={name} if it is the result, "));
+            (self.hint == NameHint::Code).then(|| format!("--map output={name} if it is the result, "));
         let result = result.unwrap_or_default();
         let why = format!(
             "the unused field {name} looks like an outcome and {what}, so the operation cannot be \

@@ -5,7 +5,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::adjust::Effects;
-use super::columns::Success;
+use super::columns::SuccessEvidence;
 use super::fields::{Field, Fields};
 use super::words::{self, is_failure, is_no_error, is_one_of, kind_in, text};
 use crate::read_error::excerpt;
@@ -19,7 +19,7 @@ pub(super) const WRITES: &[&str] = &["write", "put", "set"];
 /// The type of a record, and how it is known.
 pub(super) struct Outcome {
     pub kind: EventType,
-    pub success: Success,
+    pub success: SuccessEvidence,
     pub error: Option<Value>,
     /// The position of the field that states the outcome, if a field does.
     pub stated_by: Option<usize>,
@@ -65,7 +65,7 @@ impl Outcome {
             // An empty field that stands for ok does not hide an error.
             _ if error.is_some() => Self::from_error(error, effects),
             _ if is_whole && !has_returned => Self::certain(EventType::Info, None),
-            _ => Self { success: Success::Assumed, ..Self::certain(EventType::Ok, None) },
+            _ => Self { success: SuccessEvidence::Assumed, ..Self::certain(EventType::Ok, None) },
         };
         if fields.is(&["cas"]) && fields.peek(Field::Output).is_some_and(Value::is_boolean) {
             let is_refused = fields.take(Field::Output) == Some(Value::Bool(false));
@@ -92,7 +92,7 @@ impl Outcome {
 
     /// An outcome that no field states.
     pub fn certain(kind: EventType, error: Option<Value>) -> Self {
-        Self { kind, success: Success::Certain, error, stated_by: None, is_false: false }
+        Self { kind, success: SuccessEvidence::Certain, error, stated_by: None, is_false: false }
     }
 }
 
@@ -122,14 +122,18 @@ fn stated(
         return Ok(effects.outcome(&Value::Null).map(|kind| Outcome::certain(kind, None)));
     };
     let word = fields.peek(field).filter(|word| **word != "").unwrap_or(&Value::Null);
-    let default_kind = kind_in(&column.name, column.suggests, word);
+    let default_kind = kind_in(&column.name, column.hint, word);
     let kind = effects.outcome(word).or(default_kind);
     let is_false = field == Field::Type && *word == false && default_kind == Some(EventType::Info);
     let is_plain = column.name == "type";
     let word = fields.take_as(field, Field::Type);
     match kind {
         Some(kind) => {
-            let success = if kind == EventType::Ok && !is_plain { Success::Stated } else { Success::Certain };
+            let success = if kind == EventType::Ok && !is_plain {
+                SuccessEvidence::Stated
+            } else {
+                SuccessEvidence::Certain
+            };
             Ok(Some(Outcome { kind, success, error: None, stated_by: Some(stated_by), is_false }))
         }
         None if word.is_none() => Ok(None),
@@ -171,7 +175,7 @@ impl Silences {
         let (field, silent) = self.seen.entry(f.clone()).or_default();
         match outcome.stated_by {
             Some(at) => *field = Some(at),
-            None if outcome.success == Success::Assumed => *silent = silent.or(Some(line)),
+            None if outcome.success == SuccessEvidence::Assumed => *silent = silent.or(Some(line)),
             None => {}
         }
         field.zip(*silent)

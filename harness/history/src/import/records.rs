@@ -4,7 +4,7 @@ use serde_json::{Map, Value};
 
 use super::Time;
 use super::adjust::Effects;
-use super::columns::{Columns, Success};
+use super::columns::{Columns, SuccessEvidence};
 use super::commit;
 use super::draft::{Draft, FieldSet};
 use super::entry::{Entry, Events};
@@ -140,7 +140,7 @@ impl<'a> Records<'a> {
         if event.kind == EventType::Ok && !self.stated_ok.iter().any(|f| f.is_copy_of(&event.f)) {
             self.note_stated_ok(&event.f, line)?;
         }
-        self.count(event, draft.micro_ops.is_some(), &ignored, Success::Certain, line)?;
+        self.count(event, draft.micro_ops.is_some(), &ignored, SuccessEvidence::Certain, line)?;
         self.has_values = self.has_values
             || fields.has(Field::Value)
             || self.format == Format::Jsonl && fields.has_all(FieldSet::OWN)
@@ -237,7 +237,7 @@ impl<'a> Records<'a> {
         event: &Event,
         has_micro_ops: bool,
         ignored: &[(usize, Value)],
-        success: Success,
+        success: SuccessEvidence,
         line: u64,
     ) -> Result<(), ParseError> {
         self.of_nemesis += u64::from(event.process == Process::Nemesis);
@@ -328,7 +328,7 @@ fn values(
     let is_read = fields.is(READS);
     let is_write = fields.is(WRITES);
     if is_read
-        && outcome.success == Success::Assumed
+        && outcome.success == SuccessEvidence::Assumed
         && let (Some(value), Some(result @ Value::String(word))) =
             (fields.peek(Field::Value), fields.peek(Field::Output))
         && value != result

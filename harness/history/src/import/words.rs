@@ -176,7 +176,7 @@ pub(super) fn is_data(name: &str, is_member: bool) -> bool {
     // The names of members are in lower case, so `RequestId` is one word.
     let is_of_request = last.ends_with("id") && last != "valid" || OF_REQUESTS.contains(&last);
     ["count", "len", "length", "size"].contains(&last)
-        || Suggests::new(name) == Suggests::Nothing && !is_of_request
+        || NameHint::new(name) == NameHint::Nothing && !is_of_request
 }
 
 /// A name without its case and punctuation, so that `ClientId`, `client_id` and `:client-id` are the same.
@@ -217,10 +217,10 @@ pub(super) fn is_failure(value: &Value) -> bool {
     if let Value::Object(members) = value {
         let is_flag = |value: &Value| value.is_boolean() || value.is_string();
         return members.iter().filter(|(_, value)| !value.is_null()).any(
-            |(name, value)| match Suggests::new(name) {
-                named @ (Suggests::Abort | Suggests::Error) => named.is_ok(value) == Some(false),
-                Suggests::Success if is_flag(value) => Suggests::Success.is_ok(value) == Some(false),
-                Suggests::Code => is_failure(value),
+            |(name, value)| match NameHint::new(name) {
+                named @ (NameHint::Abort | NameHint::Error) => named.is_ok(value) == Some(false),
+                NameHint::Success if is_flag(value) => NameHint::Success.is_ok(value) == Some(false),
+                NameHint::Code => is_failure(value),
                 _ => value.is_object() && is_failure(value),
             },
         );
@@ -229,9 +229,9 @@ pub(super) fn is_failure(value: &Value) -> bool {
     text.starts_with("err") || FAILURES.iter().any(|failure| text.contains(failure))
 }
 
-/// What the name of a field suggests.
+/// What a field's name suggests about its meaning.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Suggests {
+pub(super) enum NameHint {
     Abort,
     Error,
     Success,
@@ -245,7 +245,7 @@ pub(super) enum Suggests {
     Nothing,
 }
 
-impl Suggests {
+impl NameHint {
     pub fn new(name: &str) -> Self {
         let words = words(name);
         if words.last().is_some_and(|last| OF_MEASUREMENTS.contains(&last.as_str())) {
@@ -280,11 +280,11 @@ impl Suggests {
 
 /// The type of event that a value stands for in the field with this name: `false` means `fail` in `committed`, and `ok` in
 /// `aborted`.
-pub(super) fn kind_in(name: &str, suggests: Suggests, value: &Value) -> Option<EventType> {
-    match (value, suggests) {
-        (Value::Bool(false), Suggests::Abort | Suggests::Error) => Some(EventType::Ok),
-        (Value::Bool(true), Suggests::Abort) => Some(EventType::Fail),
-        (Value::Bool(true), Suggests::Error) => Some(EventType::Info),
+pub(super) fn kind_in(name: &str, hint: NameHint, value: &Value) -> Option<EventType> {
+    match (value, hint) {
+        (Value::Bool(false), NameHint::Abort | NameHint::Error) => Some(EventType::Ok),
+        (Value::Bool(true), NameHint::Abort) => Some(EventType::Fail),
+        (Value::Bool(true), NameHint::Error) => Some(EventType::Info),
         (Value::Bool(true), _) if folded(name).contains("timeout") => Some(EventType::Info),
         (Value::Bool(false), _) if folded(name).contains("timeout") => Some(EventType::Ok),
         (Value::Bool(false), _) if folded(name).contains("commit") => Some(EventType::Fail),

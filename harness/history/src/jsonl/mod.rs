@@ -13,7 +13,7 @@ use std::path::Path;
 
 use memchr::memchr;
 
-use self::blocks::{Blocks, Cut};
+use self::blocks::{Blocks, SplitError};
 use self::json::Refusal;
 use crate::import::Draft;
 use crate::parallel::in_order;
@@ -61,11 +61,11 @@ pub(crate) fn parse(reader: impl BufRead) -> Result<LoadedHistory, ParseError> {
 
 fn parse_blocks(reader: impl BufRead, take: &mut dyn FnMut(Vec<Event>)) -> Result<LoadedHistory, ParseError> {
     let mut blocks = Blocks::new(reader);
-    let mut joined = Joined::default();
+    let mut partial = PartialHistory::default();
     let mut draft = Draft::default();
-    let cut = |cut: Cut, line: u64| match cut {
-        Cut::Io(error) => ParseError::Io(error),
-        Cut::TooLong => {
+    let cut = |cut: SplitError, line: u64| match cut {
+        SplitError::Io(error) => ParseError::Io(error),
+        SplitError::TooLong => {
             let expected = format!("a line of at most {MAX_FORM_BYTES} bytes");
             ParseError::form(line, expected, "a longer one")
         }
@@ -79,10 +79,10 @@ fn parse_blocks(reader: impl BufRead, take: &mut dyn FnMut(Vec<Event>)) -> Resul
         }
     };
     let work = |block: Vec<u8>, draft: &mut Draft| read_block(&block, draft);
-    in_order(next, &mut draft, work, |block| joined.add(block, take))?;
+    in_order(next, &mut draft, work, |block| partial.add(block, take))?;
     match failed {
-        Some(failed) => Err(cut(failed, joined.lines + 1)),
-        None => Ok(joined.recorded),
+        Some(failed) => Err(cut(failed, partial.lines + 1)),
+        None => Ok(partial.recorded),
     }
 }
 
@@ -124,15 +124,15 @@ fn read_block(text: &[u8], draft: &mut Draft) -> Block {
     block
 }
 
-/// The history that is read so far.
+/// The part of the history that has been read so far.
 #[derive(Default)]
-struct Joined {
+struct PartialHistory {
     recorded: LoadedHistory,
     events: u64,
     lines: u64,
 }
 
-impl Joined {
+impl PartialHistory {
     /// Adds the next block, and hands over its events.
     fn add(&mut self, block: Block, take: &mut dyn FnMut(Vec<Event>)) -> Result<(), ParseError> {
         let known = self.events;

@@ -79,9 +79,9 @@ pub struct PackedEvents {
     unpacked_bytes: u64,
 }
 
-/// An event of which only the beginning is read.
+/// An event that has been decoded only up to its header and name.
 #[derive(Clone, Copy)]
-pub(super) struct Begun<'a> {
+pub(super) struct PartialEvent<'a> {
     pub head: EventHeader,
     /// The number of the operation's name.
     pub f: usize,
@@ -89,8 +89,8 @@ pub(super) struct Begun<'a> {
     rest: Cursor<'a>,
 }
 
-/// The places into which the rest of an event is read.
-pub(super) struct Rest<'a> {
+/// The destinations for an event's remaining fields.
+pub(super) struct EventFields<'a> {
     /// Without a place, the key is skipped.
     pub key: Option<&'a mut Option<Value>>,
     pub value: &'a mut Value,
@@ -179,7 +179,7 @@ impl PackedEvents {
     }
 
     #[inline(always)]
-    pub(super) fn begin(&self, at: usize) -> Begun<'_> {
+    pub(super) fn begin(&self, at: usize) -> PartialEvent<'_> {
         let block = &self.blocks[at / BLOCK_EVENTS];
         let mut rest = Cursor(&block.bytes[block.start(at % BLOCK_EVENTS) as usize..]);
         let flags = rest.byte();
@@ -193,7 +193,7 @@ impl PackedEvents {
             _ => Process::Nemesis,
         };
         let head = EventHeader { index: at as u64, time, process, kind: KINDS[usize::from(flags & 3)] };
-        Begun { head, f, flags, rest }
+        PartialEvent { head, f, flags, rest }
     }
 
     /// Iterates over the event headers in order. This is much faster than unpacking the events.
@@ -204,24 +204,25 @@ impl PackedEvents {
     /// Iterates over all events in order, unpacking them one at a time.
     pub fn iter(&self) -> impl Iterator<Item = Event> {
         (0..self.len).map(|at| {
-            let begun = self.begin(at);
-            let EventHeader { index, time, process, kind } = begun.head;
-            let mut event = Event::new(index, time, process, kind, self.names[begun.f].clone(), Value::Null);
-            self.read(begun, &mut event);
+            let partial = self.begin(at);
+            let EventHeader { index, time, process, kind } = partial.head;
+            let mut event =
+                Event::new(index, time, process, kind, self.names[partial.f].clone(), Value::Null);
+            self.read(partial, &mut event);
             event
         })
     }
 
     /// Reads an event into the place of another one, whose memory is used again.
     #[inline(always)]
-    fn read(&self, begun: Begun<'_>, into: &mut Event) {
+    fn read(&self, partial: PartialEvent<'_>, into: &mut Event) {
         let Event { index, time, process, kind, f, key, value, error, node, intended } = into;
-        EventHeader { index: *index, time: *time, process: *process, kind: *kind } = begun.head;
-        f.assign(&self.names[begun.f]);
-        if !begun.has_node() {
+        EventHeader { index: *index, time: *time, process: *process, kind: *kind } = partial.head;
+        f.assign(&self.names[partial.f]);
+        if !partial.has_node() {
             *node = None;
         }
-        begun.read_rest(&self.names, Rest { key: Some(key), value, node, intended, error });
+        partial.read_rest(&self.names, EventFields { key: Some(key), value, node, intended, error });
     }
 
     /// Returns the events at the given positions, in that order, after applying `change` to each. `change`
@@ -311,7 +312,7 @@ fn pack(event: &Event, f: usize, node: Option<usize>, bytes: &mut Vec<u8>) -> us
     weight
 }
 
-impl<'a> Begun<'a> {
+impl<'a> PartialEvent<'a> {
     pub fn has_node(&self) -> bool {
         self.flags & HAS_NODE != 0
     }
@@ -323,9 +324,9 @@ impl<'a> Begun<'a> {
     }
 
     #[inline(always)]
-    pub fn read_rest(self, names: &[Name], into: Rest<'_>) {
+    pub fn read_rest(self, names: &[Name], into: EventFields<'_>) {
         let Self { flags, mut rest, .. } = self;
-        let Rest { key, value, node, intended, error } = into;
+        let EventFields { key, value, node, intended, error } = into;
         match (key, flags & HAS_KEY != 0) {
             (Some(key), true) => rest.value(key.get_or_insert_default()),
             (Some(key), false) => *key = None,

@@ -4,9 +4,9 @@ use std::sync::OnceLock;
 
 use serde_json::Value;
 
-use super::events::{Begun, EventHeader, PackedEvents, Rest};
+use super::events::{EventFields, EventHeader, PackedEvents, PartialEvent};
 use crate::name::SharedName;
-use crate::operation::{Open, begin, outcome};
+use crate::operation::{OpenOperations, begin, outcome};
 use crate::verdict::History;
 use crate::{Event, EventPairingError, EventType, Name, Operation, Outcome, Process};
 
@@ -38,7 +38,7 @@ struct Differences {
 
 impl Differences {
     #[inline(always)]
-    fn add(&mut self, invocation: Begun<'_>, completion: Begun<'_>) {
+    fn add(&mut self, invocation: PartialEvent<'_>, completion: PartialEvent<'_>) {
         let (key, value) = invocation.key_and_value();
         let (key_after, value_after) = completion.key_and_value();
         self.in_keys |= key_after.is_some() && key_after != key;
@@ -57,12 +57,13 @@ impl PackedHistory {
     /// Fails at the first event that is inconsistent with earlier events; see [`EventPairingError`].
     pub fn new(events: PackedEvents) -> Result<Self, EventPairingError> {
         let mut operations: Vec<[u32; 2]> = Vec::with_capacity(events.len() / 2 + 1);
-        let mut open = Open::default();
+        let mut open = OpenOperations::default();
         let mut previous = 0;
         let name = |f: usize| events.names()[f].clone();
         let mut differences = Differences { in_keys: false, in_values: vec![false; events.names().len()] };
         for at in 0..events.len() {
-            let event @ Begun { head: EventHeader { index, time, process, kind }, f, .. } = events.begin(at);
+            let event @ PartialEvent { head: EventHeader { index, time, process, kind }, f, .. } =
+                events.begin(at);
             if time < previous {
                 return Err(EventPairingError::TimeBackwards { index, time, previous });
             }
@@ -143,7 +144,7 @@ impl PackedHistory {
     }
 
     #[inline(always)]
-    fn begin(&self, at: usize) -> (Begun<'_>, Option<Begun<'_>>) {
+    fn begin(&self, at: usize) -> (PartialEvent<'_>, Option<PartialEvent<'_>>) {
         let [invocation, completion] = self.operations[at];
         let completion = (completion != NONE).then(|| self.events.begin(completion as usize));
         (self.events.begin(invocation as usize), completion)
@@ -153,7 +154,7 @@ impl PackedHistory {
     #[inline]
     pub(super) fn brief(&self, at: usize) -> (Process, &Name, Outcome) {
         let [invocation, completion] = self.operations[at];
-        let Begun { head, f, .. } =
+        let PartialEvent { head, f, .. } =
             self.events.begin(if completion == NONE { invocation } else { completion } as usize);
         (head.process, &self.events.names()[f], outcome(head.kind))
     }
@@ -185,10 +186,11 @@ impl PackedHistory {
         if !invocation.has_node() {
             *node = None;
         }
-        invocation.read_rest(names, Rest { key: Some(key), value: input, node, intended, error: &mut None });
+        invocation
+            .read_rest(names, EventFields { key: Some(key), value: input, node, intended, error: &mut None });
         match completion {
             Some(completion) => completion
-                .read_rest(names, Rest { key: None, value: output, node, intended: &mut None, error }),
+                .read_rest(names, EventFields { key: None, value: output, node, intended: &mut None, error }),
             None => (*output, *error) = (Value::Null, None),
         }
     }

@@ -106,7 +106,7 @@ fn overlaps(fault: &FaultWindow, gap: &AvailabilityGap) -> bool {
 
 /// How a client stops waiting. Responses sort first when times are equal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Ending {
+enum WaitEnd {
     Answered,
     GaveUp,
 }
@@ -117,7 +117,7 @@ enum Ending {
 pub struct AvailabilityGapFinder {
     min_gap_ns: u64,
     /// The completions of the operations that are open at the last invocation, the earliest first.
-    endings: BinaryHeap<Reverse<(u64, Ending)>>,
+    endings: BinaryHeap<Reverse<(u64, WaitEnd)>>,
     /// The number of clients that wait, including those that never get a completion.
     waiting: usize,
     /// The start of the current period without a response.
@@ -151,7 +151,7 @@ impl AvailabilityGapFinder {
             let at_ns = completed_ns.max(operation.invoked_ns.saturating_add(1));
             self.endings.push(Reverse((
                 at_ns,
-                if operation.received_response() { Ending::Answered } else { Ending::GaveUp },
+                if operation.received_response() { WaitEnd::Answered } else { WaitEnd::GaveUp },
             )));
         }
     }
@@ -174,7 +174,7 @@ impl AvailabilityGapFinder {
             self.waiting -= 1;
             self.now_ns = at_ns;
             // A client that gave up received no response, so the gap continues.
-            if ending == Ending::Answered {
+            if ending == WaitEnd::Answered {
                 self.close_span();
                 self.since_ns = (self.waiting > 0).then_some(at_ns);
             }

@@ -13,8 +13,8 @@ use crate::verdict::{Finding, Message, Verdict};
 /// The result of a checker: a verdict with its findings.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(into = "Written", from = "Stored")]
-#[cfg_attr(test, schemars(with = "Written"))]
+#[serde(into = "JudgementOutput", from = "JudgementInput")]
+#[cfg_attr(test, schemars(with = "JudgementOutput"))]
 pub struct Judgement {
     /// Whether the property holds, is violated, or could not be decided.
     pub valid: Verdict,
@@ -187,7 +187,7 @@ impl Judgement {
 #[derive(Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[cfg_attr(test, schemars(rename = "Judgement"))]
-struct Written {
+struct JudgementOutput {
     valid: Verdict,
     /// The findings as human-readable sentences. The wording may change, so programs should read `findings`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -199,16 +199,16 @@ struct Written {
     details: Map<String, Value>,
 }
 
-impl From<Judgement> for Written {
+impl From<Judgement> for JudgementOutput {
     fn from(judgement: Judgement) -> Self {
         let reasons = judgement.reasons();
         Self { valid: judgement.valid, reasons, findings: judgement.findings, details: judgement.details }
     }
 }
 
-/// A judgement as it is read from a file.
+/// A judgement as read from a file.
 #[derive(Deserialize)]
-struct Stored {
+struct JudgementInput {
     valid: Verdict,
     #[serde(default)]
     findings: Vec<Finding>,
@@ -216,9 +216,9 @@ struct Stored {
     details: Map<String, Value>,
 }
 
-impl From<Stored> for Judgement {
-    fn from(stored: Stored) -> Self {
-        let Stored { valid, findings, mut details } = stored;
+impl From<JudgementInput> for Judgement {
+    fn from(input: JudgementInput) -> Self {
+        let JudgementInput { valid, findings, mut details } = input;
         // The reasons are written for people, and follow from the findings.
         details.remove("reasons");
         Self { valid, findings, details }
@@ -266,9 +266,9 @@ mod tests {
         let mut judgement = Judgement::new(Verdict::Valid);
         judgement.detail("reads", 3);
         judgement.set(&VerdictCaveat { note: "n1 lagged".to_owned() });
-        let stored = serde_json::to_value(&judgement).unwrap();
-        assert_eq!(stored, json!({"valid": true, "reads": 3, "note": "n1 lagged"}));
-        let read = Judgement::deserialize(stored).unwrap();
+        let input = serde_json::to_value(&judgement).unwrap();
+        assert_eq!(input, json!({"valid": true, "reads": 3, "note": "n1 lagged"}));
+        let read = Judgement::deserialize(input).unwrap();
         assert_eq!(read.get::<VerdictCaveat>().unwrap().note, "n1 lagged");
         assert!(read.get::<FirstNonlinearizablePoint>().is_none());
     }

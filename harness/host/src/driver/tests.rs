@@ -20,13 +20,13 @@ use ledger::{Ledger, Request};
 type Journal = Arc<Mutex<Vec<String>>>;
 
 /// A directory that records its writes and syncs in a journal.
-struct Recorded {
+struct RecordingDisk {
     directory: Directory,
     journal: Journal,
     fails: bool,
 }
 
-impl Disk for Recorded {
+impl Disk for RecordingDisk {
     fn list(&mut self) -> io::Result<Vec<String>> {
         self.directory.list()
     }
@@ -66,7 +66,7 @@ type Outlet = Box<dyn FnMut(Vec<Outbound>) -> Result<(), HostError>>;
 
 /// A driver with its inbox and a journal of its effects.
 struct Fixture {
-    driver: NodeLoop<Recorded, Outlet>,
+    driver: NodeLoop<RecordingDisk, Outlet>,
     inbox: Inbox,
     journal: Journal,
     status: Rc<RefCell<Status>>,
@@ -101,7 +101,7 @@ impl Fixture {
         let config =
             NodeConfig { id: nodes[0], nodes, options: Default::default(), bugs: Default::default() };
         let directory = Directory::open(path).unwrap();
-        let disk = Recorded { directory, journal: Arc::clone(&journal), fails: false };
+        let disk = RecordingDisk { directory, journal: Arc::clone(&journal), fails: false };
         let driver = NodeLoop::start(program::<Ledger>(), &config, 1, disk, Clock::start(), outlet).unwrap();
         Fixture { driver, inbox: Inbox::new(100), journal, status }
     }

@@ -16,7 +16,7 @@ use tokio::net::TcpStream;
 use tokio::net::tcp::OwnedReadHalf;
 use tokio::time::{Instant, sleep};
 
-use super::outbox::{Limit, NotTaken, Outbox};
+use super::outbox::{EnqueueError, Limit, Outbox};
 use crate::connect::connect;
 use crate::throttle::Throttle;
 
@@ -67,10 +67,10 @@ impl Link {
             Ok(())
         });
         let reason = match pushed {
-            Ok(()) | Err(NotTaken::Down) => return,
-            Err(NotTaken::Full) => "the queue is full".to_owned(),
-            Err(NotTaken::Unwritable(error)) => error.to_string(),
-            Err(NotTaken::TooLong(bytes)) => format!("the line is too long: {bytes} bytes"),
+            Ok(()) | Err(EnqueueError::Down) => return,
+            Err(EnqueueError::Full) => "the queue is full".to_owned(),
+            Err(EnqueueError::Unwritable(error)) => error.to_string(),
+            Err(EnqueueError::TooLong(bytes)) => format!("the line is too long: {bytes} bytes"),
         };
         if let Some(count) = self.dropped.occur() {
             tracing::warn!(node = %self.me, peer = %self.peer, count, reason, "messages to a peer were dropped");

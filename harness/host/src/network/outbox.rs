@@ -20,9 +20,9 @@ pub(crate) struct Limit {
     pub(crate) bytes: usize,
 }
 
-/// Why a message was not added.
+/// Why a message was not queued.
 #[derive(Debug)]
-pub(crate) enum NotTaken {
+pub(crate) enum EnqueueError {
     /// The connection is down.
     Down,
     /// The queue is full.
@@ -96,9 +96,9 @@ impl Outbox {
     pub(crate) fn push(
         &self,
         write: impl FnOnce(&mut Vec<u8>) -> serde_json::Result<()>,
-    ) -> Result<(), NotTaken> {
+    ) -> Result<(), EnqueueError> {
         if self.stream.borrow().is_none() {
-            return Err(NotTaken::Down);
+            return Err(EnqueueError::Down);
         }
         self.lines.borrow_mut().push(self.limit, write)
     }
@@ -164,20 +164,20 @@ impl Lines {
         &mut self,
         limit: Limit,
         write: impl FnOnce(&mut Vec<u8>) -> serde_json::Result<()>,
-    ) -> Result<(), NotTaken> {
+    ) -> Result<(), EnqueueError> {
         let bytes = &mut self.waiting;
         if self.messages >= limit.messages || bytes.len() >= limit.bytes {
-            return Err(NotTaken::Full);
+            return Err(EnqueueError::Full);
         }
         let before = bytes.len();
         if let Err(error) = write(bytes) {
             bytes.truncate(before);
-            return Err(NotTaken::Unwritable(error));
+            return Err(EnqueueError::Unwritable(error));
         }
         let length = bytes.len() - before;
         if length > LONGEST_LINE {
             bytes.truncate(before);
-            return Err(NotTaken::TooLong(length));
+            return Err(EnqueueError::TooLong(length));
         }
         bytes.push(b'\n');
         self.messages += 1;
@@ -193,7 +193,7 @@ mod tests {
 
     const LIMIT: Limit = Limit { messages: 2, bytes: 100 };
 
-    fn push(lines: &mut Lines, text: &str) -> Result<(), NotTaken> {
+    fn push(lines: &mut Lines, text: &str) -> Result<(), EnqueueError> {
         lines.push(LIMIT, |bytes| bytes.write_all(text.as_bytes()).map_err(serde_json::Error::io))
     }
 
@@ -212,7 +212,7 @@ mod tests {
         let mut lines = Lines::default();
         push(&mut lines, "a").unwrap();
         push(&mut lines, "b").unwrap();
-        assert!(matches!(push(&mut lines, "c"), Err(NotTaken::Full)));
+        assert!(matches!(push(&mut lines, "c"), Err(EnqueueError::Full)));
         let mut writes = Vec::new();
         let all = lines.write(|bytes| {
             writes.push(bytes.to_vec());
@@ -241,7 +241,7 @@ mod tests {
     fn lines_for_a_closed_connection_are_refused() {
         let outbox = Outbox::new(LIMIT);
         let pushed = outbox.push(|bytes| bytes.write_all(b"a").map_err(serde_json::Error::io));
-        assert!(matches!(pushed, Err(NotTaken::Down)));
+        assert!(matches!(pushed, Err(EnqueueError::Down)));
     }
 
     #[test]
@@ -251,7 +251,7 @@ mod tests {
             bytes.extend_from_slice(b"half");
             Err(serde_json::Error::io(std::io::Error::other("no")))
         });
-        assert!(matches!(failing, Err(NotTaken::Unwritable(_))));
+        assert!(matches!(failing, Err(EnqueueError::Unwritable(_))));
         assert!(lines.write(|_| panic!("nothing waits")).unwrap());
     }
 }

@@ -15,7 +15,7 @@ use super::connection::Connection;
 use super::handles::{PendingRequest, PendingRequests};
 use super::inbound::{self, Line};
 use super::link::Link;
-use super::outbox::NotTaken;
+use super::outbox::EnqueueError;
 use crate::driver::{Inbound, Outbound};
 use crate::inbox::Inbox;
 use crate::throttle::Throttle;
@@ -276,15 +276,15 @@ impl Router {
     fn write<B: Serialize>(&self, connection: &Connection, client: &str, body: B) {
         let envelope = Envelope { src: self.name.clone(), dest: client.to_owned(), body };
         match connection.outbox.push(|bytes| serde_json::to_writer(bytes, &envelope)) {
-            Ok(()) | Err(NotTaken::Down) => {}
-            Err(NotTaken::Full) => {
+            Ok(()) | Err(EnqueueError::Down) => {}
+            Err(EnqueueError::Full) => {
                 self.warn(connection, "the client is not reading its replies; closing the connection");
                 connection.close();
             }
-            Err(NotTaken::Unwritable(error)) => {
+            Err(EnqueueError::Unwritable(error)) => {
                 self.warn(connection, &format!("cannot serialize a reply as JSON: {error}"));
             }
-            Err(NotTaken::TooLong(bytes)) => {
+            Err(EnqueueError::TooLong(bytes)) => {
                 self.warn(connection, &format!("a reply is too long: {bytes} bytes"));
             }
         }

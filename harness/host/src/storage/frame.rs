@@ -23,9 +23,9 @@ pub(super) fn seal(buffer: &mut [u8], start: usize) -> Result<(), usize> {
     Ok(())
 }
 
-/// What was read at an offset.
+/// The result of reading a frame at an offset.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Found<'a> {
+pub(super) enum FrameRead<'a> {
     /// A complete frame, and the offset of the next one.
     Frame { payload: &'a [u8], next: usize },
     /// The end of the bytes.
@@ -37,24 +37,24 @@ pub(super) enum Found<'a> {
 }
 
 /// Reads the frame at an offset.
-pub(super) fn read(bytes: &[u8], offset: usize) -> Found<'_> {
+pub(super) fn read(bytes: &[u8], offset: usize) -> FrameRead<'_> {
     let rest = &bytes[offset..];
     if rest.is_empty() {
-        return Found::End;
+        return FrameRead::End;
     }
     let Some((header, rest)) = rest.split_at_checked(HEADER) else {
-        return Found::Short(format!("expected a header of {HEADER} bytes, found {}", rest.len()));
+        return FrameRead::Short(format!("expected a header of {HEADER} bytes, found {}", rest.len()));
     };
     let length = number(&header[..4]);
     let expected = number(&header[4..]);
     let Some(payload) = rest.get(..length as usize) else {
-        return Found::Short(format!("expected a payload of {length} bytes, found {}", rest.len()));
+        return FrameRead::Short(format!("expected a payload of {length} bytes, found {}", rest.len()));
     };
     let found = checksum(length.to_le_bytes(), payload);
     if found != expected {
-        return Found::Broken(format!("expected checksum {expected:08x}, found {found:08x}"));
+        return FrameRead::Broken(format!("expected checksum {expected:08x}, found {found:08x}"));
     }
-    Found::Frame { payload, next: offset + HEADER + payload.len() }
+    FrameRead::Frame { payload, next: offset + HEADER + payload.len() }
 }
 
 /// Whether there is a complete frame at or after an offset.
@@ -91,14 +91,14 @@ mod tests {
         let start = begin(&mut bytes);
         bytes.extend_from_slice(b"{}");
         seal(&mut bytes, start).unwrap();
-        assert_eq!(read(&bytes, 3), Found::Frame { payload: b"{}", next: 13 });
-        assert_eq!(read(&bytes, 13), Found::End);
+        assert_eq!(read(&bytes, 3), FrameRead::Frame { payload: b"{}", next: 13 });
+        assert_eq!(read(&bytes, 13), FrameRead::End);
         assert_eq!(bytes[3..7], [2, 0, 0, 0], "little-endian length");
     }
 
     #[test]
     fn zeros_are_not_a_frame() {
-        assert!(matches!(read(&[0; 64], 0), Found::Broken(_)));
+        assert!(matches!(read(&[0; 64], 0), FrameRead::Broken(_)));
         assert!(!any_frame_from(&[0; 64], 0));
     }
 }

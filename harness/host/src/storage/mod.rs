@@ -26,7 +26,7 @@ use std::io;
 
 pub use disk::{Directory, Disk};
 pub use error::StorageError;
-use frame::Found;
+use frame::FrameRead;
 use generation::{Generations, log_name, snapshot_name, temporary_name};
 use ordalia_node::RecoveredState;
 use ordalia_node::process::Payload;
@@ -212,10 +212,10 @@ impl<D: Disk> Storage<D> {
         let file = snapshot_name(self.generation);
         let bytes = self.read_file(&file)?;
         let problem = match frame::read(&bytes, 0) {
-            Found::Frame { payload, next } if next == bytes.len() => return Ok(payload.to_vec()),
-            Found::Frame { next, .. } => format!("expected {next} bytes, found {}", bytes.len()),
-            Found::End => "the file is empty".to_owned(),
-            Found::Short(problem) | Found::Broken(problem) => problem,
+            FrameRead::Frame { payload, next } if next == bytes.len() => return Ok(payload.to_vec()),
+            FrameRead::Frame { next, .. } => format!("expected {next} bytes, found {}", bytes.len()),
+            FrameRead::End => "the file is empty".to_owned(),
+            FrameRead::Short(problem) | FrameRead::Broken(problem) => problem,
         };
         Err(StorageError::Damaged { file: self.disk.describe(&file), offset: 0, problem })
     }
@@ -233,7 +233,7 @@ impl<D: Disk> Storage<D> {
         let mut offset = 0;
         loop {
             match frame::read(&bytes, offset) {
-                Found::Frame { payload, next } => {
+                FrameRead::Frame { payload, next } => {
                     let record = str::from_utf8(payload).map_err(serde::de::Error::custom).and_then(&parse);
                     let record = record.map_err(|error| {
                         damaged(&self.disk, offset, format!("expected a valid record for this node: {error}"))
@@ -241,8 +241,8 @@ impl<D: Disk> Storage<D> {
                     records.push(record);
                     offset = next;
                 }
-                Found::End => return Ok(records),
-                Found::Short(problem) | Found::Broken(problem) => {
+                FrameRead::End => return Ok(records),
+                FrameRead::Short(problem) | FrameRead::Broken(problem) => {
                     // This is a torn write or a damaged length. It is damage if complete records follow.
                     if frame::any_frame_from(&bytes, offset + 1) {
                         let problem = format!("{problem}, and complete records follow");

@@ -213,9 +213,9 @@ fn change(names: &mut Names, change: &NameChange) {
     }
 }
 
-/// A disk in memory that fails after a number of operations, and knows the possible states after the crash.
+/// An in-memory disk that fails after a given number of operations, and can list its possible states after the crash.
 #[derive(Clone, Default)]
-struct Fragile {
+struct CrashingDisk {
     inodes: Vec<Inode>,
     synced_names: Names,
     /// The changes since the directory was last synced. A crash may keep any of them.
@@ -223,7 +223,7 @@ struct Fragile {
     operations_left: usize,
 }
 
-impl Fragile {
+impl CrashingDisk {
     fn names(&self) -> Names {
         let mut names = self.synced_names.clone();
         for made in &self.changes {
@@ -249,10 +249,10 @@ impl Fragile {
     }
 
     /// All possible disks after a crash at this point.
-    fn after_crash(&self) -> Vec<Fragile> {
+    fn after_crash(&self) -> Vec<CrashingDisk> {
         let kept = (0_u32..1 << self.changes.len()).flat_map(|kept| [(kept, false), (kept, true)]);
         let left = kept.map(|(kept, synced_only)| {
-            let mut left = Fragile { operations_left: usize::MAX, ..self.clone() };
+            let mut left = CrashingDisk { operations_left: usize::MAX, ..self.clone() };
             let changes = left.changes.drain(..).enumerate().filter(|(at, _)| kept & 1 << at != 0);
             for (_, made) in changes {
                 change(&mut left.synced_names, &made);
@@ -268,7 +268,7 @@ impl Fragile {
     }
 }
 
-impl Disk for &mut Fragile {
+impl Disk for &mut CrashingDisk {
     fn list(&mut self) -> io::Result<Vec<String>> {
         Ok(self.names().into_keys().collect())
     }
@@ -315,7 +315,7 @@ impl Disk for &mut Fragile {
 
 /// Writes the records 0, 1, 2, … until the disk fails; the state of a snapshot is the number of records that it
 /// replaces. Returns how many records were confirmed, and how many were attempted.
-fn count_up(disk: &mut Fragile) -> (u32, u32) {
+fn count_up(disk: &mut CrashingDisk) -> (u32, u32) {
     let mut confirmed = 0;
     let mut attempted = 0;
     let mut write = || -> Result<(), StorageError> {
@@ -339,7 +339,7 @@ fn count_up(disk: &mut Fragile) -> (u32, u32) {
     (confirmed, attempted)
 }
 
-fn recovered_count(disk: &mut Fragile) -> u32 {
+fn recovered_count(disk: &mut CrashingDisk) -> u32 {
     let recovered = Storage::open(disk, number).unwrap().1;
     let start = recovered.snapshot.map_or(0, |state| u32::from(state[0]));
     let count = start + u32::try_from(recovered.records.len()).unwrap();
@@ -351,7 +351,7 @@ fn recovered_count(disk: &mut Fragile) -> u32 {
 fn a_crash_at_any_operation_loses_no_confirmed_record() {
     let mut crashes = 0;
     for operations in 0.. {
-        let mut disk = Fragile { operations_left: operations, ..Fragile::default() };
+        let mut disk = CrashingDisk { operations_left: operations, ..CrashingDisk::default() };
         let (confirmed, attempted) = count_up(&mut disk);
         if disk.operations_left > 0 {
             break;
@@ -369,7 +369,7 @@ fn a_crash_at_any_operation_loses_no_confirmed_record() {
 proptest! {
     #[test]
     fn no_content_of_the_log_causes_a_panic(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
-        let mut disk = Fragile { operations_left: usize::MAX, ..Fragile::default() };
+        let mut disk = CrashingDisk { operations_left: usize::MAX, ..CrashingDisk::default() };
         (&mut disk).create("log-0").unwrap();
         (&mut disk).append("log-0", &bytes).unwrap();
         let _ = Storage::open(&mut disk, number);

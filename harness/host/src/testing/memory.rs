@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, Mutex};
 
-use super::{Journal, Raw, lock};
+use super::{Journal, RawEvent, lock};
 use crate::storage::Disk;
 
 /// The files after a crash, by name.
 pub(super) type Image = BTreeMap<String, Vec<u8>>;
 
-/// At which point an operation is interrupted.
+/// The point at which an operation is interrupted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Cut {
+enum InterruptPoint {
     /// Before it begins.
     Before,
     /// In the middle of an append; before any other operation.
@@ -21,7 +21,7 @@ enum Cut {
     After,
 }
 
-const CUTS: [Cut; 3] = [Cut::Before, Cut::Half, Cut::After];
+const CUTS: [InterruptPoint; 3] = [InterruptPoint::Before, InterruptPoint::Half, InterruptPoint::After];
 
 #[derive(Debug, Default)]
 struct Inode {
@@ -135,7 +135,10 @@ impl MemoryDisk {
     }
 
     /// Does an operation, or interrupts it.
-    fn operate(&self, operation: impl FnOnce(&mut State, Option<Cut>) -> io::Result<()>) -> io::Result<()> {
+    fn operate(
+        &self,
+        operation: impl FnOnce(&mut State, Option<InterruptPoint>) -> io::Result<()>,
+    ) -> io::Result<()> {
         let mut state = lock(&self.state);
         let gone = || io::Error::other("the disk is gone");
         match state.failure {
@@ -156,15 +159,15 @@ impl MemoryDisk {
 
     /// Like [`operate`](Self::operate), for atomic operations.
     fn atomic(&self, operation: impl FnOnce(&mut State) -> io::Result<()>) -> io::Result<()> {
-        self.operate(
-            |state, cut| if matches!(cut, None | Some(Cut::After)) { operation(state) } else { Ok(()) },
-        )
+        self.operate(|state, cut| {
+            if matches!(cut, None | Some(InterruptPoint::After)) { operation(state) } else { Ok(()) }
+        })
     }
 
     /// Records that data became durable. Creating and truncating files does not count.
     fn note_durable(&self, state: &mut State) {
         state.committed = true;
-        lock(&self.journal).push(Raw::Durable(state.image()));
+        lock(&self.journal).push(RawEvent::Durable(state.image()));
     }
 }
 
@@ -200,9 +203,9 @@ impl Disk for MemoryDisk {
     fn append(&mut self, file: &str, bytes: &[u8]) -> io::Result<()> {
         self.operate(|state, cut| {
             let length = match cut {
-                Some(Cut::Before) => 0,
-                Some(Cut::Half) => bytes.len() / 2,
-                Some(Cut::After) | None => bytes.len(),
+                Some(InterruptPoint::Before) => 0,
+                Some(InterruptPoint::Half) => bytes.len() / 2,
+                Some(InterruptPoint::After) | None => bytes.len(),
             };
             state.inode(file)?.written.extend_from_slice(&bytes[..length]);
             Ok(())

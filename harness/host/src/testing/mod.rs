@@ -58,12 +58,12 @@ pub enum Event<N: Node> {
 
 /// An event before its handle or its disk image is resolved.
 #[derive(Debug)]
-enum Raw {
+enum RawEvent {
     Outbound(Outbound),
     Durable(Image),
 }
 
-type Journal = Arc<Mutex<Vec<Raw>>>;
+type Journal = Arc<Mutex<Vec<RawEvent>>>;
 type Outlet = Box<dyn FnMut(Vec<Outbound>) -> Result<(), HostError>>;
 
 /// A host without sockets.
@@ -107,7 +107,7 @@ impl<N: Node> TestHost<N> {
         self.durable = self.disk.image();
         let journal = Arc::clone(&self.journal);
         let outlet: Outlet = Box::new(move |batch| {
-            lock(&journal).extend(batch.into_iter().map(Raw::Outbound));
+            lock(&journal).extend(batch.into_iter().map(RawEvent::Outbound));
             Ok(())
         });
         self.incarnations += 1;
@@ -226,8 +226,8 @@ impl<N: Node> TestHost<N> {
         let mut written = None;
         for raw in journal {
             match raw {
-                Raw::Durable(image) => written = Some(image),
-                Raw::Outbound(outbound) => {
+                RawEvent::Durable(image) => written = Some(image),
+                RawEvent::Outbound(outbound) => {
                     self.note_durable(written.take(), succeeded);
                     self.note_left(outbound, handles);
                 }

@@ -63,13 +63,13 @@ fn reply(reply: &Reply) -> Body {
 }
 
 /// A client that sends and receives lines, like a person with `nc`.
-struct Raw(BufReader<TcpStream>);
+struct RawClient(BufReader<TcpStream>);
 
-impl Raw {
+impl RawClient {
     fn connect(address: SocketAddr) -> Self {
         let stream = TcpStream::connect(address).unwrap();
         stream.set_read_timeout(Some(TIMEOUT)).unwrap();
-        Raw(BufReader::new(stream))
+        RawClient(BufReader::new(stream))
     }
 
     fn send(&mut self, bytes: &[u8]) {
@@ -182,7 +182,7 @@ async fn fifty_clients_are_served_at_once() {
 fn malformed_input_is_refused_or_ignored() {
     let directory = tempdir().unwrap();
     let host = single(directory.path());
-    let mut raw = Raw::connect(host.address());
+    let mut raw = RawClient::connect(host.address());
     let cases = [
         (r#"{"src":"c1","dest":"n1","body":{"type":"read","msg_id":1}}"#, 12),
         (r#"{"src":"c1","dest":"n1","body":{"type":"fly","msg_id":1}}"#, 10),
@@ -215,12 +215,12 @@ async fn only_who_has_the_token_of_the_run_is_heard_as_a_peer() {
     for line in
         [r#"{"src":"n2","dest":"n1","body":"#.to_owned(), peer_head(NodeId::new(2), NodeId::new(1), "wrong")]
     {
-        let mut forged = Raw::connect(host.address());
+        let mut forged = RawClient::connect(host.address());
         forged.send(format!("{line}{body}\n").as_bytes());
         assert_eq!(forged.0.read(&mut [0]).unwrap(), 0, "the connection is closed");
         assert!(!status(host.address(), TIMEOUT).await.unwrap().status.fields.contains_key("n2:x"), "{line}");
     }
-    let mut peer = Raw::connect(host.address());
+    let mut peer = RawClient::connect(host.address());
     let head = peer_head(NodeId::new(2), NodeId::new(1), "right");
     // The client's ping comes after the message, so its reply shows that the message was read.
     peer.send(format!("{head}{body}\n{{\"body\":{{\"type\":\"ping\",\"msg_id\":1}}}}\n").as_bytes());
@@ -233,12 +233,12 @@ async fn only_who_has_the_token_of_the_run_is_heard_as_a_peer() {
 fn a_line_that_is_too_long_closes_only_its_connection() {
     let directory = tempdir().unwrap();
     let host = single(directory.path());
-    let mut endless = Raw::connect(host.address());
+    let mut endless = RawClient::connect(host.address());
     let block = vec![b'x'; 1024 * 1024];
     // The node closes the connection with unread bytes, so a later write fails.
     let sent = (0..1000).take_while(|_| endless.0.get_mut().write_all(&block).is_ok()).count();
     assert!(sent < 1000);
-    let mut other = Raw::connect(host.address());
+    let mut other = RawClient::connect(host.address());
     other.send(b"{\"body\":{\"type\":\"ping\",\"msg_id\":1}}\n");
     assert_eq!(other.reply()["body"]["type"], "ping_ok");
     host.stop().unwrap();
@@ -248,7 +248,7 @@ fn a_line_that_is_too_long_closes_only_its_connection() {
 fn a_client_that_does_not_read_is_disconnected_and_blocks_no_other() {
     let directory = tempdir().unwrap();
     let host = single(directory.path());
-    let mut deaf = Raw::connect(host.address());
+    let mut deaf = RawClient::connect(host.address());
     deaf.0.get_mut().set_write_timeout(Some(TIMEOUT)).unwrap();
     let ask = "{\"body\":{\"type\":\"ping\",\"msg_id\":1}}\n".repeat(10_000);
     let error = (0..10_000).find_map(|_| deaf.0.get_mut().write_all(ask.as_bytes()).err());
@@ -257,7 +257,7 @@ fn a_client_that_does_not_read_is_disconnected_and_blocks_no_other() {
         matches!(error.kind(), io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe),
         "closed, not stuck: {error}"
     );
-    let mut other = Raw::connect(host.address());
+    let mut other = RawClient::connect(host.address());
     other.send(b"{\"body\":{\"type\":\"ping\",\"msg_id\":1}}\n");
     assert_eq!(other.reply()["body"]["type"], "ping_ok");
     host.stop().unwrap();
@@ -267,7 +267,7 @@ fn a_client_that_does_not_read_is_disconnected_and_blocks_no_other() {
 fn replies_are_sent_after_a_client_has_closed_its_sending_direction() {
     let directory = tempdir().unwrap();
     let host = single(directory.path());
-    let mut raw = Raw::connect(host.address());
+    let mut raw = RawClient::connect(host.address());
     raw.send(b"{\"body\":{\"type\":\"write\",\"key\":\"x\",\"value\":1,\"msg_id\":1}}\n");
     raw.0.get_mut().shutdown(Shutdown::Write).unwrap();
     assert_eq!(raw.reply()["body"]["type"], "write_ok");
@@ -346,12 +346,12 @@ async fn a_panic_of_the_node_ends_it_with_an_error() {
 }
 
 /// A directory whose syncs wait for a signal.
-struct Gated {
+struct GatedDisk {
     directory: Directory,
     gate: Receiver<()>,
 }
 
-impl Disk for Gated {
+impl Disk for GatedDisk {
     fn list(&mut self) -> io::Result<Vec<String>> {
         self.directory.list()
     }
@@ -386,9 +386,9 @@ impl Disk for Gated {
 fn effects_before_the_first_persist_do_not_wait_for_the_disk() {
     let directory = tempdir().unwrap();
     let (open, gate) = mpsc::channel();
-    let disk = Gated { directory: Directory::open(directory.path()).unwrap(), gate };
+    let disk = GatedDisk { directory: Directory::open(directory.path()).unwrap(), gate };
     let host = Host::spawn_on::<Ledger, _>(settings(directory.path(), 1, 1), disk).unwrap();
-    let mut raw = Raw::connect(host.address());
+    let mut raw = RawClient::connect(host.address());
     // One segment, so that both are in one batch. Only the reply to the write has to wait for the disk.
     raw.send(
         b"{\"body\":{\"type\":\"read\",\"key\":\"x\",\"msg_id\":1}}\n\

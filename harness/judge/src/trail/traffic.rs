@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use ordalia_store::record::{Captured, Transfer};
+use ordalia_store::record::{CapturedEvent, Transfer};
 
 use super::needle::preview;
 use super::{Needle, Query, TrailEvent, TrailStep, Visibility};

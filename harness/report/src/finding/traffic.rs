@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 use ordalia_history::verdict::text::payload;
 use ordalia_node::NodeId;
-use ordalia_store::record::{Captured, Transfer};
+use ordalia_store::record::{CapturedEvent, Transfer};
 
 use super::Explanation;
 use crate::{format, pcapng};

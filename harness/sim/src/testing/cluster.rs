@@ -61,15 +61,15 @@ pub enum ObservedEvent<N: Node> {
 /// The test fails if a node panics or fails to start.
 pub struct TestCluster<N: Node> {
     machines: BTreeMap<NodeId, Machine<N>>,
-    due: BTreeMap<(Time, u64), Due<N>>,
+    due: BTreeMap<(Time, u64), ScheduledEvent<N>>,
     cut: BTreeSet<(NodeId, NodeId)>,
     now: Time,
     count: u64,
     observed: Vec<(Time, ObservedEvent<N>)>,
 }
 
-/// A future event, which happens when time runs.
-enum Due<N: Node> {
+/// An event that fires when time advances.
+enum ScheduledEvent<N: Node> {
     Message { from: NodeId, to: NodeId, message: N::Message },
     Timer { node: NodeId, timer: N::Timer, set: u64 },
 }
@@ -177,7 +177,7 @@ impl<N: Node> TestCluster<N> {
         machine.held.clear();
         machine.is_disk_held = false;
         machine.is_paused = false;
-        self.due.retain(|_, due| !matches!(due, Due::Message { from, to, .. } if [*from, *to].contains(&id)));
+        self.due.retain(|_, event| !matches!(event, ScheduledEvent::Message { from, to, .. } if [*from, *to].contains(&id)));
     }
 
     /// Pauses a node, as SIGSTOP does. Its inputs are queued.
@@ -239,7 +239,7 @@ impl<N: Node> TestCluster<N> {
     /// Sends a message. The sender need not be a node.
     pub fn send(&mut self, from: NodeId, to: NodeId, message: N::Message) {
         if !self.cut.contains(&(from, to)) {
-            self.schedule(LATENCY, Due::Message { from, to, message });
+            self.schedule(LATENCY, ScheduledEvent::Message { from, to, message });
         }
     }
 
@@ -287,7 +287,8 @@ impl<N: Node> TestCluster<N> {
     /// Panics if the nodes never stop sending messages.
     pub fn deliver_all(&mut self) {
         for _ in 0..MAX_ROUNDS {
-            let links: BTreeSet<(NodeId, NodeId)> = self.due.values().filter_map(Due::link).collect();
+            let links: BTreeSet<(NodeId, NodeId)> =
+                self.due.values().filter_map(ScheduledEvent::link).collect();
             if links.is_empty() {
                 return;
             }
@@ -316,25 +317,25 @@ impl<N: Node> TestCluster<N> {
         self.machines.get_mut(&id).unwrap_or_else(|| panic!("the cluster has no node {id}"))
     }
 
-    fn schedule(&mut self, after: Duration, due: Due<N>) {
+    fn schedule(&mut self, after: Duration, event: ScheduledEvent<N>) {
         self.count += 1;
-        self.due.insert((self.now + after, self.count), due);
+        self.due.insert((self.now + after, self.count), event);
     }
 
     fn in_transit(&self, from: NodeId, to: NodeId) -> Vec<(Time, u64)> {
-        self.due.iter().filter(|(_, due)| due.link() == Some((from, to))).map(|(key, _)| *key).collect()
+        self.due.iter().filter(|(_, event)| event.link() == Some((from, to))).map(|(key, _)| *key).collect()
     }
 
     fn arrive(&mut self, key: (Time, u64)) {
         match self.due.remove(&key) {
-            Some(Due::Message { from, to, message }) => self.receive(from, to, &message),
-            Some(Due::Timer { node, timer, set })
+            Some(ScheduledEvent::Message { from, to, message }) => self.receive(from, to, &message),
+            Some(ScheduledEvent::Timer { node, timer, set })
                 if self.machine(node).timers.get(&timer).is_some_and(|(_, last)| *last == set) =>
             {
                 self.fire(node, timer);
             }
             // The timer was set again or cancelled.
-            Some(Due::Timer { .. }) | None => {}
+            Some(ScheduledEvent::Timer { .. }) | None => {}
         }
     }
 
@@ -395,7 +396,7 @@ impl<N: Node> TestCluster<N> {
         let at = self.now + after;
         let set = self.count;
         self.machine(node).timers.insert(timer, (at, set));
-        self.schedule(after, Due::Timer { node, timer, set });
+        self.schedule(after, ScheduledEvent::Timer { node, timer, set });
     }
 
     fn sync(&mut self, id: NodeId) {
@@ -431,11 +432,11 @@ impl<N: Node> TestCluster<N> {
     }
 }
 
-impl<N: Node> Due<N> {
+impl<N: Node> ScheduledEvent<N> {
     fn link(&self) -> Option<(NodeId, NodeId)> {
         match self {
-            Due::Message { from, to, .. } => Some((*from, *to)),
-            Due::Timer { .. } => None,
+            ScheduledEvent::Message { from, to, .. } => Some((*from, *to)),
+            ScheduledEvent::Timer { .. } => None,
         }
     }
 }

@@ -27,9 +27,9 @@ struct HttpCall {
     body: Value,
 }
 
-/// The external service, the HTTP calls in progress, and the slots of the node events.
+/// The external service, the HTTP calls in progress, and the node events' slots.
 #[derive(Debug)]
-pub(super) struct External {
+pub(super) struct ExternalState {
     slots: NodeEventConverter,
     service: Option<Box<dyn ExternalService>>,
     pub(super) rng: Rng,
@@ -37,7 +37,7 @@ pub(super) struct External {
     last_number: u64,
 }
 
-impl External {
+impl ExternalState {
     pub(super) fn new(topology: &Topology, settings: &SimSettings) -> Self {
         let bugs = settings.plan.bugs.iter().cloned().collect();
         Self {
@@ -111,7 +111,7 @@ impl World<'_> {
     /// An HTTP call arrives at the external service, even if its node no longer waits for it.
     pub(super) fn receive_http_call(&mut self, number: u64) {
         let time_ns = if self.load_start_ns == 0 { 0 } else { self.load_ns() };
-        let External { service, rng, calls, .. } = &mut self.external;
+        let ExternalState { service, rng, calls, .. } = &mut self.external;
         // A call that timed out before it arrived is lost.
         let (Some(service), Some(call)) = (service, calls.get(&number)) else { return };
         let reply = service.post(time_ns, &call.path, &call.body, &mut || rng.any());

@@ -14,7 +14,7 @@ mod stepping;
 pub(crate) mod testing;
 
 use clients::Clients;
-use external::External;
+use external::ExternalState;
 use invariants::Invariants;
 use nemesis::Injectors;
 use node::{Arrival, SimNode};
@@ -100,7 +100,7 @@ pub(crate) struct World<'a> {
     injectors: Injectors,
     /// The triggers of the target.
     triggers: &'static [FaultTrigger],
-    external: External,
+    external: ExternalState,
     invariants: Invariants,
     /// What the nodes have asserted.
     assertions: Assertions,
@@ -146,7 +146,7 @@ impl<'a> World<'a> {
         let groups = (topology.groups)(settings.nodes(), &settings.plan.options);
 
         // If the target calls an external service, each node gets its URL as an option.
-        let external = External::new(&topology, settings);
+        let external = ExternalState::new(&topology, settings);
         let api_url = external.has_service().then_some(external::API_URL);
         let mut nodes = Vec::with_capacity(node_ids.len());
         for &id in &node_ids {

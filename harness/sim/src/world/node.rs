@@ -48,11 +48,11 @@ pub(super) struct SimNode {
 pub(super) enum State {
     Down,
     Booting,
-    Up(Box<Running>),
+    Up(Box<RunningProcess>),
 }
 
-/// A process that runs.
-pub(super) struct Running {
+/// The state of a node's current incarnation.
+pub(super) struct RunningProcess {
     pub(super) process: Box<dyn Process>,
     pub(super) env: Env,
     pub(super) effects: Effects,
@@ -116,7 +116,7 @@ impl SimNode {
     }
 
     /// The process, if it runs or is paused.
-    pub(super) fn running(&mut self) -> Option<&mut Running> {
+    pub(super) fn running(&mut self) -> Option<&mut RunningProcess> {
         self.state.running()
     }
 
@@ -148,7 +148,7 @@ impl SimNode {
 }
 
 impl State {
-    pub(super) fn running(&mut self) -> Option<&mut Running> {
+    pub(super) fn running(&mut self) -> Option<&mut RunningProcess> {
         match self {
             State::Up(running) => Some(running),
             _ => None,

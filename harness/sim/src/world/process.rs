@@ -6,7 +6,7 @@ use ordalia_node::process::Effects;
 use ordalia_node::{Env, NodeId};
 use ordalia_store::record::{ExitReason, NodeDeath};
 
-use super::node::{Running, State};
+use super::node::{RunningProcess, State};
 use super::{World, WorldEvent};
 use crate::panics::guarded;
 use crate::trace::TraceEventKind;
@@ -43,7 +43,7 @@ impl World<'_> {
         match started {
             Ok(Ok(process)) => {
                 node.incarnation += 1;
-                node.state = State::Up(Box::new(Running {
+                node.state = State::Up(Box::new(RunningProcess {
                     process,
                     env,
                     effects,

@@ -9,7 +9,7 @@ use ordalia_node::process::{Effect, Input, Payload, Program};
 use ordalia_node::{MessagePurpose, NodeId};
 use ordalia_store::record::ExitReason;
 
-use super::node::{Arrival, Running, SimNode};
+use super::node::{Arrival, RunningProcess, SimNode};
 use super::{World, WorldEvent};
 use crate::disk::Disk;
 use crate::network::Delivery;
@@ -351,7 +351,7 @@ fn outgoing<'a>(
     if disk.needs_sync() { held } else { ready }
 }
 
-impl Running {
+impl RunningProcess {
     /// Passes one input to the process, and applies the effects. A Byzantine node corrupts its effects first.
     fn step(
         &mut self,

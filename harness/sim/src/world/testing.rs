@@ -70,7 +70,7 @@ impl<'a, N: Node> SimulatedCluster<'a, N> {
         let recording = RecordingOptions { trace: true, ..RecordingOptions::default() };
         let events = (0..settings.nodes()).map(|_| Vec::new()).collect();
         Self {
-            world: World::new(program::<N>(), settings, &Idle, recording),
+            world: World::new(program::<N>(), settings, &IdleWorkload, recording),
             read: 0,
             events,
             failing_write: None,
@@ -206,9 +206,9 @@ impl<'a, N: Node> SimulatedCluster<'a, N> {
 }
 
 /// A workload without operations.
-struct Idle;
+struct IdleWorkload;
 
-impl Workload for Idle {
+impl Workload for IdleWorkload {
     fn load(&self) -> Box<dyn Generator> {
         Box::new(generators::ops([]))
     }

@@ -70,12 +70,12 @@ fn a_seed_gives_the_same_run_on_every_machine() {
 
 /// A nondeterministic node: it sends in the iteration order of a `HashMap`.
 #[derive(Debug)]
-struct Nondeterministic {
+struct NondeterministicNode {
     toy: Toy,
     peers: Vec<NodeId>,
 }
 
-impl Node for Nondeterministic {
+impl Node for NondeterministicNode {
     type Message = Message;
     type Record = u64;
     type Timer = u8;
@@ -113,7 +113,7 @@ impl Node for Nondeterministic {
 #[test]
 fn a_nondeterministic_node_is_detected() {
     let settings = quiet(5);
-    let run = || simulate::<Nondeterministic>(&settings, &Writes, ALL);
+    let run = || simulate::<NondeterministicNode>(&settings, &Writes, ALL);
     let difference = first_difference(&run(), &run()).expect("some of hundreds of maps differ in order");
     assert!(difference.contains("Sent"), "{difference}");
     assert_ne!(run().digest, run().digest, "the checksums differ too");

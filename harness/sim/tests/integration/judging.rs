@@ -25,19 +25,19 @@ const SERVED: u64 = 100;
 
 /// A test node with a planted defect.
 #[derive(Debug)]
-struct Defective {
+struct DefectiveNode {
     toy: Toy,
     config: NodeConfig,
     requests: u64,
 }
 
-impl Defective {
+impl DefectiveNode {
     fn shows(&self, bug: &str) -> bool {
         self.requests > SERVED && self.config.has_bug(bug)
     }
 }
 
-impl Node for Defective {
+impl Node for DefectiveNode {
     type Message = Message;
     type Record = u64;
     type Timer = u8;
@@ -94,7 +94,7 @@ fn settings(bugs: &[&str]) -> SimSettings {
 fn verdict(settings: &SimSettings) -> TestVerdict {
     let results = tempfile::tempdir().unwrap();
     let directory = RunDirectory::create(results.path(), "t.w", "20260102T030405Z", settings.seed).unwrap();
-    let run = simulate::<Defective>(
+    let run = simulate::<DefectiveNode>(
         settings,
         &Writes,
         RecordingOptions { status: true, ..RecordingOptions::default() },

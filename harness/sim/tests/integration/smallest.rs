@@ -19,9 +19,9 @@ enum Request {
 }
 
 #[derive(Debug)]
-struct Smallest;
+struct SmallestNode;
 
-impl Node for Smallest {
+impl Node for SmallestNode {
     type Message = ();
     type Record = ();
     type Timer = ();
@@ -46,10 +46,10 @@ impl Node for Smallest {
 
 #[test]
 fn a_node_that_declares_nothing_serves_the_requests_that_it_can_parse() {
-    assert_eq!(unsupported(&["write"], Smallest::INFO.supports), None);
+    assert_eq!(unsupported(&["write"], SmallestNode::INFO.supports), None);
     let mut settings = SimSettings::under(Schedule::empty(3));
     settings.plan.time_limit = Some(Duration::from_secs(1));
-    let run = simulate::<Smallest>(&settings, &Writes, RecordingOptions::default());
+    let run = simulate::<SmallestNode>(&settings, &Writes, RecordingOptions::default());
     let count = |kind| run.events.iter().filter(|event| event.kind == kind).count();
     assert!(count(EventType::Ok) > 50 && count(EventType::Ok) == count(EventType::Invoke));
     assert_eq!(run.info.heal.unwrap().problems, [""; 0]);
@@ -57,7 +57,7 @@ fn a_node_that_declares_nothing_serves_the_requests_that_it_can_parse() {
 
 #[test]
 fn a_node_that_declares_nothing_refuses_other_requests() {
-    let refusal = Smallest::INFO.read::<Request>(&Body::new(&json!({"type": "read"}))).unwrap_err();
+    let refusal = SmallestNode::INFO.read::<Request>(&Body::new(&json!({"type": "read"}))).unwrap_err();
     assert_eq!(refusal.code, ErrorCode::MalformedRequest);
     assert!(refusal.text.contains("expected `write`"), "{refusal}");
 }

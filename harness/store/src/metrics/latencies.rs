@@ -11,10 +11,10 @@ const SIGNIFICANT_DIGITS: u8 = 2;
 
 /// Latencies in nanoseconds. In a long run they are counted in a histogram.
 #[derive(Clone, Debug)]
-pub struct Latencies(Kept);
+pub struct Latencies(LatencyStorage);
 
 #[derive(Clone, Debug)]
-enum Kept {
+enum LatencyStorage {
     Exact(Vec<u64>),
     /// The histogram, and the exact highest latency.
     Histogram(Histogram<u32>, u64),
@@ -23,7 +23,7 @@ enum Kept {
 impl From<Vec<u64>> for Latencies {
     /// Keeps all these latencies, however many they are.
     fn from(latencies: Vec<u64>) -> Self {
-        Self(Kept::Exact(latencies))
+        Self(LatencyStorage::Exact(latencies))
     }
 }
 
@@ -37,17 +37,17 @@ impl Latencies {
     /// Creates an empty collection suited to a run with this many operations.
     pub fn for_run(operations: usize) -> Self {
         if Self::are_exact(operations) {
-            return Self(Kept::Exact(Vec::new()));
+            return Self(LatencyStorage::Exact(Vec::new()));
         }
         let histogram = Histogram::new(SIGNIFICANT_DIGITS).expect("a histogram can have up to five digits");
-        Self(Kept::Histogram(histogram, 0))
+        Self(LatencyStorage::Histogram(histogram, 0))
     }
 
     /// Adds a latency, in nanoseconds.
     pub fn add(&mut self, ns: u64) {
         match &mut self.0 {
-            Kept::Exact(all) => all.push(ns),
-            Kept::Histogram(histogram, max_ns) => {
+            LatencyStorage::Exact(all) => all.push(ns),
+            LatencyStorage::Histogram(histogram, max_ns) => {
                 // Only `record` makes the histogram grow, and it refuses latencies of centuries.
                 if histogram.record(ns).is_err() {
                     histogram.saturating_record(ns);
@@ -61,12 +61,12 @@ impl Latencies {
     /// `None` if the collection is empty.
     pub fn quantiles<const N: usize>(&self, fractions: [f64; N]) -> Option<[u64; N]> {
         match &self.0 {
-            Kept::Exact(all) if !all.is_empty() => {
+            LatencyStorage::Exact(all) if !all.is_empty() => {
                 let mut ascending = all.clone();
                 ascending.sort_unstable();
                 Some(fractions.map(|q| quantile(&ascending, q).unwrap_or_default()))
             }
-            Kept::Histogram(histogram, max_ns) if !histogram.is_empty() => {
+            LatencyStorage::Histogram(histogram, max_ns) if !histogram.is_empty() => {
                 let middle_of_bucket =
                     |q| histogram.median_equivalent(histogram.value_at_quantile(q)).min(*max_ns);
                 Some(fractions.map(|q| if q >= 1.0 { *max_ns } else { middle_of_bucket(q) }))

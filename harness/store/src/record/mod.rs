@@ -69,7 +69,7 @@ mod trace;
 mod traffic;
 
 pub use assertions::{ASSERTIONS, CLIENT_LOG, read_assertions};
-pub use capture::{Capture, CaptureLog, Captured, FileEvent, FileOperation, Framing, Transfer};
+pub use capture::{Capture, CaptureLog, CapturedEvent, FileEvent, FileOperation, Framing, Transfer};
 pub use compress::{CompressionStats, append_line, plain_or_compressed};
 pub use confined::ConfinedPath;
 pub use determinism::{CrossCheck, DeterministicRunInfo, ReplayOutcome};

@@ -44,7 +44,7 @@ pub struct CrashCountdown {
 }
 
 #[derive(Debug)]
-struct Taken {
+struct ObservedStep {
     step: Step,
     pattern: Step,
     is_rare: bool,
@@ -61,8 +61,8 @@ pub(crate) struct Steps {
     tried: HashSet<(Option<Step>, Step)>,
     /// Whether the current process has neither become ready nor sent anything.
     is_recovering: bool,
-    previous: Option<Taken>,
-    next: Option<Taken>,
+    previous: Option<ObservedStep>,
+    next: Option<ObservedStep>,
 }
 
 impl Steps {
@@ -87,7 +87,7 @@ impl Steps {
             Some(previous) if previous.pattern == pattern => previous.is_rare,
             _ => step.operation != Operation::Send && self.count(&pattern),
         };
-        self.next = Some(Taken { step, pattern, is_rare, is_in_recovery: self.is_recovering });
+        self.next = Some(ObservedStep { step, pattern, is_rare, is_in_recovery: self.is_recovering });
     }
 
     /// Counts a file operation, and returns whether it is rare.

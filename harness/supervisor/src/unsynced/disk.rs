@@ -12,8 +12,8 @@ use super::synced_parts::{BLOCK, SyncedParts};
 /// Disks write so many bytes atomically, and systems rely on that.
 const SECTOR: u64 = 512;
 
-/// Says whether the block with a number is lost.
-pub(super) type IsLost<'a> = &'a dyn Fn(u64) -> bool;
+/// Returns whether the block with a given number is lost.
+pub(super) type LostBlockFilter<'a> = &'a dyn Fn(u64) -> bool;
 
 /// A file that is open for writing. Undoing a write never makes it grow, so a truncation after that write stays. All methods
 /// return the number of bytes that they have changed or removed.
@@ -24,7 +24,7 @@ pub(super) struct Disk<'a> {
 
 impl Disk<'_> {
     /// Undoes the stores through a mapping in the blocks that are lost.
-    pub(super) fn restore_image(&self, image: &Image, is_lost: IsLost<'_>) -> io::Result<u64> {
+    pub(super) fn restore_image(&self, image: &Image, is_lost: LostBlockFilter<'_>) -> io::Result<u64> {
         let mut changed = 0;
         for piece in pieces_with_data(&self.file, &(0..self.length()?))? {
             changed += self.restore_blocks(image.piece(&piece), piece.start, is_lost)?;
@@ -73,13 +73,18 @@ impl Disk<'_> {
     }
 
     /// Undoes a write in the blocks that are lost. The length of the file stays.
-    pub(super) fn undo_blocks(&self, write: &Write, is_lost: IsLost<'_>) -> io::Result<u64> {
+    pub(super) fn undo_blocks(&self, write: &Write, is_lost: LostBlockFilter<'_>) -> io::Result<u64> {
         let end = write.offsets.end.min(self.length()?);
         self.undo_part(write, &(write.offsets.start..end), is_lost)
     }
 
     /// Puts back what a write has replaced at some of its offsets. Where it has appended, these are zeros.
-    fn undo_part(&self, write: &Write, offsets: &Range<u64>, is_lost: IsLost<'_>) -> io::Result<u64> {
+    fn undo_part(
+        &self,
+        write: &Write,
+        offsets: &Range<u64>,
+        is_lost: LostBlockFilter<'_>,
+    ) -> io::Result<u64> {
         let is_undone = |block| is_lost(block) && !self.synced.covers(write.number, block);
         let replaced =
             write.replaced.get((offsets.start - write.offsets.start) as usize..).unwrap_or_default();
@@ -94,7 +99,12 @@ impl Disk<'_> {
     }
 
     /// Puts former bytes back at an offset, in the blocks that are lost.
-    fn restore_blocks(&self, mut former: &[u8], mut offset: u64, is_lost: IsLost<'_>) -> io::Result<u64> {
+    fn restore_blocks(
+        &self,
+        mut former: &[u8],
+        mut offset: u64,
+        is_lost: LostBlockFilter<'_>,
+    ) -> io::Result<u64> {
         former = &former[..former.len().min(self.length()?.saturating_sub(offset) as usize)];
         let mut changed = 0;
         let mut buffer = [0; BLOCK as usize];

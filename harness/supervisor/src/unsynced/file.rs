@@ -8,10 +8,10 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::PathBuf;
 
 use super::attributes;
-use super::disk::{Disk, IsLost};
+use super::disk::{Disk, LostBlockFilter};
 use super::image::{Image, MAX_COPIED_BYTES};
 use super::synced_parts::SyncedParts;
-use super::unwritten::{Descriptor, Unwritten};
+use super::unwritten::{Descriptor, UnwrittenParts};
 use crate::caller::Extent;
 use crate::data::path_of;
 use crate::untraced;
@@ -19,9 +19,9 @@ use crate::untraced;
 /// The size of the largest pages of any processor. A sync of a part of a file covers whole pages.
 const MAX_PAGE_BYTES: u64 = if cfg!(target_arch = "x86_64") { 4096 } else { 1 << 16 };
 
-/// What is undone in a file.
+/// Which changes to a file are undone.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Undo {
+pub(super) enum UndoScope {
     Everything(Resizes),
     /// The writes from this number on.
     From(u64),
@@ -94,7 +94,7 @@ pub(super) struct UnsyncedFile {
     /// The descriptor through which the last failure was reported.
     failed_descriptor: Option<Descriptor>,
     /// What earlier syncs have failed to write.
-    unwritten: Unwritten,
+    unwritten: UnwrittenParts,
     /// Whether it was in the data directory at one of the calls in this log.
     pub is_data: bool,
 }
@@ -112,7 +112,7 @@ impl UnsyncedFile {
             has_kept_truncation: false,
             failed_writes: None,
             failed_descriptor: None,
-            unwritten: Unwritten::default(),
+            unwritten: UnwrittenParts::default(),
             is_data,
         }
     }
@@ -236,7 +236,7 @@ impl UnsyncedFile {
     /// Treats the writes of failed syncs like other writes. A failed writeback may have reached the disk.
     pub(super) fn forget_failures(&mut self) {
         self.failed_writes = None;
-        self.unwritten = Unwritten::default();
+        self.unwritten = UnwrittenParts::default();
     }
 
     /// Whether the kernel syncs each write to this file.
@@ -294,7 +294,7 @@ impl UnsyncedFile {
         self.note_length(length);
         self.keep_resizes();
         if self.image.is_none() {
-            self.unwritten = Unwritten::default();
+            self.unwritten = UnwrittenParts::default();
             self.image.insert(Image::default()).update(&self.file, &(0..length))?;
         }
         Ok(())
@@ -356,23 +356,23 @@ impl UnsyncedFile {
     }
 
     /// Changes the file, and returns the number of bytes that it has lost.
-    pub(super) fn undo(&self, undo: Undo) -> io::Result<u64> {
+    pub(super) fn undo(&self, undo: UndoScope) -> io::Result<u64> {
         let disk = Disk { file: self.open_for_writing()?, synced: &self.synced };
-        let undo_stores = |is_lost: IsLost<'_>| match &self.image {
+        let undo_stores = |is_lost: LostBlockFilter<'_>| match &self.image {
             Some(image) => disk.restore_image(image, is_lost),
             None => Ok(0),
         };
         let mut lost = 0;
         match (undo, self.writes.last()) {
             // The order of stores through a mapping is not known.
-            (Undo::From(_) | Undo::Torn(_), None) => lost += undo_stores(&|_| true)?,
-            (Undo::Everything(resizes), _) => {
+            (UndoScope::From(_) | UndoScope::Torn(_), None) => lost += undo_stores(&|_| true)?,
+            (UndoScope::Everything(resizes), _) => {
                 lost += undo_stores(&|_| true)?;
                 lost += self.undo_all(&disk, resizes)?;
             }
-            (Undo::From(first), Some(_)) => lost += self.undo_writes(&disk, first)?,
-            (Undo::Torn(random), Some(last)) => lost += disk.tear(last, random)?,
-            (Undo::Blocks(random), _) => {
+            (UndoScope::From(first), Some(_)) => lost += self.undo_writes(&disk, first)?,
+            (UndoScope::Torn(random), Some(last)) => lost += disk.tear(last, random)?,
+            (UndoScope::Blocks(random), _) => {
                 let is_lost = |block: u64| {
                     let mut hasher = DefaultHasher::new();
                     (random, block).hash(&mut hasher);
@@ -383,8 +383,8 @@ impl UnsyncedFile {
                     lost += disk.undo_blocks(write, &is_lost)?;
                 }
             }
-            (Undo::Growth, _) => lost += disk.cut(self.length_without_growth())?,
-            (Undo::Unwritten, _) => {}
+            (UndoScope::Growth, _) => lost += disk.cut(self.length_without_growth())?,
+            (UndoScope::Unwritten, _) => {}
         }
         for part in self.unwritten.parts().iter().rev() {
             lost += disk.undo_blocks(part, &|_| true)?;
@@ -433,7 +433,7 @@ mod tests {
     use super::*;
 
     /// The contents after these writes and their undoing. The file has 1,000 ones before, and write n has the byte n + 2.
-    fn after(writes: &[Range<u64>], undo: Undo) -> Vec<u8> {
+    fn after(writes: &[Range<u64>], undo: UndoScope) -> Vec<u8> {
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(&file, [1; 1000]).unwrap();
         let mut log = UnsyncedFile::new(File::open(&file).unwrap(), true);
@@ -460,22 +460,22 @@ mod tests {
     #[test]
     fn later_writes_are_undone_first() {
         let writes = [900..1100, 950..1200, 5000..5001];
-        assert_eq!(runs(&after(&writes, Undo::Everything(Resizes::All))), [(1, 1000)]);
-        assert_eq!(runs(&after(&writes, Undo::From(1))), [(1, 900), (2, 200)]);
+        assert_eq!(runs(&after(&writes, UndoScope::Everything(Resizes::All))), [(1, 1000)]);
+        assert_eq!(runs(&after(&writes, UndoScope::From(1))), [(1, 900), (2, 200)]);
     }
 
     #[test]
     fn a_write_is_torn_only_between_sectors() {
-        let torn = |random| runs(&after(&[0..1, 400..1100], Undo::Torn(random)));
+        let torn = |random| runs(&after(&[0..1, 400..1100], UndoScope::Torn(random)));
         assert_eq!(torn(0), [(2, 1), (1, 399), (3, 112), (1, 488)]);
         assert_eq!(torn(1), [(2, 1), (1, 399), (3, 624)]);
-        assert_eq!(runs(&after(&[0..1, 1000..1024], Undo::Torn(0))), [(2, 1), (1, 999)]);
+        assert_eq!(runs(&after(&[0..1, 1000..1024], UndoScope::Torn(0))), [(2, 1), (1, 999)]);
     }
 
     #[test]
     fn lost_blocks_keep_the_synced_part_and_have_zeros_after_it() {
         let all = Vec::from_iter(
-            (0..20).map(|random| runs(&after(&[1000..3000, 3000..5000], Undo::Blocks(random)))),
+            (0..20).map(|random| runs(&after(&[1000..3000, 3000..5000], UndoScope::Blocks(random)))),
         );
         assert!(all.iter().all(|runs| runs[0] == (1, 1000)));
         assert!(all.contains(&vec![(1, 1000), (0, 3096), (3, 904)]));

@@ -19,10 +19,10 @@
 mod attributes;
 mod disk;
 mod file;
-mod held;
 mod image;
 mod names;
 mod observed;
+mod pinned;
 mod power_loss;
 mod synced_parts;
 mod unfollowed;
@@ -37,11 +37,11 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use file::{Resizes, UnsyncedFile};
-use held::Held;
 use names::Names;
 use nix::libc;
+use pinned::PinnedInode;
 pub use power_loss::{DataLossMode, EntryChange, PowerLossReport};
-use unfollowed::Unfollowed;
+use unfollowed::UnfollowedFiles;
 pub(crate) use unwritten::Descriptor;
 use writer::Writer;
 
@@ -62,9 +62,9 @@ const MAX_OUTSIDE_BYTES: usize = 16 << 20;
 
 const WHOLE_FILE: Range<u64> = 0..u64::MAX;
 
-/// The file or the directory that a call concerns.
+/// The file or directory that a call operates on.
 #[derive(Debug)]
-pub(crate) struct Opened {
+pub(crate) struct CallTarget {
     /// A path at which it can be opened while the call waits.
     link: PathBuf,
     pub inode: Inode,
@@ -75,15 +75,15 @@ pub(crate) struct Opened {
     pub is_data: bool,
 }
 
-/// A call that makes a part of a file durable, and that may not have been carried out yet.
+/// A call that makes part of a file durable, and that may not have executed yet.
 #[derive(Debug)]
-struct Syncing {
+struct PendingSync {
     inode: Inode,
     offsets: Range<u64>,
 }
 
 #[derive(Debug)]
-pub(crate) struct Unsynced {
+pub(crate) struct UnsyncedChanges {
     data: DataDirectory,
     /// The file system of the data. No file can be moved there from another one.
     device: Option<u64>,
@@ -92,11 +92,11 @@ pub(crate) struct Unsynced {
     files: BTreeMap<Inode, UnsyncedFile>,
     /// The memory of their logs.
     bytes: usize,
-    unfollowed: Unfollowed,
+    unfollowed: UnfollowedFiles,
     /// The files with a mapping that `mprotect` could make writable.
-    mapped_for_reading: BTreeMap<Inode, Held>,
+    mapped_for_reading: BTreeMap<Inode, PinnedInode>,
     /// The threads whose last call was a write that syncs. Its part of the file is taken as durable when it has returned.
-    syncing: HashMap<Caller, Syncing>,
+    syncing: HashMap<Caller, PendingSync>,
     /// The number of all writes.
     writes: u64,
     /// The number of writes to the data while the node was ready. A file with its process id proves nothing.
@@ -116,7 +116,7 @@ fn untraced_device(path: &Path) -> Option<u64> {
     (stat.inode == path.metadata().ok()?.ino()).then_some(stat.device)
 }
 
-impl Unsynced {
+impl UnsyncedChanges {
     pub(crate) fn new(data: &DataDirectory, with_names: bool) -> Self {
         Self {
             data: data.clone(),
@@ -124,7 +124,7 @@ impl Unsynced {
             untraced_device: untraced_device(data.path()),
             files: BTreeMap::new(),
             bytes: 0,
-            unfollowed: Unfollowed::default(),
+            unfollowed: UnfollowedFiles::default(),
             mapped_for_reading: BTreeMap::new(),
             syncing: HashMap::new(),
             writes: 0,
@@ -139,7 +139,7 @@ impl Unsynced {
     }
 
     /// The file or the directory at a link, if it is in the data directory or could be moved there.
-    pub(crate) fn look_up(&self, link: PathBuf) -> io::Result<Option<Opened>> {
+    pub(crate) fn look_up(&self, link: PathBuf) -> io::Result<Option<CallTarget>> {
         let stat = untraced::stat(&link)?;
         let is_file = stat.file_type == libc::S_IFREG;
         if !is_file && stat.file_type != libc::S_IFDIR {
@@ -153,7 +153,7 @@ impl Unsynced {
         let is_known = self.files.get(&inode).is_some_and(|file| file.is_data);
         let is_data = is_known || self.data.holds(&fs::read_link(&link)?);
         let is_followed = is_data || self.device == Some(inode.device);
-        Ok(is_followed.then_some(Opened { link, inode, is_file, length: stat.length, is_data }))
+        Ok(is_followed.then_some(CallTarget { link, inode, is_file, length: stat.length, is_data }))
     }
 
     /// Whether a mapping belongs to the data. On some file systems a mapping shows another device than its file, so only the
@@ -165,67 +165,67 @@ impl Unsynced {
 
     /// A thread makes another call, so its last one has returned.
     pub(crate) fn note_return(&mut self, caller: Caller) {
-        if let Some(Syncing { inode, offsets }) = self.syncing.remove(&caller) {
+        if let Some(PendingSync { inode, offsets }) = self.syncing.remove(&caller) {
             self.sync_file(inode, &offsets);
         }
     }
 
     /// A write is about to be carried out.
-    pub(crate) fn write(&mut self, caller: Caller, opened: &Opened, extent: Extent) {
-        let inode = opened.inode;
+    pub(crate) fn write(&mut self, caller: Caller, target: &CallTarget, extent: Extent) {
+        let inode = target.inode;
         let number = self.writes;
         self.writes += 1;
-        self.writes_when_ready += u64::from(self.is_ready && opened.is_data);
-        if opened.is_data
+        self.writes_when_ready += u64::from(self.is_ready && target.is_data);
+        if target.is_data
             && let Some(writers) = &mut self.first_writers
         {
             writers.entry(inode).or_insert_with(|| Writer::new(caller));
         }
         let has_syncing_threads = self.note_returns_from(inode);
         // One of those writes may have been carried out since the call was inspected.
-        let length = untraced::stat(&opened.link).map_or(opened.length, |stat| stat.length);
+        let length = untraced::stat(&target.link).map_or(target.length, |stat| stat.length);
         if !extent.is_durable {
-            self.open(opened, false);
+            self.open(target, false);
         }
         if extent.is_durable || self.files.get(&inode).is_some_and(UnsyncedFile::syncs_writes) {
             let offsets = match extent.offset {
                 Some(offset) if !has_syncing_threads => offset..offset.saturating_add(extent.length),
                 // Other writes can come first, and move this one towards the end.
-                offset => offset.unwrap_or(opened.length)..u64::MAX,
+                offset => offset.unwrap_or(target.length)..u64::MAX,
             };
-            self.begin_syncing(caller, Syncing { inode, offsets });
+            self.begin_syncing(caller, PendingSync { inode, offsets });
         } else {
             self.change(inode, |file| file.note(number, length, extent));
         }
     }
 
     /// A part of a file is about to become zeros, as in a hole.
-    pub(crate) fn zero(&mut self, caller: Caller, opened: &Opened, offset: u64, length: u64) {
-        if self.files.get(&opened.inode).is_some_and(UnsyncedFile::is_mapped) {
-            self.erase(caller, opened);
+    pub(crate) fn zero(&mut self, caller: Caller, target: &CallTarget, offset: u64, length: u64) {
+        if self.files.get(&target.inode).is_some_and(UnsyncedFile::is_mapped) {
+            self.erase(caller, target);
         } else {
-            self.write(caller, opened, Extent { offset: Some(offset), length, is_durable: false });
+            self.write(caller, target, Extent { offset: Some(offset), length, is_durable: false });
         }
     }
 
     /// A part of a file is about to be erased or moved without a write. That is never undone, and neither is what came before.
-    pub(crate) fn erase(&mut self, caller: Caller, opened: &Opened) {
-        self.begin_syncing(caller, Syncing { inode: opened.inode, offsets: WHOLE_FILE });
+    pub(crate) fn erase(&mut self, caller: Caller, target: &CallTarget) {
+        self.begin_syncing(caller, PendingSync { inode: target.inode, offsets: WHOLE_FILE });
     }
 
     /// A file is about to get a new length.
-    pub(crate) fn resize(&mut self, opened: &Opened, length: u64) {
-        if !opened.is_data || !opened.is_file {
+    pub(crate) fn resize(&mut self, target: &CallTarget, length: u64) {
+        if !target.is_data || !target.is_file {
             return;
         }
-        if length < opened.length {
-            self.observe(opened, FileChange::Truncate(length));
+        if length < target.length {
+            self.observe(target, FileChange::Truncate(length));
         }
-        self.note_returns_from(opened.inode);
-        if length != opened.length {
-            self.open(opened, false);
+        self.note_returns_from(target.inode);
+        if length != target.length {
+            self.open(target, false);
         }
-        self.change(opened.inode, |file| file.resize(length));
+        self.change(target.inode, |file| file.resize(length));
     }
 
     /// A file may be about to grow. A truncation can be seen only until then, because it has many ways.
@@ -237,22 +237,23 @@ impl Unsynced {
     }
 
     /// A file is about to be mapped for writing.
-    pub(crate) fn map(&mut self, opened: &Opened) {
-        self.note_returns_from(opened.inode);
-        self.open(opened, true);
-        self.change(opened.inode, UnsyncedFile::map);
+    pub(crate) fn map(&mut self, target: &CallTarget) {
+        self.note_returns_from(target.inode);
+        self.open(target, true);
+        self.change(target.inode, UnsyncedFile::map);
     }
 
     /// A file that is open for writing is about to be mapped only for reading.
-    pub(crate) fn map_for_reading(&mut self, opened: &Opened) {
-        let exists = |held: &Held| held.handle.metadata().is_ok_and(|metadata| metadata.nlink() > 0);
-        self.mapped_for_reading.retain(|_, held| exists(held));
-        if let Ok(held) = Held::new(&opened.link) {
-            self.mapped_for_reading.insert(held.inode, held);
+    pub(crate) fn map_for_reading(&mut self, target: &CallTarget) {
+        let exists =
+            |pinned: &PinnedInode| pinned.handle.metadata().is_ok_and(|metadata| metadata.nlink() > 0);
+        self.mapped_for_reading.retain(|_, pinned| exists(pinned));
+        if let Ok(pinned) = PinnedInode::new(&target.link) {
+            self.mapped_for_reading.insert(pinned.inode, pinned);
         }
     }
 
-    /// Whether [`Unsynced::make_writable`] could have something to do.
+    /// Whether [`UnsyncedChanges::make_writable`] could have something to do.
     pub(crate) fn has_mappings_for_reading(&self) -> bool {
         !self.mapped_for_reading.is_empty()
     }
@@ -260,25 +261,25 @@ impl Unsynced {
     /// A mapping of the inode with this number is about to become writable.
     pub(crate) fn make_writable(&mut self, number: u64) -> io::Result<()> {
         let inode = self.mapped_for_reading.keys().copied().find(|inode| inode.number == number);
-        if let Some(held) = inode.and_then(|inode| self.mapped_for_reading.remove(&inode))
-            && let Some(opened) = self.look_up(path_of(&held.handle))?
+        if let Some(pinned) = inode.and_then(|inode| self.mapped_for_reading.remove(&inode))
+            && let Some(target) = self.look_up(path_of(&pinned.handle))?
         {
-            self.map(&opened);
+            self.map(&target);
         }
         Ok(())
     }
 
     /// A file or a directory is about to be synced.
-    pub(crate) fn sync(&mut self, opened: &Opened) {
-        let inode = opened.inode;
-        if opened.is_file {
+    pub(crate) fn sync(&mut self, target: &CallTarget) {
+        let inode = target.inode;
+        if target.is_file {
             self.unfollowed.sync(inode);
             self.sync_file(inode, &WHOLE_FILE);
         } else if let Some(names) = &mut self.names {
-            if opened.is_data {
-                names.sync(&opened.link, inode);
+            if target.is_data {
+                names.sync(&target.link, inode);
             } else {
-                names.sync_outside(&self.data, &opened.link, inode);
+                names.sync_outside(&self.data, &target.link, inode);
             }
         }
     }
@@ -384,7 +385,7 @@ impl Unsynced {
         has_syncing_threads
     }
 
-    fn begin_syncing(&mut self, caller: Caller, syncing: Syncing) {
+    fn begin_syncing(&mut self, caller: Caller, syncing: PendingSync) {
         self.forget_failures(syncing.inode);
         // Threads that share a descriptor can overtake each other, so the earlier calls may end up further back too.
         for earlier in self.syncing.values_mut().filter(|earlier| earlier.inode == syncing.inode) {
@@ -398,16 +399,16 @@ impl Unsynced {
     }
 
     /// Gives a file an empty log if it has none.
-    fn open(&mut self, opened: &Opened, is_mapped: bool) {
-        if let Some(file) = self.files.get_mut(&opened.inode) {
-            file.is_data |= opened.is_data;
+    fn open(&mut self, target: &CallTarget, is_mapped: bool) {
+        if let Some(file) = self.files.get_mut(&target.inode) {
+            file.is_data |= target.is_data;
             return;
         }
-        match untraced::open(&opened.link) {
+        match untraced::open(&target.link) {
             Ok(file) => {
-                self.files.insert(opened.inode, UnsyncedFile::new(file, opened.is_data));
+                self.files.insert(target.inode, UnsyncedFile::new(file, target.is_data));
             }
-            Err(error) => self.unfollowed.add(&opened.link, is_mapped, format!("it cannot be read: {error}")),
+            Err(error) => self.unfollowed.add(&target.link, is_mapped, format!("it cannot be read: {error}")),
         }
     }
 

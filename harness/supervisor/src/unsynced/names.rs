@@ -12,8 +12,8 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use super::attributes;
-use super::held::Held;
 use super::observed::Snapshot;
+use super::pinned::PinnedInode;
 use super::power_loss::EntryChange;
 use crate::DataDirectory;
 use crate::data::{Entry, Inode, path_of};
@@ -26,13 +26,13 @@ const MAX_ATTEMPTS: usize = 8;
 
 #[derive(Debug)]
 struct Listing {
-    directory: Held,
-    entries: BTreeMap<OsString, Held>,
+    directory: PinnedInode,
+    entries: BTreeMap<OsString, PinnedInode>,
 }
 
-/// What a power loss has done with the names.
+/// The directory changes that a power loss has undone.
 #[derive(Debug, Default)]
-pub(super) struct Undone {
+pub(super) struct UndoneNameChanges {
     /// The number of creations, renames and removals that were undone.
     pub count: usize,
     /// The paths of those changes. The contents of a directory that has come back are not listed.
@@ -50,7 +50,7 @@ pub(super) struct Names {
     since: SystemTime,
     listings: HashMap<Inode, Listing>,
     /// What has left a directory that was synced afterwards. Its old name is gone for good, so it keeps its new one.
-    moved: Vec<Held>,
+    moved: Vec<PinnedInode>,
     /// Why a directory could not be listed. Then all names stay.
     pub doubt: Option<String>,
 }
@@ -63,7 +63,7 @@ impl Listing {
             let first = list(directory)?;
             match hold_all(directory, &first, former) {
                 Ok(entries) if list(directory)? == first => {
-                    return Ok(Self { directory: Held::new(directory)?, entries });
+                    return Ok(Self { directory: PinnedInode::new(directory)?, entries });
                 }
                 Ok(_) => {}
                 Err(error) => outcome = Err(error),
@@ -88,14 +88,14 @@ fn hold_all(
     directory: &Path,
     names: &[(OsString, u64)],
     former: Option<&Listing>,
-) -> io::Result<BTreeMap<OsString, Held>> {
+) -> io::Result<BTreeMap<OsString, PinnedInode>> {
     let mut entries = Vec::new();
     for (name, number) in names {
-        let held = match former.and_then(|former| former.entries.get(name)) {
-            Some(held) if held.inode.number == *number => held.clone(),
-            _ => Held::from_entry(&directory.join(name))?,
+        let pinned = match former.and_then(|former| former.entries.get(name)) {
+            Some(pinned) if pinned.inode.number == *number => pinned.clone(),
+            _ => PinnedInode::from_entry(&directory.join(name))?,
         };
-        entries.push((name.clone(), held));
+        entries.push((name.clone(), pinned));
     }
     Ok(BTreeMap::from_iter(entries))
 }
@@ -105,12 +105,13 @@ impl Names {
     pub(super) fn new(data: &DataDirectory) -> Self {
         let mut names =
             Self { since: SystemTime::now(), listings: HashMap::new(), moved: Vec::new(), doubt: None };
-        let mut directories = Vec::from_iter(Held::new(data.path()));
+        let mut directories = Vec::from_iter(PinnedInode::new(data.path()));
         names.doubt = directories.is_empty().then(|| "it cannot be opened".to_owned());
-        while let Some(Held { inode, handle }) = directories.pop() {
+        while let Some(PinnedInode { inode, handle }) = directories.pop() {
             names.sync(&path_of(&handle), inode);
             let entries = names.listings.get(&inode).into_iter().flat_map(|listing| listing.entries.values());
-            let inner = entries.filter(|held| held.handle.metadata().is_ok_and(|metadata| metadata.is_dir()));
+            let inner =
+                entries.filter(|pinned| pinned.handle.metadata().is_ok_and(|metadata| metadata.is_dir()));
             directories.extend(inner.cloned());
         }
         names
@@ -137,15 +138,17 @@ impl Names {
 
     fn list_again(&mut self, directory: &Path, inode: Inode) -> io::Result<()> {
         // A node's descriptor belongs to its mount namespace, and nothing could be renamed from ours into that directory.
-        let own =
-            fs::read_link(directory).and_then(|path| Held::new(&path)).ok().filter(|own| own.inode == inode);
+        let own = fs::read_link(directory)
+            .and_then(|path| PinnedInode::new(&path))
+            .ok()
+            .filter(|own| own.inode == inode);
         let directory = own.as_ref().map_or(directory.to_owned(), |own| path_of(&own.handle));
         let listing = Listing::new(&directory, self.listings.get(&inode))?;
-        let staying: HashSet<Inode> = listing.entries.values().map(|held| held.inode).collect();
+        let staying: HashSet<Inode> = listing.entries.values().map(|pinned| pinned.inode).collect();
         let Some(former) = self.listings.insert(inode, listing) else { return Ok(()) };
-        self.moved.extend(former.entries.into_values().filter(|held| !staying.contains(&held.inode)));
+        self.moved.extend(former.entries.into_values().filter(|pinned| !staying.contains(&pinned.inode)));
         let exists = |handle: &File| handle.metadata().is_ok_and(|metadata| metadata.nlink() > 0);
-        self.moved.retain(|held| exists(&held.handle));
+        self.moved.retain(|pinned| exists(&pinned.handle));
         self.listings.retain(|_, listing| exists(&listing.directory.handle));
         Ok(())
     }
@@ -167,7 +170,7 @@ impl Names {
     }
 
     /// Maps each place in the durable tree to its inode. The walk starts at `top` and at each directory in `kept`.
-    fn tree(&self, top: Inode, kept: &HashSet<Inode>) -> BTreeMap<Place<'_>, &Held> {
+    fn tree(&self, top: Inode, kept: &HashSet<Inode>) -> BTreeMap<Place<'_>, &PinnedInode> {
         let mut tree = BTreeMap::new();
         let mut seen = HashSet::new();
         let mut directories = Vec::from_iter(kept.iter().copied().chain([top]));
@@ -176,9 +179,9 @@ impl Names {
             if !seen.insert(directory) {
                 continue;
             }
-            for (name, held) in &listing.entries {
-                tree.insert((directory, name.as_os_str()), held);
-                directories.push(held.inode);
+            for (name, pinned) in &listing.entries {
+                tree.insert((directory, name.as_os_str()), pinned);
+                directories.push(pinned.inode);
             }
         }
         tree
@@ -191,7 +194,7 @@ impl Names {
         data: &DataDirectory,
         entries: &[Entry],
         displaced: &mut Snapshot<'_>,
-    ) -> io::Result<Undone> {
+    ) -> io::Result<UndoneNameChanges> {
         let top = Inode::new(&data.path().metadata()?);
         self.sync_implicitly(data, top, entries);
         if let Some(why) = &self.doubt {
@@ -230,16 +233,16 @@ impl Names {
             fs::rename(waiting, self.path(home))?;
         }
         fs::remove_dir(room)?;
-        for (path, held) in
+        for (path, pinned) in
             vacated.iter().filter_map(|place| Some((self.path(*place), plan.tree.get(place)?)))
         {
-            if path.symlink_metadata().is_err() && !plan.was_renamed(held.inode) {
-                held.copy_to(&path)?;
+            if path.symlink_metadata().is_err() && !plan.was_renamed(pinned.inode) {
+                pinned.copy_to(&path)?;
             }
         }
         let count = vacated.len() + self.undo_removals(&plan, &mut changes)?;
         let replacements = entries.iter().filter(|entry| plan.replaces_directory(entry));
-        Ok(Undone {
+        Ok(UndoneNameChanges {
             count,
             changes,
             replaced_directories: replacements.map(|entry| entry.path.clone()).collect(),
@@ -254,10 +257,10 @@ impl Names {
         changes: &mut BTreeMap<PathBuf, EntryChange>,
     ) -> io::Result<usize> {
         let mut count = 0;
-        for (place, held) in &plan.tree {
+        for (place, pinned) in &plan.tree {
             let has_directory = place.0 == plan.top || plan.first.contains_key(&place.0);
             if has_directory && !plan.present.contains_key(place) {
-                let restored = self.undo_removal(*place, held, &self.path(*place))?;
+                let restored = self.undo_removal(*place, pinned, &self.path(*place))?;
                 if restored > 0 {
                     changes.insert(plan.relative_path(*place), EntryChange::Removal);
                 }
@@ -268,23 +271,23 @@ impl Names {
     }
 
     /// Creates at a path what was removed at a place, and returns the number of names that have come back.
-    fn undo_removal(&self, place: Place<'_>, held: &Held, path: &Path) -> io::Result<usize> {
-        if !self.was_removed_at(place, held)? || path.symlink_metadata().is_ok() {
+    fn undo_removal(&self, place: Place<'_>, pinned: &PinnedInode, path: &Path) -> io::Result<usize> {
+        if !self.was_removed_at(place, pinned)? || path.symlink_metadata().is_ok() {
             return Ok(0);
         }
-        if held.can_be_copied() {
-            held.copy_to(path)?;
+        if pinned.can_be_copied() {
+            pinned.copy_to(path)?;
             return Ok(1);
         }
-        let metadata = held.handle.metadata()?;
+        let metadata = pinned.handle.metadata()?;
         if !metadata.is_dir() {
             return Ok(0);
         }
         fs::create_dir(path)?;
         let mut count = 1;
-        if let Some(listing) = self.listings.get(&held.inode) {
+        if let Some(listing) = self.listings.get(&pinned.inode) {
             for (name, entry) in &listing.entries {
-                count += self.undo_removal((held.inode, name), entry, &path.join(name))?;
+                count += self.undo_removal((pinned.inode, name), entry, &path.join(name))?;
             }
         }
         // An unprivileged user owns all of the data anyway.
@@ -294,12 +297,12 @@ impl Names {
     }
 
     /// Whether a file had its last name at this place. If it was moved first, a sync elsewhere may have made its end durable.
-    fn was_removed_at(&self, (directory, name): Place<'_>, held: &Held) -> io::Result<bool> {
+    fn was_removed_at(&self, (directory, name): Place<'_>, pinned: &PinnedInode) -> io::Result<bool> {
         let Some(listing) = self.listings.get(&directory) else { return Ok(false) };
-        if held.handle.metadata()?.nlink() > 0 {
+        if pinned.handle.metadata()?.nlink() > 0 {
             return Ok(false);
         }
-        Ok(held.last_path()? == listing.directory.last_path()?.join(name))
+        Ok(pinned.last_path()? == listing.directory.last_path()?.join(name))
     }
 
     /// The path of a place in the durable tree, wherever its directory is now.
@@ -324,7 +327,7 @@ enum Fate<'a> {
 
 /// The durable tree beside the present one.
 struct Plan<'a> {
-    tree: BTreeMap<Place<'a>, &'a Held>,
+    tree: BTreeMap<Place<'a>, &'a PinnedInode>,
     /// A durable place of each inode that has one.
     homes: HashMap<Inode, Place<'a>>,
     present: HashMap<Place<'a>, &'a Entry>,
@@ -338,7 +341,7 @@ struct Plan<'a> {
 impl<'a> Plan<'a> {
     /// A directory that stays, or in which something stays, keeps all that was synced in it.
     fn settled(names: &'a Names, top: Inode, entries: &'a [Entry]) -> Self {
-        let mut kept: HashSet<Inode> = names.moved.iter().map(|held| held.inode).collect();
+        let mut kept: HashSet<Inode> = names.moved.iter().map(|pinned| pinned.inode).collect();
         loop {
             let plan = Self::new(names, top, entries, kept.clone());
             let is_exception =
@@ -356,7 +359,7 @@ impl<'a> Plan<'a> {
     fn new(names: &'a Names, top: Inode, entries: &'a [Entry], kept: HashSet<Inode>) -> Self {
         let tree = names.tree(top, &kept);
         Self {
-            homes: tree.iter().map(|(place, held)| (held.inode, *place)).collect(),
+            homes: tree.iter().map(|(place, pinned)| (pinned.inode, *place)).collect(),
             tree,
             present: entries.iter().map(|entry| (place(entry), entry)).collect(),
             first: entries.iter().rev().map(|entry| (Inode::new(&entry.metadata), place(entry))).collect(),
@@ -381,7 +384,7 @@ impl<'a> Plan<'a> {
     }
 
     fn is_in_place(&self, entry: &Entry) -> bool {
-        self.tree.get(&place(entry)).is_some_and(|held| held.inode == Inode::new(&entry.metadata))
+        self.tree.get(&place(entry)).is_some_and(|pinned| pinned.inode == Inode::new(&entry.metadata))
     }
 
     fn replaces_directory(&self, entry: &Entry) -> bool {
@@ -400,7 +403,8 @@ impl<'a> Plan<'a> {
     /// Whatever cannot be undone in a simple way stays, which a disk may do too.
     fn fate(&self, entry: &Entry) -> Fate<'a> {
         let inode = Inode::new(&entry.metadata);
-        if self.tree.get(&place(entry)).is_some_and(|held| held.inode == inode || !held.can_be_copied()) {
+        if self.tree.get(&place(entry)).is_some_and(|pinned| pinned.inode == inode || !pinned.can_be_copied())
+        {
             return Fate::Stays;
         }
         let Some(&home) = self.homes.get(&inode) else {

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use super::file::UnsyncedFile;
-use super::{Opened, Unsynced};
+use super::{CallTarget, UnsyncedChanges};
 use crate::FileChange;
 use crate::caller::{Caller, Extent};
 use crate::data::Entry;
@@ -15,38 +15,38 @@ use crate::write::Write;
 /// The most that is copied at one power loss, in bytes.
 const MAX_SNAPSHOT_BYTES: u64 = 2 * MAX_OBSERVED_BYTES;
 
-impl Unsynced {
+impl UnsyncedChanges {
     /// Reports a call, if it concerns a data file.
-    pub(crate) fn observe(&mut self, opened: &Opened, change: FileChange) {
-        if !self.is_observed(opened) {
+    pub(crate) fn observe(&mut self, target: &CallTarget, change: FileChange) {
+        if !self.is_observed(target) {
             return;
         }
-        let path = fs::read_link(&opened.link).unwrap_or_default();
+        let path = fs::read_link(&target.link).unwrap_or_default();
         let path = path.strip_prefix(self.data.path()).unwrap_or(&path).to_owned();
-        self.observer.report(path, Some(opened.inode.number), change);
+        self.observer.report(path, Some(target.inode.number), change);
     }
 
     /// Reports a write with its bytes, if it concerns a data file.
     pub(crate) fn observe_write(
         &mut self,
         caller: Caller,
-        opened: &Opened,
+        target: &CallTarget,
         write: Write,
         extent: Extent,
         has_failed: bool,
     ) {
-        if !self.is_observed(opened) {
+        if !self.is_observed(target) {
             return;
         }
         let Extent { offset, length, is_durable } = extent;
         let bytes =
             caller.written_bytes(write, |_| length.min(MAX_OBSERVED_BYTES) as usize).unwrap_or_default();
-        let offset = offset.unwrap_or(opened.length);
-        self.observe(opened, FileChange::Write { offset, length, bytes, is_synced: is_durable, has_failed });
+        let offset = offset.unwrap_or(target.length);
+        self.observe(target, FileChange::Write { offset, length, bytes, is_synced: is_durable, has_failed });
     }
 
-    fn is_observed(&self, opened: &Opened) -> bool {
-        opened.is_data && opened.is_file && self.observer.is_set()
+    fn is_observed(&self, target: &CallTarget) -> bool {
+        target.is_data && target.is_file && self.observer.is_set()
     }
 }
 

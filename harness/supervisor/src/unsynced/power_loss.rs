@@ -11,9 +11,9 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
 
-use super::Unsynced;
-use super::file::{Resizes, Undo, UnsyncedFile};
-use super::names::Undone;
+use super::UnsyncedChanges;
+use super::file::{Resizes, UndoScope, UnsyncedFile};
+use super::names::UndoneNameChanges;
 use super::observed::Snapshot;
 use crate::data::{Entry, Inode};
 
@@ -113,7 +113,7 @@ type Paths = HashMap<Inode, Vec<String>>;
 /// A file that a power loss may change, with one of its paths. A removed file has none, but it may come back.
 type Victim<'a> = (UnsyncedFile, Option<&'a String>);
 
-impl Unsynced {
+impl UnsyncedChanges {
     /// See [`Supervisor::lose_power`](crate::Supervisor::lose_power).
     pub(crate) fn lose(
         &mut self,
@@ -154,7 +154,7 @@ impl Unsynced {
         let mut displaced = Snapshot::new(self.data.path(), &self.observer);
         let names = match &mut self.names {
             Some(names) if with_names => names.undo(&self.data, &entries, &mut displaced),
-            _ => Ok(Undone::default()),
+            _ => Ok(UndoneNameChanges::default()),
         };
         displaced.report_changes(&mut self.observer, true);
         self.mapped_for_reading.clear();
@@ -227,13 +227,13 @@ fn undo(
     let mut losses = Vec::new();
     for (file, path) in victims {
         let bytes = file.undo(match loss {
-            _ if file.has_last_sync_failed() => Undo::Everything(resizes),
-            DataLossMode::Everything => Undo::Everything(resizes),
-            DataLossMode::OfFailedSyncs => Undo::Unwritten,
-            DataLossMode::Suffix => Undo::From(first_lost),
-            DataLossMode::Torn => Undo::Torn(rng.random()),
-            DataLossMode::Blocks => Undo::Blocks(rng.random()),
-            DataLossMode::Growth => Undo::Growth,
+            _ if file.has_last_sync_failed() => UndoScope::Everything(resizes),
+            DataLossMode::Everything => UndoScope::Everything(resizes),
+            DataLossMode::OfFailedSyncs => UndoScope::Unwritten,
+            DataLossMode::Suffix => UndoScope::From(first_lost),
+            DataLossMode::Torn => UndoScope::Torn(rng.random()),
+            DataLossMode::Blocks => UndoScope::Blocks(rng.random()),
+            DataLossMode::Growth => UndoScope::Growth,
         })?;
         if loss == DataLossMode::Torn && (1..file.last_write_bytes()).contains(&bytes) {
             lost.torn += 1;

@@ -5,30 +5,30 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use super::held::Held;
+use super::pinned::PinnedInode;
 use crate::data::Inode;
 
 #[derive(Debug)]
 struct Reason {
     /// It keeps the number of the inode from being used for another file.
-    held: Held,
+    pinned: PinnedInode,
     why: String,
     /// A sync does not help a mapped file, because the next store is not seen either.
     is_mapped: bool,
 }
 
-/// The files that have no undo log although they need one.
+/// The files that need an undo log but have none.
 #[derive(Debug, Default)]
-pub(super) struct Unfollowed(BTreeMap<Inode, Reason>);
+pub(super) struct UnfollowedFiles(BTreeMap<Inode, Reason>);
 
-impl Unfollowed {
+impl UnfollowedFiles {
     /// Adds the file at a path. `why` is a sentence about "it".
     pub(super) fn add(&mut self, path: &Path, is_mapped: bool, why: String) {
-        self.0.retain(|_, reason| reason.held.handle.metadata().is_ok_and(|metadata| metadata.nlink() > 0));
+        self.0.retain(|_, reason| reason.pinned.handle.metadata().is_ok_and(|metadata| metadata.nlink() > 0));
         // If the path is gone, its thread was killed before the call was carried out.
-        let Ok(held) = Held::new(path) else { return };
-        let is_mapped = is_mapped || self.is_mapped(held.inode.number);
-        self.0.insert(held.inode, Reason { held, why, is_mapped });
+        let Ok(pinned) = PinnedInode::new(path) else { return };
+        let is_mapped = is_mapped || self.is_mapped(pinned.inode.number);
+        self.0.insert(pinned.inode, Reason { pinned, why, is_mapped });
     }
 
     /// Whether the inode with this number is among them, and mapped.

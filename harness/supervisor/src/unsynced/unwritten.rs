@@ -21,12 +21,12 @@ pub(crate) struct Descriptor {
 
 /// The parts of one file that no sync will write.
 #[derive(Debug, Default)]
-pub(super) struct Unwritten {
+pub(super) struct UnwrittenParts {
     /// The remains of the failed writes, in order.
     parts: Vec<Write>,
 }
 
-impl Unwritten {
+impl UnwrittenParts {
     pub(super) fn parts(&self) -> &[Write] {
         &self.parts
     }

@@ -10,16 +10,16 @@ use ordalia::node::{Body, NodeId};
 use ordalia_store::record::{MALFORMED_RESPONSE, ParsedResponses, SuspectedConfigError};
 
 use super::calls::{FAILED, TIMEOUT};
-use super::open::Open;
+use super::open::OpenOperation;
 
 /// What the completions of a run say about its client.
 #[derive(Default)]
 pub(super) struct Blame {
     fits: ParsedResponses,
     /// The operations whose responses the workload could not parse, each with the reason.
-    malformed: Vec<(Open, String)>,
+    malformed: Vec<(OpenOperation, String)>,
     /// For each kind of operation, the last one if the client failed in it, with the reason.
-    failed: BTreeMap<&'static str, (Open, String)>,
+    failed: BTreeMap<&'static str, (OpenOperation, String)>,
     /// For each node and kind of operation, the last request if it timed out.
     pub(super) timed_out: BTreeMap<(NodeId, &'static str), Body>,
     /// Whether the current retry received a response, once it has finished.
@@ -29,7 +29,7 @@ pub(super) struct Blame {
 impl Blame {
     /// Inspects a completion before it is recorded, and marks responses that the workload cannot parse as
     /// malformed.
-    pub(super) fn inspect(&mut self, open: Open, completion: &mut Completion, now_ns: u64) {
+    pub(super) fn inspect(&mut self, open: OpenOperation, completion: &mut Completion, now_ns: u64) {
         let f = open.op.f;
         let key = open.op.key.as_ref();
         self.failed.remove(f);
@@ -53,7 +53,7 @@ impl Blame {
     /// Fails if the client has never successfully parsed some type of response. A broken cluster excuses the
     /// client's failures.
     pub(super) fn check_client(&self, is_broken: bool) -> Result<(), String> {
-        let never_fitted = |(open, _): &&(Open, String)| {
+        let never_fitted = |(open, _): &&(OpenOperation, String)| {
             self.fits.doubt(open.op.f, open.op.key.as_ref(), open.invoked_ns)
                 == Some(SuspectedConfigError::NeverFitted)
         };
@@ -61,7 +61,7 @@ impl Blame {
         if suspect.is_none() && !is_broken {
             suspect = self.failed.values().find(never_fitted);
         }
-        let Some((Open { request, node, .. }, why)) = suspect else { return Ok(()) };
+        let Some((OpenOperation { request, node, .. }, why)) = suspect else { return Ok(()) };
         Err(format!("Service::invoke never succeeded for requests such as {request} to {node}: {why}"))
     }
 }

@@ -9,7 +9,7 @@ use ordalia::node::NodeId;
 use ordalia_sim::{SimSettings, TraceEventKind};
 
 use super::calls::{Call, Caller, RETRIES};
-use super::open::Open;
+use super::open::OpenOperation;
 use super::{Cluster, Result};
 
 pub(super) struct Clients<'a> {
@@ -18,7 +18,7 @@ pub(super) struct Clients<'a> {
     pub(super) timeout: Duration,
     pub(super) routing: ClientRouting,
     pub(super) caller: Caller,
-    open: BTreeMap<Thread, Open>,
+    open: BTreeMap<Thread, OpenOperation>,
 }
 
 impl Clients<'_> {
@@ -75,7 +75,7 @@ impl Cluster<'_> {
             request: request.clone(),
             timeout: self.clients.timeout,
         });
-        self.clients.open.insert(thread, Open { number, node, op, request, invoked_ns: now_ns });
+        self.clients.open.insert(thread, OpenOperation { number, node, op, request, invoked_ns: now_ns });
     }
 
     /// Records the operations that have ended in the last step.
@@ -89,13 +89,13 @@ impl Cluster<'_> {
         }
     }
 
-    fn complete(&mut self, thread: Thread, open: Open, reply: Reply) {
+    fn complete(&mut self, thread: Thread, open: OpenOperation, reply: Reply) {
         let now_ns = self.log.load_ns();
         if !reply.is_handled() {
             self.clients.routing.failed(thread, now_ns);
         }
         let mut completion = self.workload.complete(&open.op, &open.request, reply);
-        let Open { number, node, .. } = &open;
+        let OpenOperation { number, node, .. } = &open;
         let number = *number;
         let node = *node;
         let is_aimed = self.settings.plan.targeted_reads && completion.kind == EventType::Ok;

@@ -22,12 +22,12 @@ pub(super) struct Host {
     pub(super) id: NodeId,
     /// The faults that keep it down.
     pub(super) killed_by: BTreeSet<u64>,
-    pub(super) shared: Rc<Shared>,
+    pub(super) shared: Rc<SharedHostState>,
 }
 
-/// What the test and the software of a host tell each other.
+/// The state that the test shares with a host's software.
 #[derive(Default)]
-pub(super) struct Shared {
+pub(super) struct SharedHostState {
     pub(super) is_up: Cell<bool>,
     pub(super) runtime: Cell<Option<Id>>,
     pub(super) ending: Cell<Option<Result<ExitReason, String>>>,
@@ -51,7 +51,7 @@ impl Host {
 }
 
 /// It never ends, because an error would abort the step of turmoil for all other hosts.
-async fn software<S: Service>(config: NodeConfig, shared: Rc<Shared>) -> turmoil::Result {
+async fn software<S: Service>(config: NodeConfig, shared: Rc<SharedHostState>) -> turmoil::Result {
     if shared.is_up.get() {
         shared.runtime.set(Some(Handle::current().id()));
         fs::create_dir_all(DATA)?;

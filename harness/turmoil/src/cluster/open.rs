@@ -4,7 +4,7 @@ use ordalia::generator::Op;
 use ordalia::node::{Body, NodeId};
 
 /// An operation in progress.
-pub(super) struct Open {
+pub(super) struct OpenOperation {
     /// The index of its invocation in the history, which names it in the trace.
     pub number: u64,
     pub node: NodeId,

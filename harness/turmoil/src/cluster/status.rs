@@ -22,9 +22,10 @@ const SAMPLE_INTERVAL_NS: u64 = 200_000_000;
 
 /// Each node's latest response.
 #[derive(Clone)]
-pub(super) struct Statuses(Rc<RefCell<BTreeMap<NodeId, Seen>>>);
+pub(super) struct Statuses(Rc<RefCell<BTreeMap<NodeId, PolledStatus>>>);
 
-struct Seen {
+/// The result of a node's latest status poll.
+struct PolledStatus {
     /// The status, or why there is none.
     status: Result<Status, String>,
     /// How many times the node has been stopped. Each stop invalidates its connection and response.
@@ -33,19 +34,20 @@ struct Seen {
 
 impl Statuses {
     pub(super) fn new(nodes: &[NodeId]) -> Self {
-        let unseen =
-            |node: &NodeId| (*node, Seen { status: Err("it has not been polled yet".to_owned()), stops: 0 });
+        let unseen = |node: &NodeId| {
+            (*node, PolledStatus { status: Err("it has not been polled yet".to_owned()), stops: 0 })
+        };
         Self(Rc::new(RefCell::new(nodes.iter().map(unseen).collect())))
     }
 
     /// Notes that a node was stopped.
     pub(super) fn forget(&self, node: NodeId) {
         let stops = self.stops(node) + 1;
-        self.0.borrow_mut().insert(node, Seen { status: Err("it is down".to_owned()), stops });
+        self.0.borrow_mut().insert(node, PolledStatus { status: Err("it is down".to_owned()), stops });
     }
 
     fn stops(&self, node: NodeId) -> u64 {
-        self.0.borrow().get(&node).map_or(0, |seen| seen.stops)
+        self.0.borrow().get(&node).map_or(0, |polled| polled.stops)
     }
 
     /// Spawns a task for each node, on the current host.
@@ -65,7 +67,7 @@ impl Statuses {
                 if stops == self.stops(node) {
                     self.0
                         .borrow_mut()
-                        .insert(node, Seen { status: status.map_err(|why| explain(&*why)), stops });
+                        .insert(node, PolledStatus { status: status.map_err(|why| explain(&*why)), stops });
                 }
                 sleep(INTERVAL).await;
             }
@@ -74,8 +76,8 @@ impl Statuses {
 
     pub(super) fn view(&self) -> ClusterView {
         let mut view = ClusterView::default();
-        for (node, seen) in self.0.borrow().iter() {
-            view.update(*node, seen.status.clone().ok());
+        for (node, polled) in self.0.borrow().iter() {
+            view.update(*node, polled.status.clone().ok());
         }
         view
     }
@@ -83,15 +85,16 @@ impl Statuses {
     /// Why the cluster is not ready. If it `elects`, it needs a leader.
     pub(super) fn problems(&self, elects: bool) -> Vec<String> {
         let statuses = self.0.borrow();
-        let silent = |(node, seen): (&NodeId, &Seen)| {
-            Some(format!("{node} is not responding: {}", seen.status.as_ref().err()?))
+        let silent = |(node, polled): (&NodeId, &PolledStatus)| {
+            Some(format!("{node} is not responding: {}", polled.status.as_ref().err()?))
         };
         let mut problems = Vec::from_iter(statuses.iter().filter_map(silent));
         let view = self.view();
         let has_leader = view.leader().is_some() && (view.settled() || view.names_no_leader());
         if problems.is_empty() && elects && !has_leader {
-            let roles =
-                statuses.iter().filter_map(|(node, seen)| Some(describe(*node, seen.status.as_ref().ok()?)));
+            let roles = statuses
+                .iter()
+                .filter_map(|(node, polled)| Some(describe(*node, polled.status.as_ref().ok()?)));
             problems.push(format!(
                 "the nodes do not agree on which node has the \"leader\" role ({})",
                 Vec::from_iter(roles).join(", ")
@@ -104,10 +107,10 @@ impl Statuses {
     pub(super) fn sample(&self, log: &mut Log) {
         let time = log.load_ns();
         if log.has_load_begun && time.is_multiple_of(SAMPLE_INTERVAL_NS) {
-            let sample = |(node, seen): (&NodeId, &Seen)| StatusSample {
+            let sample = |(node, polled): (&NodeId, &PolledStatus)| StatusSample {
                 time,
                 node: *node,
-                status: seen.status.clone().ok(),
+                status: polled.status.clone().ok(),
                 pid: None,
             };
             log.run.status.extend(self.0.borrow().iter().map(sample));

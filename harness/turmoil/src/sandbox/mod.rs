@@ -18,10 +18,10 @@ use std::time::{Duration, SystemTime};
 use ordalia_sim::Rng;
 pub(crate) use panics::{Panic, spawn, take_panics};
 
-/// Ends the process with the reason why its run says nothing about the system.
-pub(crate) type Fail = fn(String) -> !;
+/// Terminates the process, given the reason why its run says nothing about the system.
+pub(crate) type FailureHandler = fn(String) -> !;
 
-static FAIL: OnceLock<Fail> = OnceLock::new();
+static FAIL: OnceLock<FailureHandler> = OnceLock::new();
 
 /// The wall clock at the start of each simulation: 2025-01-01.
 pub(crate) const EPOCH: Duration = Duration::from_secs(1_735_689_600);
@@ -44,7 +44,7 @@ thread_local! {
 pub(crate) fn run<T: Send>(
     seed: u64,
     step_limit: Duration,
-    fail: Fail,
+    fail: FailureHandler,
     simulate: impl FnOnce() -> Result<T, String> + Send,
 ) -> Result<T, String> {
     FAIL.get_or_init(|| fail);

@@ -49,10 +49,10 @@ thread_local! {
 
 static IS_HOOKED: AtomicBool = AtomicBool::new(false);
 
-/// It is dropped with our hook, when a service sets its own.
-struct Hooked;
+/// Dropped together with our panic hook when a service installs its own.
+struct HookGuard;
 
-impl Drop for Hooked {
+impl Drop for HookGuard {
     fn drop(&mut self) {
         IS_HOOKED.store(false, Relaxed);
     }
@@ -64,9 +64,9 @@ pub(super) fn record() {
         return;
     }
     let print = take_hook();
-    let hooked = Hooked;
+    let guard = HookGuard;
     set_hook(Box::new(move |panic| {
-        let _kept = &hooked;
+        let _kept = &guard;
         note(panic.payload(), panic.location().map(ToString::to_string));
         // A backtrace reads files, which is not the service's doing.
         let now = NOW.take();

@@ -13,14 +13,14 @@ pub(super) fn continues(version: Option<u64>, event: &Event) -> bool {
     }
 }
 
-/// A watch that was certainly set, and whose event has not come yet.
-pub(super) struct Armed<'a> {
+/// A watch that was definitely set, and whose event has not arrived yet.
+pub(super) struct ArmedWatch<'a> {
     pub set: &'a Operation,
     /// The invocation of the first `unwatch` after it.
     until: u64,
 }
 
-impl Armed<'_> {
+impl ArmedWatch<'_> {
     /// Returns whether `write` must have fired the watch before `poll`, assuming that no earlier change did.
     pub fn is_due(&self, write: &Operation, poll: &Operation) -> bool {
         Some(write.invoke_index) > self.set.complete_index
@@ -30,7 +30,7 @@ impl Armed<'_> {
 
 #[derive(Default)]
 pub(super) struct OneShots<'a> {
-    pub armed: Vec<Armed<'a>>,
+    pub armed: Vec<ArmedWatch<'a>>,
     /// The maximum number of events that the watches can still report.
     pub unfired: usize,
     /// The number of armed watches whose events have arrived.
@@ -48,7 +48,7 @@ impl<'a> OneShots<'a> {
         self.unfired += 1;
         self.may_outlast |= self.has_unwatch || set.outcome == Outcome::Info;
         if set.outcome == Outcome::Ok && !self.has_stray_unwatch {
-            self.armed.push(Armed { set, until: u64::MAX });
+            self.armed.push(ArmedWatch { set, until: u64::MAX });
         }
     }
 

@@ -47,8 +47,8 @@ fn owners(list: &Operation) -> Option<BTreeSet<&str>> {
     list.iter().map(Value::as_str).collect()
 }
 
-/// An owner, and the agent that has its session.
-type OwnerAt<'a> = (&'a str, Option<&'a str>);
+/// An owner, and the agent that holds its session.
+type OwnerAndAgent<'a> = (&'a str, Option<&'a str>);
 
 /// The beginning or the end of a session.
 #[derive(Clone, Copy)]
@@ -67,7 +67,7 @@ struct Sessions<'a> {
     crashes: BTreeMap<String, Vec<u64>>,
     /// For each owner and agent: positions in the history, and until when the session before each position was
     /// certainly open.
-    open_until: BTreeMap<OwnerAt<'a>, Vec<(u64, u64)>>,
+    open_until: BTreeMap<OwnerAndAgent<'a>, Vec<(u64, u64)>>,
 }
 
 impl<'a> Sessions<'a> {
@@ -165,14 +165,14 @@ struct Stay<'a> {
 
 /// Why an owner must be gone.
 #[derive(Clone, Copy)]
-enum Why<'a> {
+enum DepartureCause<'a> {
     Left(&'a Operation),
     Over(u64),
     Renewed(u64),
 }
 
 /// The time by which an owner must be gone, and why; `None` if it may still be present.
-type Gone<'a> = Option<(u64, Why<'a>)>;
+type DepartureDeadline<'a> = Option<(u64, DepartureCause<'a>)>;
 
 /// A list and its result.
 struct Observation<'a> {
@@ -300,7 +300,7 @@ impl Presence {
         faults: &[FaultWindow],
         findings: &mut FindingCollector,
     ) -> usize {
-        let ends: BTreeMap<&str, Vec<(u64, Gone<'_>)>> =
+        let ends: BTreeMap<&str, Vec<(u64, DepartureDeadline<'_>)>> =
             moves.iter().map(|(who, own)| (*who, self.ends(who, own, sessions))).collect();
 
         // Collect the times by which owners had to be gone, and the times at which they entered again. These only serve to
@@ -340,18 +340,18 @@ impl Presence {
                     });
                     continue;
                 };
-                if let Some((by, why)) = gone.filter(|(by, _)| calm && *by < begin) {
+                if let Some((by, cause)) = gone.filter(|(by, _)| calm && *by < begin) {
                     findings.broken("lingering", || {
                         let of = key_prefix(key);
                         let list = wrong(observation.list);
                         let when = seconds(begin);
-                        let why = why.to_message();
+                        let cause = cause.to_message();
                         let by = seconds(by);
                         message!(
                             "{}{} still showed {who} at {when}, although {}; expected it to be gone by {by}",
                             of,
                             list,
-                            why
+                            cause
                         )
                     });
                 }
@@ -361,7 +361,12 @@ impl Presence {
     }
 
     /// For each entry of an owner: its start, and by when this entry and all earlier ones must be gone.
-    fn ends<'a>(&self, who: &str, own: &Moves<'a>, sessions: &Sessions<'_>) -> Vec<(u64, Gone<'a>)> {
+    fn ends<'a>(
+        &self,
+        who: &str,
+        own: &Moves<'a>,
+        sessions: &Sessions<'_>,
+    ) -> Vec<(u64, DepartureDeadline<'a>)> {
         // For each successful leave, the one among it and the later ones that completed first.
         let mut leaves: Vec<(u64, u64, &Operation)> = Vec::new();
         for operation in own.leaves.iter().rev().filter(|operation| operation.outcome == Outcome::Ok) {
@@ -371,23 +376,23 @@ impl Presence {
             leaves.push((operation.invoked_ns, done, by));
         }
         leaves.reverse();
-        let end = |entry: &Operation| -> Gone<'a> {
+        let end = |entry: &Operation| -> DepartureDeadline<'a> {
             // An entry of unknown outcome may take effect at any time.
             let entered = succeeded_ns(entry)?;
             let left = leaves.get(leaves.partition_point(|(begun, ..)| *begun <= entered));
-            let left = left.map(|(_, done, by)| (*done, Why::Left(by)));
+            let left = left.map(|(_, done, by)| (*done, DepartureCause::Left(by)));
             let over =
                 sessions.end_of(who, entry, entered).map(|SessionChange { time_ns, is_end, .. }| {
                     let bound = time_ns.saturating_add(nanos(BOUND));
                     if is_end {
-                        (bound, Why::Over(time_ns))
+                        (bound, DepartureCause::Over(time_ns))
                     } else {
-                        (bound.saturating_add(nanos(TIMEOUT)), Why::Renewed(time_ns))
+                        (bound.saturating_add(nanos(TIMEOUT)), DepartureCause::Renewed(time_ns))
                     }
                 });
             [left, over].into_iter().flatten().min_by_key(|(by, _)| *by)
         };
-        let mut last = Some((0, Why::Over(0)));
+        let mut last = Some((0, DepartureCause::Over(0)));
         let until = own.enters.iter().map(|entry| {
             last = last.zip(end(entry)).map(|(last, end)| if last.0 > end.0 { last } else { end });
             (entry.invoked_ns, last)
@@ -396,7 +401,7 @@ impl Presence {
     }
 }
 
-impl Why<'_> {
+impl DepartureCause<'_> {
     fn to_message(self) -> Message {
         match self {
             Self::Left(leave) => message!("it had left {}", ended(leave)),

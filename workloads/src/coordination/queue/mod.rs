@@ -14,7 +14,7 @@ use ordalia_history::{Event, OpError, Value};
 use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode, ErrorReply};
 use ordalia_vocabulary::recipes::{RecipeRequest, RecipeResponse};
-use undelivered::Undelivered;
+use undelivered::UndeliveredValues;
 
 use crate::shared::claims;
 use crate::shared::keys::{Keys, OperationSampler, key, keyed};
@@ -30,7 +30,7 @@ const EMPTY: &str = "empty";
 pub struct Queue {
     settings: WorkloadSettings,
     keys: Keys,
-    undelivered: Mutex<Undelivered>,
+    undelivered: Mutex<UndeliveredValues>,
 }
 
 impl Queue {
@@ -45,7 +45,7 @@ impl Queue {
         }
     }
 
-    fn undelivered(&self) -> MutexGuard<'_, Undelivered> {
+    fn undelivered(&self) -> MutexGuard<'_, UndeliveredValues> {
         self.undelivered.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -66,7 +66,7 @@ impl ClientGenerator for Client {
 
 impl Workload for Queue {
     fn load(&self) -> Box<dyn Generator> {
-        *self.undelivered() = Undelivered::default();
+        *self.undelivered() = UndeliveredValues::default();
         self.settings.paced(self.keys.begin().clients(self.settings.seed, Client))
     }
 

@@ -11,9 +11,9 @@ use ordalia_history::EventType;
 
 use crate::shared::settings::key_text;
 
-/// What the clients know of all queues, by their names.
+/// What the clients know about each queue, keyed by name.
 #[derive(Default)]
-pub(super) struct Undelivered(BTreeMap<String, Account>);
+pub(super) struct UndeliveredValues(BTreeMap<String, Account>);
 
 /// What the clients know of one queue. Values are kept as JSON.
 #[derive(Default)]
@@ -28,7 +28,7 @@ struct Account {
     open_dequeues: usize,
 }
 
-impl Undelivered {
+impl UndeliveredValues {
     /// Takes an operation into account that is about to be sent.
     pub(super) fn note_request(&mut self, op: &Op) {
         if op.f == "dequeue" {

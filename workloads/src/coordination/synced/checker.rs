@@ -25,8 +25,8 @@ use crate::shared::operations::{begun, ended};
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Synced;
 
-/// The writes of one key by completion time, each with the write of the highest version up to then.
-type Written<'a> = Vec<(u64, u64, &'a Operation)>;
+/// One key's writes in order of completion, each with the highest-versioned write so far.
+type WritesByCompletion<'a> = Vec<(u64, u64, &'a Operation)>;
 
 impl Checker for Synced {
     fn name(&self) -> &str {
@@ -84,9 +84,9 @@ fn fits(sync: &Operation, read: &Operation, faults: &[FaultWindow]) -> bool {
         && !faults.iter().filter(loses_state).any(during)
 }
 
-fn written<'a>(operations: &[&'a Operation]) -> Written<'a> {
+fn written<'a>(operations: &[&'a Operation]) -> WritesByCompletion<'a> {
     let ok = operations.iter().filter(|operation| operation.f == "write" && operation.outcome == Outcome::Ok);
-    let mut written: Written<'a> = ok
+    let mut written: WritesByCompletion<'a> = ok
         .filter_map(|operation| Some((operation.completed_ns?, operation.output.as_u64()?, *operation)))
         .collect();
     written.sort_by_key(|(time, version, _)| (*time, *version));
@@ -102,7 +102,7 @@ fn check_read(
     key: Option<&Value>,
     sync: &Operation,
     read: &Operation,
-    written: &Written<'_>,
+    written: &WritesByCompletion<'_>,
     findings: &mut FindingCollector,
 ) {
     let known = written.partition_point(|(time, ..)| *time < sync.invoked_ns).checked_sub(1);

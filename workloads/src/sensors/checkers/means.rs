@@ -39,7 +39,7 @@ const TOLERANCE: f64 = 1e-9;
 pub struct MeansChecker;
 
 /// The measurements that did not fail, by round and sensor.
-type Measured<'a> = BTreeMap<(u64, &'a str), Vec<&'a Operation>>;
+type Measurements<'a> = BTreeMap<(u64, &'a str), Vec<&'a Operation>>;
 
 impl Checker for MeansChecker {
     fn name(&self) -> &str {
@@ -62,10 +62,10 @@ impl Checker for MeansChecker {
         let node_events = NodeEvents::new(&history.operations);
 
         // Index the measurements that may have written a value.
-        let mut measured = Measured::new();
+        let mut all_measurements = Measurements::new();
         for step in node_events.steps.iter().filter(|step| step.operation.f == "measure") {
             if step.operation.outcome != Outcome::Fail {
-                measured.entry((step.round, step.sensor)).or_default().push(step.operation);
+                all_measurements.entry((step.round, step.sensor)).or_default().push(step.operation);
             }
         }
 
@@ -83,7 +83,7 @@ impl Checker for MeansChecker {
         let releases = node_events.releases.values().flatten().copied();
         let mut unknown: usize = 0;
         for source in named("post").chain(releases) {
-            unknown += check_values(source, &node_events, &measured, &mut findings);
+            unknown += check_values(source, &node_events, &all_measurements, &mut findings);
         }
 
         // Compare what the sink recorded with what the leaders posted and released.
@@ -155,7 +155,7 @@ fn shown(operation: &Operation) -> Message {
 fn check_values(
     source: &Operation,
     node_events: &NodeEvents<'_>,
-    measured: &Measured<'_>,
+    all_measurements: &Measurements<'_>,
     findings: &mut FindingCollector,
 ) -> usize {
     let Some(round) = number(source, "round") else { return 0 };
@@ -168,7 +168,7 @@ fn check_values(
 
     let mut unknown = 0;
     for (who, value) in values(source) {
-        let measurements = measured.get(&(round, who)).map_or(&[][..], Vec::as_slice);
+        let measurements = all_measurements.get(&(round, who)).map_or(&[][..], Vec::as_slice);
         let earlier: Vec<&&Operation> =
             measurements.iter().filter(|measurement| measurement.invoked_ns <= source.invoked_ns).collect();
         if earlier

@@ -40,7 +40,7 @@ pub struct PassCountChecker {
 
 /// The increments of one pass.
 #[derive(Clone, Copy, Debug, Default)]
-struct Counting<'a> {
+struct PassIncrements<'a> {
     /// The start of the first increment that may have counted the pass.
     begun_ns: Option<u64>,
     /// The time from which the pass is known to be counted.
@@ -50,7 +50,7 @@ struct Counting<'a> {
 }
 
 /// The increments of all passes, by sensor and round.
-type Passes<'a> = BTreeMap<(&'a str, u64), Counting<'a>>;
+type Passes<'a> = BTreeMap<(&'a str, u64), PassIncrements<'a>>;
 
 /// A value of the counter, with the minimum and maximum number of passes counted at that time.
 struct Observation<'a> {
@@ -321,7 +321,7 @@ fn check_distinct(increments: &[&Operation], findings: &mut FindingCollector) {
 }
 
 /// A pass that its sensor has not counted yet.
-struct Owed<'a> {
+struct UncountedPass<'a> {
     pass: Step<'a>,
     /// The last failed increment.
     failed: Option<&'a Operation>,
@@ -336,24 +336,26 @@ fn may_have_ended(sensor: &str, faults: &[FaultWindow], from_ns: u64, to_ns: u64
 
 /// Checks that each pass is counted before its sensor advances to a later round.
 fn check_counted(node_events: &NodeEvents<'_>, faults: &[FaultWindow], findings: &mut FindingCollector) {
-    let mut owed: BTreeMap<&str, Owed<'_>> = BTreeMap::new();
+    let mut uncounted: BTreeMap<&str, UncountedPass<'_>> = BTreeMap::new();
     for step in &node_events.steps {
         let operation = step.operation;
         match operation.f.as_str() {
             "wait" if operation.outcome == Outcome::Ok => {
-                owed.insert(step.sensor, Owed { pass: *step, failed: None });
+                uncounted.insert(step.sensor, UncountedPass { pass: *step, failed: None });
             }
             "increment" if operation.outcome == Outcome::Fail => {
-                if let Some(owed) = owed.get_mut(step.sensor).filter(|owed| owed.pass.round == step.round) {
-                    owed.failed = Some(operation);
+                if let Some(uncounted) =
+                    uncounted.get_mut(step.sensor).filter(|uncounted| uncounted.pass.round == step.round)
+                {
+                    uncounted.failed = Some(operation);
                 }
             }
             // The pass was counted, or may have been.
             "increment" => {
-                owed.remove(step.sensor);
+                uncounted.remove(step.sensor);
             }
             "measure" => {
-                let Some(Owed { pass, failed }) = owed.remove(step.sensor) else { continue };
+                let Some(UncountedPass { pass, failed }) = uncounted.remove(step.sensor) else { continue };
                 // A sensor whose process ended has forgotten the pass.
                 let from_ns = pass.operation.invoked_ns;
                 if node_events.restarted(step.sensor, from_ns, operation.invoked_ns)

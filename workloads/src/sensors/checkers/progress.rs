@@ -44,8 +44,8 @@ impl Default for Progress {
 /// A sensor is missed only after so many rounds, because it cannot join one that has begun.
 const MIN_ROUNDS_TO_REJOIN: usize = 4;
 
-/// The time at which a round was reached, and the round.
-type Reached = (u64, u64);
+/// The time at which a round was reached, and its number.
+type RoundTime = (u64, u64);
 
 impl Checker for Progress {
     fn name(&self) -> &str {
@@ -92,8 +92,8 @@ impl Checker for Progress {
 }
 
 /// The newly reached rounds, by time.
-fn reached(operations: &[Operation]) -> Vec<Reached> {
-    let mut completions: Vec<Reached> = Vec::new();
+fn reached(operations: &[Operation]) -> Vec<RoundTime> {
+    let mut completions: Vec<RoundTime> = Vec::new();
     for operation in operations {
         if matches!(operation.f.as_str(), "release" | "wait")
             && operation.outcome == Outcome::Ok
@@ -106,7 +106,7 @@ fn reached(operations: &[Operation]) -> Vec<Reached> {
     completions.sort_unstable();
 
     // A completion is progress only if its round is higher than all earlier ones.
-    let mut reached: Vec<Reached> = Vec::new();
+    let mut reached: Vec<RoundTime> = Vec::new();
     for (time, round) in completions {
         if reached.last().is_none_or(|(_, highest)| round > *highest) {
             reached.push((time, round));
@@ -120,7 +120,7 @@ impl Progress {
     fn check_gaps(
         &self,
         node_events: &NodeEvents<'_>,
-        reached: &[Reached],
+        reached: &[RoundTime],
         healed: u64,
         end: u64,
         findings: &mut FindingCollector,
@@ -163,7 +163,7 @@ impl Progress {
     }
 
     /// Makes the verdict unknown if the rounds seem to have stopped, but the test ended before the time limit was over.
-    fn check_end(&self, reached: &[Reached], healed: u64, end: u64, findings: &mut FindingCollector) {
+    fn check_end(&self, reached: &[RoundTime], healed: u64, end: u64, findings: &mut FindingCollector) {
         let Some(&(last_ns, round)) = reached.last().filter(|(time, _)| *time > healed) else { return };
         let silence = end.saturating_sub(last_ns);
         let bound = nanos(self.bound);
@@ -184,7 +184,7 @@ impl Progress {
 /// can rejoin.
 fn check_attendance(
     node_events: &NodeEvents<'_>,
-    reached: &[Reached],
+    reached: &[RoundTime],
     healed: u64,
     findings: &mut FindingCollector,
 ) {

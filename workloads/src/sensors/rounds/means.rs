@@ -17,9 +17,9 @@ pub(crate) enum Agreement {
     Repetition,
 }
 
-/// A recorded mean with the result of the comparison.
+/// A recorded mean, and the result of comparing it with the measurements.
 #[derive(Clone, Debug)]
-pub(crate) struct Compared<'a> {
+pub(crate) struct ComparedMean<'a> {
     pub record: &'a Record,
     pub agreement: Agreement,
 }
@@ -46,7 +46,7 @@ impl Rounds {
     }
 
     /// Every record of the sink, compared with the release of its round.
-    pub(crate) fn compared(&self) -> Vec<Compared<'_>> {
+    pub(crate) fn compared(&self) -> Vec<ComparedMean<'_>> {
         let counted = self.counted();
         let agreement = |record: &Record| match counted.get(&record.round).and_then(|release| release.mean())
         {
@@ -55,7 +55,7 @@ impl Rounds {
             Some(mean) if same(record.mean, mean) => Agreement::Same,
             Some(mean) => Agreement::Differs(mean),
         };
-        self.records.iter().map(|record| Compared { record, agreement: agreement(record) }).collect()
+        self.records.iter().map(|record| ComparedMean { record, agreement: agreement(record) }).collect()
     }
 
     /// The released rounds without a recorded mean.

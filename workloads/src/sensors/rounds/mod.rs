@@ -16,7 +16,7 @@ mod view;
 use std::collections::BTreeMap;
 
 pub(crate) use marks::Marks;
-pub(crate) use means::{Agreement, Compared};
+pub(crate) use means::{Agreement, ComparedMean};
 use ordalia_report::{RenderedSection, ReportError, Run, Section};
 pub(crate) use scene::{Lane, Scene};
 pub(crate) use sensor_log::{Absence, AbsenceKind, Leadership};

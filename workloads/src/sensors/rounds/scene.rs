@@ -1,7 +1,7 @@
 //! The data within a view. Each list is limited, so that the plot stays small.
 
 use super::view::MAX_SHAPES;
-use super::{Absence, Attempt, Bar, Change, Compared, Leadership, Pass, Release, Rounds, View};
+use super::{Absence, Attempt, Bar, Change, ComparedMean, Leadership, Pass, Release, Rounds, View};
 
 /// The limits of the shorter lists.
 const MAX_RELEASES: usize = 2_000;
@@ -14,7 +14,7 @@ pub(crate) struct Scene<'a> {
     pub lanes: Vec<Lane<'a>>,
     pub leaderships: Vec<&'a Leadership>,
     pub releases: Vec<&'a Release>,
-    pub means: Vec<Compared<'a>>,
+    pub means: Vec<ComparedMean<'a>>,
     pub attempts: Vec<&'a Attempt>,
     pub changes: Vec<&'a Change>,
     /// The number of items omitted because of the limits.

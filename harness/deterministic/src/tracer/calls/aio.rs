@@ -8,13 +8,13 @@ use nix::libc;
 use ordalia_supervisor::{AioOperation, AioRequest};
 
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, Handled};
+use crate::tracer::call::{Action, Call, HandlerResult};
 
 /// The offset of the capacity, the head and the tail in a `struct aio_ring`. The id of a context is the address of its ring.
 const RING_OFFSETS: [u64; 3] = [4, 8, 12];
 
 impl Tracer {
-    pub(super) fn submit_requests(&mut self, call: &mut Call) -> Handled {
+    pub(super) fn submit_requests(&mut self, call: &mut Call) -> HandlerResult {
         let [_, count, list, ..] = call.arguments;
         let mut syncs = Vec::new();
         for request in AioRequest::read_all(call.memory, list, count) {
@@ -48,7 +48,7 @@ impl Tracer {
         Ok(Action::Return(result))
     }
 
-    pub(super) fn wait_for_completions(&mut self, call: &mut Call) -> Handled {
+    pub(super) fn wait_for_completions(&mut self, call: &mut Call) -> HandlerResult {
         let [context, min_count, max_count, events, timeout_address, _] = call.arguments;
         if (max_count as i64) < 0 || min_count > max_count {
             return Err(Errno::EINVAL.into());

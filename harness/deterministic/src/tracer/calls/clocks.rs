@@ -5,7 +5,7 @@ use nix::libc;
 
 use crate::time::{MICROSECOND, NEVER, SECOND};
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, Handled, non_null, require};
+use crate::tracer::call::{Action, Call, HandlerResult, non_null, require};
 
 /// The CPU time that a process is said to have used for each of its calls.
 const CPU_NS_PER_CALL: u64 = 20 * MICROSECOND;
@@ -41,7 +41,7 @@ pub(super) fn check_clock(clock: i32) -> Result<(), Errno> {
 }
 
 impl Tracer {
-    pub(super) fn read_clock(&mut self, call: &Call) -> Handled {
+    pub(super) fn read_clock(&mut self, call: &Call) -> HandlerResult {
         let [first, second, ..] = call.arguments;
         // The guests may have read the clock a little beyond the time of the engine.
         let monotonic_ns = self.page.set_time(self.now_ns);
@@ -88,7 +88,7 @@ impl Tracer {
         is_absolute: bool,
         time_address: u64,
         rest_address: u64,
-    ) -> Handled {
+    ) -> HandlerResult {
         check_clock(clock)?;
         if is_cpu_clock(clock) {
             return Err(self.unsupported(call, "a sleep on a CPU-time clock"));
@@ -115,14 +115,14 @@ impl Tracer {
         call.deadline_ns.unwrap_or(NEVER).saturating_sub(self.now_ns)
     }
 
-    pub(super) fn yield_processor(&mut self, call: &mut Call) -> Handled {
+    pub(super) fn yield_processor(&mut self, call: &mut Call) -> HandlerResult {
         let yields = self.threads.get(&call.tid).map_or(0, |thread| thread.yields);
         let is_over = self.has_taken(call, MICROSECOND << (2 * yields.min(MAX_YIELD_STEPS)));
         Ok(if is_over { Action::Return(0) } else { Action::Block })
     }
 
     /// The files of the guests are in memory, so a sync only takes time. A supervisor inside knows what it has made durable.
-    pub(super) fn sync(&mut self, call: &mut Call) -> Handled {
+    pub(super) fn sync(&mut self, call: &mut Call) -> HandlerResult {
         if !self.has_taken(call, self.vary(call.tid, SYNC_NS)) {
             return Ok(Action::Block);
         }

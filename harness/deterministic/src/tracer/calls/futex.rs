@@ -6,13 +6,13 @@ use ordalia_supervisor::Memory;
 
 use crate::time::NEVER;
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, CallError, Handled, require};
+use crate::tracer::call::{Action, Call, CallError, HandlerResult, require};
 use crate::tracer::state::{Futex, Waiter};
 
 const ALL_BITS: u32 = u32::MAX;
 
 impl Tracer {
-    pub(super) fn futex(&mut self, call: &mut Call) -> Handled {
+    pub(super) fn futex(&mut self, call: &mut Call) -> HandlerResult {
         let [address, operation, value, fourth, second_address, last] = call.arguments;
         let operation = operation as i32;
         let futex = Futex { pid: call.pid, address, is_shared: operation & libc::FUTEX_PRIVATE_FLAG == 0 };
@@ -56,7 +56,13 @@ impl Tracer {
     }
 
     /// `clock` is present if the timeout is an absolute time of that clock.
-    fn wait_on_futex(&mut self, call: &mut Call, futex: Futex, bits: u32, clock: Option<i32>) -> Handled {
+    fn wait_on_futex(
+        &mut self,
+        call: &mut Call,
+        futex: Futex,
+        bits: u32,
+        clock: Option<i32>,
+    ) -> HandlerResult {
         let tid = call.tid;
         let [_, _, value, timeout_address, ..] = call.arguments;
         if !std::mem::replace(&mut call.has_begun, true) {

@@ -5,14 +5,14 @@ use nix::libc;
 
 use crate::time::MILLISECOND;
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, Handled};
+use crate::tracer::call::{Action, Call, HandlerResult};
 
 /// The time between two attempts. A lock is also released by calls that do not stop, such as `close`.
 const RETRY_NS: u64 = 5 * MILLISECOND;
 
 impl Tracer {
     /// `flock`, and `fcntl` with a command that waits.
-    pub(super) fn lock(&mut self, call: &mut Call) -> Handled {
+    pub(super) fn lock(&mut self, call: &mut Call) -> HandlerResult {
         if call.has_returned {
             return Ok(if self.is_interrupted(call.tid) { Action::Interrupt } else { Action::Repeat });
         }

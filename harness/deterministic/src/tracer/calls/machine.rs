@@ -3,10 +3,10 @@
 use nix::errno::Errno;
 use nix::libc;
 
-use super::HandledIfKnown;
+use super::TopicResult;
 use crate::time::{MICROSECOND, MILLISECOND, SECOND};
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, Handled, check_flags, require};
+use crate::tracer::call::{Action, Call, HandlerResult, check_flags, require};
 
 pub(super) const MEMORY_BYTES: u64 = 4 << 30;
 pub(super) const FREE_BYTES: u64 = 2 << 30;
@@ -26,7 +26,7 @@ const CLOCK_TICK_NS: u64 = 10 * MILLISECOND;
 const MAX_SET_BYTES: u32 = 1024;
 
 /// `statfs` and `fstatfs`.
-pub(super) fn file_system(call: &mut Call) -> Handled {
+pub(super) fn file_system(call: &mut Call) -> HandlerResult {
     const BLOCKS_OFFSET: u64 = 16;
     call.perform_ok(call.number, call.arguments)?;
     // All blocks, the free and the available ones, all inodes, the free ones, and the id of the file system.
@@ -36,7 +36,7 @@ pub(super) fn file_system(call: &mut Call) -> Handled {
 }
 
 impl Tracer {
-    pub(super) fn describe_machine(&mut self, call: &mut Call) -> HandledIfKnown {
+    pub(super) fn describe_machine(&mut self, call: &mut Call) -> TopicResult {
         let [first, second, third, ..] = call.arguments;
         let memory = call.memory;
         let result = match call.number {

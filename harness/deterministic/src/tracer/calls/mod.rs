@@ -30,19 +30,19 @@ mod write;
 use nix::errno::Errno;
 use nix::libc::{self, AT_FDCWD};
 
-use super::call::{Action, Call, CallError, Handled, non_null, require};
+use super::call::{Action, Call, CallError, HandlerResult, non_null, require};
 use super::names::call_name;
 use super::sys::{SIGNAL_SET_BYTES, SharedPage};
 use super::{Tracer, filter};
 use crate::time::{MICROSECOND, MILLISECOND, NEVER};
 use crate::{Failure, Host};
 
-/// The result of the handlers of one topic: `None` for a call of another topic.
-type HandledIfKnown = Result<Option<Action>, CallError>;
+/// The result of one topic's handlers: `None` if the call belongs to another topic.
+type TopicResult = Result<Option<Action>, CallError>;
 
 impl Tracer {
     /// Decides a call. The handlers name its arguments `a` to `f`, in the order of its manual page.
-    pub(super) fn handle(&mut self, call: &mut Call) -> Handled {
+    pub(super) fn handle(&mut self, call: &mut Call) -> HandlerResult {
         if call.is_watched
             && let Some(action) = self.ask_listener(call)?
         {
@@ -66,9 +66,9 @@ impl Tracer {
     }
 
     /// Sleeps, clocks and timers.
-    fn handle_time(&mut self, call: &mut Call) -> HandledIfKnown {
+    fn handle_time(&mut self, call: &mut Call) -> TopicResult {
         let [a, b, c, d, ..] = call.arguments;
-        let handled = match call.number {
+        let result = match call.number {
             libc::SYS_nanosleep => self.sleep(call, libc::CLOCK_MONOTONIC, false, a, b),
             libc::SYS_clock_nanosleep => {
                 self.sleep(call, a as i32, b as i32 & libc::TIMER_ABSTIME != 0, c, d)
@@ -87,14 +87,14 @@ impl Tracer {
             libc::SYS_timerfd_settime | libc::SYS_timerfd_gettime => self.use_timer_descriptor(call),
             _ => return Ok(None),
         };
-        handled.map(Some)
+        result.map(Some)
     }
 
     /// Waits for futexes and descriptors.
-    fn handle_waits(&mut self, call: &mut Call) -> HandledIfKnown {
+    fn handle_waits(&mut self, call: &mut Call) -> TopicResult {
         let [_, _, c, d, e, f] = call.arguments;
         let memory = call.memory;
-        let handled = match call.number {
+        let result = match call.number {
             libc::SYS_futex => self.futex(call),
             libc::SYS_epoll_wait => self.epoll_wait(call, milliseconds(d), 0),
             libc::SYS_epoll_pwait => self.epoll_wait(call, milliseconds(d), mask(e, f)?),
@@ -109,13 +109,13 @@ impl Tracer {
             }
             _ => return Ok(None),
         };
-        handled.map(Some)
+        result.map(Some)
     }
 
     /// Reads, writes and sockets.
-    fn handle_transfers(&mut self, call: &mut Call) -> HandledIfKnown {
+    fn handle_transfers(&mut self, call: &mut Call) -> TopicResult {
         let [_, _, _, d, ..] = call.arguments;
-        let handled = match call.number {
+        let result = match call.number {
             libc::SYS_read
             | libc::SYS_readv
             | libc::SYS_pread64
@@ -153,14 +153,14 @@ impl Tracer {
             | libc::SYS_ioctl => self.configure_socket(call),
             _ => return Ok(None),
         };
-        handled.map(Some)
+        result.map(Some)
     }
 
     /// Calls that open, change, describe or lock files.
-    fn handle_files(&mut self, call: &mut Call) -> HandledIfKnown {
+    fn handle_files(&mut self, call: &mut Call) -> TopicResult {
         let [a, b, c, d, ..] = call.arguments;
         let memory = call.memory;
-        let handled = match call.number {
+        let result = match call.number {
             libc::SYS_open => self.open(call, AT_FDCWD, a, b),
             libc::SYS_openat => self.open(call, a as i32, b, c),
             libc::SYS_openat2 => self.open(call, a as i32, b, memory.read_words::<1>(c)?[0]),
@@ -190,13 +190,13 @@ impl Tracer {
             libc::SYS_fcntl if filter::WAITING_LOCKS.contains(&(b as i32)) => self.lock(call),
             _ => return Ok(None),
         };
-        handled.map(Some)
+        result.map(Some)
     }
 
     /// The lives of threads and processes, and signals.
-    fn handle_processes(&mut self, call: &mut Call) -> HandledIfKnown {
+    fn handle_processes(&mut self, call: &mut Call) -> TopicResult {
         let [a, b, c, d, ..] = call.arguments;
-        let handled = match call.number {
+        let result = match call.number {
             libc::SYS_clone => processes::clone(a),
             libc::SYS_fork
             | libc::SYS_vfork
@@ -228,10 +228,10 @@ impl Tracer {
             libc::SYS_restart_syscall => Ok(Action::Kernel),
             _ => return Ok(None),
         };
-        handled.map(Some)
+        result.map(Some)
     }
 
-    fn handle_other(&mut self, call: &Call) -> Handled {
+    fn handle_other(&mut self, call: &Call) -> HandlerResult {
         // A call that usually passes comes here after a guest's own filter has watched it.
         if filter::PASSING.contains(&call.number) || call.number == libc::SYS_fcntl {
             Ok(Action::Kernel)

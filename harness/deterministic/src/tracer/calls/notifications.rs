@@ -15,8 +15,8 @@ use ordalia_supervisor::bpf::ONLY_FILES;
 use crate::Failure;
 use crate::time::MILLISECOND;
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, CallError, Handled, require};
-use crate::tracer::schedule::Watched;
+use crate::tracer::call::{Action, Call, CallError, HandlerResult, require};
+use crate::tracer::schedule::EventSource;
 use crate::tracer::state::{Key, Kind, Listener, Notification, SyscallResponse};
 use crate::tracer::sys::SharedPage;
 
@@ -39,7 +39,7 @@ impl Tracer {
         data & WATCHED != 0 && (data & ONLY_FILES == 0 || is_file())
     }
 
-    pub(super) fn install_filter(&mut self, call: &mut Call) -> Handled {
+    pub(super) fn install_filter(&mut self, call: &mut Call) -> HandlerResult {
         let [operation, flags, program_address, ..] = call.arguments;
         if operation != u64::from(libc::SECCOMP_SET_MODE_FILTER)
             || flags & libc::SECCOMP_FILTER_FLAG_NEW_LISTENER == 0
@@ -89,7 +89,7 @@ impl Tracer {
         // The twin of a new stand-in has one unread byte.
         stand_in.receive(&mut [0])?;
         let twin = stand_in.twin.as_ref().ok_or(Errno::EBADF)?;
-        self.poller.modify(twin, &mut Watched::Answers(key).event(EpollFlags::EPOLLIN))
+        self.poller.modify(twin, &mut EventSource::Answers(key).event(EpollFlags::EPOLLIN))
     }
 
     /// Holds a watched call until its listener responds. Returns `None` if the call should then proceed.
@@ -143,7 +143,7 @@ impl Tracer {
     }
 
     /// An `ioctl` on a stand-in that is no socket.
-    pub(super) fn use_listener(&mut self, call: &Call, key: Key) -> Handled {
+    pub(super) fn use_listener(&mut self, call: &Call, key: Key) -> HandlerResult {
         self.listener(key).ok_or(Errno::ENOTTY)?;
         Err(self.unsupported(call, "a seccomp listener"))
     }

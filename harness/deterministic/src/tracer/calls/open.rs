@@ -10,7 +10,7 @@ use nix::sys::statvfs::{FsFlags, statvfs};
 
 use super::proc_files::ProcFile;
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, Handled};
+use crate::tracer::call::{Action, Call, HandlerResult};
 use crate::tracer::state::Kind;
 use crate::{Failure, control};
 
@@ -56,7 +56,13 @@ fn lasting_path(call: &Call, directory: i32, path: &Path) -> Option<PathBuf> {
 }
 
 impl Tracer {
-    pub(super) fn open(&mut self, call: &mut Call, directory: i32, path_address: u64, flags: u64) -> Handled {
+    pub(super) fn open(
+        &mut self,
+        call: &mut Call,
+        directory: i32,
+        path_address: u64,
+        flags: u64,
+    ) -> HandlerResult {
         if flags as i32 & (libc::O_PATH | libc::O_DIRECTORY) != 0 {
             return Ok(Action::Kernel);
         }
@@ -92,7 +98,7 @@ impl Tracer {
         if changes { self.change_files(call, &[(directory, path_address)]) } else { Ok(Action::Kernel) }
     }
 
-    fn open_in_proc(&mut self, call: &mut Call, path: &Path, flags: u64) -> Handled {
+    fn open_in_proc(&mut self, call: &mut Call, path: &Path, flags: u64) -> HandlerResult {
         let path = fs::canonicalize(path).map_err(|_| Errno::ENOENT)?;
         let name = path.strip_prefix("/proc").map_err(|_| Errno::ENOENT)?;
         match self.proc_file(call, &name.to_string_lossy()) {
@@ -105,7 +111,7 @@ impl Tracer {
         }
     }
 
-    fn open_made_up(&mut self, call: &mut Call, text: &str, flags: u64) -> Handled {
+    fn open_made_up(&mut self, call: &mut Call, text: &str, flags: u64) -> HandlerResult {
         let scratch = self.scratch(call);
         call.memory.write(scratch, format!("{MADE_UP}\0").as_bytes())?;
         fs::write(MADE_UP, text).map_err(Failure::internal("create a synthetic file"))?;

@@ -8,7 +8,7 @@ use nix::libc::{self, POLLERR, POLLHUP, POLLIN, POLLNVAL, POLLOUT, POLLPRI};
 use nix::sys::stat::stat;
 
 use crate::time::{MICROSECOND, SECOND};
-use crate::tracer::call::{Action, Call, CallError, Handled, require};
+use crate::tracer::call::{Action, Call, CallError, HandlerResult, require};
 use crate::tracer::state::Kind;
 use crate::tracer::{Tracer, sys};
 
@@ -26,8 +26,8 @@ const MAX_DESCRIPTORS: u64 = 1 << 20;
 const SELECTED: [(i16, i16); 3] =
     [(POLLIN, POLLIN | POLLHUP | POLLERR), (POLLOUT, POLLOUT | POLLERR), (POLLPRI, POLLPRI)];
 
-/// A descriptor of the guest, and the events for which it waits.
-type Wanted = (i32, i16);
+/// A guest's descriptor, and the events that it is waiting for.
+type PollInterest = (i32, i16);
 
 /// The events that a file has now, of those that are asked for.
 pub(super) fn events_of(file: &OwnedFd, events: i16) -> i16 {
@@ -35,7 +35,12 @@ pub(super) fn events_of(file: &OwnedFd, events: i16) -> i16 {
 }
 
 impl Tracer {
-    pub(super) fn epoll_wait(&mut self, call: &mut Call, timeout_ns: u64, mask_address: u64) -> Handled {
+    pub(super) fn epoll_wait(
+        &mut self,
+        call: &mut Call,
+        timeout_ns: u64,
+        mask_address: u64,
+    ) -> HandlerResult {
         let [descriptor, _, most_events, ..] = call.arguments;
         if timeout_ns == 0 || most_events as i32 <= 0 {
             return Ok(Action::Kernel);
@@ -50,7 +55,12 @@ impl Tracer {
         self.wait_for_any(call, vec![(copy, POLLIN)], mask_address)
     }
 
-    pub(super) fn poll_files(&mut self, call: &mut Call, timeout_ns: u64, mask_address: u64) -> Handled {
+    pub(super) fn poll_files(
+        &mut self,
+        call: &mut Call,
+        timeout_ns: u64,
+        mask_address: u64,
+    ) -> HandlerResult {
         let [address, count, ..] = call.arguments;
         let count = u64::from(count as u32);
         if timeout_ns == 0 || count > MAX_DESCRIPTORS {
@@ -71,19 +81,19 @@ impl Tracer {
         }
 
         let has_timed_out = self.has_timed_out(call, timeout_ns);
-        let handled = if ready == 0 && !has_timed_out {
+        let result = if ready == 0 && !has_timed_out {
             self.wait_for_any(call, waiting, mask_address)
         } else {
             Ok(Action::Return(ready))
         };
-        if !matches!(handled, Ok(Action::Block)) {
+        if !matches!(result, Ok(Action::Block)) {
             call.memory.write(address, &entries)?;
         }
-        self.report_time_left(call, timeout_ns, handled)
+        self.report_time_left(call, timeout_ns, result)
     }
 
     /// `unit_ns` is the unit of the timeout's fractional part.
-    pub(super) fn select(&mut self, call: &mut Call, unit_ns: u64, mask_address: u64) -> Handled {
+    pub(super) fn select(&mut self, call: &mut Call, unit_ns: u64, mask_address: u64) -> HandlerResult {
         let [count, reading, writing, exceptional, timeout_address, _] = call.arguments;
         let mut count = usize::try_from(count as i32).map_err(|_| Errno::EINVAL)?;
         if count > libc::FD_SETSIZE {
@@ -130,31 +140,31 @@ impl Tracer {
     }
 
     /// Updates the timeout of a returning call. Loops that retry the call after each signal rely on this.
-    fn report_time_left(&self, call: &mut Call, timeout_ns: u64, handled: Handled) -> Handled {
+    fn report_time_left(&self, call: &mut Call, timeout_ns: u64, result: HandlerResult) -> HandlerResult {
         let (address, unit_ns) = match call.number {
             libc::SYS_ppoll => (call.arguments[2], 1),
             libc::SYS_pselect6 => (call.arguments[4], 1),
             libc::SYS_select => (call.arguments[4], MICROSECOND),
-            _ => return handled,
+            _ => return result,
         };
-        let handled = match handled {
-            Ok(Action::Block) => return handled,
+        let result = match result {
+            Ok(Action::Block) => return result,
             // The kernel subtracts real time, so its value must be replaced.
             Ok(Action::Kernel) => Ok(Action::Return(call.perform(call.number, call.arguments)?)),
-            _ => handled,
+            _ => result,
         };
         // Some time has always passed, although the deadline was rounded up.
         let left_ns = self.time_left_ns(call).min(timeout_ns.saturating_sub(1));
         // The kernel ignores a timeout that cannot be written.
         let _ = call.memory.write_time(address, left_ns, unit_ns);
-        handled
+        result
     }
 
     /// Returns the events of a descriptor. If it has none, its copy is added to `waiting`, unless it is an idle socket.
     fn look_at(
         &mut self,
         call: &mut Call,
-        (descriptor, asked): Wanted,
+        (descriptor, asked): PollInterest,
         waiting: &mut Vec<(OwnedFd, i16)>,
     ) -> Result<i16, CallError> {
         if descriptor < 0 || self.watch_idle_socket(call, (descriptor, asked)) {
@@ -173,7 +183,7 @@ impl Tracer {
 
     /// If a descriptor is an emulated socket without input, lets its next input wake the caller. That takes one system call, whereas
     /// polling and watching a copy takes eight.
-    fn watch_idle_socket(&mut self, call: &mut Call, (number, asked): Wanted) -> bool {
+    fn watch_idle_socket(&mut self, call: &mut Call, (number, asked): PollInterest) -> bool {
         let is_poll = matches!(call.number, libc::SYS_poll | libc::SYS_ppoll);
         let count = if is_poll { call.arguments[1] } else { call.arguments[0] };
         if count <= FEW_DESCRIPTORS || asked & (POLLOUT | libc::POLLWRNORM) != 0 {
@@ -192,7 +202,7 @@ impl Tracer {
     }
 
     /// Blocks until a file is ready, unless a signal interrupts the call. The call may have a mask of signals of its own.
-    fn wait_for_any(&mut self, call: &Call, files: Vec<(OwnedFd, i16)>, mask_address: u64) -> Handled {
+    fn wait_for_any(&mut self, call: &Call, files: Vec<(OwnedFd, i16)>, mask_address: u64) -> HandlerResult {
         let mask = if mask_address == 0 { None } else { Some(call.memory.read_words::<1>(mask_address)?[0]) };
         if self.masks(call.tid).interrupting(mask) != 0 {
             // Only the kernel can deliver a signal under that mask. It does so at once.

@@ -5,7 +5,7 @@ use nix::libc;
 
 use super::machine::USAGE_WORDS;
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, Handled};
+use crate::tracer::call::{Action, Call, HandlerResult};
 use crate::tracer::signals::bit;
 
 /// In a new namespace, thread IDs would not match the engine's, and an untraced child would run uncontrolled.
@@ -16,7 +16,7 @@ const FORBIDDEN_FLAGS: i32 =
 const CHILD_OFFSET: u64 = 16;
 const TIMES_OFFSET: u64 = 32;
 
-pub(super) fn clone(flags: u64) -> Handled {
+pub(super) fn clone(flags: u64) -> HandlerResult {
     if flags as i32 & FORBIDDEN_FLAGS != 0 { Err(Errno::EPERM.into()) } else { Ok(Action::Kernel) }
 }
 
@@ -29,7 +29,7 @@ impl Tracer {
     }
 
     /// Asks the kernel without waiting. If no child has ended, the call is repeated after the next death.
-    pub(super) fn wait_for_child(&mut self, call: &mut Call) -> Handled {
+    pub(super) fn wait_for_child(&mut self, call: &mut Call) -> HandlerResult {
         if call.has_returned {
             // The end of a child is the result of the call, and so does not interrupt it.
             let is_interrupted = self.masks(call.tid).interrupting(None) & !bit(libc::SIGCHLD) != 0;

@@ -13,7 +13,7 @@ use super::transfer::{Transfer, has_offset, needs_socket};
 use crate::network::{Protocol, SocketId};
 use crate::time::MILLISECOND;
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, Handled};
+use crate::tracer::call::{Action, Call, HandlerResult};
 use crate::tracer::state::{Kind, OpenFile};
 
 /// The numbers of `/dev/random` and `/dev/urandom`.
@@ -23,7 +23,7 @@ const RANDOM_DEVICES: [u64; 2] = [libc::makedev(1, 8), libc::makedev(1, 9)];
 const MAX_PART_BYTES: usize = 1 << 20;
 
 impl Tracer {
-    pub(super) fn read(&mut self, call: &mut Call, transfer: &Transfer, file: OpenFile) -> Handled {
+    pub(super) fn read(&mut self, call: &mut Call, transfer: &Transfer, file: OpenFile) -> HandlerResult {
         if has_offset(call) && file.file_type() != libc::S_IFCHR {
             return Ok(Action::Kernel);
         }
@@ -46,7 +46,7 @@ impl Tracer {
         }
     }
 
-    fn read_real(&mut self, call: &mut Call, transfer: &Transfer, file: OpenFile) -> Handled {
+    fn read_real(&mut self, call: &mut Call, transfer: &Transfer, file: OpenFile) -> HandlerResult {
         match file.file_type() {
             libc::S_IFCHR
                 if RANDOM_DEVICES.contains(&file.stat.st_rdev) && file.is_open_for(libc::O_RDONLY) =>
@@ -100,7 +100,7 @@ impl Tracer {
         transfer: &Transfer,
         file: OpenFile,
         wants_all: bool,
-    ) -> Handled {
+    ) -> HandlerResult {
         let buffers = transfer.buffers.after(call.progress);
         let mut bytes = vec![0; buffers.len().min(MAX_PART_BYTES)];
         let length = match file.without_blocking(|copy| unistd::read(copy, &mut bytes)) {
@@ -119,12 +119,18 @@ impl Tracer {
     }
 
     /// Waits although the file is readable, so nothing would wake the thread.
-    fn wait_for_more(&mut self, call: &mut Call, transfer: &Transfer, file: OpenFile) -> Handled {
+    fn wait_for_more(&mut self, call: &mut Call, transfer: &Transfer, file: OpenFile) -> HandlerResult {
         call.retry_ns = Some(self.after(MILLISECOND));
         self.wait_until_ready(call, file, POLLIN, transfer.flags)
     }
 
-    fn read_socket(&mut self, call: &mut Call, transfer: &Transfer, file: OpenFile, id: SocketId) -> Handled {
+    fn read_socket(
+        &mut self,
+        call: &mut Call,
+        transfer: &Transfer,
+        file: OpenFile,
+        id: SocketId,
+    ) -> HandlerResult {
         if transfer.flags & libc::MSG_OOB != 0 {
             return Err(Errno::EINVAL.into());
         }

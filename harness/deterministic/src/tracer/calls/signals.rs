@@ -7,7 +7,7 @@ use nix::unistd::{Pid, getpgid};
 use crate::Failure;
 use crate::time::NEVER;
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, Handled, check_flags, require};
+use crate::tracer::call::{Action, Call, HandlerResult, check_flags, require};
 use crate::tracer::state::Kind;
 use crate::tracer::sys::SIGNAL_SET_BYTES;
 
@@ -16,7 +16,13 @@ const RECORD_BYTES: usize = 128;
 
 impl Tracer {
     /// `target` is a process or a group, as for `kill`. `tid` is present if the signal is for one of its threads.
-    pub(super) fn kill(&mut self, call: &mut Call, target: i32, tid: Option<i32>, signal: i32) -> Handled {
+    pub(super) fn kill(
+        &mut self,
+        call: &mut Call,
+        target: i32,
+        tid: Option<i32>,
+        signal: i32,
+    ) -> HandlerResult {
         let receivers = self.receivers(call, target, tid);
         match signal {
             _ if receivers.is_empty() || signal == 0 => Ok(Action::Kernel),
@@ -61,7 +67,7 @@ impl Tracer {
     }
 
     /// Processes that die at the same time would close their files in any order. The sender is the last.
-    fn kill_in_turn(&mut self, call: &Call, mut receivers: Vec<i32>) -> Handled {
+    fn kill_in_turn(&mut self, call: &Call, mut receivers: Vec<i32>) -> HandlerResult {
         receivers.sort_by_key(|pid| *pid == call.pid);
         for pid in receivers {
             if self.processes.contains_key(&pid) {
@@ -72,12 +78,12 @@ impl Tracer {
     }
 
     /// `pause`, and with a mask `sigsuspend`. The kernel makes the call as soon as it would return at once.
-    pub(super) fn suspend(&mut self, call: &Call, mask_address: u64) -> Handled {
+    pub(super) fn suspend(&mut self, call: &Call, mask_address: u64) -> HandlerResult {
         let mask = if mask_address == 0 { None } else { Some(call.memory.read_words::<1>(mask_address)?[0]) };
         Ok(if self.masks(call.tid).interrupting(mask) != 0 { Action::Kernel } else { Action::Block })
     }
 
-    pub(super) fn wait_for_signal(&mut self, call: &mut Call) -> Handled {
+    pub(super) fn wait_for_signal(&mut self, call: &mut Call) -> HandlerResult {
         let [set_address, _, timeout_address, size, ..] = call.arguments;
         require(size == SIGNAL_SET_BYTES)?;
         let [set] = call.memory.read_words(set_address)?;
@@ -95,7 +101,7 @@ impl Tracer {
     }
 
     /// `signalfd`. The kernel's own cannot be polled by the engine, because it looks at the signals of whoever polls it.
-    pub(super) fn signal_descriptor(&mut self, call: &mut Call, flags: u64) -> Handled {
+    pub(super) fn signal_descriptor(&mut self, call: &mut Call, flags: u64) -> HandlerResult {
         let [descriptor, mask_address, size, ..] = call.arguments;
         require(size == SIGNAL_SET_BYTES)?;
         check_flags(flags, libc::SFD_NONBLOCK | libc::SFD_CLOEXEC)?;

@@ -17,7 +17,7 @@ use super::poll::events_of;
 use crate::Host;
 use crate::network::{Protocol, SocketId};
 use crate::time::MILLISECOND;
-use crate::tracer::call::{Action, Call, CallError, Handled, check_flags, non_null, require};
+use crate::tracer::call::{Action, Call, CallError, HandlerResult, check_flags, non_null, require};
 use crate::tracer::state::{Kind, OpenFile};
 use crate::tracer::{Tracer, sys};
 
@@ -41,7 +41,7 @@ const MULTICAST_OPTIONS: [(i32, i32); 5] = [
 const SYNC_ATTRIBUTES: u32 = 0x1_0008;
 
 impl Tracer {
-    pub(super) fn socket(&mut self, call: &mut Call) -> Handled {
+    pub(super) fn socket(&mut self, call: &mut Call) -> HandlerResult {
         let [family, kind, protocol, ..] = call.arguments;
         check_flags(kind, TYPE_MASK | TYPE_FLAGS)?;
         let protocol = match (family as i32, kind as i32 & TYPE_MASK, protocol as i32) {
@@ -75,7 +75,7 @@ impl Tracer {
         if self.descriptors.is_socket(&file) { Ok(file) } else { Err(Errno::ENOTSOCK.into()) }
     }
 
-    pub(super) fn connect(&mut self, call: &mut Call) -> Handled {
+    pub(super) fn connect(&mut self, call: &mut Call) -> HandlerResult {
         let [descriptor, address, length, ..] = call.arguments;
         let file = self.socket_of(call, descriptor)?;
         let Some(id) = self.descriptors.socket(&file) else {
@@ -107,7 +107,7 @@ impl Tracer {
     }
 
     /// The kernel would wait while the queue of a Unix listener is full, and no event shows when it has room again.
-    fn connect_in_kernel(&mut self, call: &mut Call, file: OpenFile) -> Handled {
+    fn connect_in_kernel(&mut self, call: &mut Call, file: OpenFile) -> HandlerResult {
         if file.is_closed {
             return Err(Errno::EBADF.into());
         }
@@ -116,7 +116,7 @@ impl Tracer {
                 call.retry_ns = Some(self.after(MILLISECOND));
                 self.wait_until_ready(call, file, POLLOUT, 0)
             }
-            handled => handled,
+            result => result,
         }
     }
 
@@ -124,7 +124,7 @@ impl Tracer {
     ///
     /// Abstract Unix addresses belong to a network namespace, which all guests share. So a host with a network of its own gets a
     /// suffix for the names of its stream sockets.
-    fn use_unix_address(&mut self, call: &mut Call, file: &OpenFile) -> Handled {
+    fn use_unix_address(&mut self, call: &mut Call, file: &OpenFile) -> HandlerResult {
         const ABSTRACT: [u8; 3] = [libc::AF_UNIX as u8, 0, 0];
         let [descriptor, address, length, ..] = call.arguments;
         let host = self.network.network_of(call.host);
@@ -164,7 +164,7 @@ impl Tracer {
         if is_read_only(&path) { Err(Errno::ECONNREFUSED) } else { Ok(()) }
     }
 
-    pub(super) fn accept(&mut self, call: &mut Call, flags: u64) -> Handled {
+    pub(super) fn accept(&mut self, call: &mut Call, flags: u64) -> HandlerResult {
         let [descriptor, address, length_address, ..] = call.arguments;
         check_flags(flags, TYPE_FLAGS)?;
         let file = self.socket_of(call, descriptor)?;
@@ -205,7 +205,7 @@ impl Tracer {
     }
 
     /// The other calls on a socket, and `ioctl`. They never block.
-    pub(super) fn configure_socket(&mut self, call: &mut Call) -> Handled {
+    pub(super) fn configure_socket(&mut self, call: &mut Call) -> HandlerResult {
         let [descriptor, second, third, ..] = call.arguments;
         let file = self.open_file(call, descriptor)?;
         let Some(id) = self.descriptors.socket(&file) else {
@@ -240,7 +240,7 @@ impl Tracer {
         Ok(Action::Return(0))
     }
 
-    fn shut_down(&mut self, file: &OpenFile, id: SocketId, how: i32) -> Handled {
+    fn shut_down(&mut self, file: &OpenFile, id: SocketId, how: i32) -> HandlerResult {
         if ![libc::SHUT_RD, libc::SHUT_WR, libc::SHUT_RDWR].contains(&how) {
             return Err(Errno::EINVAL.into());
         }
@@ -249,7 +249,7 @@ impl Tracer {
         Ok(result.map(|()| Action::Return(0))?)
     }
 
-    fn socket_option(&mut self, call: &Call, file: &OpenFile, id: SocketId) -> Handled {
+    fn socket_option(&mut self, call: &Call, file: &OpenFile, id: SocketId) -> HandlerResult {
         let [_, level, name, address, length, _] = call.arguments;
         let name = (level as i32, name as i32);
         if matches!(name, (SOL_SOCKET, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO)) {
@@ -290,7 +290,7 @@ impl Tracer {
         Ok(Action::Return(0))
     }
 
-    fn socket_ioctl(&mut self, call: &Call, id: SocketId) -> Handled {
+    fn socket_ioctl(&mut self, call: &Call, id: SocketId) -> HandlerResult {
         let [_, request, address, ..] = call.arguments;
         let request = u64::from(request as u32);
         let (unread, unacknowledged) = self.network.queued_bytes(id);

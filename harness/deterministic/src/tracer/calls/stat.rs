@@ -17,7 +17,7 @@ use nix::sys::time::TimeSpec;
 use super::open::path_for_engine;
 use crate::time::{SECOND, START_NS};
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, Handled};
+use crate::tracer::call::{Action, Call, HandlerResult};
 
 /// The words of a `struct stat`. Each time has two: seconds and nanoseconds.
 const WORDS: usize = 18;
@@ -34,7 +34,7 @@ const CHANGED: usize = 13;
 impl Tracer {
     /// Makes a call that changes some files or their directories, and stamps these. Each file is given by the descriptor at which
     /// its path starts, and by the address of that path.
-    pub(super) fn change_files(&mut self, call: &mut Call, files: &[(i32, u64)]) -> Handled {
+    pub(super) fn change_files(&mut self, call: &mut Call, files: &[(i32, u64)]) -> HandlerResult {
         let result = call.perform_ok(call.number, call.arguments)?;
         // A rename or a link does not change the time of the file itself, whose last write may not be stamped yet.
         let is_moved = files.len() > 1;
@@ -62,7 +62,7 @@ impl Tracer {
         directory: i32,
         path_address: u64,
         result_address: u64,
-    ) -> Handled {
+    ) -> HandlerResult {
         call.perform_ok(call.number, call.arguments)?;
         let mut stat = call.memory.read_words::<WORDS>(result_address)?;
         let identity = (stat[DEVICE], stat[INODE]);

@@ -7,7 +7,7 @@ use nix::libc;
 use super::clocks::{check_clock, is_cpu_clock, is_wall_clock};
 use crate::time::{MICROSECOND, NEVER, SECOND};
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, Handled, check_flags, non_null, require};
+use crate::tracer::call::{Action, Call, HandlerResult, check_flags, non_null, require};
 use crate::tracer::state::{Key, Kind};
 use crate::tracer::state::{Timer, TimerId, TimerSignal};
 
@@ -35,7 +35,7 @@ impl Exchange {
 }
 
 impl Tracer {
-    pub(super) fn alarm(&mut self, call: &Call) -> Handled {
+    pub(super) fn alarm(&mut self, call: &Call) -> HandlerResult {
         let seconds = call.arguments[0] as u32;
         let now_ns = self.now_ns;
         let timer = self
@@ -53,7 +53,12 @@ impl Tracer {
         Ok(Action::Return(rest as i64))
     }
 
-    pub(super) fn interval_timer(&mut self, call: &Call, new_address: u64, old_address: u64) -> Handled {
+    pub(super) fn interval_timer(
+        &mut self,
+        call: &Call,
+        new_address: u64,
+        old_address: u64,
+    ) -> HandlerResult {
         let which = call.arguments[0] as i32;
         if !(libc::ITIMER_REAL..=libc::ITIMER_PROF).contains(&which) {
             return Err(Errno::EINVAL.into());
@@ -73,7 +78,7 @@ impl Tracer {
         Ok(action)
     }
 
-    pub(super) fn create_timer(&mut self, call: &Call) -> Handled {
+    pub(super) fn create_timer(&mut self, call: &Call) -> HandlerResult {
         let [clock, event_address, id_address, ..] = call.arguments;
         check_clock(clock as i32)?;
         let (_, process) = self.process_of(call.tid)?;
@@ -101,7 +106,7 @@ impl Tracer {
         Ok(Action::Return(0))
     }
 
-    pub(super) fn use_timer(&mut self, call: &Call) -> Handled {
+    pub(super) fn use_timer(&mut self, call: &Call) -> HandlerResult {
         let id = TimerId::Posix(call.pid, call.arguments[0] as i32);
         let timer = self.timers.get(&id).ok_or(Errno::EINVAL)?;
         match call.number {
@@ -115,7 +120,7 @@ impl Tracer {
         }
     }
 
-    pub(super) fn create_timer_descriptor(&mut self, call: &mut Call) -> Handled {
+    pub(super) fn create_timer_descriptor(&mut self, call: &mut Call) -> HandlerResult {
         let [clock, flags, ..] = call.arguments;
         if ![libc::CLOCK_REALTIME, libc::CLOCK_MONOTONIC, libc::CLOCK_BOOTTIME].contains(&(clock as i32)) {
             return Err(Errno::EINVAL.into());
@@ -126,7 +131,7 @@ impl Tracer {
         Ok(Action::Return(number))
     }
 
-    pub(super) fn use_timer_descriptor(&mut self, call: &Call) -> Handled {
+    pub(super) fn use_timer_descriptor(&mut self, call: &Call) -> HandlerResult {
         let file = self.open_file(call, call.arguments[0])?;
         let id = TimerId::Descriptor(file.key.ok_or(Errno::EINVAL)?);
         let sets = call.number == libc::SYS_timerfd_settime;
@@ -150,7 +155,7 @@ impl Tracer {
         }
     }
 
-    fn exchange(&mut self, call: &Call, id: TimerId, exchange: Exchange) -> Handled {
+    fn exchange(&mut self, call: &Call, id: TimerId, exchange: Exchange) -> HandlerResult {
         let Exchange { new_address, old_address, unit_ns, is_absolute } = exchange;
         let old = *self.timers.get(&id).ok_or(Errno::EINVAL)?;
         if new_address != 0 {

@@ -9,7 +9,7 @@ use super::addresses::{MAX_ADDRESS_BYTES, read_room};
 use crate::Failure;
 use crate::time::{MICROSECOND, NEVER, SECOND};
 use crate::tracer::Tracer;
-use crate::tracer::call::{Action, Call, Handled, require};
+use crate::tracer::call::{Action, Call, HandlerResult, require};
 use crate::tracer::state::OpenFile;
 
 /// Offsets within a `struct msghdr`, and the offset of the length that follows it in a `struct mmsghdr`.
@@ -126,7 +126,7 @@ impl Transfer {
     }
 
     /// Returns the call's result after `bytes` bytes were transferred.
-    pub fn done(&self, call: &Call, bytes: usize) -> Handled {
+    pub fn done(&self, call: &Call, bytes: usize) -> HandlerResult {
         if is_batch(call) {
             call.memory.write_u32(self.header + MESSAGE_LENGTH_OFFSET, bytes as u32)?;
             return Ok(Action::Return(1));
@@ -140,8 +140,8 @@ impl Tracer {
     pub(super) fn transfer(
         &mut self,
         call: &mut Call,
-        handle: fn(&mut Self, &mut Call, &Transfer, OpenFile) -> Handled,
-    ) -> Handled {
+        handle: fn(&mut Self, &mut Call, &Transfer, OpenFile) -> HandlerResult,
+    ) -> HandlerResult {
         let [descriptor, _, count, ..] = call.arguments;
         let file = self.file_of(call, descriptor)?;
         if needs_socket(call) && !self.descriptors.is_socket(&file) {
@@ -161,7 +161,7 @@ impl Tracer {
         file: OpenFile,
         event: i16,
         flags: i32,
-    ) -> Handled {
+    ) -> HandlerResult {
         let timeout_ns = timeout_ns(&file, event);
         let ending = if !file.is_blocking(flags) || self.has_timed_out(call, timeout_ns) {
             Err(Errno::EAGAIN.into())

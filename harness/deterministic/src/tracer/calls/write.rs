@@ -9,7 +9,7 @@ use super::poll::events_of;
 use super::transfer::{Transfer, has_offset};
 use crate::network::{Protocol, SocketId};
 use crate::time::MILLISECOND;
-use crate::tracer::call::{Action, Call, CallError, Handled, require};
+use crate::tracer::call::{Action, Call, CallError, HandlerResult, require};
 use crate::tracer::interface::is_netlink;
 use crate::tracer::state::{Kind, OpenFile};
 use crate::tracer::{Tracer, sys};
@@ -25,7 +25,7 @@ const MAX_CHUNK_BYTES: usize = 1 << 20;
 const MAX_RECORDED_BYTES: usize = 1 << 16;
 
 impl Tracer {
-    pub(super) fn write(&mut self, call: &mut Call, transfer: &Transfer, file: OpenFile) -> Handled {
+    pub(super) fn write(&mut self, call: &mut Call, transfer: &Transfer, file: OpenFile) -> HandlerResult {
         if file.file_type() == libc::S_IFREG {
             return self.write_regular(call, transfer, &file);
         }
@@ -44,7 +44,7 @@ impl Tracer {
         }
     }
 
-    fn write_regular(&mut self, call: &mut Call, transfer: &Transfer, file: &OpenFile) -> Handled {
+    fn write_regular(&mut self, call: &mut Call, transfer: &Transfer, file: &OpenFile) -> HandlerResult {
         let bytes = call.memory.gather(&transfer.buffers, MAX_RECORDED_BYTES)?;
         let mut hasher = crc32fast::Hasher::new();
         hasher.update(&bytes);
@@ -74,7 +74,7 @@ impl Tracer {
     }
 
     /// Writes to a pipe, a Unix socket, a device or the like.
-    fn write_real(&mut self, call: &mut Call, transfer: &Transfer, file: OpenFile) -> Handled {
+    fn write_real(&mut self, call: &mut Call, transfer: &Transfer, file: OpenFile) -> HandlerResult {
         if transfer.name != 0 {
             self.check_unix_address(call, transfer.name, transfer.receiver_length(call)?)?;
         }
@@ -97,7 +97,7 @@ impl Tracer {
     }
 
     /// Only the guest itself can send its descriptors, or to a path. A long message may be cut short, as it is by a signal.
-    fn send_message(&mut self, call: &mut Call, transfer: &Transfer, file: OpenFile) -> Handled {
+    fn send_message(&mut self, call: &mut Call, transfer: &Transfer, file: OpenFile) -> HandlerResult {
         if file.is_closed {
             return Err(Errno::EBADF.into());
         }
@@ -112,7 +112,7 @@ impl Tracer {
     }
 
     /// A long write would block in the kernel when the buffer is full. So the engine writes as much as fits, again and again.
-    fn write_in_parts(&mut self, call: &mut Call, transfer: &Transfer, file: OpenFile) -> Handled {
+    fn write_in_parts(&mut self, call: &mut Call, transfer: &Transfer, file: OpenFile) -> HandlerResult {
         let bytes = call.memory.gather(&transfer.buffers.after(call.progress), MAX_CHUNK_BYTES)?;
         match file.without_blocking(|copy| unistd::write(copy, &bytes)) {
             Ok(length) => call.progress += length,
@@ -132,7 +132,7 @@ impl Tracer {
         transfer: &Transfer,
         file: OpenFile,
         id: SocketId,
-    ) -> Handled {
+    ) -> HandlerResult {
         if transfer.flags & (libc::MSG_OOB | libc::MSG_FASTOPEN) != 0 {
             return Err(self.unsupported(call, "TCP urgent data or TCP Fast Open"));
         }
@@ -182,7 +182,7 @@ impl Tracer {
         error.into()
     }
 
-    pub(super) fn send_file(&mut self, call: &mut Call) -> Handled {
+    pub(super) fn send_file(&mut self, call: &mut Call) -> HandlerResult {
         let [target, source, offset_address, count, ..] = call.arguments;
         let target = self.file_of(call, target)?;
         let source = self.open_file(call, source)?;

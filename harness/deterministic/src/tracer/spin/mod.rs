@@ -18,7 +18,7 @@ use nix::sys::ptrace;
 use nix::time::{ClockId, clock_gettime};
 use nix::unistd::Pid;
 
-use self::proof::{Examined, examine};
+use self::proof::{Examination, examine};
 use super::names::call_name;
 use super::{Tracer, call, sys, watchdog};
 use crate::Failure;
@@ -82,13 +82,13 @@ impl Tracer {
         }
 
         let path = match examine(tid, MIN_STEPS + used.div_duration_f64(CPU_TIME_PER_STEP) as usize)? {
-            Examined::Halted(halt) => return Ok(Some(halt)),
-            Examined::BacksOff(address) if symbols::locate(tid, address).is_some() => {
+            Examination::Halted(halt) => return Ok(Some(halt)),
+            Examination::BacksOff(address) if symbols::locate(tid, address).is_some() => {
                 return Err(self.describe_spin(tid, Some(address))?);
             }
             // Generated code cannot have a breakpoint.
-            Examined::BacksOff(_) => return Ok(Some(Halt::Spinning)),
-            Examined::Unproven(path) => path,
+            Examination::BacksOff(_) => return Ok(Some(Halt::Spinning)),
+            Examination::Unproven(path) => path,
         };
         if used >= MAX_CPU_TIME || (used >= POLLING_TIME && path.has_recurring_registers()) {
             return Err(self.describe_spin(tid, path.loop_address())?);
@@ -127,9 +127,9 @@ impl Tracer {
 /// Checks whether a parked thread is still in a short loop. Returns `None` if it must be resumed.
 pub(super) fn examine_briefly(tid: i32) -> Result<Option<Halt>, Failure> {
     Ok(match examine(tid, MIN_STEPS)? {
-        Examined::Halted(halt) => Some(halt),
-        Examined::BacksOff(_) => Some(Halt::Spinning),
-        Examined::Unproven(_) => None,
+        Examination::Halted(halt) => Some(halt),
+        Examination::BacksOff(_) => Some(Halt::Spinning),
+        Examination::Unproven(_) => None,
     })
 }
 

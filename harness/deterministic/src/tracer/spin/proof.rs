@@ -19,8 +19,8 @@ const MAX_WRITTEN_BYTES: usize = 16_384;
 const BACKOFF_STEPS: usize = 256;
 const BACKOFF_INSTRUCTIONS: usize = 64;
 
-/// The result of an examination.
-pub(super) enum Examined {
+/// The result of examining a thread that may be spinning.
+pub(super) enum Examination {
     Halted(Halt),
     /// The thread spins, with an inner loop that makes each proof slow. The address belongs only to the outer loop.
     BacksOff(u64),
@@ -70,13 +70,13 @@ impl Path {
 
 /// The bytes that a thread has overwritten.
 #[derive(Default)]
-struct Overwritten {
+struct OverwrittenBytes {
     originals: BTreeMap<u64, u8>,
     /// Whether a write could not be followed.
     is_incomplete: bool,
 }
 
-impl Overwritten {
+impl OverwrittenBytes {
     /// Saves the bytes that an instruction is about to overwrite. Returns `None` if they are not known.
     fn save(
         &mut self,
@@ -105,20 +105,20 @@ impl Overwritten {
 }
 
 /// Single-steps a stopped thread, at most `max_steps` times. If it spins, it is left in the canonical state of its loop.
-pub(super) fn examine(tid: i32, max_steps: usize) -> Result<Examined, Failure> {
+pub(super) fn examine(tid: i32, max_steps: usize) -> Result<Examination, Failure> {
     // The kernel may still have to restart a system call that the interruption has ended.
     if (-516..=-512).contains(&(call::registers(tid)?.rax as i64)) {
-        return Ok(Examined::Unproven(Path::default()));
+        return Ok(Examination::Unproven(Path::default()));
     }
     // A step with SIGTRAP blocked would reset the program's handler.
     with_signal_mask(tid, |own| own & !bit(libc::SIGTRAP), || follow(tid, max_steps))
 }
 
-fn follow(tid: i32, max_steps: usize) -> Result<Examined, Failure> {
+fn follow(tid: i32, max_steps: usize) -> Result<Examination, Failure> {
     let memory = Memory(tid);
     let vectors = || sys::vector_registers(tid).map_err(Failure::internal("read the vector registers"));
     let first_vectors = vectors()?;
-    let mut overwritten = Overwritten::default();
+    let mut overwritten = OverwrittenBytes::default();
     let mut path = Path::default();
     for _ in 0..max_steps {
         let registers = call::registers(tid)?;
@@ -128,7 +128,9 @@ fn follow(tid: i32, max_steps: usize) -> Result<Examined, Failure> {
             for _ in 0..position {
                 single_step(tid)?;
             }
-            return Ok(path.backoff_address().map_or(Examined::Halted(Halt::Spinning), Examined::BacksOff));
+            return Ok(path
+                .backoff_address()
+                .map_or(Examination::Halted(Halt::Spinning), Examination::BacksOff));
         }
 
         let instruction = decode(&read_code(tid, registers.rip), registers.rip);
@@ -140,10 +142,10 @@ fn follow(tid: i32, max_steps: usize) -> Result<Examined, Failure> {
         path.0.push(state);
         let status = single_step(tid)?;
         if status != TRAPPED {
-            return Ok(Examined::Halted(Halt::Event(tid, status)));
+            return Ok(Examination::Halted(Halt::Event(tid, status)));
         }
     }
-    Ok(Examined::Unproven(path))
+    Ok(Examination::Unproven(path))
 }
 
 /// False for instructions that enter the kernel, or that would see the trap flag.

@@ -8,14 +8,14 @@ use serde_json::{Map, Value};
 use super::members::lower_case;
 use crate::ParseError;
 
-/// A record with its line.
-type Numbered = (Map<String, Value>, u64);
+/// A record and its line number.
+type NumberedRecord = (Map<String, Value>, u64);
 
 /// Joins each call with its return, to an operation.
 #[derive(Default)]
 pub(in crate::import) struct EventPairs {
     /// The calls that have not returned, by their ids.
-    open: BTreeMap<i64, Numbered>,
+    open: BTreeMap<i64, NumberedRecord>,
     position: u64,
 }
 
@@ -30,7 +30,11 @@ impl EventPairs {
     ///
     /// # Errors
     /// Fails if a call has the id of an open one, or if a return has no call.
-    pub fn add(&mut self, event: Map<String, Value>, line: u64) -> Result<Option<Numbered>, ParseError> {
+    pub fn add(
+        &mut self,
+        event: Map<String, Value>,
+        line: u64,
+    ) -> Result<Option<NumberedRecord>, ParseError> {
         let mut event = lower_case(event);
         let id = event.remove("id").and_then(|id| id.as_i64()).unwrap_or_default();
         let is_return = event.remove("kind") == Some(Value::Bool(true));
@@ -54,7 +58,7 @@ impl EventPairs {
     }
 
     /// Takes the operations that have never returned.
-    pub fn take_open(&mut self) -> Vec<Numbered> {
+    pub fn take_open(&mut self) -> Vec<NumberedRecord> {
         std::mem::take(&mut self.open).into_values().collect()
     }
 }

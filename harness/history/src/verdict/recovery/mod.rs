@@ -84,11 +84,11 @@ impl RecoveryTimeChecker {
         let faults = source.faults();
         let mut answers = ResponsesAfterFaults::after(&faults);
         let mut quiet = QuietTimes::new(&faults);
-        let mut tried = Tried::after_last_heal(&faults);
+        let mut attempt_span = AttemptSpan::after_last_heal(&faults);
         source.each_of_clients(&mut |operation| {
             answers.add(operation);
             quiet.add(operation);
-            tried.add(operation);
+            attempt_span.add(operation);
         });
         let mut recoveries = recoveries(&faults, &answers);
         for recovery in &mut recoveries {
@@ -96,7 +96,7 @@ impl RecoveryTimeChecker {
             recovery.leave_out_idle_time(&quiet);
         }
         let mut judgement = Judgement::new(Verdict::Valid);
-        self.judge_the_end(&faults, tried.length_ns(), &answers, &mut judgement);
+        self.judge_the_end(&faults, attempt_span.length_ns(), &answers, &mut judgement);
         judgement.detail("worst_ns", recoveries.iter().filter_map(|recovery| recovery.recovery_ns).max());
         judgement.set(&FaultRecoverySummary { recoveries });
         judgement
@@ -183,13 +183,14 @@ fn name(fault: &FaultWindow) -> &str {
     if fault.label.is_empty() { &fault.kind } else { &fault.label }
 }
 
-/// The time in which clients tried: from the first invocation after the last heal to the last event of such an operation.
-struct Tried {
+/// The period in which clients sent requests after the last heal: from the first such invocation to the last event of
+/// any such operation.
+struct AttemptSpan {
     healed_ns: u64,
     span_ns: Option<(u64, u64)>,
 }
 
-impl Tried {
+impl AttemptSpan {
     fn after_last_heal(faults: &[FaultWindow]) -> Self {
         Self {
             healed_ns: faults.iter().filter_map(|fault| fault.end_ns).max().unwrap_or(u64::MAX),

@@ -10,7 +10,7 @@ use crate::record::Redactor;
 const TRIMMED_BYTES: usize = 256;
 
 /// An event with payloads.
-pub trait Captured {
+pub trait CapturedEvent {
     /// Returns the time of the event, in nanoseconds.
     fn time_ns(&self) -> u64;
 
@@ -31,11 +31,11 @@ pub struct CaptureLog<T> {
     whole_bytes: usize,
 }
 
-fn memory<T: Captured>(event: &mut T) -> usize {
+fn memory<T: CapturedEvent>(event: &mut T) -> usize {
     size_of::<T>() + event.payloads().map(|payload| payload.len()).sum::<usize>()
 }
 
-impl<T: Captured> CaptureLog<T> {
+impl<T: CapturedEvent> CaptureLog<T> {
     /// Creates an empty log that uses about `capacity` bytes at most.
     pub fn new(capacity: usize) -> Self {
         Self {

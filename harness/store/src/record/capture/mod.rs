@@ -8,7 +8,7 @@ mod log;
 use std::collections::BTreeMap;
 use std::io::{self, BufWriter, Read, Write};
 
-pub use log::{CaptureLog, Captured};
+pub use log::{CaptureLog, CapturedEvent};
 use ordalia_history::decompress;
 use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
@@ -147,7 +147,7 @@ impl Transfer {
     }
 }
 
-impl Captured for Transfer {
+impl CapturedEvent for Transfer {
     fn time_ns(&self) -> u64 {
         self.arrived_ns.unwrap_or(self.sent_ns)
     }
@@ -162,7 +162,7 @@ impl FileEvent {
     pub const CAPACITY: usize = 24 << 20;
 }
 
-impl Captured for FileEvent {
+impl CapturedEvent for FileEvent {
     fn time_ns(&self) -> u64 {
         self.time_ns
     }

@@ -17,8 +17,8 @@ pub struct Redactor {
     first_pairs: Arc<[[bool; 256]]>,
 }
 
-/// The secrets in some input.
-struct Found {
+/// The secrets found in some input.
+struct SecretMatches {
     /// Their byte ranges, which are ordered and disjoint.
     ranges: Vec<Range<usize>>,
     /// The length of the prefix whose redaction does not depend on further input.
@@ -69,10 +69,10 @@ impl Redactor {
         }
     }
 
-    fn find(&self, input: &[u8]) -> Found {
-        let mut found = Found { ranges: Vec::new(), settled: input.len() };
+    fn find(&self, input: &[u8]) -> SecretMatches {
+        let mut matches = SecretMatches { ranges: Vec::new(), settled: input.len() };
         if self.is_empty() {
-            return found;
+            return matches;
         }
         let first_pairs = &*self.first_pairs;
         for start in 0..input.len() {
@@ -82,17 +82,17 @@ impl Redactor {
             for pattern in self.patterns.iter() {
                 let matched = pattern.match_start(&input[start..]);
                 if matched.is_open {
-                    found.settled = found.settled.min(start);
+                    matches.settled = matches.settled.min(start);
                 }
                 let end = start + matched.length;
-                match found.ranges.last_mut() {
+                match matches.ranges.last_mut() {
                     Some(last) if start < last.end => last.end = last.end.max(end),
-                    _ if end > start => found.ranges.push(start..end),
+                    _ if end > start => matches.ranges.push(start..end),
                     _ => {}
                 }
             }
         }
-        found
+        matches
     }
 }
 
@@ -115,12 +115,12 @@ impl RedactedStream {
     pub fn push(&mut self, bytes: &[u8]) -> Vec<u8> {
         self.pending.extend_from_slice(bytes);
         self.masked.extend_from_slice(bytes);
-        let found = self.redactor.find(&self.pending);
-        for range in found.ranges {
+        let matches = self.redactor.find(&self.pending);
+        for range in matches.ranges {
             self.masked[range].fill(b'*');
         }
-        self.pending.drain(..found.settled);
-        let held_back = self.masked.split_off(found.settled);
+        self.pending.drain(..matches.settled);
+        let held_back = self.masked.split_off(matches.settled);
         std::mem::replace(&mut self.masked, held_back)
     }
 

@@ -82,7 +82,7 @@ impl Pattern {
 
     /// Matches the pattern at the start of the input.
     pub fn match_start(&self, input: &[u8]) -> Match {
-        let mut found = Match::default();
+        let mut matches = Match::default();
         // Spellings such as `%` and `%25` overlap, so the next symbol may start at several offsets.
         let mut starts = vec![0];
         for (index, symbol) in self.symbols.iter().enumerate() {
@@ -92,17 +92,17 @@ impl Pattern {
                     if input[start..].starts_with(spelling) {
                         ends.push(start + spelling.len());
                     } else {
-                        found.is_open |= spelling.starts_with(&input[start..]);
+                        matches.is_open |= spelling.starts_with(&input[start..]);
                     }
                 }
             }
             let Some(&longest) = ends.iter().max() else { break };
             if index + 1 >= self.symbols.len().min(PREFIX_SYMBOLS) {
-                found.length = found.length.max(longest);
+                matches.length = matches.length.max(longest);
             }
             starts = self.skip_separators(input, &ends);
         }
-        found
+        matches
     }
 
     /// Returns the distinct offsets at which a symbol can follow one that ended at any of `ends`.

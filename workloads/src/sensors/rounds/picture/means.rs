@@ -10,7 +10,7 @@ use ordalia_report::format;
 use ordalia_report::palette::{self, ThemeColour};
 
 use super::strips::strip_label;
-use crate::sensors::rounds::{Agreement, Attempt, Compared, Ending, Release, Rounds, Scene, decimal};
+use crate::sensors::rounds::{Agreement, Attempt, ComparedMean, Ending, Release, Rounds, Scene, decimal};
 
 /// The height of the panel, with its legend.
 pub(super) const HEIGHT: f64 = 190.0;
@@ -98,7 +98,7 @@ impl<'a> Panel<'a> {
     }
 
     /// A recorded mean. If it is wrong, a line connects it to the correct one.
-    fn record(&self, frame: &Frame, compared: &Compared<'_>) -> Markup {
+    fn record(&self, frame: &Frame, compared: &ComparedMean<'_>) -> Markup {
         let x = frame.x(compared.record.at_ns as f64);
         let y = self.y(frame, compared.record.mean);
         let (ink, r) = appearance(compared.agreement);
@@ -173,7 +173,7 @@ fn class(agreement: Agreement) -> &'static str {
 }
 
 /// The tooltip of a recorded mean.
-fn tooltip(compared: &Compared<'_>) -> String {
+fn tooltip(compared: &ComparedMean<'_>) -> String {
     let record = compared.record;
     let epoch = record.epoch.map(|epoch| format!(" in epoch {epoch}")).unwrap_or_default();
     let sender = format::shorten(&record.sensor, 40);

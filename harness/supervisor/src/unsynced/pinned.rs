@@ -13,14 +13,14 @@ use nix::libc;
 
 use crate::data::{Inode, copy, path_of};
 
-/// An open inode. Its number is not used again, and its contents outlive its names.
+/// An inode that is held open, so that its number is not reused and its contents outlive its names.
 #[derive(Clone, Debug)]
-pub(super) struct Held {
+pub(super) struct PinnedInode {
     pub inode: Inode,
     pub handle: Arc<File>,
 }
 
-impl Held {
+impl PinnedInode {
     /// Holds what a path leads to.
     pub(super) fn new(path: &Path) -> io::Result<Self> {
         Self::open(path, 0)
@@ -45,7 +45,7 @@ impl Held {
         Ok(OsStr::from_bytes(bytes).into())
     }
 
-    /// Whether [`Held::copy_to`] can bring it back.
+    /// Whether [`PinnedInode::copy_to`] can bring it back.
     pub(super) fn can_be_copied(&self) -> bool {
         self.handle.metadata().is_ok_and(|metadata| metadata.is_file() || metadata.is_symlink())
     }
