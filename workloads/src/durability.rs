@@ -141,8 +141,8 @@ impl Workload for Durability {
 }
 
 /// Of the last final read of each node, the one with the oldest value.
-fn oldest_final_read<'a>(of: &KeyOperations<'a>) -> Option<&'a Operation> {
-    let reads = of
+fn oldest_final_read<'a>(key_ops: &KeyOperations<'a>) -> Option<&'a Operation> {
+    let reads = key_ops
         .operations
         .iter()
         .filter(|operation| operation.input == FINALLY && operation.outcome == Outcome::Ok);
@@ -151,9 +151,9 @@ fn oldest_final_read<'a>(of: &KeyOperations<'a>) -> Option<&'a Operation> {
 }
 
 /// The writes of a key in order, each with whether it has survived. `None` without a final read.
-fn fates<'a>(of: &KeyOperations<'a>) -> Option<Vec<(&'a Operation, bool)>> {
-    let last = oldest_final_read(of)?;
-    let writes: BTreeMap<u64, &Operation> = of
+fn fates<'a>(key_ops: &KeyOperations<'a>) -> Option<Vec<(&'a Operation, bool)>> {
+    let last = oldest_final_read(key_ops)?;
+    let writes: BTreeMap<u64, &Operation> = key_ops
         .operations
         .iter()
         .filter_map(|operation| Some((operation.input[1].as_u64()?, *operation)))
@@ -176,17 +176,17 @@ impl Checker for DurabilityChecker {
 
     fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["lost", "failed-but-applied"]);
-        for of in by_key(&history.operations) {
-            let key = || key_prefix(of.key);
-            let Some(fates) = fates(&of) else {
+        for key_ops in by_key(&history.operations) {
+            let key = || key_prefix(key_ops.key);
+            let Some(fates) = fates(&key_ops) else {
                 findings.unknown("nothing", || message!("{}no final read succeeded", key()));
                 continue;
             };
             // A store that may lose writes may also refuse one in one state, and apply it in another.
-            let is_safe = of.operations.iter().any(|operation| {
+            let is_safe = key_ops.operations.iter().any(|operation| {
                 operation.f == "cas" && operation.outcome == Outcome::Ok && operation.output[2] != UNSAFE
             });
-            let read = oldest_final_read(&of);
+            let read = oldest_final_read(&key_ops);
             let read = read.map(|read| events(read).with([wrong(read)])).unwrap_or_default();
             for (write, has_survived) in fates {
                 let start = || message!("{}{} at {}", key(), describe(write), at(write.invoked_ns));
@@ -223,9 +223,9 @@ impl Checker for DurabilityChecker {
         let mut critical = 0;
         let mut longest_ns = 0;
         let mut unread = 0;
-        for of in by_key(&run.history.operations) {
-            let Some(mut fates) = fates(&of) else {
-                unread += of
+        for key_ops in by_key(&run.history.operations) {
+            let Some(mut fates) = fates(&key_ops) else {
+                unread += key_ops
                     .operations
                     .iter()
                     .filter(|write| write.f == "cas" && write.outcome == Outcome::Ok)
@@ -235,11 +235,12 @@ impl Checker for DurabilityChecker {
             fates.retain(|(write, _)| write.outcome == Outcome::Ok);
             for row in fates.split(|(_, has_survived)| *has_survived).filter(|row| !row.is_empty()) {
                 lost += row.len();
-                critical += if of.key.and_then(Value::as_str).is_some_and(|key| key.starts_with(CRITICAL)) {
-                    row.len()
-                } else {
-                    0
-                };
+                critical +=
+                    if key_ops.key.and_then(Value::as_str).is_some_and(|key| key.starts_with(CRITICAL)) {
+                        row.len()
+                    } else {
+                        0
+                    };
                 longest_ns = row[row.len() - 1]
                     .0
                     .completed_ns

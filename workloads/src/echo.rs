@@ -92,9 +92,9 @@ impl Checker for EchoChecker {
         judgement.detail("wrong_count", wrong.len());
         if let Some(first) = wrong.first() {
             let echo = wording::wrong(first);
-            let answer = found(&first.output);
+            let response = found(&first.output);
             let sent = expected(&first.input);
-            judgement.broken("changed", message!("{} returned {}, expected {}", echo, answer, sent));
+            judgement.broken("changed", message!("{} returned {}, expected {}", echo, response, sent));
         }
         judgement
     }

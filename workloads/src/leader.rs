@@ -89,22 +89,22 @@ impl Checker for SameLeader {
         let mut judgement = Judgement::new(Verdict::Valid);
         let last: Vec<&Operation> =
             history.operations.iter().filter(|operation| operation.input == FINALLY).collect();
-        let answer = |operation: &&Operation| {
+        let named_leader = |operation: &&Operation| {
             Some((operation.node.clone()?, operation.output.get(1)?.as_str()?.to_owned()))
         };
         let answered = last.iter().filter(|operation| operation.outcome == Outcome::Ok);
-        let named: BTreeMap<_, String> = answered.filter_map(answer).collect();
+        let named: BTreeMap<_, String> = answered.filter_map(named_leader).collect();
         judgement.detail("named_by", &named);
         let leaders: BTreeSet<&str> = named.values().map(String::as_str).collect();
         if leaders.is_empty() {
             judgement.unknown("nothing", "no node reported a leader after all faults were healed");
         }
         if leaders.len() > 1 {
-            let answers =
+            let responses =
                 named.iter().map(|(node, leader)| message!("{} reports {leader}", wording::node(node)));
             let reason = message!(
                 "the nodes disagree on the leader after all faults were healed: {}",
-                listed(answers)
+                listed(responses)
             );
             judgement.broken("several-leaders", reason);
         }
@@ -156,7 +156,7 @@ mod tests {
     use super::*;
 
     /// Checks final reads: each has a node, and the leader that it named or `None` if it did not answer.
-    fn judged(answers: &[(&str, Option<&str>)]) -> (Verdict, Vec<String>) {
+    fn judged(responses: &[(&str, Option<&str>)]) -> (Verdict, Vec<String>) {
         let event = |kind, node: &str, value, error| Event {
             index: 0,
             time: 0,
@@ -169,7 +169,7 @@ mod tests {
             node: Some(node.into()),
             intended: None,
         };
-        let of = |(node, leader): &(&str, Option<&str>)| {
+        let read_events = |(node, leader): &(&str, Option<&str>)| {
             let end = match leader {
                 Some(leader) => event(EventType::Ok, node, json!([7, leader]), None),
                 None => {
@@ -178,7 +178,8 @@ mod tests {
             };
             [event(EventType::Invoke, node, FINALLY.into(), None), end]
         };
-        let events = answers.iter().flat_map(of).zip(0..).map(|(event, index)| Event { index, ..event });
+        let events =
+            responses.iter().flat_map(read_events).zip(0..).map(|(event, index)| Event { index, ..event });
         let history = History::new(events.collect()).unwrap();
         let judgement = SameLeader.check(&history, &Budget::default());
         (judgement.valid, judgement.kinds().into_iter().map(str::to_owned).collect())

@@ -112,7 +112,7 @@ impl Workload for Scans {
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
         if op.f == "scan" {
             return match reply.response::<ScanOk>() {
-                Some(answer) => Completion::ok(listed(answer.rows)),
+                Some(response) => Completion::ok(listed(response.rows)),
                 None => Completion::unread(op, reply),
             };
         }

@@ -148,12 +148,12 @@ impl<'a> Fates<'a> {
 
         let mut fates =
             Self { events, has_second_reads: has_second_reads(operations, settled_ns), ..Self::default() };
-        for of in by_key(operations) {
-            if of.key.is_none() {
+        for key_ops in by_key(operations) {
+            if key_ops.key.is_none() {
                 continue;
             }
             let (mut reads, writes): (Vec<&Operation>, Vec<_>) =
-                of.operations.into_iter().partition(|operation| operation.f == "read");
+                key_ops.operations.into_iter().partition(|operation| operation.f == "read");
             let [write] = writes[..] else {
                 fates.unjudged += 1;
                 continue;

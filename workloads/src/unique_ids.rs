@@ -27,9 +27,9 @@ impl Workload for UniqueIds {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        let answer = reply.response::<Value>().filter(|answer| answer["type"] == "generate_ok");
-        answer
-            .and_then(|answer| answer.get("id").cloned())
+        let response = reply.response::<Value>().filter(|response| response["type"] == "generate_ok");
+        response
+            .and_then(|response| response.get("id").cloned())
             .map_or_else(|| Completion::without_response(op, reply), Completion::ok)
     }
 

@@ -72,10 +72,10 @@ async fn send(url: &str, body: &Value, sent: &Cell<bool>) -> Result<u16, String>
     let reply = sender.send_request(request);
     tokio::pin!(reply, connection);
     tokio::select! {
-        answer = &mut reply => answer.map(|answer| answer.status().as_u16()).map_err(failed),
+        response = &mut reply => response.map(|response| response.status().as_u16()).map_err(failed),
         ended = &mut connection => match ended {
             // The reply may have arrived just before the connection ended.
-            Ok(()) => reply.await.map(|answer| answer.status().as_u16()).map_err(failed),
+            Ok(()) => reply.await.map(|response| response.status().as_u16()).map_err(failed),
             Err(error) => Err(failed(error)),
         },
     }
@@ -91,7 +91,7 @@ mod tests {
     const TIME_LIMIT: Duration = Duration::from_secs(20);
 
     /// Calls a server that reads a request and answers with these bytes, or never answers.
-    fn call(answer: Option<&'static str>, time_limit: Duration) -> (Result<u16, HttpCallError>, String) {
+    fn call(response: Option<&'static str>, time_limit: Duration) -> (Result<u16, HttpCallError>, String) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(async {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -102,8 +102,8 @@ mod tests {
                 while !received.ends_with(b"{\"mean\":20.5}") {
                     stream.read_buf(&mut received).await.unwrap();
                 }
-                match answer {
-                    Some(answer) => stream.write_all(answer.as_bytes()).await.unwrap(),
+                match response {
+                    Some(response) => stream.write_all(response.as_bytes()).await.unwrap(),
                     None => std::future::pending().await,
                 }
                 String::from_utf8(received).unwrap()

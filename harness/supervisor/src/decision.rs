@@ -570,7 +570,7 @@ impl State {
             return CONTINUE;
         }
         // On error, defer to the kernel so that an invalid address fails as usual.
-        let Ok((read_ns, result)) = reading.answer(caller, ahead_ns) else { return CONTINUE };
+        let Ok((read_ns, result)) = reading.respond(caller, ahead_ns) else { return CONTINUE };
         self.note_wrong_time(read_ns, ahead_ns);
         Decision::SyscallResponse(SyscallResponse::Return(result))
     }
@@ -581,11 +581,11 @@ impl State {
         let now_ns = true_time_ns().saturating_add(ahead_ns);
         let waited = since.map_or(Duration::ZERO, |since| since.elapsed());
         match wait.progress(caller, now_ns, waited) {
-            Ok(Progress::Due(answer)) => {
+            Ok(Progress::Due(response)) => {
                 self.note_wrong_time(now_ns, ahead_ns);
-                Decision::SyscallResponse(answer)
+                Decision::SyscallResponse(response)
             }
-            Ok(Progress::Ended(answer)) => Decision::SyscallResponse(answer),
+            Ok(Progress::Ended(response)) => Decision::SyscallResponse(response),
             Ok(Progress::Waiting(interval)) => Decision::Wait(Instant::now() + interval),
             // Defer to the kernel so that an invalid address fails as usual.
             Err(_) => CONTINUE,
@@ -594,7 +594,7 @@ impl State {
 
     fn stat(&self, caller: Caller, stat: Stat) -> Decision {
         // On error, defer to the kernel so that a missing file is reported as usual.
-        if self.file_times.has_periods() && stat.answer(caller, &self.file_times).unwrap_or(false) {
+        if self.file_times.has_periods() && stat.respond(caller, &self.file_times).unwrap_or(false) {
             return Decision::SyscallResponse(SyscallResponse::Return(0));
         }
         CONTINUE

@@ -124,7 +124,7 @@ impl Service<'_> {
             Err(_) => return Ok(()),
         };
         match decision {
-            Decision::SyscallResponse(answer) => listener.answer(&call, answer),
+            Decision::SyscallResponse(response) => listener.respond(&call, response),
             Decision::Wait(until) => {
                 let listener = Rc::clone(listener);
                 let since = since.or_else(|| Some(Instant::now()));

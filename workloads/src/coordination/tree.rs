@@ -46,17 +46,18 @@ struct Client {
 }
 
 impl Client {
-    fn observe(&mut self, answer: &Value) {
-        if let Some(session) = answer["session"].as_u64() {
+    fn observe(&mut self, response: &Value) {
+        if let Some(session) = response["session"].as_u64() {
             self.session = Some(session);
             self.seq = 0;
             self.seen = 0;
         }
-        if let Some(number) = answer["events"].as_array().and_then(|events| events.last()?["number"].as_u64())
+        if let Some(number) =
+            response["events"].as_array().and_then(|events| events.last()?["number"].as_u64())
         {
             self.seen = number;
         }
-        if let Some(path) = answer["path"].as_str() {
+        if let Some(path) = response["path"].as_str() {
             self.created = Some(path.to_owned());
         }
     }

@@ -32,8 +32,8 @@ struct Totals {
     detections_ns: Vec<u64>,
     mistakes: u32,
     corrections_ns: Vec<u64>,
-    right_answers: u32,
-    wrong_answers: u32,
+    correct_responses: u32,
+    wrong_responses: u32,
 }
 
 pub(super) fn metrics(run: &MetricInputs<'_>) -> Vec<Metric> {
@@ -52,7 +52,8 @@ pub(super) fn metrics(run: &MetricInputs<'_>) -> Vec<Metric> {
     let pair_minutes = (observers.len() * nodes.len().saturating_sub(1)) as f64 * run.load_ns as f64 / 60e9;
     let detected = totals.detections_ns.len() as f64 / f64::from(totals.crashes);
     let mistake_ms = mean(totals.corrections_ns.iter().map(|ns| *ns as f64 / 1e6));
-    let accuracy = f64::from(totals.right_answers) / f64::from(totals.right_answers + totals.wrong_answers);
+    let accuracy =
+        f64::from(totals.correct_responses) / f64::from(totals.correct_responses + totals.wrong_responses);
     let messages = run.messages_per(run.nodes.into(), |sent| sent.maintenance) / (run.load_ns as f64 / 1e9);
     vec![
         Metric::cost(
@@ -106,8 +107,8 @@ impl Totals {
             }
             _ => {}
         }
-        self.right_answers += u32::from(is_trusted);
-        self.wrong_answers += u32::from(!is_trusted);
+        self.correct_responses += u32::from(is_trusted);
+        self.wrong_responses += u32::from(!is_trusted);
         after
     }
 }

@@ -39,7 +39,7 @@ pub(super) struct TimeToLive;
 
 /// The operations on a granted lease.
 struct GrantedLease<'a> {
-    of: &'a KeyOperations<'a>,
+    key_ops: &'a KeyOperations<'a>,
     grant: &'a Operation,
     ttl_ms: u64,
     /// Of the reads that began after the grant and missed the lease, the one that completed first.
@@ -55,9 +55,10 @@ fn done_ns(operation: &Operation) -> u64 {
 
 impl<'a> GrantedLease<'a> {
     /// `None` if no grant has succeeded.
-    fn new(of: &'a KeyOperations<'a>) -> Option<Self> {
+    fn new(key_ops: &'a KeyOperations<'a>) -> Option<Self> {
         let ok = |f| {
-            of.operations
+            key_ops
+                .operations
                 .iter()
                 .copied()
                 .filter(move |operation| operation.f == f && operation.outcome == Outcome::Ok)
@@ -65,7 +66,7 @@ impl<'a> GrantedLease<'a> {
         let grant = ok("grant").next()?;
         let reads = |exists| ok("read").filter(move |read| read.output == Value::Bool(exists));
         Some(Self {
-            of,
+            key_ops,
             grant,
             ttl_ms: grant.input.as_u64()?,
             missed: reads(false)
@@ -81,7 +82,7 @@ impl<'a> GrantedLease<'a> {
 
     /// Returns the operations that reset the time to live, or attempt to.
     fn renewals(&self) -> impl Iterator<Item = &'a Operation> {
-        self.of
+        self.key_ops
             .operations
             .iter()
             .copied()
@@ -122,14 +123,14 @@ impl<'a> GrantedLease<'a> {
             findings.broken("early", || {
                 let f = &renewal.f;
                 let ttl_ms = self.ttl_ms;
-                let of = key_prefix(self.of.key);
+                let prefix = key_prefix(self.key_ops.key);
                 let what = wrong(miss);
                 let when = at(done_ns(miss));
                 let promised = begun(renewal);
                 if renewal.invoked_ns > done_ns(miss) {
                     return message!(
                         "{}{} did not find the lease at {}, yet a later {f}, invoked {}, succeeded",
-                        of,
+                        prefix,
                         what,
                         when,
                         promised
@@ -138,7 +139,7 @@ impl<'a> GrantedLease<'a> {
                 message!(
                     "{}{} did not find the lease at {}, although a {f} invoked {} guaranteed it for \
                      {ttl_ms} ms",
-                    of,
+                    prefix,
                     what,
                     when,
                     promised
@@ -149,13 +150,13 @@ impl<'a> GrantedLease<'a> {
 
     fn check_late(&self, faults: &[FaultWindow], findings: &mut FindingCollector) {
         let Some(read) = self.shown else { return };
-        let of = || key_prefix(self.of.key);
+        let prefix = || key_prefix(self.key_ops.key);
         let what = || wrong(read);
         if let Some(missed) = self.missed.filter(|missed| done_ns(missed) < read.invoked_ns) {
             return findings.broken("returned", || {
                 message!(
                     "{}{} found the lease, although a read had reported it expired {}",
-                    of(),
+                    prefix(),
                     what(),
                     ended(missed)
                 )
@@ -170,7 +171,7 @@ impl<'a> GrantedLease<'a> {
                 let ttl_ms = self.ttl_ms;
                 message!(
                     "{}{} found a {ttl_ms} ms lease at {}, long after its last {f} {}",
-                    of(),
+                    prefix(),
                     what(),
                     at(read.invoked_ns),
                     ended(last)

@@ -17,8 +17,8 @@ use crate::shared::outages::Outages;
 pub(super) struct MinimalMovement;
 
 /// Returns the responses for a key, each with the owner that it reports.
-fn owners<'a>(of: &KeyOperations<'a>) -> Vec<(&'a Operation, &'a str)> {
-    let answered = of.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
+fn owners<'a>(key_ops: &KeyOperations<'a>) -> Vec<(&'a Operation, &'a str)> {
+    let answered = key_ops.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
     answered.filter_map(|operation| Some((*operation, operation.output["owner"].as_str()?))).collect()
 }
 
@@ -38,12 +38,12 @@ impl Checker for MinimalMovement {
         };
         let mut findings = FindingCollector::new(&["moved"]);
         let mut pairs = 0;
-        for of in by_key(&history.operations) {
-            let owners = owners(&of);
+        for key_ops in by_key(&history.operations) {
+            let owners = owners(&key_ops);
             for ((earlier, old), (later, new)) in owners.iter().zip(owners.iter().skip(1)) {
                 pairs += 1;
                 if old != new && !is_away(old, later) && !is_away(new, earlier) {
-                    let key = key_prefix(of.key);
+                    let key = key_prefix(key_ops.key);
                     let before = at(earlier.invoked_ns);
                     let after = at(later.invoked_ns);
                     findings.broken("moved", || {

@@ -24,22 +24,22 @@ impl Checker for NoLostKey {
         };
         let mut findings = FindingCollector::new(&["lost", "made-up"]);
         let mut judged = 0;
-        for of in by_key(&history.operations) {
-            let insert = of
+        for key_ops in by_key(&history.operations) {
+            let insert = key_ops
                 .operations
                 .iter()
                 .find(|operation| operation.f == "insert" && operation.outcome != Outcome::Fail);
             let acknowledged_ns = insert
                 .filter(|operation| operation.outcome == Outcome::Ok)
                 .and_then(|operation| operation.completed_ns);
-            for lookup in &of.operations {
+            for lookup in &key_ops.operations {
                 if lookup.f != "lookup" || lookup.outcome != Outcome::Ok {
                     continue;
                 }
                 let value = &lookup.output["value"];
                 let owner = lookup.output["owner"].as_str().unwrap_or("?");
                 let start = || {
-                    message!("{}at {} its owner {owner}", key_prefix(of.key), at(lookup.invoked_ns))
+                    message!("{}at {} its owner {owner}", key_prefix(key_ops.key), at(lookup.invoked_ns))
                         .with([wrong(lookup)])
                 };
 

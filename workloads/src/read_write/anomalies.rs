@@ -33,8 +33,8 @@ pub(super) fn value(operation: &Operation) -> &Value {
 
 /// The reads that violate a guarantee. For `Atomic` these are the *inversions*, in which a read has an older value than an
 /// earlier read; linearizability rules out more.
-fn anomalies<'a>(of: &KeyOperations<'a>, guarantee: ConsistencyGuarantee) -> Vec<Anomaly<'a>> {
-    let operations = || of.operations.iter().copied();
+fn anomalies<'a>(key_ops: &KeyOperations<'a>, guarantee: ConsistencyGuarantee) -> Vec<Anomaly<'a>> {
+    let operations = || key_ops.operations.iter().copied();
     let writes: HashMap<&Value, &Operation> = operations()
         .filter(|operation| operation.f == "write" && operation.outcome != Outcome::Fail)
         .map(|write| (&write.input, write))

@@ -68,27 +68,27 @@ fn serve(store: &mut BTreeMap<String, Value>, request: KvRequest) -> Reply {
     let refuse = |code| Reply::Refused(ErrorReply::new(code, ""));
     match request {
         KvRequest::Read { key } => match store.get(&key.0) {
-            Some(value) => answer(&KvResponse::ReadOk { value: value.clone() }),
+            Some(value) => respond(&KvResponse::ReadOk { value: value.clone() }),
             None => refuse(ErrorCode::KeyDoesNotExist),
         },
         KvRequest::Write { key, value } => {
             store.insert(key.0, value);
-            answer(&KvResponse::WriteOk)
+            respond(&KvResponse::WriteOk)
         }
         KvRequest::Cas { key, from, to, .. } => match store.get_mut(&key.0) {
             None => refuse(ErrorCode::KeyDoesNotExist),
             Some(value) if *value != from => refuse(ErrorCode::PreconditionFailed),
             Some(value) => {
                 *value = to;
-                answer(&KvResponse::CasOk)
+                respond(&KvResponse::CasOk)
             }
         },
         other => panic!("unexpected request: {other:?}"),
     }
 }
 
-fn answer(answer: &KvResponse) -> Reply {
-    Reply::Response(Body::new(answer))
+fn respond(response: &KvResponse) -> Reply {
+    Reply::Response(Body::new(response))
 }
 
 /// The invocations as text, in order.
@@ -221,7 +221,7 @@ fn each_reply_has_its_outcome() {
         (EventType::Ok, null.clone(), None)
     );
     assert_eq!(
-        outcome("read", null.clone(), answer(&KvResponse::ReadOk { value: json!(3) })),
+        outcome("read", null.clone(), respond(&KvResponse::ReadOk { value: json!(3) })),
         (EventType::Ok, json!(3), None)
     );
     assert_eq!(outcome("read", null.clone(), lost()), (EventType::Fail, null, named("timeout")));
@@ -231,7 +231,7 @@ fn each_reply_has_its_outcome() {
         (EventType::Fail, json!([1, 2]), named("precondition-failed"))
     );
     // The answer to another request does not prove the outcome.
-    assert_eq!(outcome("cas", json!([1, 2]), answer(&KvResponse::WriteOk)).0, EventType::Info);
+    assert_eq!(outcome("cas", json!([1, 2]), respond(&KvResponse::WriteOk)).0, EventType::Info);
     assert_eq!(
         outcome("write", json!(3), refused(ErrorCode::Crash)),
         (EventType::Info, json!(3), named("crash"))

@@ -23,19 +23,19 @@ impl Checker for CausalOrder {
         "causal-order"
     }
 
-    fn judge(&self, view: &HistoryView<'_>, _: &Budget) -> Judgement {
-        let named = |f: &'static str| view.operations.iter().filter(move |operation| operation.f == f);
+    fn judge(&self, history: &HistoryView<'_>, _: &Budget) -> Judgement {
+        let named = |f: &'static str| history.operations.iter().filter(move |operation| operation.f == f);
         let senders: HashMap<&Value, &str> = named("broadcast")
             .filter_map(|operation| Some((&operation.input, operation.node.as_deref()?)))
             .collect();
         let lists: BTreeMap<&str, &Vec<Value>> = named("read").filter_map(list).collect();
         let mut findings = FindingCollector::new(&["out-of-order", "cause-missing"]);
-        check_causes(view, &mut findings);
+        check_causes(history, &mut findings);
         for (node, list) in &lists {
             let positions: HashMap<&Value, usize> = list.iter().zip(0..).collect();
-            for (sender, history) in &lists {
+            for (sender, delivered) in &lists {
                 if let Some((cause, effect)) =
-                    inversion(history, &positions, |message| senders.get(message) == Some(sender))
+                    inversion(delivered, &positions, |message| senders.get(message) == Some(sender))
                 {
                     findings.broken("out-of-order", || {
                         let cited = |operation: Option<&Operation>| operation.map(events).unwrap_or_default();

@@ -229,7 +229,7 @@ impl Workload for Replicated {
             ("topology", Some(ReplicaResponse::TopologyOk)) => Completion::ok(
                 reply
                     .response::<Value>()
-                    .and_then(|answer| answer.get("topology").cloned())
+                    .and_then(|response| response.get("topology").cloned())
                     .unwrap_or_else(|| op.value.clone()),
             ),
             ("broadcast", Some(ReplicaResponse::BroadcastOk)) | ("add", Some(ReplicaResponse::AddOk)) => {

@@ -86,17 +86,17 @@ fn each_operation_has_its_request_and_each_reply_its_outcome() {
         let Completion { kind, value, error } = workload.complete(op, &request, reply);
         (kind, value, error.map(|error| error.kind))
     };
-    let answer = |answer: CoordinationResponse| Reply::Response(Body::new(&answer));
+    let respond = |response: CoordinationResponse| Reply::Response(Body::new(&response));
     let set_period = plan::short_period();
     let set = workload.request(&set_period, 0);
     let sent = serde_json::to_value(&set).unwrap();
     assert_eq!(sent, json!({"type": "set", "path": format!("/config/{PERIOD}"), "value": 200}));
-    let done = answer(CoordinationResponse::SetDone { stat });
+    let done = respond(CoordinationResponse::SetDone { stat });
     assert_eq!(outcome(&set_period, done), (EventType::Ok, json!(4), None));
     let lost = Reply::Lost(OpError::new("timeout"));
     assert_eq!(outcome(&set_period, lost), (EventType::Info, json!(200), Some("timeout".to_owned())));
     let read = Op { f: "counter_read", key: None, value: Value::Null };
-    let got = answer(CoordinationResponse::Got { value: json!(70), stat });
+    let got = respond(CoordinationResponse::Got { value: json!(70), stat });
     assert_eq!(outcome(&read, got), (EventType::Ok, json!(70), None));
     let absent = Reply::Refused(ErrorReply::new(ErrorCode::KeyDoesNotExist, ""));
     assert_eq!(outcome(&read, absent).1, json!(0));

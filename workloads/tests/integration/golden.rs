@@ -19,7 +19,7 @@ use ordalia_vocabulary::revisions::RevisionResponse;
 use serde_json::json;
 
 /// The answer of a simulated system. `number` is the number of the request.
-fn answer(request: &Body, number: u64) -> Reply {
+fn respond(request: &Body, number: u64) -> Reply {
     let stat = Stat { version: number, children_version: 0, created: 1, modified: number, owner: None };
     let of_recipe = |request: &RecipeRequest| match request {
         RecipeRequest::Acquire { .. } => RecipeResponse::Acquired { token: number },
@@ -109,7 +109,7 @@ fn play(workload: &dyn Workload, phase: Box<dyn Generator>, most: u64) -> String
             InterpreterAction::Invoke(invocation) => {
                 number += 1;
                 let request = workload.request(&invocation.op, invocation.process);
-                let done = workload.complete(&invocation.op, &request, answer(&request, number));
+                let done = workload.complete(&invocation.op, &request, respond(&request, number));
                 let sent = serde_json::to_string(&request).expect("requests are JSON");
                 let event =
                     interpreter.complete(now, invocation.thread, done).expect("the operation is open");

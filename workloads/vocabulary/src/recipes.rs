@@ -232,8 +232,8 @@ mod tests {
     fn each_answer_can_be_named_after_its_request() {
         for request in RecipeRequest::TYPES {
             let fields = r#""token": 1, "epoch": 1, "value": 1, "session": 1, "versions": [], "owners": []"#;
-            let answer = format!(r#"{{"type": "{request}_ok", {fields}}}"#);
-            assert!(serde_json::from_str::<RecipeResponse>(&answer).is_ok(), "{answer}");
+            let response = format!(r#"{{"type": "{request}_ok", {fields}}}"#);
+            assert!(serde_json::from_str::<RecipeResponse>(&response).is_ok(), "{response}");
         }
     }
 }

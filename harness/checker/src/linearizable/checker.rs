@@ -47,7 +47,7 @@ impl<M: Model> Linearizable<M> {
         Box::new(OnlineLinearizability::new(self, (&self.model, self.algorithm.as_ref()), budget, window))
     }
 
-    /// The result for each key, and the algorithm that decided it, in the order of the tasks.
+    /// The result for each key, and the algorithm that decided it, in the order of `keys`.
     fn decide(
         &self,
         keys: &[KeyHistory<M>],
@@ -56,9 +56,9 @@ impl<M: Model> Linearizable<M> {
         let slots: Vec<_> = keys.iter().map(|_| Mutex::new(None)).collect();
         let sizes = keys.iter().map(|key| key.history.calls.len()).collect::<Vec<_>>();
         in_rounds(&sizes, &|at, rounds| {
-            let decided = self.algorithm.attempt(&self.model, &keys[at].history, tracker, rounds);
-            let status = Status::new(&decided.0);
-            *slots[at].lock().unwrap_or_else(PoisonError::into_inner) = Some(decided);
+            let decision = self.algorithm.attempt(&self.model, &keys[at].history, tracker, rounds);
+            let status = Status::new(&decision.0);
+            *slots[at].lock().unwrap_or_else(PoisonError::into_inner) = Some(decision);
             status
         });
         slots
@@ -92,18 +92,18 @@ impl<M: Model> Linearizable<M> {
         };
         progress.expect(keys.iter().map(|key| key.history.completed() as u64).sum());
         let tracker = BudgetTracker::with_progress(budget, Arc::clone(progress));
-        let (findings, deciders): (Vec<_>, Vec<_>) = self.decide(&keys, &tracker).into_iter().unzip();
+        let (results, deciders): (Vec<_>, Vec<_>) = self.decide(&keys, &tracker).into_iter().unzip();
         let mut searched: Vec<Box<dyn SearchedKey>> = Vec::new();
-        for (key, finding) in keys.iter().zip(&findings) {
-            searched.push(Box::new(TypedSearchedKey { model, key, finding }));
+        for (key, result) in keys.iter().zip(&results) {
+            searched.push(Box::new(TypedSearchedKey { model, key, result }));
         }
-        let decided_by = tally(&findings, &deciders);
+        let decided_by = tally(&results, &deciders);
         let failures = judgement::conclude(model.object(), operations, &searched, decided_by, &mut judgement);
         drop(searched);
-        let keys = keys.iter().zip(findings).zip(deciders).zip(failures);
-        let keys = keys.map(|(((key, finding), algorithm), failure)| KeyLinearizabilityAnalysis {
+        let keys = keys.iter().zip(results).zip(deciders).zip(failures);
+        let keys = keys.map(|(((key, result), algorithm), failure)| KeyLinearizabilityAnalysis {
             failure,
-            ..found(key, finding, algorithm)
+            ..key_analysis(key, result, algorithm)
         });
         LinearizabilityAnalysis { judgement: judgement.with_property(self.name()), keys: keys.collect() }
     }
@@ -163,10 +163,10 @@ impl<M: Model> LinearizabilityChecker for Linearizable<M> {
     fn shrink(
         &self,
         history: &History,
-        found: &KeyLinearizabilityAnalysis,
+        analysis: &KeyLinearizabilityAnalysis,
         budget: &Budget,
     ) -> Option<ShrunkHistory> {
-        shrink::shrink(&self.model, &history.operations, found, budget)
+        shrink::shrink(&self.model, &history.operations, analysis, budget)
     }
 
     fn verify(
@@ -179,12 +179,12 @@ impl<M: Model> LinearizabilityChecker for Linearizable<M> {
 }
 
 /// How many keys each algorithm decided.
-fn tally<S>(findings: &[LinearizationResult<S>], deciders: &[&'static str]) -> BTreeMap<String, u64> {
+fn tally<S>(results: &[LinearizationResult<S>], deciders: &[&'static str]) -> BTreeMap<String, u64> {
     let mut tally = BTreeMap::new();
-    let decided = findings
+    let decided = results
         .iter()
         .zip(deciders)
-        .filter(|(finding, _)| !matches!(finding, LinearizationResult::Exhausted { .. }));
+        .filter(|(result, _)| !matches!(result, LinearizationResult::Exhausted { .. }));
     for (_, name) in decided {
         *tally.entry((*name).to_owned()).or_default() += 1;
     }
@@ -192,12 +192,12 @@ fn tally<S>(findings: &[LinearizationResult<S>], deciders: &[&'static str]) -> B
 }
 
 /// The result for one key, with calls replaced by positions of recorded operations.
-fn found<M: Model>(
+fn key_analysis<M: Model>(
     key: &KeyHistory<M>,
-    finding: LinearizationResult<M::State>,
+    result: LinearizationResult<M::State>,
     algorithm: &'static str,
 ) -> KeyLinearizabilityAnalysis {
-    let (verdict, order, stuck) = match finding {
+    let (verdict, order, stuck) = match result {
         LinearizationResult::Linearizable { order } => (Verdict::Valid, order, None),
         LinearizationResult::NotLinearizable(counterexample) => {
             (Verdict::Invalid, counterexample.prefix, Some(counterexample.stuck))

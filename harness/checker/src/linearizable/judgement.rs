@@ -176,7 +176,7 @@ fn unknowns(keys: &Keys<'_>, counts: &mut KeyCounts, judgement: &mut Judgement) 
         }
         names.push(key.key());
         if names.len() <= MAX_KEYS {
-            let of = key_prefix(key.key().as_ref());
+            let prefix = key_prefix(key.key().as_ref());
             let total = key.completed();
             let stood = at.map_or_else(Message::default, |SearchStopPosition { event, configurations }| {
                 message!(", at {} with {configurations} configurations", wording::event(event))
@@ -184,7 +184,7 @@ fn unknowns(keys: &Keys<'_>, counts: &mut KeyCounts, judgement: &mut Judgement) 
             let advice = advice(limit, (0..key.sources().len()).map(|call| key.interval(call)).collect());
             let reason = message!(
                 "{}undecided: {limit} after {placed} of {total} operations were linearized{}{advice}",
-                of,
+                prefix,
                 stood
             );
             judgement.unknown("exhausted", reason);

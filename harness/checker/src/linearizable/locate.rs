@@ -36,8 +36,11 @@ pub(super) fn unexplained<M: Model>(
 ) -> Option<LinearizationResult<M::State>> {
     let stuck = unreachable(model, history, tracker).ok().flatten()?;
     let until = until(history, history.calls[stuck].complete.expect("a stuck call has completed"));
-    let found = (until.peak_concurrency() <= MAX_CONCURRENCY).then(|| by_frontier(model, &until, tracker));
-    Some(LinearizationResult::NotLinearizable(found.flatten().unwrap_or(Counterexample::bare(stuck))))
+    let counterexample =
+        (until.peak_concurrency() <= MAX_CONCURRENCY).then(|| by_frontier(model, &until, tracker));
+    Some(LinearizationResult::NotLinearizable(
+        counterexample.flatten().unwrap_or(Counterexample::bare(stuck)),
+    ))
 }
 
 /// The failure of an illegal history.
@@ -53,17 +56,17 @@ pub(super) fn locate<M: Model>(
     };
     let end = end.unwrap_or(u64::MAX);
     // In a statement of its own, so that this copy of the history is dropped before the next is made.
-    let found = by_frontier(model, &until(history, end), tracker);
-    let found = found.unwrap_or_else(|| {
-        let found = by_cuts(model, history, end, suspicion, tracker);
+    let counterexample = by_frontier(model, &until(history, end), tracker);
+    let counterexample = counterexample.unwrap_or_else(|| {
+        let counterexample = by_cuts(model, history, end, suspicion, tracker);
         match suspicion {
-            Suspicion::Core(core) if found.states.is_empty() => {
-                in_core(model, history, core, tracker).unwrap_or(found)
+            Suspicion::Core(core) if counterexample.states.is_empty() => {
+                in_core(model, history, core, tracker).unwrap_or(counterexample)
             }
-            _ => found,
+            _ => counterexample,
         }
     });
-    LinearizationResult::NotLinearizable(found)
+    LinearizationResult::NotLinearizable(counterexample)
 }
 
 /// A budget whose progress is not shown.
@@ -77,7 +80,7 @@ fn by_frontier<M: Model>(
     tracker: &BudgetTracker,
 ) -> Option<Counterexample<M::State>> {
     match FrontierSearch::within(model, history, &StepCounter::new(&silent(tracker), ALLOWANCE)) {
-        LinearizationResult::NotLinearizable(found) => Some(found),
+        LinearizationResult::NotLinearizable(counterexample) => Some(counterexample),
         _ => None,
     }
 }
@@ -90,9 +93,9 @@ fn in_core<M: Model>(
     tracker: &BudgetTracker,
 ) -> Option<Counterexample<M::State>> {
     let calls = core.iter().map(|call| history.calls[*call].clone()).collect();
-    let found = by_frontier(model, &ObjectHistory { init: history.init.clone(), calls }, tracker)?;
-    let prefix = found.prefix.into_iter().map(|call| core[call]).collect();
-    Some(Counterexample { prefix, stuck: core[found.stuck], ..found })
+    let counterexample = by_frontier(model, &ObjectHistory { init: history.init.clone(), calls }, tracker)?;
+    let prefix = counterexample.prefix.into_iter().map(|call| core[call]).collect();
+    Some(Counterexample { prefix, stuck: core[counterexample.stuck], ..counterexample })
 }
 
 /// The first completion up to which a fast algorithm refutes the history, and a legal order before it if one is found.
@@ -201,11 +204,14 @@ mod tests {
         for (guess, first, most) in [(500, 500, 2), (500, 503, 5), (0, 999, 21), (999, 0, 21), (999, 999, 1)]
         {
             let mut tests = 0;
-            let found = first_failing(guess, 999, &mut |at| {
+            let counterexample = first_failing(guess, 999, &mut |at| {
                 tests += 1;
                 Ok(at >= first)
             });
-            assert!(found == Ok(first) && tests <= most, "{guess} {first}: {found:?} after {tests}");
+            assert!(
+                counterexample == Ok(first) && tests <= most,
+                "{guess} {first}: {counterexample:?} after {tests}"
+            );
         }
         assert_eq!(first_failing(7, 999, &mut |_| Err(BudgetLimit::Interrupted)), Err(7));
     }

@@ -37,9 +37,9 @@ impl<M: Model> Algorithm<M> for AutoAlgorithm {
     fn decide(&self, model: &M, history: &ObjectHistory<M>, tracker: &BudgetTracker) -> Decision<M> {
         let mut rounds = ResumableSearchState::default();
         loop {
-            let (finding, name) = self.attempt(model, history, tracker, &mut rounds);
-            if !finding.is_unfinished() {
-                return (finding, name);
+            let (result, name) = self.attempt(model, history, tracker, &mut rounds);
+            if !result.is_unfinished() {
+                return (result, name);
             }
         }
     }
@@ -137,7 +137,7 @@ impl<M: Model> Round<'_, M> {
     fn decide_without_search(&mut self) -> Option<Decision<M>> {
         let Self { model, history, tracker, .. } = *self;
         for procedure in model.decision_procedures() {
-            let finding = match procedure.decide(model, history, tracker) {
+            let result = match procedure.decide(model, history, tracker) {
                 Ok(DecisionProcedureResult::Abstain(_)) => continue,
                 Ok(DecisionProcedureResult::Legal { order }) => {
                     history.assert_well_formed(&order, procedure.name());
@@ -152,11 +152,11 @@ impl<M: Model> Round<'_, M> {
                     continue;
                 }
             };
-            return Some((finding, procedure.name()));
+            return Some((result, procedure.name()));
         }
 
-        let finding = unexplained(model, history, tracker)?;
-        Some((finding, "reachable"))
+        let result = unexplained(model, history, tracker)?;
+        Some((result, "reachable"))
     }
 
     /// Checks the necessary conditions of the model's guide, and then runs the guide's search.
@@ -168,7 +168,7 @@ impl<M: Model> Round<'_, M> {
         // Build the guide and run it. `name` records which of its two parts has produced the result.
         let mut reservation = tracker.reservation();
         let mut name = "conditions";
-        let found = model.guide(history, &mut reservation).and_then(|guide| {
+        let heuristic_result = model.guide(history, &mut reservation).and_then(|guide| {
             // The conditions do not depend on the steps of a round, so they are checked only once.
             if self.rounds.is_first()
                 && let Some(near) = guide.contradiction(tracker)?
@@ -183,7 +183,7 @@ impl<M: Model> Round<'_, M> {
         drop(reservation);
 
         // An order from a guide counts only after it has been replayed in the model.
-        let limit = match found {
+        let limit = match heuristic_result {
             Ok(HeuristicResult::Legal { order }) if history.is_legal(model, &order) => {
                 steps.reach(history.completed());
                 return Some((LinearizationResult::Linearizable { order }, name));
@@ -205,11 +205,11 @@ impl<M: Model> Round<'_, M> {
         let model = reduced.unwrap_or(self.model);
         let history = self.history;
         let steps = self.rounds.begin(turn, self.tracker)?;
-        let (finding, name) = match turn {
+        let (result, name) = match turn {
             Turn::DepthFirst => (Wgl::within(model, history, &steps), "wgl"),
             _ => (FrontierSearch::within(model, history, &steps), "frontier"),
         };
-        match finding {
+        match result {
             LinearizationResult::Exhausted { limit, placed, at } => {
                 steps.reach(placed);
                 self.rounds.stop(turn, limit, &steps, at);

@@ -30,11 +30,11 @@ pub(super) enum Status {
 }
 
 impl Status {
-    pub(super) fn new<S>(finding: &LinearizationResult<S>) -> Self {
-        match finding {
+    pub(super) fn new<S>(result: &LinearizationResult<S>) -> Self {
+        match result {
             LinearizationResult::NotLinearizable(_) => Self::Invalid,
             LinearizationResult::Exhausted { limit: BudgetLimit::Memory(_), .. } => Self::OutOfMemory,
-            _ if finding.is_unfinished() => Self::Unfinished,
+            _ if result.is_unfinished() => Self::Unfinished,
             _ => Self::Finished,
         }
     }

@@ -41,7 +41,7 @@ pub(super) trait SearchedKey {
 pub(super) struct TypedSearchedKey<'a, M: Model> {
     pub model: &'a M,
     pub key: &'a KeyHistory<M>,
-    pub finding: &'a LinearizationResult<M::State>,
+    pub result: &'a LinearizationResult<M::State>,
 }
 
 impl<M: Model> SearchedKey for TypedSearchedKey<'_, M> {
@@ -70,17 +70,17 @@ impl<M: Model> SearchedKey for TypedSearchedKey<'_, M> {
     }
 
     fn stuck(&self) -> Option<usize> {
-        let LinearizationResult::NotLinearizable(counterexample) = self.finding else { return None };
+        let LinearizationResult::NotLinearizable(counterexample) = self.result else { return None };
         Some(counterexample.stuck)
     }
 
     fn exhausted(&self) -> Option<(BudgetLimit, usize, Option<SearchStopPosition>)> {
-        let LinearizationResult::Exhausted { limit, placed, at } = *self.finding else { return None };
+        let LinearizationResult::Exhausted { limit, placed, at } = *self.result else { return None };
         Some((limit, placed, at))
     }
 
     fn diagnose<'a>(&'a self, operations: Operations<'a>) -> Option<Diagnosis<'a>> {
-        let LinearizationResult::NotLinearizable(counterexample) = self.finding else { return None };
+        let LinearizationResult::NotLinearizable(counterexample) = self.result else { return None };
         Some(Diagnosis::new(self.model, self.key, operations, counterexample))
     }
 }

@@ -23,10 +23,10 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     name: "counter",
     about: "an integer counter: add, increment, decrement, read; initial value is an integer",
     make: |initial, algorithm| checker(Counter::new(initially(initial)?), algorithm),
-    fits: |words| {
-        let is_sum = || words.returned("read", |read| read.output.is_number());
-        words.has(&["increment", "inc", "decrement", "dec"], &["add", "read"])
-            || words.has(&["add"], &["read"]) && is_sum()
+    fits: |names| {
+        let is_sum = || names.returned("read", |read| read.output.is_number());
+        names.has(&["increment", "inc", "decrement", "dec"], &["add", "read"])
+            || names.has(&["add"], &["read"]) && is_sum()
     },
 };
 

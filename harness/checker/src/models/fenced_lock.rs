@@ -22,7 +22,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     about: "a lock with an owner: acquire (returns an increasing fencing token), release; initially \
          \"free\"",
     make: |initial, algorithm| checker(free(initial)?, algorithm),
-    fits: |words| words.has(&["acquire"], &["release"]) && gives_tokens(words),
+    fits: |names| names.has(&["acquire"], &["release"]) && gives_tokens(names),
 };
 
 /// A lock that no token was given for yet.
@@ -35,8 +35,8 @@ fn free(initial: Option<&Value>) -> Result<FencedLock, ModelError> {
 }
 
 /// Whether a lock gives fencing tokens: it returns one with each acquire, other than what was asked for.
-pub(super) fn gives_tokens(words: &HistoryOperationNames<'_>) -> bool {
-    words.returned("acquire", |operation| operation.output.is_number() && operation.output != operation.input)
+pub(super) fn gives_tokens(names: &HistoryOperationNames<'_>) -> bool {
+    names.returned("acquire", |operation| operation.output.is_number() && operation.output != operation.input)
 }
 
 /// The `fenced-lock` model. The lock is initially free.

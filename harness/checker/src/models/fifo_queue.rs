@@ -16,7 +16,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     about: "a FIFO queue: enqueue, dequeue (fails with \"empty\" on an empty queue); initial value is a \
          list",
     make: |initial, algorithm| checker(FifoQueue::new(list("fifo-queue", initial)?), algorithm),
-    fits: |words| words.has(&["enqueue", "dequeue"], &[]),
+    fits: |names| names.has(&["enqueue", "dequeue"], &[]),
 };
 
 /// The `fifo-queue` model.

@@ -26,7 +26,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     name: "leader",
     about: "at most one leader per term: leader, elect, leads",
     make: |initial, algorithm| checker(nothing("leader", initial, Leader)?, algorithm),
-    fits: |words| words.has(&["leader", "elect", "leads"], &[]),
+    fits: |names| names.has(&["leader", "elect", "leads"], &[]),
 };
 
 /// The `leader` model.

@@ -27,7 +27,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
         None => checker(Lease, algorithm),
         Some(other) => Err(ModelError::initial("lease", "\"free\"", other)),
     },
-    fits: |words| words.has(&["renew"], &["acquire", "release"]),
+    fits: |names| names.has(&["renew"], &["acquire", "release"]),
 };
 
 /// The `lease` model. The lease is initially free.

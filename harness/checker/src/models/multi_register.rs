@@ -24,7 +24,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     name: "multi-register",
     about: "multiple registers that are read and written atomically: txn, read, write",
     make: |initial, algorithm| checker(MultiRegister::new(registers(initial)?), algorithm),
-    fits: |words| words.has(&["txn"], &[]),
+    fits: |names| names.has(&["txn"], &[]),
 };
 
 /// An object of registers and what they hold.

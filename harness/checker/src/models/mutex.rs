@@ -17,7 +17,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     name: "mutex",
     about: "a lock with no owner: acquire, release; initially \"free\" or \"held\"",
     make: |initial, algorithm| checker(Mutex { held: held(initial)? }, algorithm),
-    fits: |words| words.has(&["acquire"], &["release"]) && !gives_tokens(words),
+    fits: |names| names.has(&["acquire"], &["release"]) && !gives_tokens(names),
 };
 
 /// Whether a lock is held at first.

@@ -28,9 +28,9 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     name: "set",
     about: "a set: add, remove, contains, read (returns all elements); initial value is a list",
     make: |initial, algorithm| checker(Set::new(list("set", initial)?), algorithm),
-    fits: |words| {
-        words.has(&["add", "remove", "contains"], &["read"])
-            && !words.returned("read", |read| read.output.is_number())
+    fits: |names| {
+        names.has(&["add", "remove", "contains"], &["read"])
+            && !names.returned("read", |read| read.output.is_number())
     },
 };
 

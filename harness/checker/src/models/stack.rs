@@ -11,7 +11,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     name: "stack",
     about: "a LIFO stack: push, pop (fails with \"empty\" on an empty stack); initial value is a list",
     make: |initial, algorithm| checker(Stack::new(list("stack", initial)?), algorithm),
-    fits: |words| words.has(&["push", "pop"], &[]),
+    fits: |names| names.has(&["push", "pop"], &[]),
 };
 
 /// The `stack` model.

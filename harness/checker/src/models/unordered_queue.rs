@@ -20,7 +20,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     name: "unordered-queue",
     about: "like fifo-queue, but values may be dequeued in any order; initial value is a list",
     make: |initial, algorithm| checker(UnorderedQueue::new(list("unordered-queue", initial)?), algorithm),
-    fits: |words| words.has(&["enqueue", "dequeue"], &[]),
+    fits: |names| names.has(&["enqueue", "dequeue"], &[]),
 };
 
 /// The `unordered-queue` model.

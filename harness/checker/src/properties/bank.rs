@@ -47,11 +47,11 @@ impl Checker for Bank {
         let mut findings = FindingCollector::new(&["wrong-total", "negative", "wrong-accounts"]);
         let mut reads = 0;
         let mut transfers = 0;
-        for of in by_key(&history.operations) {
-            reads += self.check_key(&of, &mut findings);
+        for key_ops in by_key(&history.operations) {
+            reads += self.check_key(&key_ops, &mut findings);
             let moved =
                 |operation: &&&Operation| operation.f == "transfer" && operation.outcome == Outcome::Ok;
-            transfers += of.operations.iter().filter(moved).count();
+            transfers += key_ops.operations.iter().filter(moved).count();
         }
         if reads == 0 {
             findings.unknown("nothing", || {
@@ -68,12 +68,12 @@ impl Checker for Bank {
 
 impl Bank {
     /// Checks one bank, and returns the number of its reads.
-    fn check_key(&self, of: &KeyOperations<'_>, findings: &mut FindingCollector) -> usize {
+    fn check_key(&self, key_ops: &KeyOperations<'_>, findings: &mut FindingCollector) -> usize {
         let mut reads: Vec<(&Operation, Balances)> = Vec::new();
         let mut reads_of_nil = 0;
-        for operation in &of.operations {
+        for operation in &key_ops.operations {
             match part(operation) {
-                Ok(Some(raw_balances)) => match without_nil(of.key, operation, raw_balances, findings) {
+                Ok(Some(raw_balances)) => match without_nil(key_ops.key, operation, raw_balances, findings) {
                     Some(balances) => reads.push((operation, balances)),
                     None => reads_of_nil += 1,
                 },
@@ -88,10 +88,10 @@ impl Bank {
         }
         reads.sort_by_key(|(read, _)| read.complete_index);
         let Some((first, expected)) = reads.first() else { return reads_of_nil };
-        check_movement(of, &reads, findings);
+        check_movement(key_ops, &reads, findings);
         for (read, balances) in &reads {
             let mut broken = |kind, what: Message| {
-                findings.broken(kind, || message!("{}{} {}", key_prefix(of.key), wrong(read), what));
+                findings.broken(kind, || message!("{}{} {}", key_prefix(key_ops.key), wrong(read), what));
             };
             if let Some(what) = other_accounts(balances, expected) {
                 broken("wrong-accounts", message!("{} (as seen in {})", what, describe(first)));
@@ -162,14 +162,18 @@ fn without_nil(
 
 /// A system that ignores transfers keeps the total too. So the balances must differ between reads, unless the transfers
 /// between them are so few that they may cancel out. The reads must be in order of completion.
-fn check_movement(of: &KeyOperations<'_>, reads: &[(&Operation, Balances)], findings: &mut FindingCollector) {
+fn check_movement(
+    key_ops: &KeyOperations<'_>,
+    reads: &[(&Operation, Balances)],
+    findings: &mut FindingCollector,
+) {
     const MANY_TRANSFERS: usize = 10;
     let ((first, balances), (last, _)) = reads.first().zip(reads.last()).expect("there is a read");
     let is_between = |operation: &Operation| {
         Some(operation.invoke_index) > first.complete_index
             && operation.complete_index < Some(last.invoke_index)
     };
-    let transfers = of
+    let transfers = key_ops
         .operations
         .iter()
         .filter(|operation| operation.f == "transfer" && operation.outcome == Outcome::Ok);
@@ -183,8 +187,8 @@ fn check_movement(of: &KeyOperations<'_>, reads: &[(&Operation, Balances)], find
 
 /// The difference to the accounts of the first read.
 fn other_accounts(balances: &Balances, expected: &Balances) -> Option<Message> {
-    let lacking = |of: &Balances, other: &Balances| -> Vec<String> {
-        other.keys().filter(|account| !of.contains_key(*account)).cloned().collect()
+    let lacking = |balances: &Balances, other: &Balances| -> Vec<String> {
+        other.keys().filter(|account| !balances.contains_key(*account)).cloned().collect()
     };
     let missing = lacking(balances, expected);
     let strange = lacking(expected, balances);

@@ -38,9 +38,9 @@ impl Checker for CausalReverse {
     fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["reversed", "made-up"]);
         let mut reads = 0;
-        for of in by_key(&history.operations) {
-            let Some(writes) = Writes::new(&of, &mut findings) else { continue };
-            for read in of
+        for key_ops in by_key(&history.operations) {
+            let Some(writes) = Writes::new(&key_ops, &mut findings) else { continue };
+            for read in key_ops
                 .operations
                 .iter()
                 .filter(|operation| operation.f == "read" && operation.outcome == Outcome::Ok)
@@ -62,13 +62,13 @@ impl Checker for CausalReverse {
 
 impl<'a> Writes<'a> {
     /// `None` if the operations of the key are not supported. `findings` then says why.
-    fn new(of: &KeyOperations<'a>, findings: &mut FindingCollector) -> Option<Self> {
+    fn new(key_ops: &KeyOperations<'a>, findings: &mut FindingCollector) -> Option<Self> {
         let mut writes = Self::default();
         // The reads of Jepsen's workload `sequential` have a key and a list.
         let writes_lists =
-            of.operations.iter().any(|operation| operation.f == "write" && operation.input.is_array());
+            key_ops.operations.iter().any(|operation| operation.f == "write" && operation.input.is_array());
         let are_elements = |elements: &Vec<Value>| writes_lists || !elements.iter().any(Value::is_array);
-        for &operation in &of.operations {
+        for &operation in &key_ops.operations {
             let is_supported = match (operation.f.as_str(), operation.outcome) {
                 ("write", Outcome::Fail) => true,
                 ("write", outcome) => {

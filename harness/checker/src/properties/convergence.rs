@@ -46,8 +46,8 @@ impl Checker for Convergence {
             return findings.conclude();
         }
         let mut converged = 0usize;
-        for of in by_key(&history.operations) {
-            converged += usize::from(self.check_key(&of, &nodes, &mut findings));
+        for key_ops in by_key(&history.operations) {
+            converged += usize::from(self.check_key(&key_ops, &nodes, &mut findings));
         }
         findings.detail("nodes", &nodes);
         findings.detail("keys_converged", converged);
@@ -63,22 +63,25 @@ impl Convergence {
     /// Checks one key, and returns whether all nodes agree.
     fn check_key(
         &self,
-        of: &KeyOperations<'_>,
+        key_ops: &KeyOperations<'_>,
         nodes: &BTreeSet<&str>,
         findings: &mut FindingCollector,
     ) -> bool {
         let changes = || {
-            of.operations.iter().filter(|operation| !is_read(operation) && operation.outcome != Outcome::Fail)
+            key_ops
+                .operations
+                .iter()
+                .filter(|operation| !is_read(operation) && operation.outcome != Outcome::Fail)
         };
         let end = changes().map(|change| change.complete_index.unwrap_or(change.invoke_index)).max();
         let Some(end) = end else {
-            findings.unknown("unchanged", || message!("{}nothing was written", key_prefix(of.key)));
+            findings.unknown("unchanged", || message!("{}nothing was written", key_prefix(key_ops.key)));
             return false;
         };
 
         // Only reads that began after the last change count. Keep the latest such read of each node.
         let mut last = LastReads::new();
-        for read in of.operations.iter().filter(|read| is_read(read) && read.outcome == Outcome::Ok) {
+        for read in key_ops.operations.iter().filter(|read| is_read(read) && read.outcome == Outcome::Ok) {
             if let Some(node) = read.node.as_deref()
                 && read.invoke_index > end
             {
@@ -88,7 +91,7 @@ impl Convergence {
         let unread: Vec<&str> = nodes.iter().filter(|node| !last.contains_key(**node)).copied().collect();
         if !unread.is_empty() {
             findings.unknown("unread", || {
-                let key = key_prefix(of.key);
+                let key = key_prefix(key_ops.key);
                 let names = listed(&unread);
                 message!("{}not read after the last write ({}): {}", key, wording::event(end), names)
             });
@@ -113,7 +116,7 @@ impl Convergence {
         let sentence = || {
             message!(
                 "{}after the last write{} {}",
-                key_prefix(of.key),
+                key_prefix(key_ops.key),
                 at_event(end),
                 differences(&shown, &last)
             )

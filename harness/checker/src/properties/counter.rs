@@ -84,8 +84,8 @@ impl Checker for Counter {
     fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["out-of-bounds"]);
         let mut reads = 0;
-        for of in by_key(&history.operations) {
-            reads += self.check_key(&of, &mut findings);
+        for key_ops in by_key(&history.operations) {
+            reads += self.check_key(&key_ops, &mut findings);
         }
         if reads == 0 {
             findings.unknown("nothing", || "no operation returned the counter's value".to_owned());
@@ -97,8 +97,8 @@ impl Checker for Counter {
 
 impl Counter {
     /// Checks one counter, and returns the number of values that were returned.
-    fn check_key(&self, of: &KeyOperations<'_>, findings: &mut FindingCollector) -> u64 {
-        let operations = &of.operations;
+    fn check_key(&self, key_ops: &KeyOperations<'_>, findings: &mut FindingCollector) -> u64 {
+        let operations = &key_ops.operations;
         // Invocations and completions by event, the latter marked.
         let mut changes: Vec<(u64, bool, usize)> = Vec::new();
         let mut parts = Vec::with_capacity(operations.len());
@@ -135,7 +135,7 @@ impl Counter {
                 reads += 1;
                 // The returned value includes its own change.
                 before[at].acknowledged(delta);
-                self.judge(of.key, operations[at], found, (before[at], sums), findings);
+                self.judge(key_ops.key, operations[at], found, (before[at], sums), findings);
             }
             if operations[at].outcome == Outcome::Ok {
                 sums.acknowledged(delta);
@@ -163,9 +163,9 @@ impl Counter {
                 } else {
                     "this exceeds the sum of everything added before it completed"
                 };
-                let of = key_prefix(key);
+                let prefix = key_prefix(key);
                 let what = wrong(read);
-                message!("{}{} returned {found}, expected {low} to {high}: {why}", of, what)
+                message!("{}{} returned {found}, expected {low} to {high}: {why}", prefix, what)
                     .with([wording::found(&read.output)])
             });
         }

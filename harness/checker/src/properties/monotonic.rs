@@ -51,10 +51,10 @@ impl Checker for Monotonic {
         let mut findings =
             FindingCollector::new(&["backwards-in-process", "backwards-in-real-time", "backwards-in-list"]);
         let mut reads = 0;
-        for of in by_key(&history.operations) {
-            let observations = observations(&of, &mut findings);
+        for key_ops in by_key(&history.operations) {
+            let observations = observations(&key_ops, &mut findings);
             reads += observations.iter().filter(|(operation, _)| operation.f == "read").count();
-            self.judge(of.key, &observations, &mut findings);
+            self.judge(key_ops.key, &observations, &mut findings);
         }
         if reads == 0 {
             findings.unknown("nothing", || "no read succeeded".to_owned());
@@ -65,14 +65,14 @@ impl Checker for Monotonic {
 }
 
 /// The observations of one key, in order of invocation.
-fn observations<'a>(of: &KeyOperations<'a>, findings: &mut FindingCollector) -> Vec<Observation<'a>> {
+fn observations<'a>(key_ops: &KeyOperations<'a>, findings: &mut FindingCollector) -> Vec<Observation<'a>> {
     let mut observations = Vec::new();
-    for operation in &of.operations {
+    for operation in &key_ops.operations {
         match observation(operation) {
             Ok(Some(numbers)) => {
                 if let Some(pair) = numbers.windows(2).find(|pair| pair[0] >= pair[1]) {
                     findings.broken("backwards-in-list", || {
-                        let key = key_prefix(of.key);
+                        let key = key_prefix(key_ops.key);
                         let what = wrong(operation);
                         message!(
                             "{}{} lists {} before {}; expected increasing numbers",
@@ -160,14 +160,14 @@ fn backwards(key: Option<&Value>, later: &Observation<'_>, earlier: &Observation
     let number = |observation: &Observation<'_>| {
         observation.1.and_then(|number| i64::try_from(number).ok()).map(Value::from)
     };
-    let of = key_prefix(key);
+    let prefix = key_prefix(key);
     let what = wrong(later.0);
     let before = describe(earlier.0);
     let seen = number(later).map_or("nothing".into(), |number| found(&number));
     let lower_bound = number(earlier).map_or("nothing".into(), |number| expected(&number));
     message!(
         "{}{} saw {} after {who} had seen {} in {}; expected {} or more",
-        of,
+        prefix,
         what,
         seen,
         lower_bound.clone(),

@@ -169,8 +169,8 @@ impl SetFull {
         let findings = FindingCollector::new(&kinds);
         let mut tally =
             Tally { are_copies, fates: HashMap::new(), reported: HashSet::new(), reads: 0, findings };
-        for of in by_key(&history.operations) {
-            self.check_key(add, &of, &mut tally);
+        for key_ops in by_key(&history.operations) {
+            self.check_key(add, &key_ops, &mut tally);
         }
         let mut counts = tally.counts();
         let mut findings = tally.findings;
@@ -191,11 +191,11 @@ impl SetFull {
     }
 
     /// Checks one set.
-    fn check_key<'a>(&self, add: &str, of: &KeyOperations<'a>, tally: &mut Tally<'a>) {
+    fn check_key<'a>(&self, add: &str, key_ops: &KeyOperations<'a>, tally: &mut Tally<'a>) {
         let mut elements: HashMap<&Value, Element<'_>> = HashMap::new();
         let mut in_order: Vec<&Value> = Vec::new();
         let mut reads: Vec<&Operation> = Vec::new();
-        for operation in &of.operations {
+        for operation in &key_ops.operations {
             match operation.f.as_str() {
                 f if f == add && returned_false(operation) => {
                     tally.findings.unknown("unsupported", || {
@@ -238,13 +238,13 @@ impl SetFull {
             }
         }
         for (at, read) in reads.iter().enumerate() {
-            note_read(of.key, read, at, &mut elements, tally);
+            note_read(key_ops.key, read, at, &mut elements, tally);
         }
         tally.reads += reads.len();
         for value in in_order {
-            let fate = self.conclude(of.key, value, &elements, &reads, tally);
+            let fate = self.conclude(key_ops.key, value, &elements, &reads, tally);
             let is_acknowledged = elements[value].added.is_some_and(|added| added.outcome == Outcome::Ok);
-            tally.note_fate(of.key, value, (fate, is_acknowledged));
+            tally.note_fate(key_ops.key, value, (fate, is_acknowledged));
         }
     }
 
@@ -331,11 +331,11 @@ fn lacking(
         Outcome::Ok => "acknowledged",
         _ => "observed by a read",
     };
-    let of = key_prefix(key);
+    let prefix = key_prefix(key);
     let value = expected(value);
     let added = describe(added);
     let read = wrong(read);
-    message!("{}element {}: {} was {known}, but the later {} {}", of, value, added, read, what)
+    message!("{}element {}: {} was {known}, but the later {} {}", prefix, value, added, read, what)
 }
 
 fn note_addition<'a>(element: &mut Element<'a>, operation: &'a Operation) {

@@ -143,7 +143,7 @@ impl Checker for TotalQueue {
         finding.kind == "lost"
     }
 
-    fn judge(&self, view: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut kinds = vec!["lost", "unexpected"];
         kinds.extend((!self.at_least_once).then_some("duplicated"));
         let mut findings = FindingCollector::new(&kinds);
@@ -151,16 +151,19 @@ impl Checker for TotalQueue {
         let mut duplicated = 0;
         let mut taken = 0;
         let mut perhaps_lost = 0;
-        let explained = if self.crashed_take { self.explained_crashes(view) } else { HashSet::new() };
-        for of in by_key(&view.operations) {
-            let mut queue = read(&of, &mut findings);
-            queue.crashed_in_faults =
-                of.operations.iter().filter(|operation| explained.contains(&operation.invoke_index)).count();
+        let explained = if self.crashed_take { self.explained_crashes(history) } else { HashSet::new() };
+        for key_ops in by_key(&history.operations) {
+            let mut queue = read(&key_ops, &mut findings);
+            queue.crashed_in_faults = key_ops
+                .operations
+                .iter()
+                .filter(|operation| explained.contains(&operation.invoke_index))
+                .count();
             recovered += queue.values.values().map(recovered_of).sum::<usize>();
             duplicated += queue.values.values().map(duplicated_of).sum::<usize>();
-            taken += queue.values.values().map(|history| history.taken.len()).sum::<usize>();
-            self.judge_values(of.key, &queue, &mut findings);
-            perhaps_lost += self.judge_losses(of.key, &queue, &mut findings);
+            taken += queue.values.values().map(|value_history| value_history.taken.len()).sum::<usize>();
+            self.judge_values(key_ops.key, &queue, &mut findings);
+            perhaps_lost += self.judge_losses(key_ops.key, &queue, &mut findings);
         }
         if taken == 0 {
             findings.unknown("nothing", || "nothing was dequeued".to_owned());
@@ -185,9 +188,9 @@ impl Checker for TotalQueue {
     }
 }
 
-fn read<'a>(of: &KeyOperations<'a>, findings: &mut FindingCollector) -> Queue<'a> {
+fn read<'a>(key_ops: &KeyOperations<'a>, findings: &mut FindingCollector) -> Queue<'a> {
     let mut queue = Queue::default();
-    for operation in &of.operations {
+    for operation in &key_ops.operations {
         if let Err(expected) = queue.add(operation) {
             let event = operation.invoke_index;
             findings.unknown("unsupported", || {
@@ -199,12 +202,16 @@ fn read<'a>(of: &KeyOperations<'a>, findings: &mut FindingCollector) -> Queue<'a
 }
 
 /// How often the value was dequeued because of enqueues with unknown outcome.
-fn recovered_of(history: &ValueHistory<'_>) -> usize {
-    history.taken.len().min(history.attempts).saturating_sub(history.acknowledged.len())
+fn recovered_of(value_history: &ValueHistory<'_>) -> usize {
+    value_history.taken.len().min(value_history.attempts).saturating_sub(value_history.acknowledged.len())
 }
 
-fn duplicated_of(history: &ValueHistory<'_>) -> usize {
-    if history.attempts == 0 { 0 } else { history.taken.len().saturating_sub(history.attempts) }
+fn duplicated_of(value_history: &ValueHistory<'_>) -> usize {
+    if value_history.attempts == 0 {
+        0
+    } else {
+        value_history.taken.len().saturating_sub(value_history.attempts)
+    }
 }
 
 impl TotalQueue {
@@ -255,15 +262,15 @@ impl TotalQueue {
     }
 }
 
-fn twice(key: Option<&Value>, value: &Value, history: &ValueHistory<'_>) -> Message {
-    let takers = listed(history.taken.iter().map(|taker| describe(taker)));
-    let of = key_prefix(key);
+fn twice(key: Option<&Value>, value: &Value, value_history: &ValueHistory<'_>) -> Message {
+    let takers = listed(value_history.taken.iter().map(|taker| describe(taker)));
+    let prefix = key_prefix(key);
     let value = found(value);
-    let times = history.taken.len();
-    let allowed = history.attempts;
+    let times = value_history.taken.len();
+    let allowed = value_history.attempts;
     message!(
         "{}{} was dequeued {times} times, expected at most {allowed} (once per enqueue): {}",
-        of,
+        prefix,
         value,
         takers
     )
@@ -294,13 +301,13 @@ impl TotalQueue {
         if !may_be_taken {
             for (value, enqueue) in lost {
                 findings.broken("lost", || {
-                    let of = key_prefix(key);
+                    let prefix = key_prefix(key);
                     let value = expected(value);
                     let what = describe(enqueue);
                     message!(
                         "{}{} from {} was acknowledged but never dequeued, although the queue was \
                          later found empty",
-                        of,
+                        prefix,
                         value,
                         what
                     )
@@ -315,23 +322,23 @@ impl TotalQueue {
             };
             findings.unknown("perhaps-lost", || {
                 let names = values(lost.iter().map(|(value, _)| *value));
-                let of = key_prefix(key);
+                let prefix = key_prefix(key);
                 message!(
                     "{}{}: acknowledged but never dequeued, except possibly by an indeterminate \
                      dequeue{advice}",
-                    of,
+                    prefix,
                     names
                 )
             });
         }
         if !waiting.is_empty() {
             findings.unknown("not-drained", || {
-                let of = key_prefix(key);
+                let prefix = key_prefix(key);
                 let names = values(waiting.iter().copied());
                 message!(
                     "{}{}: acknowledged but not dequeued, and there is no evidence that the queue was \
                  drained afterwards",
-                    of,
+                    prefix,
                     names
                 )
             });

@@ -98,8 +98,8 @@ impl<'h> Analysis<'h> {
             analysis.find_cycles();
         }
         if analysis.violation(level).is_none() {
-            let answer = analysis.decide_without_open_reads(level);
-            analysis.record(level, answer);
+            let outcome = analysis.decide_without_open_reads(level);
+            analysis.record(level, outcome);
         }
         analysis
     }
@@ -148,18 +148,18 @@ impl<'h> Analysis<'h> {
     /// each sorted by level.
     pub(crate) fn findings(&self) -> Vec<&Finding> {
         let mut findings: Vec<&Finding> = self.facts.findings.iter().collect();
-        let rank = |found: &Finding| match found.evidence {
+        let rank = |finding: &Finding| match finding.evidence {
             Evidence::Direct(_) => 0,
             Evidence::Cycle(_) => 1,
             Evidence::Visibility(_) => 2,
             Evidence::Cases(..) => 3,
         };
-        findings.sort_by_key(|found| (rank(found), found.level.1, found.level.0));
+        findings.sort_by_key(|finding| (rank(finding), finding.level.1, finding.level.0));
         findings
     }
 
     pub(crate) fn violation(&self, level: Level) -> Option<&Finding> {
-        self.findings().into_iter().find(|found| self.effective_level(level).implies(found.level))
+        self.findings().into_iter().find(|finding| self.effective_level(level).implies(finding.level))
     }
 
     /// For each key, the versions whose place nothing shows.
@@ -264,18 +264,18 @@ impl<'h> Analysis<'h> {
         if self.verdict(level) != Verdict::Unknown {
             return;
         }
-        let answer = match self.decide_without_open_reads(level) {
+        let outcome = match self.decide_without_open_reads(level) {
             Ok(LevelOutcome::Holds(_)) if self.facts.history.has_open_reads => {
                 self.has_searched = true;
                 Cases::new(self.facts.history, level).decide(&self.budget, level != self.level)
             }
-            answer => answer,
+            outcome => outcome,
         };
-        self.record(level, answer);
+        self.record(level, outcome);
     }
 
-    fn record(&mut self, level: Level, answer: Result<LevelOutcome, &'static str>) {
-        match answer {
+    fn record(&mut self, level: Level, outcome: Result<LevelOutcome, &'static str>) {
+        match outcome {
             Ok(LevelOutcome::Holds(versions)) => self.held.push((level, versions)),
             Ok(LevelOutcome::Refuted(finding)) => self.facts.findings.push(finding),
             Err(why) if level == self.level => self.gave_up = Some(why),

@@ -46,14 +46,14 @@ impl Checker for IsolationChecker {
         true
     }
 
-    fn judge(&self, view: &HistoryView<'_>, budget: &Budget) -> Judgement {
-        TransactionHistoryBuilder::from_events(view.events).map_or_else(
+    fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement {
+        TransactionHistoryBuilder::from_events(history.events).map_or_else(
             |(event, why)| {
                 let mut judgement = Judgement::new(Verdict::Unknown);
                 judgement.unknown("unsupported", message!("{}: {why}", wording::event(event)));
                 judgement
             },
-            |history| Analysis::new(&history, self.0, budget).judgement(),
+            |transactions| Analysis::new(&transactions, self.0, budget).judgement(),
         )
     }
 }

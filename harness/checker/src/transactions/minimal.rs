@@ -25,7 +25,7 @@ impl Analysis<'_> {
         };
         let part = |txns: &[Id], keys: &[Id]| Part { history, txns, keys, duplicated }.events();
         let shows = |txns: &[Id], keys: &[Id]| {
-            let is_same = |found: &Finding| found.name == finding.name && self.level.implies(found.level);
+            let is_same = |other: &Finding| other.name == finding.name && self.level.implies(other.level);
             begun.elapsed() < self.budget.time
                 && TransactionHistoryBuilder::assuming(history.assumptions.clone())
                     .finish_with(&part(txns, keys))

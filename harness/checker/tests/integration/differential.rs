@@ -240,8 +240,8 @@ fn soak() {
 }
 
 /// A completed operation without its time.
-fn letter(f: &str, input: Value, answer: Result<Value, &str>) -> Operation {
-    let (outcome, output, error) = match answer {
+fn letter(f: &str, input: Value, response: Result<Value, &str>) -> Operation {
+    let (outcome, output, error) = match response {
         Ok(output) => (Outcome::Ok, output, None),
         Err(kind) => (Outcome::Fail, Value::Null, Some(OpError::new(kind))),
     };
@@ -339,7 +339,7 @@ fn all_small_histories_of_the_other_models() {
     exhaust(&VersionedRegister::default(), &numbered, 3);
     let elements = [write("add", json!(1)), write("remove", json!(1)), read(json!([1])), read(json!([]))];
     exhaust(&Set::new(Vec::new()), &elements, 3);
-    let take = |answer| letter("dequeue", null(), answer);
+    let take = |response| letter("dequeue", null(), response);
     let put = |value: i64| write("enqueue", json!(value));
     let line = [put(1), put(2), take(Ok(json!(1))), take(Ok(json!(2))), take(Err("empty"))];
     exhaust(&FifoQueue::new(Vec::new()), &line, 3);

@@ -32,8 +32,8 @@ impl Object for Words {
         (f, if f == "get" { Value::Null } else { json!(format!("<{}>", rng.random_range(0..domain))) })
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
-        self.0.answer(f, input)
+    fn respond(&mut self, f: &str, input: &Value) -> OperationResult {
+        self.0.respond(f, input)
     }
 }
 
@@ -213,7 +213,7 @@ fn a_search_that_forgets_old_crashed_calls_orders_what_the_others_cannot() {
 /// An object after some operations.
 fn with(mut object: Box<dyn Object>, f: &str, inputs: &[i64]) -> Box<dyn Object> {
     for input in inputs {
-        _ = object.answer(f, &json!(input));
+        _ = object.respond(f, &json!(input));
     }
     object
 }

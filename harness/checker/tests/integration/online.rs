@@ -153,7 +153,7 @@ impl Object for Lock {
         (if rng.random_bool(0.5) { "acquire" } else { "release" }, Value::Null)
     }
 
-    fn answer(&mut self, f: &str, _: &Value) -> OperationResult {
+    fn respond(&mut self, f: &str, _: &Value) -> OperationResult {
         self.token += 1;
         match (f, std::mem::replace(&mut self.is_held, f == "acquire")) {
             ("acquire", true) => Err("held"),

@@ -25,12 +25,12 @@ fn is_possible(table: &Table, left: &[&Operation]) -> bool {
             return false;
         }
         let mut after = table.clone();
-        let answer = after.answer(&next.f, &next.input);
+        let response = after.respond(&next.f, &next.input);
         let fits = match next.outcome {
             Outcome::Info => true,
-            Outcome::Fail => answer.is_err(),
+            Outcome::Fail => response.is_err(),
             // A delete may succeed although its key was missing.
-            Outcome::Ok => next.f == "delete" || answer.as_ref() == Ok(&next.output),
+            Outcome::Ok => next.f == "delete" || response.as_ref() == Ok(&next.output),
         };
         fits && is_possible(&after, &[&left[..at], &left[at + 1..]].concat())
     })

@@ -338,10 +338,10 @@ fn confirm<M: Model + Clone + 'static>(rng: &mut ChaCha8Rng, model: &M, history:
 fn certify<M: Model>(
     model: &M,
     history: &History,
-    found: &LinearizabilityAnalysis,
+    analysis: &LinearizabilityAnalysis,
     core: Option<&FailingSubhistory>,
 ) -> Certificate {
-    let certificate = Certificate::new(model.name(), None, history, found, core).unwrap();
+    let certificate = Certificate::new(model.name(), None, history, analysis, core).unwrap();
     let mut text = Vec::new();
     certificate.write(&mut text).unwrap();
     assert_eq!(Certificate::read(text.as_slice()).unwrap(), certificate);
@@ -354,9 +354,9 @@ fn valid<M: Model>(
     checker: &Linearizable<M>,
     model: &M,
     history: &History,
-    found: &LinearizabilityAnalysis,
+    analysis: &LinearizabilityAnalysis,
 ) {
-    let certificate = certify(model, history, found, None);
+    let certificate = certify(model, history, analysis, None);
     let proved = checker.verify(history, &certificate);
     assert!(matches!(proved, Ok(VerifiedVerdict::Valid { .. })), "{proved:?} {history:#?}");
     for (at, key) in certificate.keys.iter().enumerate() {
@@ -406,9 +406,9 @@ fn invalid<M: Model>(
     checker: &Linearizable<M>,
     model: &M,
     history: &History,
-    found: &LinearizabilityAnalysis,
+    analysis: &LinearizabilityAnalysis,
 ) {
-    let failing = found.first_failure(history).unwrap();
+    let failing = analysis.first_failure(history).unwrap();
     let ShrunkHistory { proof, illustration } = checker.shrink(history, failing, &Budget::default()).unwrap();
     for core in std::iter::once(&proof).chain(&illustration) {
         let alone = History::new(core.events(&history.operations)).unwrap();
@@ -418,7 +418,7 @@ fn invalid<M: Model>(
         assert_eq!(pieces.len(), core.operations.len(), "{core:?} {history:#?}");
         assert!(!legal(model, &init, &pieces));
     }
-    let certificate = certify(model, history, found, Some(&proof));
+    let certificate = certify(model, history, analysis, Some(&proof));
     let kept = proof.operations.len();
     assert_eq!(
         checker.verify(history, &certificate),

@@ -90,7 +90,7 @@ impl Network {
         let id = match known {
             Some(id) => id,
             None if segment.content == Content::Syn && !end.is_client => {
-                let Some(id) = self.answer_syn(packet, end) else { return };
+                let Some(id) = self.respond_to_syn(packet, end) else { return };
                 id
             }
             None => return self.refuse(packet),
@@ -109,7 +109,7 @@ impl Network {
     }
 
     /// Makes the server's end of a new connection. A listener with a full queue ignores the SYN, which is then sent again.
-    fn answer_syn(&mut self, packet: &Packet, end: End) -> Option<SocketId> {
+    fn respond_to_syn(&mut self, packet: &Packet, end: End) -> Option<SocketId> {
         let mut listeners = self.bound_to(packet.to, packet.destination);
         listeners.retain(|(_, socket)| socket.is_listening());
         let Some(best) = listeners.first().map(|(_, socket)| socket.bound) else {

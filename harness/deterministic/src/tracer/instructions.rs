@@ -67,8 +67,8 @@ impl Tracer {
         let Ok(code) = Memory(tid).read(registers.rip, RDTSCP.len()) else { return Ok(false) };
         if code.starts_with(&CPUID) {
             let leaves = (registers.rax as u32, registers.rcx as u32);
-            let answer = *self.processor.answers.entry(leaves).or_insert_with(|| cpuid(leaves));
-            [registers.rax, registers.rbx, registers.rcx, registers.rdx] = answer.map(u64::from);
+            let result = *self.processor.results.entry(leaves).or_insert_with(|| cpuid(leaves));
+            [registers.rax, registers.rbx, registers.rcx, registers.rdx] = result.map(u64::from);
             registers.rip += CPUID.len() as u64;
         } else if code.starts_with(&RDTSC) || code == RDTSCP {
             let ticks = self.now_ns.wrapping_mul(TICKS_PER_NS);

@@ -47,7 +47,7 @@ pub(super) enum EventSource {
     /// The twin of a stand-in, which hangs up when the guests have closed the stand-in.
     Twin(Key),
     /// The twin of a seccomp listener, which is readable when the supervisor has responded. It is watched permanently.
-    Answers(Key),
+    Responses(Key),
     /// A file for which this thread waits.
     FileOf(i32),
 }
@@ -56,7 +56,7 @@ impl EventSource {
     pub fn event(self, flags: EpollFlags) -> EpollEvent {
         match self {
             Self::Twin(Key(key)) => EpollEvent::new(flags | EpollFlags::EPOLLONESHOT, key << 2),
-            Self::Answers(Key(key)) => EpollEvent::new(flags, key << 2 | 1),
+            Self::Responses(Key(key)) => EpollEvent::new(flags, key << 2 | 1),
             Self::FileOf(tid) => EpollEvent::new(flags | EpollFlags::EPOLLONESHOT, (tid as u64) << 2 | 2),
         }
     }
@@ -65,7 +65,7 @@ impl EventSource {
         let data = event.data();
         match data & 3 {
             0 => Self::Twin(Key(data >> 2)),
-            1 => Self::Answers(Key(data >> 2)),
+            1 => Self::Responses(Key(data >> 2)),
             _ => Self::FileOf((data >> 2) as i32),
         }
     }
@@ -123,7 +123,7 @@ impl Tracer {
         for watched in ready {
             match watched {
                 EventSource::Twin(key) => self.close_descriptor(key),
-                EventSource::Answers(key) => self.take_answers(key),
+                EventSource::Responses(key) => self.take_responses(key),
                 EventSource::FileOf(tid) => self.wake(tid),
             }
         }

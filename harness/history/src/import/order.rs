@@ -76,29 +76,29 @@ impl Collector {
         &mut self.times
     }
 
-    pub fn finish(mut self, recorded: &mut LoadedHistory) -> PackedEvents {
-        recorded.numbering.lacks_times = self.last == NO_TIME;
-        if self.times.is_empty() && !recorded.has_whole_operations {
-            recorded.lines = self.lines;
+    pub fn finish(mut self, history: &mut LoadedHistory) -> PackedEvents {
+        history.numbering.lacks_times = self.last == NO_TIME;
+        if self.times.is_empty() && !history.has_whole_operations {
+            history.lines = self.lines;
             return self.events;
         }
         let times = std::mem::take(self.times());
         let scale = Scale::new(&times);
         let mut heads = Vec::from_iter(self.events.heads());
-        recorded.numbering.time_zero = (scale.zero != 0).then(|| scale.first.to_string());
-        if recorded.has_whole_operations {
-            super::overlaps::separate(&mut heads, &times, recorded);
+        history.numbering.time_zero = (scale.zero != 0).then(|| scale.first.to_string());
+        if history.has_whole_operations {
+            super::overlaps::separate(&mut heads, &times, history);
         }
         let mut order = Vec::from_iter(0..times.len() as u64);
-        if recorded.has_whole_operations || !times.is_sorted() {
+        if history.has_whole_operations || !times.is_sorted() {
             sort(&mut order, &heads, &times);
-            recorded.numbering = recorded.numbering.reordered(order.iter().copied());
-            recorded
+            history.numbering = history.numbering.reordered(order.iter().copied());
+            history
                 .notices
-                .extend((!recorded.has_whole_operations).then(|| describe_disorder(&times, &order, &scale)));
+                .extend((!history.has_whole_operations).then(|| describe_disorder(&times, &order, &scale)));
         }
         for (index, before) in (0..).zip(&order) {
-            recorded.lines.note(index, self.lines.line(*before).unwrap_or_default());
+            history.lines.note(index, self.lines.line(*before).unwrap_or_default());
         }
         self.events.select(&mut order.into_iter(), &mut |event| {
             let at = event.index as usize;

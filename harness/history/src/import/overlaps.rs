@@ -11,7 +11,7 @@ use crate::{EventHeader, EventType, LoadedHistory, Process};
 
 /// Spreads the operations of each client whose operations overlap over several processes, which keep the client's name. The
 /// history then has no sessions. `events` are the calls and returns of whole operations in turn, and `times` has their times.
-pub(super) fn separate(events: &mut [EventHeader], times: &[Time], recorded: &mut LoadedHistory) {
+pub(super) fn separate(events: &mut [EventHeader], times: &[Time], history: &mut LoadedHistory) {
     let time = |at: usize| times.get(at);
     let mut calls = BTreeMap::<u64, Vec<usize>>::new();
     for (at, pair) in events.chunks(2).enumerate() {
@@ -33,7 +33,7 @@ pub(super) fn separate(events: &mut [EventHeader], times: &[Time], recorded: &mu
         if calls.windows(2).all(|pair| time(pair[0] + 1) <= time(pair[1])) {
             continue;
         }
-        let name = recorded.numbering.names.get(&client).cloned().unwrap_or_else(|| client.to_string());
+        let name = history.numbering.names.get(&client).cloned().unwrap_or_else(|| client.to_string());
         // Each process with the time of its last return. Operations that touch are concurrent.
         let mut busy = BinaryHeap::from([Reverse((None, client))]);
         for at in calls {
@@ -44,13 +44,13 @@ pub(super) fn separate(events: &mut [EventHeader], times: &[Time], recorded: &mu
             for event in &mut events[at..at + 2] {
                 event.process = Process::Client(process);
             }
-            recorded.numbering.names.entry(process).or_insert_with(|| name.clone());
+            history.numbering.names.entry(process).or_insert_with(|| name.clone());
         }
         overlapping.get_or_insert(name);
     }
     if let Some(name) = overlapping {
-        recorded.reading.lacks_processes = true;
-        recorded.notices.push(format!(
+        history.reading.lacks_processes = true;
+        history.notices.push(format!(
             "process {name} has overlapping operations, so operations are ordered only by time, and \
              processes are not treated as sessions"
         ));

@@ -256,28 +256,28 @@ impl<'a> Records<'a> {
     }
 
     /// Adds all that is known about the file, apart from its events.
-    pub fn finish(mut self, recorded: &mut LoadedHistory) -> Result<(), ParseError> {
+    pub fn finish(mut self, history: &mut LoadedHistory) -> Result<(), ParseError> {
         for field in Field::ALL.into_iter().filter(|field| self.own_fields.has(*field)) {
             let at = self.columns.find(FIELDS[field as usize].0, 1)?;
             self.columns.all[at].used_as = Some(field);
         }
-        let reading = &mut recorded.reading;
+        let reading = &mut history.reading;
         // Tests with Jepsen add many fields of their own, and have a fixed place for keys and processes.
         self.columns.finish(self.format != Format::Edn, self.has_objects, reading)?;
         if !matches!(self.format, Format::Jsonl | Format::Edn | Format::Csv) {
             reading.used.clear();
         }
-        reading.drop_records(RecordDropReason::Torn, recorded.torn_tail.into());
+        reading.drop_records(RecordDropReason::Torn, history.torn_tail.into());
         reading.records = self.numbers.records + reading.dropped.values().sum::<u64>();
         reading.drop_records(RecordDropReason::Nemesis, self.of_nemesis);
         reading.lacks_processes = self.processes.are_invented();
-        recorded.notices.extend(self.notices());
-        recorded.notices.extend(self.false_outcomes.finish()?);
-        recorded.initial = self.empty_values.initial();
-        recorded.has_whole_operations = self.has_whole_operations;
-        recorded.numbering =
+        history.notices.extend(self.notices());
+        history.notices.extend(self.false_outcomes.finish()?);
+        history.initial = self.empty_values.initial();
+        history.has_whole_operations = self.has_whole_operations;
+        history.numbering =
             if self.format.has_only_sessions() { EventNumbering::default() } else { self.numbers.finish() };
-        recorded.numbering.names = self.processes.names();
+        history.numbering.names = self.processes.names();
         Ok(())
     }
 

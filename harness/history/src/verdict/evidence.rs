@@ -33,17 +33,19 @@ pub fn examine_with_evidence(
 /// invalid.
 ///
 /// Both are always returned, because an entry without content removes any file left by an earlier verdict.
-/// `found` is the result of examining `history`, and `budget` limits the search for the minimal history.
+/// `analysis` is the result of examining `history`, and `budget` limits the search for the minimal history.
 pub fn evidence(
     linearizability_checker: &dyn LinearizabilityChecker,
     history: &History,
-    found: &LinearizabilityAnalysis,
+    analysis: &LinearizabilityAnalysis,
     budget: &Budget,
 ) -> Vec<EvidenceFile> {
-    let (visualization, minimal) = match found.judgement.valid {
+    let (visualization, minimal) = match analysis.judgement.valid {
         // An online check can be invalid without any keys, if it could not read the failing ones again. Then there is nothing
         // to show.
-        Verdict::Invalid if !found.keys.is_empty() => show(linearizability_checker, history, found, budget),
+        Verdict::Invalid if !analysis.keys.is_empty() => {
+            show(linearizability_checker, history, analysis, budget)
+        }
         _ => (None, None),
     };
     let files = [(LINEARIZATION, visualization), (MINIMAL, minimal)];
@@ -54,11 +56,11 @@ pub fn evidence(
 fn show(
     linearizability_checker: &dyn LinearizabilityChecker,
     history: &History,
-    found: &LinearizabilityAnalysis,
+    analysis: &LinearizabilityAnalysis,
     budget: &Budget,
 ) -> (Option<Vec<u8>>, Option<Vec<u8>>) {
-    let mut visualization = linearizability_checker.visualize(history, found);
-    let failure = found.first_failure(history);
+    let mut visualization = linearizability_checker.visualize(history, analysis);
+    let failure = analysis.first_failure(history);
     let shrunk = failure.and_then(|key| linearizability_checker.shrink(history, key, budget));
     if let Some(shrunk) = &shrunk {
         visualization.mark(shrunk);

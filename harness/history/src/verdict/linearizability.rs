@@ -34,10 +34,10 @@ pub trait LinearizabilityChecker: Checker {
     fn shrink(
         &self,
         history: &History,
-        found: &KeyLinearizabilityAnalysis,
+        analysis: &KeyLinearizabilityAnalysis,
         budget: &Budget,
     ) -> Option<ShrunkHistory> {
-        let _ = (history, found, budget);
+        let _ = (history, analysis, budget);
         None
     }
 

@@ -234,10 +234,10 @@ impl Router {
                     link.send(&message);
                 }
             }
-            Outbound::Reply { handle, result } => self.answer(handle, |connection, pending| {
+            Outbound::Reply { handle, result } => self.respond(handle, |connection, pending| {
                 self.reply(connection, pending, result);
             }),
-            Outbound::Status { handle, status, fsyncs } => self.answer(handle, |connection, pending| {
+            Outbound::Status { handle, status, fsyncs } => self.respond(handle, |connection, pending| {
                 self.reply_status(connection, pending, status, fsyncs);
             }),
             // The core handles these itself.
@@ -246,7 +246,7 @@ impl Router {
     }
 
     /// Finds the connection and the request of a handle. Nothing happens if the client has disconnected.
-    fn answer(&self, handle: RequestHandle, write: impl FnOnce(&Connection, &PendingRequest)) {
+    fn respond(&self, handle: RequestHandle, write: impl FnOnce(&Connection, &PendingRequest)) {
         let connection = self.connections.borrow().get(&PendingRequests::connection_of(handle)).cloned();
         let Some(connection) = connection else { return };
         if let Some(pending) = connection.handles.redeem(handle) {

@@ -167,8 +167,8 @@ async fn fifty_clients_are_served_at_once() {
             let key = format!("k{number}");
             for value in 0..10 {
                 client.call(&write(&key, value), TIMEOUT).await.unwrap();
-                let answer = client.call(&read(&key), TIMEOUT).await.unwrap();
-                assert_eq!(answer, reply(&Reply::ReadOk { value: json!(value) }));
+                let response = client.call(&read(&key), TIMEOUT).await.unwrap();
+                assert_eq!(response, reply(&Reply::ReadOk { value: json!(value) }));
             }
         })
     });

@@ -127,7 +127,7 @@ impl Swarm {
         let client_timeout = Duration::from_millis(*rng.pick(&[300, 500, 1_000, 1_000, 2_000, 5_000]));
         let environment = environment(&mut rng);
         let (clients_per_node, client_timeout) =
-            self.enough_answers(clients_per_node, client_timeout, &environment);
+            self.enough_responses(clients_per_node, client_timeout, &environment);
         SampledSettings {
             nodes,
             clients_per_node,
@@ -233,7 +233,7 @@ impl Swarm {
     /// Adjusts the number of clients per node and their timeout, because a run with few responses proves
     /// nothing. Slow links require more clients and longer timeouts, and one lost request must not block a
     /// client for much of the load phase.
-    fn enough_answers(
+    fn enough_responses(
         &self,
         clients: usize,
         timeout: Duration,

@@ -220,8 +220,8 @@ impl World<'_> {
         if self.clients.call(thread, number).is_none_or(|call| call.broken || call.node != id) {
             return;
         }
-        let answer = |answer: process::Reply| Reply::Response(answer.body());
-        let reply = Box::new(result.map_or_else(Reply::Refused, answer));
+        let to_reply = |response: process::Reply| Reply::Response(response.body());
+        let reply = Box::new(result.map_or_else(Reply::Refused, to_reply));
         let latency_ns = self.clients.rng.latency(self.settings.environment.client);
         self.queue.put(self.now_ns + latency_ns, WorldEvent::Reply { thread, call: number, reply });
     }

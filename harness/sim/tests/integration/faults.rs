@@ -190,11 +190,11 @@ fn a_cut_can_begin_between_a_message_and_its_answer() {
         run.trace[at - 1]
     );
     let time = |at: u64| at.saturating_sub(run.load_start_ns) / 1_000_000;
-    let answers = run.trace.iter().filter(|event| {
+    let responses = run.trace.iter().filter(|event| {
         matches!(event.what, TraceEventKind::Received { node: N1, from: N2, .. })
             && (520..2_500).contains(&time(event.at))
     });
-    assert_eq!(answers.count(), 0);
+    assert_eq!(responses.count(), 0);
     assert!(is_effective(&run));
 }
 

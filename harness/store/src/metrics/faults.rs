@@ -38,13 +38,13 @@ pub struct FaultImpact {
 /// The metrics after all starts and heals, in order of time. `gaps` are the unavailable time spans.
 pub(crate) fn after(
     windows: &[FaultWindow],
-    answers: &ResponsesAfterFaults,
+    responses: &ResponsesAfterFaults,
     gaps: &[AvailabilityGap],
     end_ns: u64,
 ) -> Vec<FaultImpact> {
     let mut marks: Vec<(u64, FaultTransition, &FaultWindow, Option<u64>)> = Vec::new();
-    for (window, recovery) in windows.iter().zip(recoveries(windows, answers)) {
-        let recovery_ns = delayed_outage_ns(window, gaps).or_else(|| after_start(window, windows, answers));
+    for (window, recovery) in windows.iter().zip(recoveries(windows, responses)) {
+        let recovery_ns = delayed_outage_ns(window, gaps).or_else(|| after_start(window, windows, responses));
         marks.push((window.start_ns, FaultTransition::Start, window, recovery_ns));
         marks.extend(window.end_ns.map(|end| (end, FaultTransition::Heal, window, recovery.recovery_ns)));
     }
@@ -68,8 +68,12 @@ pub(crate) fn after(
 
 /// The time from a fault's start to the first reply to an operation that was invoked after it. `None` if another
 /// fault began before.
-fn after_start(window: &FaultWindow, windows: &[FaultWindow], answers: &ResponsesAfterFaults) -> Option<u64> {
-    let answered = answers.first_from(window.start_ns)?;
+fn after_start(
+    window: &FaultWindow,
+    windows: &[FaultWindow],
+    responses: &ResponsesAfterFaults,
+) -> Option<u64> {
+    let answered = responses.first_from(window.start_ns)?;
     let later = |other: &&FaultWindow| other.start_ns > window.start_ns && other.fault != window.fault;
     let next = windows.iter().filter(later).map(|other| other.start_ns).min();
     next.is_none_or(|next| answered <= next).then(|| answered - window.start_ns)

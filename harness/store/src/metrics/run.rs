@@ -105,12 +105,12 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
     let mut load = Load::new(run.info, run.history.operation_count());
     let mut steady = SteadyStateMeter::new(run.info, &faults, run.history.operation_count());
     // These are of the whole run: the last faults are healed after the load, and the final phase shows the recovery.
-    let mut answers = ResponsesAfterFaults::after(&faults);
+    let mut responses = ResponsesAfterFaults::after(&faults);
     let mut all_ok = 0_u64;
     run.history.each_of_clients(&mut |operation| {
         load.add(operation);
         steady.add(operation);
-        answers.add(operation);
+        responses.add(operation);
         all_ok += u64::from(operation.outcome == Outcome::Ok);
     });
     let mut elections = Elections::new(run.info);
@@ -145,7 +145,7 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
             1.0 - unavailable_in_load_ns as f64 / length_ns as f64
         },
         response_rate: answered as f64 / (ok + fail + info).max(1) as f64,
-        after: after(&faults, &answers, &outages, length_ns),
+        after: after(&faults, &responses, &outages, length_ns),
         heal_ms: run.info.heal.as_ref().map(|heal| heal.took_ms),
         messages_per_op: match run.info.traffic {
             Some(traffic) => traffic.server_messages_per_op(),

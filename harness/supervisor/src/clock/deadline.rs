@@ -143,12 +143,12 @@ impl Wait {
         }
         let rest_ns = seconds.saturating_mul(BILLION).saturating_add(nanos).saturating_sub(now_ns);
         if rest_ns <= 0 {
-            let answer = if self.futex.is_some() {
+            let response = if self.futex.is_some() {
                 SyscallResponse::Fail(Errno::ETIMEDOUT)
             } else {
                 SyscallResponse::Return(0)
             };
-            return Ok(Progress::Due(answer));
+            return Ok(Progress::Due(response));
         }
         if !waited.is_zero() && caller.is_held_back_from_signal() {
             return Ok(Progress::Ended(SyscallResponse::Return(INTERRUPTED)));

@@ -52,7 +52,7 @@ pub(crate) enum Reading {
 
 impl Reading {
     /// Gives the caller a time that is so far ahead. Returns that time in nanoseconds since 1970, and the result of the call.
-    pub(crate) fn answer(self, caller: Caller, ahead_ns: i64) -> io::Result<(i64, i64)> {
+    pub(crate) fn respond(self, caller: Caller, ahead_ns: i64) -> io::Result<(i64, i64)> {
         let time_ns = true_time_ns().saturating_add(ahead_ns).max(0);
         let seconds = time_ns / BILLION;
         let nanos = time_ns % BILLION;

@@ -59,7 +59,7 @@ pub(crate) struct Stat {
 
 impl Stat {
     /// Gives the caller its result if a time in it must be shifted, and returns whether it did.
-    pub(crate) fn answer(self, caller: Caller, times: &FileTimes) -> io::Result<bool> {
+    pub(crate) fn respond(self, caller: Caller, times: &FileTimes) -> io::Result<bool> {
         let file = caller.open_at(self.directory, self.path, self.flags)?;
         // In /proc, `self` would be the supervisor.
         if fstatfs(&file)?.f_type == PROC_SUPER_MAGIC {

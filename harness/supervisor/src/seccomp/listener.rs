@@ -125,15 +125,15 @@ impl Listener {
     }
 
     /// Responds to a call. It is not an error if a signal has already interrupted it.
-    pub(crate) fn answer(&self, call: &Notification, answer: SyscallResponse) -> io::Result<()> {
-        let (val, error, flags) = match answer {
+    pub(crate) fn respond(&self, call: &Notification, response: SyscallResponse) -> io::Result<()> {
+        let (val, error, flags) = match response {
             SyscallResponse::Continue => (0, 0, libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32),
             SyscallResponse::Fail(errno) => (0, -(errno as i32), 0),
             SyscallResponse::Return(value) => (value, 0, 0),
         };
-        let response = libc::seccomp_notif_resp { id: call.id, val, error, flags };
+        let raw = libc::seccomp_notif_resp { id: call.id, val, error, flags };
         loop {
-            match self.write(&response) {
+            match self.write(&raw) {
                 Ok(()) | Err(Errno::ENOENT | Errno::EPIPE) => return Ok(()),
                 Err(Errno::EINTR) => {}
                 // The engine empties its socket at the next intercepted call.

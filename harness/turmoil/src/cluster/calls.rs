@@ -114,7 +114,7 @@ async fn perform<S: Service>(call: &Call, client: &mut Option<S::Client>) -> Rep
         },
     };
     match timeout_at(deadline, S::invoke(client, request)).await.map_err(timed_out) {
-        Ok(Ok(answer)) => Reply::Response(Body::new(&answer)),
+        Ok(Ok(response)) => Reply::Response(Body::new(&response)),
         Ok(Err(why)) => match why.downcast::<ErrorReply>() {
             Ok(refusal) => Reply::Refused(*refusal),
             Err(why) => Reply::Lost(OpError::with_text(FAILED, explain(&*why))),

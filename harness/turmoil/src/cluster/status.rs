@@ -62,8 +62,9 @@ impl Statuses {
             let stops = self.stops(node);
             let mut client = None;
             while stops == self.stops(node) {
-                let answer = timeout(TIMEOUT, ask::<S>(node, &mut client)).await;
-                let status = answer.unwrap_or_else(|_| Err(format!("no response within {TIMEOUT:?}").into()));
+                let response = timeout(TIMEOUT, ask::<S>(node, &mut client)).await;
+                let status =
+                    response.unwrap_or_else(|_| Err(format!("no response within {TIMEOUT:?}").into()));
                 if stops == self.stops(node) {
                     self.0
                         .borrow_mut()

@@ -38,9 +38,9 @@ pub trait Quirk: 'static {
         None
     }
 
-    /// Runs in a client for each answer.
-    fn in_client(answer: Value) -> Result<Value> {
-        Ok(answer)
+    /// Runs in a client for each response.
+    fn in_client(response: Value) -> Result<Value> {
+        Ok(response)
     }
 
     /// Something that the nodes add to the requests that they pass on.
@@ -140,8 +140,8 @@ impl<Q: Quirk> Store<Q> {
 
 /// Each key is a file with all its values, one on each line.
 fn execute<Q: Quirk>(request: &Value) -> Result<Value> {
-    if let Some(answer) = Q::instead_of(request) {
-        return Ok(answer);
+    if let Some(response) = Q::instead_of(request) {
+        return Ok(response);
     }
     let path = format!("{DATA}/{}", request["key"].as_str().unwrap());
     let text = fs::read_to_string(&path).unwrap_or_default();

@@ -62,12 +62,12 @@ impl Checker for Leadership {
         let mut findings = FindingCollector::new(&["stale", "vacated", "too-early", "another"]);
         let mut readings = 0usize;
         let mut proved = 0usize;
-        for of in by_key(&history.operations) {
-            let record = Record::new(&of);
+        for key_ops in by_key(&history.operations) {
+            let record = Record::new(&key_ops);
             proved += record.terms.iter().filter(|term| term.resigned.is_some()).count();
-            for reading in ok(&of, "leader") {
+            for reading in ok(&key_ops, "leader") {
                 readings += 1;
-                record.judge(&of, reading, &mut findings);
+                record.judge(&key_ops, reading, &mut findings);
             }
         }
         if readings == 0 {
@@ -79,20 +79,21 @@ impl Checker for Leadership {
     }
 }
 
-fn ok<'a>(of: &KeyOperations<'a>, f: &'static str) -> impl Iterator<Item = &'a Operation> {
-    of.operations
+fn ok<'a>(key_ops: &KeyOperations<'a>, f: &'static str) -> impl Iterator<Item = &'a Operation> {
+    key_ops
+        .operations
         .iter()
         .copied()
         .filter(move |operation| operation.f == f && operation.outcome == Outcome::Ok)
 }
 
 impl<'a> Record<'a> {
-    fn new(of: &KeyOperations<'a>) -> Self {
-        let mut terms: Vec<Term<'a>> = ok(of, "campaign")
+    fn new(key_ops: &KeyOperations<'a>) -> Self {
+        let mut terms: Vec<Term<'a>> = ok(key_ops, "campaign")
             .filter_map(|elected| Some(Term { epoch: epoch(elected)?, elected, resigned: None }))
             .collect();
         terms.sort_by_key(|term| end(term.elected));
-        for resigned in ok(of, "resign") {
+        for resigned in ok(key_ops, "resign") {
             let own = |term: &&mut Term<'_>| {
                 term.elected.process == resigned.process && end(term.elected) < resigned.invoke_index
             };
@@ -100,7 +101,7 @@ impl<'a> Record<'a> {
                 term.resigned = Some(resigned);
             }
         }
-        let reports = ok(of, "campaign").chain(ok(of, "leader"));
+        let reports = ok(key_ops, "campaign").chain(ok(key_ops, "leader"));
         let mut known: Vec<(u64, u64, &Operation)> =
             reports.filter_map(|operation| Some((end(operation), epoch(operation)?, operation))).collect();
         known.sort_by_key(|(end, ..)| *end);
@@ -113,9 +114,9 @@ impl<'a> Record<'a> {
         Self { terms, by_epoch, known }
     }
 
-    fn judge(&self, of: &KeyOperations<'_>, reading: &Operation, findings: &mut FindingCollector) {
+    fn judge(&self, key_ops: &KeyOperations<'_>, reading: &Operation, findings: &mut FindingCollector) {
         let named = epoch(reading);
-        let say = |rest: Message| message!("{}{} {}", key_prefix(of.key), wrong(reading), rest);
+        let say = |rest: Message| message!("{}{} {}", key_prefix(key_ops.key), wrong(reading), rest);
         let begun = self.known.partition_point(|(end, ..)| *end < reading.invoke_index);
         let known = begun.checked_sub(1).and_then(|at| self.known.get(at));
         if let (Some(named), Some((_, greatest, by))) = (named, known)

@@ -196,9 +196,9 @@ impl Checker for Presence {
         let sessions = Sessions::new(&history.operations, self.enter, &faults);
         let mut lists = 0;
         let mut judged = 0;
-        for of in by_key(&history.operations) {
+        for key_ops in by_key(&history.operations) {
             let mut moves: BTreeMap<&str, Moves<'_>> = BTreeMap::new();
-            for operation in &of.operations {
+            for operation in &key_ops.operations {
                 if operation.outcome == Outcome::Fail {
                     continue;
                 }
@@ -209,11 +209,11 @@ impl Checker for Presence {
                     moves.entry(who).or_default().leaves.push(operation);
                 }
             }
-            let observations = self.observations(&of, &mut findings);
+            let observations = self.observations(&key_ops, &mut findings);
             lists += observations.len();
             let stays = moves.iter().flat_map(|(who, own)| stays(who, own, &sessions)).collect();
-            judged += self.check_missing(of.key, &observations, stays, &mut findings);
-            judged += self.check_seen(of.key, &observations, &moves, &sessions, &faults, &mut findings);
+            judged += self.check_missing(key_ops.key, &observations, stays, &mut findings);
+            judged += self.check_seen(key_ops.key, &observations, &moves, &sessions, &faults, &mut findings);
         }
         if lists == 0 {
             findings.unknown("nothing", || format!("no {} operation succeeded", self.list));
@@ -235,11 +235,11 @@ impl Presence {
     /// The successful lists of a key, in order of invocation.
     fn observations<'a>(
         &self,
-        of: &KeyOperations<'a>,
+        key_ops: &KeyOperations<'a>,
         findings: &mut FindingCollector,
     ) -> Vec<Observation<'a>> {
         let mut observations = Vec::new();
-        let lists = of.operations.iter().copied();
+        let lists = key_ops.operations.iter().copied();
         for list in lists.filter(|operation| operation.f == self.list && operation.outcome == Outcome::Ok) {
             match owners(list).zip(list.completed_ns) {
                 Some((seen, done)) => observations.push(Observation { list, seen, done }),
@@ -275,14 +275,14 @@ impl Presence {
                 judged += 1;
                 if !observation.seen.contains(stay.who) {
                     findings.broken("missing", || {
-                        let of = key_prefix(key);
+                        let prefix = key_prefix(key);
                         let what = wrong(observation.list);
                         let then = ended(stay.entered);
                         let who = stay.who;
                         let when = seconds(observation.done);
                         let until = seconds(stay.until);
                         let enter = self.enter;
-                        message!("{}{} did not show {who} at {when}, which was present from {enter} {} until at least {until}", of, what, then)
+                        message!("{}{} did not show {who} at {when}, which was present from {enter} {} until at least {until}", prefix, what, then)
                     });
                 }
             }
@@ -342,14 +342,14 @@ impl Presence {
                 };
                 if let Some((by, cause)) = gone.filter(|(by, _)| calm && *by < begin) {
                     findings.broken("lingering", || {
-                        let of = key_prefix(key);
+                        let prefix = key_prefix(key);
                         let list = wrong(observation.list);
                         let when = seconds(begin);
                         let cause = cause.to_message();
                         let by = seconds(by);
                         message!(
                             "{}{} still showed {who} at {when}, although {}; expected it to be gone by {by}",
-                            of,
+                            prefix,
                             list,
                             cause
                         )

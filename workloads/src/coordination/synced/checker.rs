@@ -38,16 +38,16 @@ impl Checker for Synced {
         let faults = fault_windows(history.events);
         let before = before(&history.operations);
         let mut judged = 0_u64;
-        for of in by_key(&history.operations) {
-            let written = written(&of.operations);
-            for read in &of.operations {
+        for key_ops in by_key(&history.operations) {
+            let written = written(&key_ops.operations);
+            for read in &key_ops.operations {
                 if read.f != "read" || read.outcome != Outcome::Ok {
                     continue;
                 }
                 let sync = before.get(&read.invoke_index).filter(|sync| fits(sync, read, &faults));
                 let Some(sync) = sync else { continue };
                 judged += 1;
-                check_read(of.key, sync, read, &written, &mut findings);
+                check_read(key_ops.key, sync, read, &written, &mut findings);
             }
         }
         if judged == 0 {
@@ -112,7 +112,7 @@ fn check_read(
         return;
     }
     findings.broken("stale", || {
-        let of = key_prefix(key);
+        let prefix = key_prefix(key);
         let what = wrong(read);
         let node = read.node.as_deref().unwrap_or("a node");
         let found = seen.map_or("nothing".to_owned(), |seen| format!("version {seen}"));
@@ -121,7 +121,7 @@ fn check_read(
         message!(
             "{}{} found {found} on {node}, which had completed a sync invoked {}; version {version} \
              had been acknowledged {}",
-            of,
+            prefix,
             what,
             synced,
             wrote

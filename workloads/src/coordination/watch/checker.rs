@@ -72,10 +72,10 @@ impl Checker for Watch {
         }
         let mut logs = 0;
         let mut judged = 0;
-        for of in by_key(&history.operations) {
-            let key_logs = logs_of(&of, &mut findings);
+        for key_ops in by_key(&history.operations) {
+            let key_logs = logs_of(&key_ops, &mut findings);
             logs += key_logs.len();
-            judged += self.check_key(&of, &key_logs, &sessions, &faults, &mut findings);
+            judged += self.check_key(&key_ops, &key_logs, &sessions, &faults, &mut findings);
         }
         if logs == 0 {
             findings.unknown("nothing", || "no watch log was read".to_owned());
@@ -90,9 +90,9 @@ impl Checker for Watch {
     }
 }
 
-fn logs_of<'a>(of: &KeyOperations<'a>, findings: &mut FindingCollector) -> Vec<Log<'a>> {
+fn logs_of<'a>(key_ops: &KeyOperations<'a>, findings: &mut FindingCollector) -> Vec<Log<'a>> {
     let mut logs = Vec::new();
-    for operation in &of.operations {
+    for operation in &key_ops.operations {
         if operation.f != "watch_log" || operation.outcome != Outcome::Ok {
             continue;
         }
@@ -131,13 +131,13 @@ impl Watch {
     /// Checks the logs of a key, and returns how many writes they had to contain.
     fn check_key(
         &self,
-        of: &KeyOperations<'_>,
+        key_ops: &KeyOperations<'_>,
         logs: &[Log<'_>],
         sessions: &Sessions<'_>,
         faults: &[FaultWindow],
         findings: &mut FindingCollector,
     ) -> usize {
-        let writes: Vec<(&Operation, u64)> = of
+        let writes: Vec<(&Operation, u64)> = key_ops
             .operations
             .iter()
             .filter(|operation| {
@@ -153,7 +153,7 @@ impl Watch {
                 findings.broken("out-of-order", || {
                     message!(
                         "{}{} of {} reports version {} directly after {}",
-                        key_prefix(of.key),
+                        key_prefix(key_ops.key),
                         wrong(log.operation),
                         log.owner,
                         pair[1],
@@ -180,7 +180,7 @@ impl Watch {
                 findings.broken("rewritten", || {
                     message!(
                         "{}{} of {} does not extend {}, which returned versions {}",
-                        key_prefix(of.key),
+                        key_prefix(key_ops.key),
                         wrong(log.operation),
                         log.owner,
                         describe(last.operation),
@@ -188,7 +188,7 @@ impl Watch {
                     )
                 });
             }
-            judged += self.check_complete(of, (first, log), &writes, faults, findings);
+            judged += self.check_complete(key_ops, (first, log), &writes, faults, findings);
             watches.insert(at, (first, log));
         }
         judged
@@ -196,7 +196,7 @@ impl Watch {
 
     fn check_complete(
         &self,
-        of: &KeyOperations<'_>,
+        key_ops: &KeyOperations<'_>,
         (first, log): (&Log<'_>, &Log<'_>),
         writes: &[(&Operation, u64)],
         faults: &[FaultWindow],
@@ -219,7 +219,7 @@ impl Watch {
             required().filter(|(_, version)| !reported.contains(version)).collect();
         if let Some((write, number)) = lost.first() {
             findings.broken("lost", || {
-                let key = key_prefix(of.key);
+                let key = key_prefix(key_ops.key);
                 let since = seconds(set);
                 let written = ended(write);
 let others = listed(lost[1..].iter().map(|(_, version)| version.to_string()));

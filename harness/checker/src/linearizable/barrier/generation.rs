@@ -91,22 +91,23 @@ pub(super) enum EarlyPassageCause {
 }
 
 impl Generation {
-    pub(super) fn add(&mut self, visit: Visit, operation: usize, recorded: &Operation) {
-        let invoke = recorded.invoke_index;
-        let certain = recorded.outcome == Outcome::Ok;
-        let complete = recorded.complete_index.unwrap_or(u64::MAX);
+    pub(super) fn add(&mut self, visit: Visit, at: usize, operation: &Operation) {
+        let invoke = operation.invoke_index;
+        let certain = operation.outcome == Outcome::Ok;
+        let complete = operation.complete_index.unwrap_or(u64::MAX);
         if visit.arrives {
-            let arrival = self.arrivals.entry(visit.party).or_insert(Arrival { operation, invoke, certain });
+            let arrival =
+                self.arrivals.entry(visit.party).or_insert(Arrival { operation: at, invoke, certain });
             arrival.certain |= certain;
             if invoke < arrival.invoke {
                 arrival.invoke = invoke;
-                arrival.operation = operation;
+                arrival.operation = at;
             }
         }
         if visit.passes {
-            self.passages.push(Passage { operation, party: visit.party, complete });
+            self.passages.push(Passage { operation: at, party: visit.party, complete });
         }
-        self.visits.push((visit, operation, if visit.arrives { invoke } else { complete }, certain));
+        self.visits.push((visit, at, if visit.arrives { invoke } else { complete }, certain));
     }
 
     /// Whether a party certainly passed.

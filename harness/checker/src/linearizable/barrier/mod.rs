@@ -43,7 +43,7 @@ pub(crate) const INFO: ModelInfo = ModelInfo {
     about: "a barrier that blocks until all parties have arrived: arrive, pass, await; initial value is \
          the number of parties",
     make: |initial, algorithm| barrier_checker(parties(initial)?, algorithm),
-    fits: |words| words.has(&["arrive", "pass", "await"], &[]),
+    fits: |names| names.has(&["arrive", "pass", "await"], &[]),
 };
 
 /// How many parties a barrier is for; `None` for as many as arrive.
@@ -188,10 +188,10 @@ impl BarrierModel {
                 if let Err(limit) = affordable {
                     return report::exhausted(&keys, limit);
                 }
-                let found =
+                let analysis =
                     report::Report { operations, values: &values, parties: self.parties }.examine(&keys);
                 tracker.advance(completed as u64);
-                found
+                analysis
             }
         }
     }

@@ -120,8 +120,8 @@ impl FrontierSearch {
             };
             let mut numbers = Numbers::new(model, history, steps.tracker());
             let (found, (placed, at)) = pass(&mut numbers, steps, WIDTHS[width_index]);
-            match found.and_then(|outcome| Ok(numbers.finding(outcome)?)) {
-                Ok(finding) => return finding,
+            match found.and_then(|outcome| Ok(numbers.result(outcome)?)) {
+                Ok(result) => return result,
                 Err(Stop::Exhausted(limit)) => return LinearizationResult::Exhausted { limit, placed, at },
                 Err(Stop::TooNarrow) => mask_index += 1,
                 Err(Stop::Cut) => {

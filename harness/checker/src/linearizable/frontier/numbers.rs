@@ -58,7 +58,7 @@ impl<'a, M: Model> Numbers<'a, M> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn finding(&self, outcome: Outcome) -> Result<LinearizationResult<M::State>, BudgetLimit> {
+    pub(super) fn result(&self, outcome: Outcome) -> Result<LinearizationResult<M::State>, BudgetLimit> {
         let Self { model, history, tracker, .. } = *self;
         match outcome {
             Outcome::Legal { mutators } => {

@@ -74,7 +74,7 @@ fn verdict<K: Mask>(history: &ObjectHistory<Register>, width: usize, stuck: Opti
     let mut numbers = Numbers::new(&model, history, &tracker);
     let steps = StepCounter::new(&tracker, StepBudget::UNLIMITED);
     let found = Search::<K>::begin(&mut numbers, &steps, width).unwrap().run();
-    confirm(&model, history, found.map(|outcome| numbers.finding(outcome).unwrap()), stuck)
+    confirm(&model, history, found.map(|outcome| numbers.result(outcome).unwrap()), stuck)
 }
 
 /// Checks the proof; `stuck` is the call at which the history fails. Returns the verdict; `None` if the pass
@@ -172,7 +172,7 @@ fn a_pass_that_goes_back_still_decides_correctly() {
         refutations_tried += search.refutations_tried;
         drop(search);
         let found =
-            confirm(&model, &object_history, found.map(|outcome| numbers.finding(outcome).unwrap()), late);
+            confirm(&model, &object_history, found.map(|outcome| numbers.result(outcome).unwrap()), late);
         assert!(found.is_none_or(|found| found == late.is_none()), "{:#?}", object_history.calls);
         decided[usize::from(late.is_none())] += usize::from(found.is_some() && worst > 0);
     }

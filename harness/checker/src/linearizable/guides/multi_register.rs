@@ -99,8 +99,8 @@ impl SearchHeuristic for SettledHistory {
             LinearizationResult::Linearizable { order } => Ok(HeuristicResult::Legal {
                 order: order.into_iter().map(|call| self.positions[call]).collect(),
             }),
-            LinearizationResult::NotLinearizable(found) => Ok(HeuristicResult::Illegal {
-                near: self.history.calls[found.stuck].complete.expect("a stuck call has completed"),
+            LinearizationResult::NotLinearizable(counterexample) => Ok(HeuristicResult::Illegal {
+                near: self.history.calls[counterexample.stuck].complete.expect("a stuck call has completed"),
             }),
             LinearizationResult::Exhausted { limit, .. } => Err(limit),
         }

@@ -35,17 +35,17 @@ impl<'a> OnlineLinearizability<'a> {
                 None => is_unread = true,
             }
         }
-        let mut found = self.checker.examine(&history, &self.budget, &Default::default());
+        let mut analysis = self.checker.examine(&history, &self.budget, &Default::default());
         if self.unsupported.is_none() {
-            list_failing(&mut found, &history, &unexplained);
+            list_failing(&mut analysis, &history, &unexplained);
             let has_nothing = !is_unread && !counted.iter().any(|key| key.is_observed);
-            found.judgement.findings.retain(|finding| has_nothing || finding.kind != NOTHING);
-            self.complete(&mut found.judgement, is_unread);
-            count(&mut found.judgement, &counted, unexplained.len());
+            analysis.judgement.findings.retain(|finding| has_nothing || finding.kind != NOTHING);
+            self.complete(&mut analysis.judgement, is_unread);
+            count(&mut analysis.judgement, &counted, unexplained.len());
         }
-        found.judgement = found.judgement.with_property(self.checker.name());
-        let files = evidence(self.checker, &history, &found, &self.budget);
-        (found.judgement, files)
+        analysis.judgement = analysis.judgement.with_property(self.checker.name());
+        let files = evidence(self.checker, &history, &analysis, &self.budget);
+        (analysis.judgement, files)
     }
 
     fn sort_keys(&self) -> KeyGroups<'_, 'a> {
@@ -80,11 +80,11 @@ impl<'a> OnlineLinearizability<'a> {
 }
 
 /// Lists the keys that were not read again among those that also fail.
-fn list_failing(found: &mut LinearizabilityAnalysis, history: &History, unexplained: &[Option<Value>]) {
+fn list_failing(analysis: &mut LinearizabilityAnalysis, history: &History, unexplained: &[Option<Value>]) {
     let failure = |at: Option<usize>| history.operations.get(at?)?.complete_index;
     let mut failing: Vec<_> =
-        found.keys.iter().filter_map(|key| Some((failure(key.stuck)?, &key.key))).collect();
-    let findings = &mut found.judgement.findings;
+        analysis.keys.iter().filter_map(|key| Some((failure(key.stuck)?, &key.key))).collect();
+    let findings = &mut analysis.judgement.findings;
     let Some(first) = findings.iter().position(|finding| finding.valid == Verdict::Invalid) else { return };
     if !unexplained.is_empty() {
         failing.sort_by_key(|(index, _)| *index);

@@ -46,13 +46,13 @@ const READABLE: usize = 12;
 pub(super) fn shrink<M: Model>(
     model: &M,
     operations: &[Operation],
-    found: &KeyLinearizabilityAnalysis,
+    analysis: &KeyLinearizabilityAnalysis,
     budget: &Budget,
 ) -> Option<ShrunkHistory> {
-    let stuck = found.stuck?;
-    let whole = Pieces::from_model(model, operations, &found.key).ok()?;
+    let stuck = analysis.stuck?;
+    let whole = Pieces::from_model(model, operations, &analysis.key).ok()?;
     let tracker = BudgetTracker::new(&Budget { time: budget.time.min(TIME_LIMIT), ..*budget });
-    if let Some(proof) = unexplained(model, &whole, found, &tracker) {
+    if let Some(proof) = unexplained(model, &whole, analysis, &tracker) {
         return Some(ShrunkHistory { proof, illustration: None });
     }
     let (pieces, until) = cut(model, whole, operations.get(stuck)?.complete_index, &tracker);
@@ -61,7 +61,7 @@ pub(super) fn shrink<M: Model>(
     let at = at.unwrap_or(pieces.pieces.len().checked_sub(1)?);
     let kept = without_observations(&trial, without_groups(&trial, at), at);
     let core = |kept: &[usize], sound| FailingSubhistory {
-        key: found.key.clone(),
+        key: analysis.key.clone(),
         operations: kept.iter().map(|at| pieces.pieces[*at].source).collect(),
         open: pieces.forgotten(kept),
         until,
@@ -76,13 +76,13 @@ pub(super) fn shrink<M: Model>(
 fn unexplained<M: Model>(
     model: &M,
     pieces: &Pieces<M>,
-    found: &KeyLinearizabilityAnalysis,
+    analysis: &KeyLinearizabilityAnalysis,
     tracker: &BudgetTracker,
 ) -> Option<FailingSubhistory> {
     let all_pieces: Vec<usize> = (0..pieces.pieces.len()).collect();
     let piece = &pieces.pieces[unreachable(model, &pieces.history(&all_pieces), tracker).ok()??];
     Some(FailingSubhistory {
-        key: found.key.clone(),
+        key: analysis.key.clone(),
         operations: vec![piece.source],
         open: Vec::new(),
         until: piece.call.complete,

@@ -56,7 +56,7 @@ impl<M: Model> Pieces<M> {
             if observation && complete.is_none() {
                 continue;
             }
-            let open = match model.parse(&unanswered(operation), &mut values) {
+            let open = match model.parse(&without_completion(operation), &mut values) {
                 Ok(ParsedOp::Optional(op)) => Some(op),
                 _ => None,
             };
@@ -100,7 +100,7 @@ impl<M: Model> Pieces<M> {
 }
 
 /// The operation as if its completion were unknown.
-fn unanswered(operation: &Operation) -> Operation {
+fn without_completion(operation: &Operation) -> Operation {
     Operation {
         output: Value::Null,
         outcome: Outcome::Info,

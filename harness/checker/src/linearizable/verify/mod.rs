@@ -59,8 +59,9 @@ fn verify_erased(
 ) -> Result<VerifiedVerdict, VerificationError> {
     let found = HistoryFingerprint::new(&history.operations);
     if found != certificate.history {
-        let describe =
-            |print: &HistoryFingerprint| format!("{} operations, checksum {}", print.operations, print.crc32);
+        let describe = |fingerprint: &HistoryFingerprint| {
+            format!("{} operations, checksum {}", fingerprint.operations, fingerprint.crc32)
+        };
         let expected = describe(&certificate.history);
         let found = describe(&found);
         return refuted(format!("it belongs to a different history: expected {expected}, found {found}"));

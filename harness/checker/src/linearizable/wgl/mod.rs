@@ -84,7 +84,7 @@ impl Wgl {
             Err(limit) => return LinearizationResult::Exhausted { limit, placed: 0, at: None },
         };
         match search.run() {
-            Ok(finding) => finding,
+            Ok(result) => result,
             Err(limit) => {
                 LinearizationResult::Exhausted { limit, placed: search.deepest.completed, at: None }
             }

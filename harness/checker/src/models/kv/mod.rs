@@ -39,7 +39,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     name: "kv",
     about: "a key-value store: get, put, append (to a string), cas, delete",
     make: |initial, algorithm| checker(Kv::new(any(initial)), algorithm),
-    fits: |words| words.has(&["get", "put", "append", "delete", "set"], &["cas", "read", "write", "swap"]),
+    fits: |names| names.has(&["get", "put", "append", "delete", "set"], &["cas", "read", "write", "swap"]),
 };
 
 /// The entry of the model `kv-append` in the list of models.

@@ -43,7 +43,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     name: OrderedMap::NAME,
     about: "a map sorted by key: get, put, delete and range scans",
     make: |initial, algorithm| checker(OrderedMap::new(entries(initial)?), algorithm),
-    fits: |words| words.has(&[op::SCAN], &[&op::GETS[..], &op::PUTS[..], &[op::DELETE]].concat()),
+    fits: |names| names.has(&[op::SCAN], &[&op::GETS[..], &op::PUTS[..], &[op::DELETE]].concat()),
 };
 
 /// The maximum number of entries shown per state or result.

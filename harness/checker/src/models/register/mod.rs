@@ -24,7 +24,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     name: "register",
     about: "a single value: read, write",
     make: |initial, algorithm| checker(Register::new(any(initial)), algorithm),
-    fits: |words| words.has(&["read", "write", "swap"], &[]),
+    fits: |names| names.has(&["read", "write", "swap"], &[]),
 };
 
 /// The entry of the model `cas-register` in the list of models.
@@ -32,7 +32,7 @@ pub(super) const CAS_INFO: ModelInfo = ModelInfo {
     name: "cas-register",
     about: "a single value: read, write, cas; a cas that fails its comparison counts as an observation",
     make: |initial, algorithm| checker(Register::with_cas(any(initial)), algorithm),
-    fits: |words| words.has(&["cas"], &["read", "write", "swap"]),
+    fits: |names| names.has(&["cas"], &["read", "write", "swap"]),
 };
 
 /// The `register` and `cas-register` models.

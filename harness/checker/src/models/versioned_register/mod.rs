@@ -42,9 +42,9 @@ pub(super) const KV_INFO: ModelInfo = ModelInfo {
     make: |initial, algorithm| {
         checker(nothing("versioned-kv", initial, VersionedRegister { initial: "".into() })?, algorithm)
     },
-    fits: |words| {
-        words.has(&["put-if-version"], &["get-with-version", "get", "read", "put", "write"])
-            || words.has(&["get-with-version"], &["get"])
+    fits: |names| {
+        names.has(&["put-if-version"], &["get-with-version", "get", "read", "put", "write"])
+            || names.has(&["get-with-version"], &["get"])
     },
 };
 

@@ -35,16 +35,17 @@ pub(super) fn check(logs: &Logs<'_>, anomalies: &mut Anomalies) {
 }
 
 fn explain(logs: &Logs<'_>, cycle: &[Edge]) -> Message {
-    let history = logs.history;
-    let operation = |at: usize| history.list[at].operation;
+    let transactions = logs.transactions;
+    let operation = |at: usize| transactions.list[at].operation;
     let step = |edge: &Edge| {
         let first = describe(operation(edge.from));
         let second = describe(operation(edge.to));
         if edge.kind == Realtime {
             return message!("{} completed before {} began", first, second);
         }
-        let content = history.show(edge.message);
-        let key = history.keys[history.messages[edge.message].0].as_str().expect("keys are strings");
+        let content = transactions.show(edge.message);
+        let key =
+            transactions.keys[transactions.messages[edge.message].0].as_str().expect("keys are strings");
         if edge.kind == Wr {
             message!("{} sent {} to key {key} and {} polled it", first, content, second)
         } else {

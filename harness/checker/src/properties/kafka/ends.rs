@@ -49,12 +49,13 @@ impl Consumer {
     }
 
     /// The keys that an ok transaction has polled, each with the first offset that it has asked for.
-    fn asked(&self, txn: &Transaction<'_>, history: &Transactions<'_>) -> Vec<(usize, i64)> {
+    fn asked(&self, txn: &Transaction<'_>, transactions: &Transactions<'_>) -> Vec<(usize, i64)> {
         let Operation { f, input, output, .. } = txn.operation;
         if *f == "poll"
             && let Some(offsets) = input.as_object()
         {
-            let known = |(name, from): (&String, &Value)| Some((history.position(name)?, from.as_i64()?));
+            let known =
+                |(name, from): (&String, &Value)| Some((transactions.position(name)?, from.as_i64()?));
             return offsets.iter().filter_map(known).collect();
         }
         let is_poll = |step: &Value| step[0] == "poll" && step.get(1).is_some();
@@ -67,24 +68,24 @@ impl Consumer {
 }
 
 impl<'a> Ends<'a> {
-    pub fn new(history: &Transactions<'a>) -> Self {
-        let sends = history.list.iter().filter(|txn| txn.is_ok() && !txn.sends.is_empty());
+    pub fn new(transactions: &Transactions<'a>) -> Self {
+        let sends = transactions.list.iter().filter(|txn| txn.is_ok() && !txn.sends.is_empty());
         let last_send = sends.filter_map(|txn| txn.operation.complete_index).max();
         let mut consumers: HashMap<Process, Consumer> = HashMap::default();
         let mut last_polls = BTreeMap::new();
-        for txn in &history.list {
+        for txn in &transactions.list {
             let process = txn.operation.process;
             let consumer = consumers.entry(process).or_default();
             consumer.follow(txn);
             if !txn.is_ok() || Some(txn.operation.invoke_index) <= last_send {
                 continue;
             }
-            for (key, from) in consumer.asked(txn, history) {
+            for (key, from) in consumer.asked(txn, transactions) {
                 last_polls.insert((key, process), (from, txn));
             }
         }
 
-        let mut polls = vec![Vec::new(); history.keys.len()];
+        let mut polls = vec![Vec::new(); transactions.keys.len()];
         for ((key, _), (from, txn)) in last_polls {
             // A poll that returns messages of other keys may have had no room for this one.
             if txn.polled().next().is_none() {

@@ -38,8 +38,8 @@ pub(super) struct Graph {
 
 impl Graph {
     pub fn new(logs: &Logs<'_>) -> Self {
-        let txns = &logs.history.list;
-        let count = logs.history.list.len();
+        let txns = &logs.transactions.list;
+        let count = logs.transactions.list.len();
         let mut graph = Self { transactions: count, outgoing: vec![Vec::new(); 2 * count] };
         for log in &logs.entries {
             for (first, second) in log.values().zip(log.values().skip(1)) {

@@ -45,7 +45,7 @@ fn further<'a>(first: HighestOffset<'a>, second: HighestOffset<'a>) -> HighestOf
 
 /// The logs of all keys.
 pub(super) struct Logs<'a> {
-    pub history: &'a Transactions<'a>,
+    pub transactions: &'a Transactions<'a>,
     /// For each key, the first message that was found at each offset.
     pub entries: Vec<BTreeMap<i64, Entry<'a>>>,
     traces: Vec<Trace<'a>>,
@@ -55,9 +55,9 @@ pub(super) struct Logs<'a> {
 
 impl<'a> Logs<'a> {
     /// Puts the logs together, and reports offsets with several messages and messages with several offsets.
-    pub fn new(history: &'a Transactions<'a>, anomalies: &mut Anomalies) -> Self {
-        let mut traces = vec![Trace::default(); history.messages.len()];
-        for (at, txn) in history.list.iter().enumerate() {
+    pub fn new(transactions: &'a Transactions<'a>, anomalies: &mut Anomalies) -> Self {
+        let mut traces = vec![Trace::default(); transactions.messages.len()];
+        for (at, txn) in transactions.list.iter().enumerate() {
             for send in &txn.sends {
                 traces[send.message].senders.push(at);
             }
@@ -72,16 +72,20 @@ impl<'a> Logs<'a> {
         let has_committed = |txn: &Transaction<'_>| {
             txn.is_ok() || txn.operation.outcome == Outcome::Info && txn.sends.iter().any(is_shown)
         };
-        let is_committed = history.list.iter().map(has_committed).collect();
-        let mut logs =
-            Self { history, entries: vec![BTreeMap::new(); history.keys.len()], traces, is_committed };
-        for (at, txn) in history.list.iter().enumerate() {
+        let is_committed = transactions.list.iter().map(has_committed).collect();
+        let mut logs = Self {
+            transactions,
+            entries: vec![BTreeMap::new(); transactions.keys.len()],
+            traces,
+            is_committed,
+        };
+        for (at, txn) in transactions.list.iter().enumerate() {
             let sends = if logs.is_committed[at] { txn.sends.as_slice() } else { &[] };
             for send in sends {
                 logs.place(txn.operation, send, anomalies);
             }
         }
-        for txn in &history.list {
+        for txn in &transactions.list {
             for record in txn.polled() {
                 logs.place(txn.operation, record, anomalies);
             }
@@ -90,16 +94,16 @@ impl<'a> Logs<'a> {
     }
 
     fn place(&mut self, witness: &'a Operation, record: &Record, anomalies: &mut Anomalies) {
-        let history = self.history;
+        let transactions = self.transactions;
         let Record { key, message, offset } = *record;
         let trace = &mut self.traces[message];
         let Some(offset) = offset.filter(|offset| !trace.offsets.contains(offset)) else { return };
         trace.offsets.push(offset);
         let shows = || {
-            let content = found(history.messages[message].1);
+            let content = found(transactions.messages[message].1);
             message!(
                 "{}{} has message {} at offset {offset}",
-                history.key_prefix(key),
+                transactions.key_prefix(key),
                 wrong(witness),
                 content
             )
@@ -111,7 +115,7 @@ impl<'a> Logs<'a> {
                     "{}, but {} has {} there",
                     shows(),
                     describe(first.witness),
-                    history.show(first.message)
+                    transactions.show(first.message)
                 )
             });
         }
@@ -154,19 +158,19 @@ impl<'a> Logs<'a> {
 
     /// Reports polled messages that no committed transaction can have sent.
     pub fn check_polled(&self, anomalies: &mut Anomalies) {
-        let history = self.history;
-        for (at, txn) in history.list.iter().enumerate() {
+        let transactions = self.transactions;
+        for (at, txn) in transactions.list.iter().enumerate() {
             for record in txn.polled() {
                 let returned = || {
-                    let content = found(history.messages[record.message].1);
+                    let content = found(transactions.messages[record.message].1);
                     message!(
                         "{}{} returned message {}",
-                        history.key_prefix(record.key),
+                        transactions.key_prefix(record.key),
                         wrong(txn.operation),
                         content
                     )
                 };
-                let sender = |at: usize| history.list[at].operation;
+                let sender = |at: usize| transactions.list[at].operation;
                 match self.traces[record.message].senders[..] {
                     [] => anomalies.add("garbage-read", || message!("{}, which was never sent", returned())),
                     [own] if own == at => anomalies.add("precommitted-read", || {
@@ -187,12 +191,12 @@ impl<'a> Logs<'a> {
 
     /// Reports committed messages that were never polled, and says if the history shows too little.
     pub fn check_sent(&self, anomalies: &mut Anomalies) {
-        let history = self.history;
+        let transactions = self.transactions;
         let coverage = self.coverage();
         let mut unseen = Vec::new();
         let mut acknowledged = 0;
-        let ends = Ends::new(history);
-        for (_, txn) in history.list.iter().enumerate().filter(|(at, _)| self.is_committed[*at]) {
+        let ends = Ends::new(transactions);
+        for (_, txn) in transactions.list.iter().enumerate().filter(|(at, _)| self.is_committed[*at]) {
             acknowledged += if txn.is_ok() { txn.sends.len() } else { 0 };
             for send in txn.sends.iter().filter(|send| self.traces[send.message].reader.is_none()) {
                 let offset = self.traces[send.message].offsets.iter().max();
@@ -200,9 +204,9 @@ impl<'a> Logs<'a> {
                     Some((offset, (_, &(later, reader)))) if *offset <= later => anomalies.add("lost-write", || {
                         message!(
                             "{}{} sent {} to offset {offset}; no poll returned it, although {} reached offset {later}",
-                            history.key_prefix(send.key),
+                            transactions.key_prefix(send.key),
                             wrong(txn.operation),
-                            history.show(send.message),
+                            transactions.show(send.message),
                             describe(reader)
                         )
                     }),
@@ -228,9 +232,9 @@ impl<'a> Logs<'a> {
         anomalies.add("lost-write", || {
             message!(
                 "{}{} sent {}; no poll returned it, although {} reached the end of the log after all sends",
-                self.history.key_prefix(send.key),
+                self.transactions.key_prefix(send.key),
                 wrong(sender),
-                self.history.show(send.message),
+                self.transactions.show(send.message),
                 describe(poll)
             )
         });
@@ -239,7 +243,7 @@ impl<'a> Logs<'a> {
     /// For each key, how far ok transactions have polled. A poll that asks for an offset says nothing about earlier ones.
     fn coverage(&self) -> Vec<PollCoverage<'a>> {
         let mut coverage = vec![PollCoverage::new(); self.entries.len()];
-        for txn in self.history.list.iter().filter(|txn| txn.is_ok()) {
+        for txn in self.transactions.list.iter().filter(|txn| txn.is_ok()) {
             for batch in &txn.batches {
                 let certain = |record: &Record| self.traces[record.message].offsets.iter().min().copied();
                 let Some(offset) = batch.records.iter().filter_map(certain).max() else { continue };
@@ -259,7 +263,7 @@ impl<'a> Logs<'a> {
 
     /// Reports the gaps in the history that make the verdict unknown, and adds the counts of messages.
     fn check_evidence(&self, unseen: &[&Operation], acknowledged: usize, anomalies: &mut Anomalies) {
-        let history = self.history;
+        let transactions = self.transactions;
         let findings = &mut anomalies.findings;
         let polled = self.traces.iter().filter(|trace| trace.reader.is_some()).count();
         if polled == 0 {
@@ -271,7 +275,7 @@ impl<'a> Logs<'a> {
         let lacks_result = |txn: &&Transaction<'_>| {
             txn.is_ok() && txn.operation.output.as_array().is_some_and(|steps| steps.iter().any(is_bare))
         };
-        if let Some(txn) = history.list.iter().find(lacks_result) {
+        if let Some(txn) = transactions.list.iter().find(lacks_result) {
             findings.unknown("no-result", || {
                 message!(
                     "{} succeeded, but its result was not recorded; for a Maelstrom run, use \
@@ -297,10 +301,10 @@ impl<'a> Logs<'a> {
                 message!(
                     "{}message {} appears in both {} and {}; messages must be unique to detect loss or \
                      duplication",
-                    history.key_prefix(history.messages[message].0),
-                    history.show(message),
-                    describe(history.list[first].operation),
-                    describe(history.list[second].operation)
+                    transactions.key_prefix(transactions.messages[message].0),
+                    transactions.show(message),
+                    describe(transactions.list[first].operation),
+                    describe(transactions.list[second].operation)
                 )
             });
         }

@@ -65,18 +65,18 @@ impl Checker for Kafka {
         finding.kind == "lost-write"
     }
 
-    fn judge(&self, view: &HistoryView<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, history: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(KINDS);
         // An operation that cannot be read may have sent or polled anything, so no other finding would be certain.
-        let history = match Transactions::read(&view.operations) {
-            Ok(history) => history,
+        let transactions = match Transactions::read(&history.operations) {
+            Ok(transactions) => transactions,
             Err(why) => {
                 findings.unknown("unsupported", || why);
                 return findings.conclude();
             }
         };
         let mut anomalies = Anomalies { findings, strict: self.strict, tolerated: BTreeMap::new() };
-        let logs = Logs::new(&history, &mut anomalies);
+        let logs = Logs::new(&transactions, &mut anomalies);
         logs.check_polled(&mut anomalies);
         sessions::check(&logs, &mut anomalies);
         cycles::check(&logs, &mut anomalies);

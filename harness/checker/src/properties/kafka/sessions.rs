@@ -35,7 +35,7 @@ struct Session<'a> {
 /// Reports sends that go back, and polls that go back or skip a message.
 pub(super) fn check(logs: &Logs<'_>, anomalies: &mut Anomalies) {
     let mut sessions: HashMap<Process, Session<'_>> = HashMap::default();
-    for (at, txn) in logs.history.list.iter().enumerate() {
+    for (at, txn) in logs.transactions.list.iter().enumerate() {
         let session = sessions.entry(txn.operation.process).or_default();
         if let Some(keys) = &txn.assigned {
             session.assign(keys, txn.operation.f == "subscribe");
@@ -79,7 +79,11 @@ impl<'a> Step<'a, '_> {
             let inner = own.insert(send.key, Some(Position { offset, by, may_have_moved: false })).flatten();
             let Some(last) = inner.or(session.sent.get(&send.key).copied().flatten()) else { continue };
             let got = || {
-                message!("{}{} was assigned offset {offset}", logs.history.key_prefix(send.key), wrong(by))
+                message!(
+                    "{}{} was assigned offset {offset}",
+                    logs.transactions.key_prefix(send.key),
+                    wrong(by)
+                )
             };
             if offset <= last.offset {
                 let kind = if inner.is_some() { "int-nonmonotonic-send" } else { "nonmonotonic-send" };
@@ -133,7 +137,7 @@ impl<'a> Step<'a, '_> {
                 last.map_or_else(|| message!(" when polling from offset {due}"), |last| after(last, by));
             message!(
                 "{}{} returned offset {offset}{}",
-                logs.history.key_prefix(batch.key),
+                logs.transactions.key_prefix(batch.key),
                 wrong(by),
                 context
             )

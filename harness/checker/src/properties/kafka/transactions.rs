@@ -73,7 +73,7 @@ impl<'a> Transactions<'a> {
     /// # Errors
     /// Fails at the first operation that has neither form. The message names its event and what was expected.
     pub fn read(operations: &'a [Operation]) -> Result<Self, Message> {
-        let mut history = Self::default();
+        let mut transactions = Self::default();
         for operation in operations.iter().filter(|operation| !IGNORED.contains(&operation.f.as_str())) {
             let at = operation.invoke_index;
             let f = operation.f.as_str();
@@ -81,12 +81,12 @@ impl<'a> Transactions<'a> {
                 let expected = "send, poll, txn, assign or subscribe";
                 return Err(message!("{}: kafka expected {expected}, found {f:?}", event(at)));
             }
-            let transaction = history.transaction(operation).map_err(|(expected, found)| {
+            let transaction = transactions.transaction(operation).map_err(|(expected, found)| {
                 message!("{}: kafka expected {f} with {expected}, found {}", event(at), show(found))
             })?;
-            history.list.push(transaction);
+            transactions.list.push(transaction);
         }
-        Ok(history)
+        Ok(transactions)
     }
 
     /// The start of a sentence about a key.

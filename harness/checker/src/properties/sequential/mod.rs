@@ -81,10 +81,10 @@ impl<M: Model> Sequential<M> {
         let next = search.deepest();
         let stuck = next.iter().map(|(step, state)| {
             let operation = step.operation;
-            let of = key_prefix(operation.key.as_ref());
+            let prefix = key_prefix(operation.key.as_ref());
             let claim = self.model.claim(&step.op, values);
             let held = self.model.show_state(state, values);
-            message!("{}{} {claim} when the {} was {held}", of, describe(operation), self.model.object())
+            message!("{}{} {claim} when the {} was {held}", prefix, describe(operation), self.model.object())
         });
         message!(
             "no total order of the operations is consistent with each process's order; the longest \

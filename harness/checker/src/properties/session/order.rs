@@ -62,20 +62,20 @@ impl Order<'_, '_> {
     }
 
     fn before_the_first(&self, constraint: &Constraint<'_>) -> Message {
-        let of = key_prefix(self.key.name);
+        let prefix = key_prefix(self.key.name);
         let why = self.why(constraint);
-        message!("{}{}: the register reverted to its initial value", of, why)
+        message!("{}{}: the register reverted to its initial value", prefix, why)
     }
 
     fn reversed(&self, constraint: &Constraint<'_>) -> Message {
         let to = self.value(Some(constraint.to.expect("a reversed constraint orders two writes")));
-        let of = key_prefix(self.key.name);
+        let prefix = key_prefix(self.key.name);
         let why = self.why(constraint);
         let from = self.value(Some(constraint.from));
         message!(
             "{}{}, although the write of {} was acknowledged before the write of {} began: this is a \
              violation if the store orders writes by real time",
-            of,
+            prefix,
             why,
             to,
             from
@@ -87,8 +87,8 @@ impl Order<'_, '_> {
         let mut reasons = vec![self.why(constraint)];
         reasons
             .extend(self.path_back(constraint, component).into_iter().map(|constraint| self.why(constraint)));
-        let of = key_prefix(self.key.name);
-        message!("{}no ordering of the writes explains these observations: {}", of, listed_by(reasons))
+        let prefix = key_prefix(self.key.name);
+        message!("{}no ordering of the writes explains these observations: {}", prefix, listed_by(reasons))
     }
 
     /// A shortest path of constraints from the later version of `constraint` back to its earlier one.

@@ -146,13 +146,13 @@ impl<'a> Traces<'a> {
             (false, None) if step.value == initial => Access::Read(None),
             (false, None) => {
                 findings.unknown("unwritten", || {
-                    let of = key_prefix(key.name);
+                    let prefix = key_prefix(key.name);
                     let what = describe(step.operation);
                     let value = show(step.value);
                     message!(
                         "{}{} returned {}, which was never written; the guarantee does not cover this \
                          case",
-                        of,
+                        prefix,
                         what,
                         value
                     )
@@ -181,7 +181,7 @@ impl<'a> Key<'a> {
         if (earlier.is_some() || step.value == initial) && !self.ambiguous {
             self.ambiguous = true;
             findings.unknown("ambiguous", || {
-                let of = key_prefix(self.name);
+                let prefix = key_prefix(self.name);
                 let what = describe(step.operation);
                 let value = show(step.value);
                 let first = earlier.map_or("which is the key's initial value".into(), |first| {
@@ -190,7 +190,7 @@ impl<'a> Key<'a> {
                 message!(
                     "{}{} writes {}, {}; expected unique values, so that each read identifies the \
                      write it saw",
-                    of,
+                    prefix,
                     what,
                     value,
                     first

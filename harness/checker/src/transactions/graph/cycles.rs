@@ -35,12 +35,12 @@ impl<'g> Tangle<'g> {
 
     /// All such edges of one kind, between nodes.
     fn edges(&self, kind: Kind) -> impl Iterator<Item = (Id, Id)> {
-        let of = move |from| {
+        let edges_from = move |from| {
             self.inner(from)
                 .filter(move |hop| hop.kind == kind)
                 .map(move |hop| (self.view.node(from), self.view.node(hop.to)))
         };
-        (0..self.view.vertices()).filter(|vertex| self.component(*vertex) != NONE).flat_map(of)
+        (0..self.view.vertices()).filter(|vertex| self.component(*vertex) != NONE).flat_map(edges_from)
     }
 
     /// The shortest cycles through some of these edges. With `is_single`, they have no further anti-dependency.

@@ -9,7 +9,7 @@ use ordalia_history::{
 
 use super::error::{MAX_OPERATIONS, TransactionEventError};
 use super::rows::Rows;
-use super::steps::{Verb, answers, compare, micro_op};
+use super::steps::{Verb, compare, matches_invocation, micro_op};
 use super::tables::Tables;
 use super::{HistoryAssumptions, Timestamp, TransactionHistory, Txn};
 use crate::transactions::groups::push;
@@ -138,7 +138,8 @@ impl TransactionHistoryBuilder {
     /// Fails if the event is inconsistent with earlier events.
     pub fn push_micro_ops(&mut self, event: Event, ops: MicroOps) -> Result<(), TransactionEventError> {
         let is_plain = event.process.is_client() && event.key.is_none();
-        let is_asked = |open: &Invocation| open.ops.as_ref().is_some_and(|asked| answers(asked, &ops));
+        let is_asked =
+            |open: &Invocation| open.ops.as_ref().is_some_and(|asked| matches_invocation(asked, &ops));
         let outcome = match (event.kind, self.open.get(&event.process)) {
             (EventType::Invoke, None) if is_plain => return self.invoke(event, Some(ops)),
             (EventType::Invoke, _) => None,

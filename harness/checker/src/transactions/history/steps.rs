@@ -81,7 +81,7 @@ pub(super) fn micro_op(op: &Value) -> Result<Parts<'_>, TransactionEventError> {
 }
 
 /// Whether a completion has the micro-operations of its invocation in their order, and differs only in the results of reads.
-pub(super) fn answers(invoked: &MicroOps, completed: &MicroOps) -> bool {
+pub(super) fn matches_invocation(invoked: &MicroOps, completed: &MicroOps) -> bool {
     let mut completed = completed.iter();
     let is_same = |asked: MicroOp<'_>| {
         completed.next().is_some_and(|done| {

@@ -77,7 +77,7 @@ impl Object for Store {
         ("txn", json!({"Txn": txn}))
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
+    fn respond(&mut self, f: &str, input: &Value) -> OperationResult {
         let mut keys = self.0.last().unwrap().clone();
         let mut response = json!({});
         match f {
@@ -109,8 +109,8 @@ fn is_explained(store: &Store, left: &[&Operation]) -> bool {
             continue;
         }
         let mut after = store.clone();
-        let answer = after.answer(&next.f, &next.input);
-        let is_legal = next.outcome == Outcome::Info || answer.as_ref() == Ok(&next.output);
+        let response = after.respond(&next.f, &next.input);
+        let is_legal = next.outcome == Outcome::Info || response.as_ref() == Ok(&next.output);
         if is_legal && is_explained(&after, &[&left[..at], &left[at + 1..]].concat()) {
             return true;
         }

@@ -16,7 +16,7 @@ pub trait Object {
     /// A random operation with its argument, for values below `domain`.
     fn request(&self, rng: &mut ChaCha8Rng, domain: i64) -> (&'static str, Value);
     /// Executes an operation.
-    fn answer(&mut self, f: &str, input: &Value) -> OperationResult;
+    fn respond(&mut self, f: &str, input: &Value) -> OperationResult;
 }
 
 /// Creates the object for a model.
@@ -52,7 +52,7 @@ impl Object for Table {
         }
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
+    fn respond(&mut self, f: &str, input: &Value) -> OperationResult {
         match f {
             "get" => return Ok(self.0.get(&input.as_i64().unwrap()).cloned().unwrap_or_default()),
             "put" => drop(self.0.insert(input[0].as_i64().unwrap(), input[1].clone())),
@@ -86,7 +86,7 @@ impl Object for Cell {
         }
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
+    fn respond(&mut self, f: &str, input: &Value) -> OperationResult {
         match f {
             "read" => return Ok(self.value.clone()),
             "write" => self.value = input.clone(),
@@ -114,7 +114,7 @@ impl Object for VersionedCell {
         }
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
+    fn respond(&mut self, f: &str, input: &Value) -> OperationResult {
         let version = self.held.as_ref().map(|(_, version)| *version);
         let value = match f {
             "read" => {
@@ -161,7 +161,7 @@ impl Object for Entry {
         }
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
+    fn respond(&mut self, f: &str, input: &Value) -> OperationResult {
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         match f {
             "get" => return Ok(self.read()),
@@ -190,7 +190,7 @@ impl Object for Pair {
         ("txn", (0..count).map(step).collect())
     }
 
-    fn answer(&mut self, _: &str, input: &Value) -> OperationResult {
+    fn respond(&mut self, _: &str, input: &Value) -> OperationResult {
         let mut steps = input.clone();
         for step in steps.as_array_mut().into_iter().flatten() {
             let name = step[1].as_str().unwrap_or_default().to_owned();
@@ -218,7 +218,7 @@ impl Object for Terms {
         }
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
+    fn respond(&mut self, f: &str, input: &Value) -> OperationResult {
         if f == "elect" {
             self.leaders.push(input.clone());
         }
@@ -238,7 +238,7 @@ impl Object for Elements {
         (f, if f == "read" { Value::Null } else { number(rng, domain) })
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
+    fn respond(&mut self, f: &str, input: &Value) -> OperationResult {
         let element = input.as_i64().unwrap_or_default();
         match f {
             "add" => drop(self.elements.insert(element)),
@@ -278,7 +278,7 @@ impl Object for Line {
         }
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
+    fn respond(&mut self, f: &str, input: &Value) -> OperationResult {
         if f == "enqueue" {
             self.values.push_back(input.clone());
             return DONE;
@@ -308,7 +308,7 @@ impl Object for Tally {
         }
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
+    fn respond(&mut self, f: &str, input: &Value) -> OperationResult {
         self.value += match f {
             "add" => input.as_i64().unwrap_or_default(),
             "increment" => 1,
@@ -345,16 +345,16 @@ pub fn simulate(
         }
         let at = rng.random_range(0..open.len());
         let call = open[at].0;
-        let answer = open[at].1.take();
+        let response = open[at].1.take();
         let crashes = rng.random_bool(0.1);
-        match answer {
+        match response {
             _ if crashes => drop(open.swap_remove(at)),
-            None => open[at].1 = Some(object.answer(&operations[call].f, &operations[call].input)),
-            Some(answer) => {
+            None => open[at].1 = Some(object.respond(&operations[call].f, &operations[call].input)),
+            Some(response) => {
                 let operation = &mut operations[call];
                 operation.complete_index = Some(now);
                 operation.completed_ns = Some(now);
-                complete(operation, answer);
+                complete(operation, response);
                 open.swap_remove(at);
             }
         }
@@ -380,8 +380,8 @@ fn invoked(now: u64, f: &str, input: Value) -> Operation {
     }
 }
 
-fn complete(operation: &mut Operation, answer: OperationResult) {
-    (operation.outcome, operation.output, operation.error) = match answer {
+fn complete(operation: &mut Operation, response: OperationResult) {
+    (operation.outcome, operation.output, operation.error) = match response {
         Ok(output) => (Outcome::Ok, output, None),
         Err(kind) => (Outcome::Fail, Value::Null, Some(OpError::new(kind))),
     };
@@ -398,10 +398,10 @@ pub fn flip(rng: &mut ChaCha8Rng, operations: &mut [Operation], make: Maker, dom
     let mut other = make();
     for _ in 0..rng.random_range(0..5) {
         let (f, input) = other.request(rng, domain);
-        let _ = other.answer(f, &input);
+        let _ = other.respond(f, &input);
     }
-    let answer = other.answer(&operation.f, &operation.input);
-    complete(operation, answer);
+    let response = other.respond(&operation.f, &operation.input);
+    complete(operation, response);
 }
 
 /// The history, parsed by the model.

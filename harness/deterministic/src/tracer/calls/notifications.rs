@@ -79,17 +79,17 @@ impl Tracer {
             self.create_descriptor(call, (libc::O_CLOEXEC | libc::O_NONBLOCK) as u64, |_| {
                 Kind::Listener(Listener::default())
             })?;
-        self.watch_for_answers(key).map_err(Failure::internal("watch a listener"))?;
+        self.watch_for_responses(key).map_err(Failure::internal("watch a listener"))?;
         self.process_of(call.tid)?.1.listener = Some(key);
         Ok(Action::Return(number))
     }
 
-    fn watch_for_answers(&self, key: Key) -> Result<(), Errno> {
+    fn watch_for_responses(&self, key: Key) -> Result<(), Errno> {
         let stand_in = &self.descriptors.all.get(&key).ok_or(Errno::EBADF)?.stand_in;
         // The twin of a new stand-in has one unread byte.
         stand_in.receive(&mut [0])?;
         let twin = stand_in.twin.as_ref().ok_or(Errno::EBADF)?;
-        self.poller.modify(twin, &mut EventSource::Answers(key).event(EpollFlags::EPOLLIN))
+        self.poller.modify(twin, &mut EventSource::Responses(key).event(EpollFlags::EPOLLIN))
     }
 
     /// Holds a watched call until its listener responds. Returns `None` if the call should then proceed.
@@ -101,10 +101,10 @@ impl Tracer {
             return Ok(Some(Action::Block));
         };
 
-        let Some(answer) = known.answer else { return Ok(Some(Action::Block)) };
+        let Some(response) = known.response else { return Ok(Some(Action::Block)) };
         listener.calls.remove(&id);
         call.is_watched = false;
-        Ok(match answer {
+        Ok(match response {
             SyscallResponse::Continue => None,
             SyscallResponse::Return(result) => Some(Action::Return(result)),
         })
@@ -116,7 +116,7 @@ impl Tracer {
         let id = listener.last_id + 1;
         if descriptor.stand_in.send(&encode(id, call)).is_ok() {
             listener.last_id = id;
-            listener.calls.insert(id, Notification { tid: call.tid, answer: None });
+            listener.calls.insert(id, Notification { tid: call.tid, response: None });
         } else {
             // The socket is full.
             call.retry_ns = Some(self.after(MILLISECOND));
@@ -125,17 +125,17 @@ impl Tracer {
     }
 
     /// Reads responses from a listener that has become readable, or detects that it was closed.
-    pub(in crate::tracer) fn take_answers(&mut self, key: Key) {
-        let mut response = [[0; 8]; 3];
+    pub(in crate::tracer) fn take_responses(&mut self, key: Key) {
+        let mut raw = [[0; 8]; 3];
         while let Some(descriptor) = self.descriptors.all.get(&key) {
-            match descriptor.stand_in.receive(response.as_flattened_mut()) {
-                Ok(length) if length == size_of_val(&response) => {}
+            match descriptor.stand_in.receive(raw.as_flattened_mut()) {
+                Ok(length) if length == size_of_val(&raw) => {}
                 Err(Errno::EAGAIN) => return,
                 _ => return self.close_descriptor(key),
             }
-            let (id, answer) = decode(response);
+            let (id, response) = decode(raw);
             if let Some(notification) = self.listener(key).and_then(|listener| listener.calls.get_mut(&id)) {
-                notification.answer = Some(answer);
+                notification.response = Some(response);
                 let tid = notification.tid;
                 self.wake(tid);
             }
@@ -181,12 +181,12 @@ fn encode(id: u64, call: &Call) -> Vec<u8> {
 }
 
 /// Decodes the ID and response from a `struct seccomp_notif_resp`.
-fn decode(response: [[u8; 8]; 3]) -> (u64, SyscallResponse) {
-    let [id, value, error_and_flags] = response.map(u64::from_ne_bytes);
-    let answer = match error_and_flags as i32 {
+fn decode(raw: [[u8; 8]; 3]) -> (u64, SyscallResponse) {
+    let [id, value, error_and_flags] = raw.map(u64::from_ne_bytes);
+    let response = match error_and_flags as i32 {
         _ if error_and_flags >> 32 & libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE != 0 => SyscallResponse::Continue,
         0 => SyscallResponse::Return(value as i64),
         error => SyscallResponse::Return(error.into()),
     };
-    (id, answer)
+    (id, response)
 }

@@ -17,7 +17,7 @@ pub(in crate::tracer) struct Listener {
 #[derive(Debug)]
 pub(in crate::tracer) struct Notification {
     pub tid: i32,
-    pub answer: Option<SyscallResponse>,
+    pub response: Option<SyscallResponse>,
 }
 
 #[derive(Clone, Copy, Debug)]

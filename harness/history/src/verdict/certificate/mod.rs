@@ -157,7 +157,7 @@ impl Certificate {
         model: &str,
         initial: Option<&Value>,
         history: &History,
-        found: &LinearizabilityAnalysis,
+        analysis: &LinearizabilityAnalysis,
         core: Option<&FailingSubhistory>,
     ) -> Result<Self, NoProofError> {
         let invoked = |positions: &[usize]| -> Vec<u64> {
@@ -165,10 +165,10 @@ impl Certificate {
         };
         let mut keys = Vec::new();
         let mut violation = None;
-        match found.judgement.valid {
+        match analysis.judgement.valid {
             Verdict::Unknown => return Err(NoProofError::Unknown),
             Verdict::Valid => keys.extend(
-                found
+                analysis
                     .keys
                     .iter()
                     .map(|key| KeyLinearization { key: key.key.clone(), linearization: invoked(&key.order) }),

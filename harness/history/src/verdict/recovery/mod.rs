@@ -82,21 +82,21 @@ impl RecoveryTimeChecker {
 
     fn judge_source(&self, source: &dyn OperationSource) -> Judgement {
         let faults = source.faults();
-        let mut answers = ResponsesAfterFaults::after(&faults);
+        let mut responses = ResponsesAfterFaults::after(&faults);
         let mut quiet = QuietTimes::new(&faults);
         let mut attempt_span = AttemptSpan::after_last_heal(&faults);
         source.each_of_clients(&mut |operation| {
-            answers.add(operation);
+            responses.add(operation);
             quiet.add(operation);
             attempt_span.add(operation);
         });
-        let mut recoveries = recoveries(&faults, &answers);
+        let mut recoveries = recoveries(&faults, &responses);
         for recovery in &mut recoveries {
             recovery.wait_for_each_kind(&quiet, &faults);
             recovery.leave_out_idle_time(&quiet);
         }
         let mut judgement = Judgement::new(Verdict::Valid);
-        self.judge_the_end(&faults, attempt_span.length_ns(), &answers, &mut judgement);
+        self.judge_the_end(&faults, attempt_span.length_ns(), &responses, &mut judgement);
         judgement.detail("worst_ns", recoveries.iter().filter_map(|recovery| recovery.recovery_ns).max());
         judgement.set(&FaultRecoverySummary { recoveries });
         judgement
@@ -107,7 +107,7 @@ impl RecoveryTimeChecker {
         &self,
         faults: &[FaultWindow],
         tried_ns: u64,
-        answers: &ResponsesAfterFaults,
+        responses: &ResponsesAfterFaults,
         judgement: &mut Judgement,
     ) {
         if let Some(fault) = faults.iter().find(|fault| fault.end_ns.is_none()) {
@@ -116,7 +116,7 @@ impl RecoveryTimeChecker {
         }
         let Some(last) = faults.iter().max_by_key(|fault| fault.end_ns) else { return };
         let healed = last.end_ns.unwrap_or(u64::MAX);
-        if answers.first_from(healed).is_some() {
+        if responses.first_from(healed).is_some() {
             return;
         }
         let fault = name(last);
@@ -212,13 +212,13 @@ impl AttemptSpan {
 
 /// Measures the recovery from each fault, up to the first response of any type. The results are ordered by
 /// fault start time.
-pub fn recoveries(faults: &[FaultWindow], answers: &ResponsesAfterFaults) -> Vec<FaultRecovery> {
-    faults.iter().map(|fault| measure(fault, faults, answers)).collect()
+pub fn recoveries(faults: &[FaultWindow], responses: &ResponsesAfterFaults) -> Vec<FaultRecovery> {
+    faults.iter().map(|fault| measure(fault, faults, responses)).collect()
 }
 
-fn measure(fault: &FaultWindow, faults: &[FaultWindow], answers: &ResponsesAfterFaults) -> FaultRecovery {
+fn measure(fault: &FaultWindow, faults: &[FaultWindow], responses: &ResponsesAfterFaults) -> FaultRecovery {
     let clear_ns = fault.end_ns.and_then(|end| clear_from(end, faults));
-    let first_ok_ns = clear_ns.and_then(|clear| answers.first_from(clear));
+    let first_ok_ns = clear_ns.and_then(|clear| responses.first_from(clear));
     let interrupted_by = clear_ns
         .and_then(|clear| next_fault(faults, clear))
         .filter(|next| first_ok_ns.is_none_or(|first| first > next.start_ns))

@@ -90,9 +90,9 @@ impl World<'_> {
     }
 
     /// Records that a node has served or rejected the administrator's request with this number.
-    pub(in crate::world) fn note_change_reply(&mut self, call: u64, is_answer: bool) {
+    pub(in crate::world) fn note_change_reply(&mut self, call: u64, is_response: bool) {
         let administrator = &mut self.injectors.administrator;
-        if administrator.open.take_if(|open| is_answer && call > open.after_call).is_some() {
+        if administrator.open.take_if(|open| is_response && call > open.after_call).is_some() {
             administrator.outside.clone_from(&administrator.absent);
             for removed in administrator.removed.values_mut() {
                 removed.extend(&administrator.absent);

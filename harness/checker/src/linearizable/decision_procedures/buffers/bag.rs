@@ -101,7 +101,7 @@ fn by_rank(history: &BufferHistory<'_>) -> Result<Pairs, DecisionProcedureResult
 fn value_calls(history: &BufferHistory<'_>) -> Vec<ValueCalls> {
     let mut indices = vec![NO_CALL; history.values()];
     let mut by_value: Vec<ValueCalls> = Vec::new();
-    let mut of = |value: ValueId, span: Span, is_put: bool| {
+    let mut add = |value: ValueId, span: Span, is_put: bool| {
         let index = &mut indices[value.number() as usize];
         if *index == NO_CALL {
             *index = by_value.len() as u32;
@@ -111,13 +111,13 @@ fn value_calls(history: &BufferHistory<'_>) -> Vec<ValueCalls> {
         if is_put { value_calls.puts.push(span) } else { value_calls.takes.push(span) }
     };
     for value in history.initial {
-        of(*value, (0, 0, NO_CALL), true);
+        add(*value, (0, 0, NO_CALL), true);
     }
     for (at, call) in history.calls.iter().enumerate() {
         let span = (history.from(call), history.by(call), at as u32);
         match call.op {
-            QueueOrStackOp::Put(value) => of(value, span, true),
-            QueueOrStackOp::Take(value) if call.complete.is_some() => of(value, span, false),
+            QueueOrStackOp::Put(value) => add(value, span, true),
+            QueueOrStackOp::Take(value) if call.complete.is_some() => add(value, span, false),
             QueueOrStackOp::Take(_) | QueueOrStackOp::Empty | QueueOrStackOp::TakeUnknown => {}
         }
     }

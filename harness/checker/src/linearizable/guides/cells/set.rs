@@ -19,7 +19,7 @@ pub(crate) fn set_guide(
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
     reserve(history.calls.len(), reservation)?;
-    let mut elements = Elements::from_task(history);
+    let mut elements = Elements::new(history);
     let mut calls = Vec::with_capacity(history.calls.len());
     for call in &history.calls {
         calls.push(call.with(match &call.op {
@@ -61,7 +61,7 @@ struct Elements {
 }
 
 impl Elements {
-    fn from_task(history: &ObjectHistory<Set>) -> Self {
+    fn new(history: &ObjectHistory<Set>) -> Self {
         let largest = |call: &Call<SetOp>| match &call.op {
             SetOp::Add(element) | SetOp::Remove(element) | SetOp::Contains(element, _) => Some(*element),
             SetOp::Read(elements) => elements.list().last().copied(),

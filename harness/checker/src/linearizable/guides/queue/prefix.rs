@@ -132,11 +132,11 @@ impl Prefix {
 
     /// How far the pairs, with this one, depart from the order of completion. Calls that complete late are better kept.
     pub(super) fn inversions_after(&self, pair: Pair, queue: &Queue) -> u64 {
-        let of = |part, unpaired: &UnpairedCalls, spans: &[Span]| match part {
+        let inversions = |part, unpaired: &UnpairedCalls, spans: &[Span]| match part {
             Part::Completed(at) => unpaired.inversions_after(&spans[at as usize]),
             Part::Crashed(_) => unpaired.inversions,
         };
-        of(pair.put, &self.puts, &queue.puts) + of(pair.take, &self.takes, &queue.takes)
+        inversions(pair.put, &self.puts, &queue.puts) + inversions(pair.take, &self.takes, &queue.takes)
     }
 
     /// The completed puts that are not paired, in order of invocation.

@@ -89,11 +89,11 @@ impl<'a> Store<'a> {
     }
 
     /// Whether a key has the revision that a response shows, and its value if the response has that.
-    pub fn has(&self, found: &KeyValue, value: Option<&Content>) -> bool {
-        self.entries.get(found.key.as_str()).is_some_and(|entry| {
-            entry.mod_revision == found.mod_revision
-                && found.version.is_none_or(|version| version == entry.version)
-                && found.create_revision.is_none_or(|revision| revision == entry.create_revision)
+    pub fn has(&self, key_value: &KeyValue, value: Option<&Content>) -> bool {
+        self.entries.get(key_value.key.as_str()).is_some_and(|entry| {
+            entry.mod_revision == key_value.mod_revision
+                && key_value.version.is_none_or(|version| version == entry.version)
+                && key_value.create_revision.is_none_or(|revision| revision == entry.create_revision)
                 && (value.is_none() || value == entry.value)
         })
     }
@@ -161,23 +161,23 @@ impl<'a> Store<'a> {
             keys.truncate(range.limit);
         }
 
-        let returned: Vec<&str> = result.found.iter().map(|found| found.key.as_str()).collect();
+        let returned: Vec<&str> = result.found.iter().map(|key_value| key_value.key.as_str()).collect();
         if returned != keys {
             return Err(format!("returned the keys {returned:?}, expected {keys:?}"));
         }
         if let Some(counted) = result.count.filter(|counted| *counted != count) {
             return Err(format!("counted {counted} keys, expected {count}"));
         }
-        for found in &result.found {
-            if !self.has(found, (!range.keys_only).then_some(&found.value)) {
-                return Err(self.describe_difference(found));
+        for key_value in &result.found {
+            if !self.has(key_value, (!range.keys_only).then_some(&key_value.value)) {
+                return Err(self.describe_difference(key_value));
             }
         }
         Ok(())
     }
 
-    fn describe_difference(&self, found: &KeyValue) -> String {
-        let KeyValue { key, value, mod_revision, version, create_revision } = found;
+    fn describe_difference(&self, key_value: &KeyValue) -> String {
+        let KeyValue { key, value, mod_revision, version, create_revision } = key_value;
         if let Some(entry) = self.entries.get(key.as_str())
             && let Some(created) = *create_revision
             && created != entry.create_revision

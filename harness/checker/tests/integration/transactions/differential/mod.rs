@@ -94,7 +94,7 @@ fn forge(certificate: Option<Certificate>, events: &[Event], level: Level, holdi
 }
 
 fn sample(histories: u64, has_timestamps: bool) {
-    let mut answers = BTreeSet::new();
+    let mut verdicts = BTreeSet::new();
     for mut rng in (0..histories).map(ChaCha8Rng::seed_from_u64) {
         let count = rng.random_range(2..=5);
         let keys = KEYS.choose(&mut rng).unwrap();
@@ -104,7 +104,7 @@ fn sample(histories: u64, has_timestamps: bool) {
         if has_timestamps {
             stamp(&mut rng, &mut txns);
         }
-        answers.insert(compare(&txns));
+        verdicts.insert(compare(&txns));
         let certificate = prove(&events(&txns), level);
         if has_timestamps && rng.random_bool(0.5) {
             stamp(&mut rng, &mut txns)
@@ -114,9 +114,9 @@ fn sample(histories: u64, has_timestamps: bool) {
         let holding = compare(&txns);
         prove(&events(&txns), level);
         forge(certificate, &events(&txns), level, &holding);
-        answers.insert(holding);
+        verdicts.insert(holding);
     }
-    assert!(answers.len() >= 20, "only {} different answers", answers.len());
+    assert!(verdicts.len() >= 20, "only {} different answers", verdicts.len());
 }
 
 #[test]

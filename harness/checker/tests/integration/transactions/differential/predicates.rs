@@ -183,14 +183,14 @@ impl World {
 }
 
 fn sample(histories: u64, choices: &'static [Predicate]) {
-    let mut answers = BTreeSet::new();
+    let mut verdicts = BTreeSet::new();
     for mut rng in (0..histories).map(ChaCha8Rng::seed_from_u64) {
         let mut world = World::random(&mut rng, choices);
         let level = Level::ALL.choose(&mut rng).unwrap().1;
         let Some(holding) = world.holding() else { continue };
         expect(&world.events(), &holding);
         let certificate = prove(&world.events(), level);
-        answers.insert(holding);
+        verdicts.insert(holding);
         // One predicate read drops a row, or returns one more.
         let txn = rng.random_range(0..world.txns.len());
         let Txn { ops, rows, .. } = world.txns[txn].clone();
@@ -206,7 +206,7 @@ fn sample(histories: u64, choices: &'static [Predicate]) {
         prove(&world.events(), level);
         forge(certificate, &world.events(), level, &holding);
     }
-    assert!(answers.len() >= 10, "only {} different answers", answers.len());
+    assert!(verdicts.len() >= 10, "only {} different answers", verdicts.len());
 }
 
 #[test]
