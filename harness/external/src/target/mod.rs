@@ -109,12 +109,16 @@ impl ExternalTarget {
         let site = site::choose(&file, &common, plan)?;
         let has_restart_policy = matches!(&site, Site::Containers(project) if project.restarts_nodes());
         let has_watchdog = file.watchdog.unwrap_or(has_restart_policy);
-        let (transport, note) = match network::choose(&file, &site, NETWORK.text(given), plan.is_deterministic())?
-        {
-            network::Links::Controlled(transport) => (Some(transport), None),
-            network::Links::ClientsOnly => (Some(Transport::Streams), Some(network::CLIENT_LINKS.to_owned())),
-            network::Links::Direct(why) => (None, Some(format!("link faults are unavailable because {why}"))),
-        };
+        let (transport, note) =
+            match network::choose(&file, &site, NETWORK.text(given), plan.is_deterministic())? {
+                network::Links::Controlled(transport) => (Some(transport), None),
+                network::Links::ClientsOnly => {
+                    (Some(Transport::Streams), Some(network::CLIENT_LINKS.to_owned()))
+                }
+                network::Links::Direct(why) => {
+                    (None, Some(format!("link faults are unavailable because {why}")))
+                }
+            };
         let name = system.info.name.clone();
         let options = given.clone();
         let mut faults = faults::kinds(&file, transport);

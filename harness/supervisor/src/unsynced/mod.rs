@@ -24,6 +24,7 @@ mod names;
 mod observed;
 mod pinned;
 mod power_loss;
+mod snapshot;
 mod synced_parts;
 mod unfollowed;
 mod unwritten;

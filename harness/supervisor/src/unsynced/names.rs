@@ -12,9 +12,9 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use super::attributes;
-use super::observed::Snapshot;
 use super::pinned::PinnedInode;
 use super::power_loss::EntryChange;
+use super::snapshot::Snapshot;
 use crate::DataDirectory;
 use crate::data::{Entry, Inode, path_of};
 

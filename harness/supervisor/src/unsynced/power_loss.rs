@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::UnsyncedChanges;
 use super::file::{Resizes, UndoScope, UnsyncedFile};
 use super::names::UndoneNameChanges;
-use super::observed::Snapshot;
+use super::snapshot::Snapshot;
 use crate::data::{Entry, Inode};
 
 /// The maximum number of files in each of [`PowerLossReport`]'s lists.
