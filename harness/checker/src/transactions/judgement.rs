@@ -100,12 +100,12 @@ impl Analysis<'_> {
                 format!("the transactions have no sessions, so {} cannot be checked", self.level),
             );
         }
-        // Only the named levels are decided.
-        let is_named = Level::ALL.iter().any(|(_, level)| *level == self.level);
-        assert!(
-            !is_named || judgement.valid >= self.verdict(self.level),
-            "a level that is not shown to hold has a finding"
-        );
+        if judgement.valid < self.verdict(self.level) {
+            let is_named = Level::ALL.iter().any(|(_, level)| *level == self.level);
+            assert!(!is_named, "a named level that is not shown to hold has a finding");
+            judgement
+                .unknown("undecided", "this level is not a named one, and no stronger named level holds");
+        }
         let verdict = |level| {
             let is_proved = doubts.is_empty() && !lacks_sessions(level);
             self.verdict(level).max(if is_proved { Verdict::Valid } else { Verdict::Unknown })
