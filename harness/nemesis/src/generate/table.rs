@@ -34,8 +34,12 @@ impl FaultTable {
         let spares_minority = has_leader && !selection.all_kinds().contains(&FaultKind::Membership);
         let rows_for = |kind: FaultKind| -> Vec<TableRow> {
             let info = kind.info();
+            // Damage hits the first group, which needs a minority to spare.
+            let has_replicas = kind != FaultKind::Disk
+                || selection.damaged_nodes.is_some()
+                || groups.first().is_none_or(|first| first.nodes.len() >= 3);
             let is_tolerated = |variant: &Variant| {
-                spares_minority || !variant.lasting || selection.names(kind, variant.name)
+                !variant.lasting || has_replicas && (spares_minority || selection.names(kind, variant.name))
             };
             let is_eligible =
                 |row: &&TableRow| match info.variants.iter().find(|variant| variant.name == row.variant) {

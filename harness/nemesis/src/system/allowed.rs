@@ -512,6 +512,16 @@ mod tests {
     }
 
     #[test]
+    fn a_first_group_without_replicas_is_not_damaged() {
+        let (database, clients) = NodeId::all(3).into_iter().partition(|node| node.number() == 1);
+        let groups = vec![NodeGroup::new("db", database), NodeGroup::new("app", clients)];
+        let cluster = crate::ClusterUnderTest { groups, ..crate::ClusterUnderTest::new(3) };
+        let selection = FaultSelection::parse("kill,disk:wipe").unwrap();
+        let schedule = crate::generate_for(1, &cluster, 60_000, &selection);
+        assert!(!schedule.faults.iter().any(|timed| timed.fault.is_lasting()));
+    }
+
+    #[test]
     fn versions_change_only_as_the_target_allows() {
         let with =
             |versions| real().supporting(FaultCapabilities { versions, ..FaultCapabilities::default() });
