@@ -25,9 +25,9 @@
 //! Each workload adds [`Stats`] to its own checkers, because only the workload knows what counts as an
 //! observation. An imported history has no run record, so only [`require_observation`] applies to it.
 //!
-//! The rules are the same for every claim. If a stored run violates its claim, [`judge_claim`] finds the
-//! strongest weaker claims that still hold. A [`Trail`] follows the value of a violation through the system, and
-//! [`SuspectFaults`] names the faults that the evidence points to.
+//! The rules are the same for every claim. If a stored run violates its claim, [`judge_claim`] finds the strongest
+//! weaker claims that still hold. A [`Trail`] traces the value involved in a violation through the system, and
+//! [`SuspectFaults`] identifies the faults that probably caused it.
 
 mod coverage;
 mod evidence;

@@ -1,7 +1,9 @@
-//! Failover attempts: the record of each failover that was due, and the rules for missed ones.
+//! Records each failover that was due, and decides when missed failovers prevent a pass.
 //!
-//! A fixed schedule may end a fault while a correct system is still repeating a split vote, so one miss proves little. Misses
-//! count against a system if they are far longer than any failover that it completed, or if they leave many runs without one.
+//! A failover is *due* once a fault has removed only the leader for longer than the system's failover time. It is
+//! *missed* if no other node takes over before the fault ends. One miss proves little, because a correct system may
+//! still be resolving a split vote at that point. Misses count against a system only if they last much longer than its
+//! slowest completed failover, or if they leave many runs with no failover at all.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,13 +16,13 @@ use serde::{Deserialize, Serialize};
 
 use super::Requirement;
 
-/// A miss may just be a slow failover unless it lasted this many times as long as the slowest completed one.
+/// A miss is treated as a slow failover unless it outlasts the slowest completed failover by this factor.
 const SLOW_FAILOVER_FACTOR: u64 = 2;
 
-/// Misses are frequent if they leave one run in this many without a failover.
+/// Misses are frequent if they leave at least one in this many runs without a failover.
 const FREQUENT_ONE_IN: u64 = 4;
 
-/// What to change if the missed failovers are merely slow.
+/// Advice for the case where the missed failovers are merely slow.
 const ADVICE: &str = "if the system needs more time, raise --failover-time or lengthen the faults";
 
 /// The result of a failover that was due.
@@ -29,18 +31,18 @@ const ADVICE: &str = "if the system needs more time, raise --failover-time or le
 pub enum FailoverOutcome {
     /// Another node took over.
     Completed,
-    /// No node took over, but the run does not prove a liveness violation. Usually the fault ended too soon for that.
+    /// No node took over, but the run does not prove a liveness violation, usually because the fault ended too soon.
     Missed,
     /// No node took over within the failover limit, and writes stopped. This is a liveness violation.
     Failed,
-    /// No failover was observed, but an overloaded machine or a lack of requests may be the reason.
+    /// No failover was observed, but machine overload or a lack of requests may explain why.
     Inconclusive,
 }
 
 /// A fault that removed only the leader, and left the other nodes undisturbed for longer than the failover time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailoverAttempt {
-    /// The fault's number in the schedule.
+    /// The fault's ID in the schedule.
     pub fault: u64,
     /// The fault's label, such as `kill leader (n2)`.
     pub label: String,
@@ -53,32 +55,32 @@ pub struct FailoverAttempt {
     pub group: Option<String>,
     /// When the other nodes could begin to take over, in nanoseconds since the start of the load.
     pub start_ns: u64,
-    /// How long the failover took or, if it did not happen, how long it could have taken, in nanoseconds.
+    /// How long the failover took, in nanoseconds. If none happened, this is how long the other nodes had to take over.
     pub waited_ns: u64,
     /// Whether another node took over.
     pub outcome: FailoverOutcome,
 }
 
 impl FailoverAttempt {
-    /// Returns true if the system had a fair chance to fail over, and did not.
+    /// Returns true if the system had enough time to fail over but did not.
     pub fn is_miss(&self) -> bool {
         matches!(self.outcome, FailoverOutcome::Missed | FailoverOutcome::Failed)
     }
 
-    /// Returns the requirement that a completed attempt is evidence for.
+    /// Returns the requirement that this attempt satisfies if it completes.
     pub(super) fn requirement(&self) -> Requirement {
         Requirement::Failover { group: self.group.clone(), cause: Some(self.cause) }
     }
 }
 
-/// Writes the fault and its timing, as in `kill leader (n2) at 1.20 s, for 3.00 s`.
+/// Formats the fault and its timing, as in `kill leader (n2) at 1.20 s, for 3.00 s`.
 impl fmt::Display for FailoverAttempt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} at {}, for {}", self.label, duration(self.start_ns), duration(self.waited_ns))
     }
 }
 
-/// The attempts that share a group and a cause.
+/// Statistics for the attempts with the same group and cause.
 #[derive(Clone, Debug, Default)]
 struct Tally {
     /// The duration of the slowest completed failover, in nanoseconds.
@@ -90,6 +92,7 @@ struct Tally {
 }
 
 impl Tally {
+    /// Returns whether a miss lasted too long to be explained as a slow failover.
     fn is_unexplained(&self, miss_ns: u64) -> bool {
         self.slowest_ns.is_none_or(|slowest_ns| miss_ns > slowest_ns.saturating_mul(SLOW_FAILOVER_FACTOR))
     }
@@ -99,8 +102,8 @@ impl Tally {
     }
 }
 
-/// The failover attempts in one run or in a batch. Crashes and silences are timed separately, because most systems detect
-/// them by different mechanisms.
+/// The failover attempts in a run or a batch. Crashes and silent failures (partitions and pauses) are tallied
+/// separately, because most systems detect them by different mechanisms.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FailoverTallies(BTreeMap<Requirement, Tally>);
 
@@ -141,7 +144,7 @@ impl FailoverTallies {
         self.0.values().map(|tally| tally.misses_ns.len()).sum()
     }
 
-    /// Returns whether the misses in one of the tallies count against a batch of `runs` runs.
+    /// Returns whether `tally` has enough misses to prevent a batch of `runs` runs from passing.
     fn has_repeated_misses(&self, tally: &Tally, runs: u64) -> bool {
         let all_unexplained: usize = self.0.values().map(Tally::unexplained).sum();
         let is_frequent = tally.runs_without >= 2 && tally.runs_without * FREQUENT_ONE_IN >= runs;
@@ -168,8 +171,9 @@ impl FailoverTallies {
     }
 }
 
-/// Returns the misses that keep a single run from passing: the latest of each kind, if misses are repeated or nothing later
-/// shows that the system can still fail over. `attempts` must be in chronological order.
+/// Returns the misses that prevent a single run from passing. These are the latest unexplained miss for each group and
+/// cause, unless it was an isolated miss and the system failed over afterwards. `attempts` must be in chronological
+/// order.
 pub(super) fn unresolved_misses<'a>(
     info: &RunInfo,
     attempts: &'a [FailoverAttempt],
@@ -191,8 +195,9 @@ pub(super) fn unresolved_misses<'a>(
     unresolved
 }
 
-/// Returns whether the `later` attempts include a failover of the kind that was missed. If the leader is unknown, the removal
-/// of a follower also looks like one. Only removing every node in succession is then certain to include the leader.
+/// Returns whether the `later` attempts include a failover of the kind that was missed. If the leader is unknown,
+/// removing a follower looks like a successful failover, so consecutive attempts must have removed every possible
+/// leader.
 fn has_failed_over(info: &RunInfo, miss: &FailoverAttempt, later: &[FailoverAttempt]) -> bool {
     let suspects = PossibleLeader::all(&info.all_groups(), miss.group.as_deref());
     let is_comparable = |attempt: &FailoverAttempt| {

@@ -1,4 +1,4 @@
-//! Derives the requirements of a test from its plan and its target.
+//! Derives a test's requirements from its plan and target.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ use super::{CoverageEntry, Requirement, RequirementScope};
 use crate::Stats;
 use crate::run::required_reads;
 
-/// The common effects of faults, each with its name in the "not tested" line.
+/// Common fault effects, and their names in the "not tested" summary line.
 pub(super) const COMMON_EFFECTS: [(FaultEffect, &str); 9] = [
     (FaultEffect::EndsProcess, "crashes"),
     (FaultEffect::InterruptsStep, "crash points"),
@@ -44,7 +44,7 @@ pub fn requirements(info: &RunInfo, schedule: &Schedule, criteria: &VerdictCrite
     derive(info, schedule, criteria, operations)
 }
 
-/// Lists the requirements of a test. `operations` are those that its workload's [`Stats`] has stated.
+/// Returns a test's requirements. `operations` contains the requirements defined by the workload's [`Stats`].
 pub(super) fn derive(
     info: &RunInfo,
     schedule: &Schedule,
@@ -68,7 +68,7 @@ pub(super) fn derive(
     entries
 }
 
-/// The name of the claim, or else the names of the workload's checkers.
+/// Returns the claim's name, or the names of the workload's checkers if there is no claim.
 fn claim_name(criteria: &VerdictCriteria) -> String {
     if let Some(claim) = &criteria.claim {
         return claim.name.clone();
@@ -84,8 +84,8 @@ fn add_faults(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEnt
     let mut requested = schedule.request.as_ref().map(|request| request.faults.clone()).unwrap_or_default();
     let scheduled = BTreeSet::from_iter(schedule.faults.iter().map(RequestedFault::satisfied_by));
 
-    // A generated fault may miss, for example because its node is down already. A handwritten one may not. A generated
-    // schedule has no fault after the end of the load, so such a fault was added by hand.
+    // A generated fault may have no effect, for example because its node is already down, but every handwritten fault
+    // must take effect. Generated schedules end with the load phase, so any later fault was added by hand.
     let is_handwritten = |timed: &&TimedFault| {
         schedule.seed.is_none() || (schedule.tail_ms.is_none() && timed.at_ms >= info.time_limit_ms())
     };
@@ -124,15 +124,15 @@ fn add_faults(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEnt
     }
 }
 
-/// Any single recorded round may miss its event, but rounds that all miss it have tested only a few partitions. Each step of a
-/// script has a requirement of its own.
+/// Requires each trigger that rounds wait for to fire at least once. If every round times out instead, the run has
+/// tested only a few partitions. Script steps are excluded, because each step is a separate requirement.
 fn add_round_events(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEntry>) {
     let rounds = schedule.faults.iter().filter(|timed| timed.round.is_some() && timed.origin.is_none());
     for trigger in BTreeSet::from_iter(rounds.flat_map(TimedFault::triggers)) {
         let need = if schedule.seed.is_none() {
             RequirementScope::Run
         } else if trigger != TimedFault::ACKNOWLEDGED {
-            // Generated rounds do not know whether the system writes to a disk, or ever changes its leader.
+            // The generator does not know whether the system ever writes to disk or changes its leader.
             RequirementScope::Optional
         } else if info.simulated || info.plan.randomize {
             RequirementScope::Batch
@@ -143,7 +143,7 @@ fn add_round_events(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<Cover
     }
 }
 
-/// Names the variant of a request that only stalls of single threads satisfy, because they are no evidence for a paused node.
+/// Narrows a pause request to thread stalls if all scheduled pauses are stalls, which do not test a fully paused node.
 fn with_stall_variant(requested: RequestedFault, faults: &[TimedFault]) -> RequestedFault {
     let stalls = RequestedFault::stalls();
     let count = |request: &RequestedFault| faults.iter().filter(|timed| request.matches(timed)).count();
@@ -155,14 +155,14 @@ pub(super) fn is_transient_disk_error(timed: &TimedFault) -> bool {
     matches!(&timed.fault, Fault::Disk(disk) if disk.fault.is_transient())
 }
 
-/// Returns whether another node could take over from the one that serves.
+/// Returns whether the cluster has another node to fail over to.
 fn is_replicated(info: &RunInfo) -> bool {
     let groups = info.all_groups();
     let main = NodeGroup::electing(&groups);
     if !main.is_empty() {
         return main.len() > 1;
     }
-    // The simulator knows all leaders, so a simulated target without one has nothing to fail over.
+    // The simulator always knows the leader, so a simulated target without one has no failover to test.
     !info.simulated && NodeGroup::for_clients(&groups).len() > 1
 }
 
@@ -192,15 +192,15 @@ fn add_failovers(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<Coverage
         let need = failover_need(info, schedule, &groups, &group);
         entries.push(CoverageEntry::new(Requirement::Failover { group: group.clone(), cause: None }, need));
 
-        // A fault that outlasts the known failover time must cause a failover. Otherwise that time is wrong for this kind of
-        // fault, and the test has missed whatever happens after the real one.
+        // A fault that outlasts the known failover time must cause a failover. Otherwise, that time is too short for
+        // this kind of fault, and the test never exercised what happens after such a failover.
         let is_timed =
             need == RequirementScope::Run && schedule.request.is_some() && info.plan.failover_time.is_some();
         for cause in [Outage::Crash, Outage::Silence] {
             if !is_timed || schedule.faults.iter().all(|timed| timed.outage() != Some(cause)) {
                 continue;
             }
-            // A short test may have room for only one long fault. Its summary then names the other cause as not tested.
+            // A short test may fit only one long fault. The summary then lists the other cause as not tested.
             let is_required = is_planned(info, schedule, &groups, &group, Some(cause));
             entries.push(CoverageEntry::new(
                 Requirement::Failover { group: group.clone(), cause: Some(cause) },
@@ -210,7 +210,7 @@ fn add_failovers(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<Coverage
     }
 }
 
-/// A failover is required if the fault selection can cause one, or if a handwritten schedule is long enough to.
+/// Requires a failover if the selected faults can cause one, or if a handwritten fault lasts long enough to cause one.
 fn failover_need(
     info: &RunInfo,
     schedule: &Schedule,
@@ -218,7 +218,7 @@ fn failover_need(
     group: &Option<String>,
 ) -> RequirementScope {
     match &schedule.request {
-        // Nobody has chosen sampled faults, so the batch needs a failover even if this seed plans none.
+        // The faults were sampled rather than chosen, so the batch needs a failover even if this seed schedules none.
         Some(request)
             if request.is_sampled && schedule.faults.iter().any(|timed| timed.outage().is_some()) =>
         {
@@ -227,7 +227,7 @@ fn failover_need(
         Some(request) if !request.failovers.contains(group) => RequirementScope::Optional,
         Some(request) if request.is_sampled => RequirementScope::Batch,
         Some(_) => RequirementScope::Run,
-        // A majority-based target of two nodes cannot fail over.
+        // A two-node cluster that needs a majority cannot fail over.
         None if info.simulated && !NodeGroup::has_spare_elector(groups) => RequirementScope::Optional,
         None if !is_planned(info, schedule, groups, group, None) => RequirementScope::Optional,
         None if schedule.seed.is_some() => RequirementScope::Batch,
@@ -235,7 +235,7 @@ fn failover_need(
     }
 }
 
-/// Whether the schedule removes each suspect for long enough that the system should fail over.
+/// Returns whether the schedule removes each possible leader for long enough to force a failover.
 fn is_planned(
     info: &RunInfo,
     schedule: &Schedule,
@@ -249,9 +249,9 @@ fn is_planned(
     suspects.iter().all(|suspect| faults.clone().any(|timed| timed.removes(suspect, groups)))
 }
 
-/// Whether a fault is certain to last until the system has failed over.
+/// Returns whether a fault is guaranteed to last until the system has failed over.
 pub(super) fn outlasts_failover(info: &RunInfo, schedule: &Schedule, timed: &TimedFault) -> bool {
-    // A round, or a fault that another trigger ends, may be over at once, and a disk fault restarts its node.
+    // Rounds and faults with other heal triggers may end immediately, and a disk fault restarts its node.
     let ends_by_failover =
         |until: &HealTrigger| [TimedFault::NEW_LEADER, TimedFault::SERVED].contains(&&*until.trigger);
     timed.round.is_none()
@@ -261,7 +261,7 @@ pub(super) fn outlasts_failover(info: &RunInfo, schedule: &Schedule, timed: &Tim
         && !disturbs_successor(schedule, timed)
 }
 
-/// Whether a step of a script ends with an election, and the next step removes a node before the new leader has had time to serve.
+/// Returns whether a script step ends on an election, and the next step removes a node before the new leader can serve.
 fn disturbs_successor(schedule: &Schedule, timed: &TimedFault) -> bool {
     if timed.until.as_ref().is_none_or(|until| until.trigger != TimedFault::NEW_LEADER) {
         return false;
@@ -274,7 +274,7 @@ fn disturbs_successor(schedule: &Schedule, timed: &TimedFault) -> bool {
     })
 }
 
-/// Whether a handwritten schedule requires a failover if one of the nodes that it names turns out to be the leader.
+/// Returns whether a handwritten schedule must cause a failover if a node that it names turns out to be the leader.
 pub(super) fn may_name_leader(info: &RunInfo, schedule: &Schedule) -> bool {
     let can_fail_over = !info.simulated || NodeGroup::has_spare_elector(&info.all_groups());
     schedule.request.is_none() && schedule.seed.is_none() && can_fail_over && !declares_no_failover(info)
@@ -284,7 +284,7 @@ fn declares_no_failover(info: &RunInfo) -> bool {
     info.plan.failover_time == Some(FailoverExpectation::Never) || info.lacks_failover
 }
 
-/// Adds what nobody has asked for, but what a reader should know about.
+/// Adds entries that do not affect the verdict, but show the user what was and was not tested.
 fn add_optional(info: &RunInfo, entries: &mut Vec<CoverageEntry>) {
     let mut optional = Vec::new();
     for group in &info.groups {
@@ -295,7 +295,7 @@ fn add_optional(info: &RunInfo, entries: &mut Vec<CoverageEntry>) {
     }
     for (effect, name) in COMMON_EFFECTS {
         let is_relevant = match effect {
-            // Native threads overtake each other without help.
+            // In native execution, the OS scheduler already reorders threads.
             FaultEffect::StallsThreads => info.plan.is_deterministic(),
             FaultEffect::InterruptsStep => info.target_file.is_some(),
             _ => info.nodes > 1 || !FaultEffect::OF_LINKS.contains(&effect),
@@ -304,7 +304,7 @@ fn add_optional(info: &RunInfo, entries: &mut Vec<CoverageEntry>) {
             optional.push(Requirement::Effect(name.to_owned()));
         }
     }
-    // A calibration chooses large values if the system can store them. The simulator does not measure them.
+    // Calibration chooses large values if the system can store them. The simulator does not record value sizes.
     let plan = &info.plan;
     if !info.simulated
         && (plan.preload.is_some() || plan.failover_time.is_some() || plan.value_size.is_some())

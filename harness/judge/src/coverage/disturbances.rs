@@ -1,4 +1,4 @@
-//! The periods in which faults excuse a system from making progress.
+//! The periods in which a system is not expected to make progress because of faults.
 
 use std::ops::Range;
 
@@ -9,12 +9,12 @@ use crate::run::Replayed;
 /// The minimum time allowed for recovering from a fault, in milliseconds.
 const MIN_RECOVERY_MS: u64 = 500;
 
-/// Effects that can outlast their fault indefinitely: a timer set by a skewed clock, or a different quorum.
+/// Effects that can outlast their fault indefinitely, through a timer set by a skewed clock or a changed quorum.
 const LASTING_EFFECTS: [FaultEffect; 2] = [FaultEffect::MovesClock, FaultEffect::ChangesMembers];
 
 /// A fault or a node exit, together with the recovery that follows it.
 struct Disturbance {
-    /// The fault's number in the schedule, or `None` for a node exit.
+    /// The fault's ID in the schedule, or `None` for a node exit.
     fault: Option<u64>,
     span_ns: Range<u64>,
 }

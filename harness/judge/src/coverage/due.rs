@@ -18,13 +18,13 @@ use super::faults::Effective;
 /// The kind of liveness finding for a quorum that did not take over.
 pub(crate) const NO_FAILOVER: &str = "no-failover";
 
-/// The failover limit is at least this long, however short the liveness limit is.
+/// The lower bound on the failover limit, which is how long a miss must last to be a liveness violation.
 const MIN_LIMIT_NS: u64 = 10_000_000_000;
 
-/// The failover limit is at least this multiple of the expected failover time, and of the slowest observed one.
+/// The failover limit is at least this multiple of both the expected and the slowest observed failover time.
 const LIMIT_FACTOR: u64 = 3;
 
-/// A machine is unresponsive during a period if the controller stalled for more than one part in this many.
+/// A miss is inconclusive if the controller was stalled for more than `1 / STALLED_ONE_IN` of its duration.
 const STALLED_ONE_IN: u64 = 10;
 
 impl FailoverEvidence<'_> {
@@ -55,7 +55,7 @@ impl FailoverEvidence<'_> {
         attempts
     }
 
-    /// Returns the attempt that a fault caused, or `None` if it made no failover due.
+    /// Returns the attempt that a fault caused, or `None` if no failover was due.
     fn attempt(
         &self,
         fault: &Effective<'_>,
@@ -63,7 +63,7 @@ impl FailoverEvidence<'_> {
         group: Option<&String>,
         disturbances: &Disturbances,
     ) -> Option<FailoverAttempt> {
-        // The quorum of a round may still be restarting, or repairing what earlier rounds have left.
+        // During a round, the quorum may still be restarting or recovering from earlier rounds.
         if fault.timed.round.is_some() {
             return None;
         }
@@ -118,7 +118,7 @@ impl FailoverEvidence<'_> {
         let mut writes = self.writes.within(fault.active_ns.clone()).iter();
         let first =
             writes.find(|write| write.invoked_ns >= fault.active_ns.start && write.node != Some(absent));
-        // A workload that only reads has no such write.
+        // A read-only workload has no such write.
         Some(first.map_or(span_ns.start, |write| write.completed_ns))
     }
 
@@ -134,7 +134,7 @@ impl FailoverEvidence<'_> {
         if self.info.was_overloaded() || stalled_ns > (span_ns.end - span_ns.start) / STALLED_ONE_IN {
             return false;
         }
-        // The status monitor can overlook a leader that the next fault removes at once.
+        // The status monitor can miss a new leader that the next fault removes immediately.
         if self.faults.ended_at_failover(fault.timed) {
             return false;
         }
@@ -143,17 +143,17 @@ impl FailoverEvidence<'_> {
             let Some(change) = self.change_caused_by(fault, absent) else { return true };
             late_ns.start = late_ns.start.max(change.time_ns);
         }
-        // Only requests can show that the other nodes do not serve.
+        // Only failed requests prove that the other nodes were not serving.
         self.writes.failed_within(late_ns).any(|write| write.node != Some(absent))
     }
 
-    /// Returns how long a miss must last to be a liveness violation, or `None` if no duration would prove one.
+    /// Returns how long a miss must last to be a liveness violation, or `None` if it can never be one.
     pub fn limit_ns(&self, miss: &FailoverAttempt, attempts: &[FailoverAttempt]) -> Option<u64> {
-        // One of two nodes is not a quorum.
+        // In a two-node cluster, the remaining node is not a quorum.
         if !miss.is_miss() || self.info.nodes < 3 {
             return None;
         }
-        // A system that keeps acknowledging writes is live, whichever node leads.
+        // A system that keeps acknowledging writes is live, regardless of which node is the leader.
         let late_ns = second_half(&(miss.start_ns..miss.start_ns + miss.waited_ns));
         if !self.writes.within(late_ns.clone()).is_empty()
             || self.writes.failed_within(late_ns).next().is_none()
@@ -161,7 +161,7 @@ impl FailoverEvidence<'_> {
             return None;
         }
 
-        // Not every replicated system is meant to fail over, so that needs evidence too.
+        // Not every replicated system is designed to fail over, so require evidence that this one is.
         let has_leader = self.info.has_leader;
         let comparable = attempts.iter().filter(|other| {
             other.outcome == FailoverOutcome::Completed
@@ -201,9 +201,9 @@ pub(crate) fn failed_failover(attempts: &[FailoverAttempt]) -> Option<Finding> {
     Some(finding)
 }
 
-/// Returns how long the leader must be gone before a failover is due, in nanoseconds.
+/// Returns how long the leader must be unavailable before a failover is due, in nanoseconds.
 fn due_ns(info: &RunInfo) -> u64 {
-    // Injecting a fault takes a moment, so a fault that was planned with exactly this length is slightly shorter.
+    // Allow a 5% margin: injection takes time, so a fault is active for slightly less than its planned duration.
     let planned_ns =
         info.plan.system_timing().unwrap_or_default().shortest_failover_ms().saturating_mul(1_000_000);
     planned_ns - planned_ns / 20
@@ -213,8 +213,8 @@ fn second_half(span_ns: &Range<u64>) -> Range<u64> {
     span_ns.start.midpoint(span_ns.end)..span_ns.end
 }
 
-/// Returns whether an injection removes `absent` completely, and leaves all other nodes up and connected. A one-way cut does
-/// not, because the leader's heartbeats may still arrive.
+/// Returns whether an injection fully removes `absent` and leaves all other nodes up and connected. A one-way partition
+/// does not qualify, because the leader's heartbeats may still arrive.
 fn removes_only(injection: &Injection, absent: NodeId, nodes: u16) -> bool {
     let mut others = NodeId::all(nodes);
     let Injection::Links { links, .. } = injection else { return injection.removed(&others) == [absent] };

@@ -1,6 +1,6 @@
-//! What a system was exposed to: which operations met which faults, and how large things became.
+//! What a system was exposed to: which operations overlapped which faults, and the largest sizes and durations.
 //!
-//! All of it is read from the records of a run, so a setting that had no effect earns no credit.
+//! Everything is measured from the run's records rather than its settings, so a setting with no effect is not counted.
 
 use std::collections::BTreeMap;
 
@@ -11,26 +11,26 @@ use serde::{Deserialize, Serialize};
 use super::faults::FaultEvidence;
 use crate::run::Replayed;
 
-/// An operation meets a fault if it gets its response during the fault, or at most this long before it.
+/// An operation overlaps a fault if its response arrives during the fault, or at most this long before it starts.
 const LEAD_NS: u64 = 1_000_000_000;
 
-/// The combinations and magnitudes that one or more runs exercised.
+/// The operation and fault combinations, sizes and durations that one or more runs exercised.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Exposure {
-    /// For each operation type that received a response, the number of effective faults that it met, by the fault's name.
+    /// The number of effective faults that overlapped a response, keyed by operation type and then by fault name.
     pub faults_by_operation: BTreeMap<String, BTreeMap<String, u64>>,
-    /// The length of the longest value whose write was acknowledged, in bytes.
+    /// The size of the largest acknowledged value, in bytes.
     pub value_bytes: u64,
-    /// The total length of the values that one run wrote, including its preload, in bytes.
+    /// The total size of the values written in one run, including the preload, in bytes.
     pub written_bytes: u64,
-    /// The longest time for which a node was down, paused or partitioned, in nanoseconds.
+    /// The longest time that a node was down, paused or partitioned, in nanoseconds.
     pub outage_ns: u64,
-    /// The longest time for which a process ran under load, in nanoseconds.
+    /// The longest process uptime under load, in nanoseconds.
     pub process_age_ns: u64,
 }
 
 impl Exposure {
-    /// Reads the exposure of a run whose load ended at `load_end_ns`.
+    /// Measures the exposure of a run whose load phase ended at `load_end_ns`.
     pub(super) fn measure(run: &Replayed<'_>, faults: &FaultEvidence<'_>, load_end_ns: u64) -> Self {
         let mut exposure = Self { value_bytes: run.info.largest_value_bytes.unwrap_or(0), ..Self::default() };
         if run.info.preload_error.is_none() {
@@ -65,7 +65,7 @@ impl Exposure {
         exposure
     }
 
-    /// Adds the exposure of another run. Counts are summed, and the larger of two magnitudes is kept.
+    /// Merges in another run's exposure, summing the counts and keeping the larger of each size and duration.
     pub fn add(&mut self, other: &Self) {
         for (operation, faults) in &other.faults_by_operation {
             let met = self.faults_by_operation.entry(operation.clone()).or_default();
@@ -81,13 +81,13 @@ impl Exposure {
     }
 }
 
-/// Whether one of the sorted `responses_ns` came during a fault or just before it.
+/// Returns whether any response arrived during a fault or just before it. `responses_ns` must be sorted.
 fn meets(responses_ns: &[u64], fault: &FaultWindow, load_end_ns: u64) -> bool {
     let first = responses_ns.partition_point(|time_ns| *time_ns < fault.start_ns.saturating_sub(LEAD_NS));
     responses_ns.get(first).is_some_and(|time_ns| *time_ns <= fault.end_ns.unwrap_or(load_end_ns))
 }
 
-/// The length of the value that an operation writes. For a transaction, it is the longest value.
+/// Returns the size of the value that an operation writes, or of the largest value if it is a transaction.
 fn written_bytes(f: &str, input: &Value) -> u64 {
     match input {
         // The expected value is not written.
@@ -99,14 +99,14 @@ fn written_bytes(f: &str, input: &Value) -> u64 {
     }
 }
 
-/// The longest time for which any process ran under load.
+/// Returns the longest uptime of any process during the load phase.
 pub(super) fn process_age_ns(run: &Replayed<'_>, faults: &FaultEvidence<'_>, load_end_ns: u64) -> u64 {
     let windows = Vec::from_iter(faults.effective.iter().map(|fault| &fault.window));
     let nodes = ordalia_node::NodeId::all(run.info.nodes);
     nodes.iter().map(|node| longest_life_ns(&node.to_string(), &windows, load_end_ns)).max().unwrap_or(0)
 }
 
-/// The longest part of the load in which no fault could end the process of a node. `faults` are in chronological order.
+/// Returns the longest part of the load phase in which no fault killed `node`. `faults` must be sorted by start time.
 fn longest_life_ns(node: &str, faults: &[&FaultWindow], load_end_ns: u64) -> u64 {
     let mut longest_ns = 0;
     let mut started_ns = 0;

@@ -1,4 +1,4 @@
-//! The evidence for failovers: changes of leader, or writes that continue without each node.
+//! Evidence of failovers: leader changes or, if the leader is unknown, writes that succeed while each node is removed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,13 +13,14 @@ use super::derive::outlasts_failover;
 use super::faults::{Effective, FaultEvidence};
 use super::writes::Writes;
 
-/// How long after the end of a fault the leader whose election it caused may first be seen.
+/// A leader change is still attributed to a fault if it is observed at most this long after the fault ends.
 const ELECTION_LAG_NS: u64 = 1_000_000_000;
 
-/// How long a new leader may take to acknowledge a write, in addition to any time for which clients still wait for the old one.
+/// How long a new leader may take to acknowledge a write, excluding any time that clients spend waiting for the old
+/// one.
 pub(super) const SERVING_LAG_NS: u64 = 1_000_000_000;
 
-/// A node has replaced another leader of its replica set.
+/// A change of leader within one replica set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct LeaderChange {
     pub time_ns: u64,
@@ -27,17 +28,17 @@ pub(crate) struct LeaderChange {
     pub leader: NodeId,
 }
 
-/// Who has led during a run.
+/// The sequence of leaders in a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Leadership {
     /// The first leader of each replica set.
     pub first: Vec<NodeId>,
-    /// The later changes, in order of time.
+    /// Subsequent leader changes, in chronological order.
     pub changes: Vec<LeaderChange>,
 }
 
 impl Leadership {
-    /// The node among `electing` that was the last to claim leadership before this time.
+    /// Returns the last node in `electing` that claimed leadership before `time_ns`.
     pub(super) fn leader_at(&self, time_ns: u64, electing: &[NodeId]) -> Option<NodeId> {
         let earlier = self.changes.iter().take_while(|change| change.time_ns < time_ns);
         let leaders = self.first.iter().copied().chain(earlier.map(|change| change.leader));
@@ -45,7 +46,7 @@ impl Leadership {
     }
 }
 
-/// The failovers of a run.
+/// Matches a run's leader changes and writes to the faults that may have forced a failover.
 pub(super) struct FailoverEvidence<'a> {
     pub info: &'a RunInfo,
     pub leadership: &'a Leadership,
@@ -67,7 +68,8 @@ impl<'a> FailoverEvidence<'a> {
         Self { info, leadership, faults, writes, failovers }
     }
 
-    /// Whether a fault removed a suspect, and no other node. A fault that names a node removes the leader if that node leads.
+    /// Returns whether a fault removed only `suspect`. This includes a fault that names the node that was then the
+    /// leader.
     fn has_removed(&self, fault: &Effective<'_>, suspect: &PossibleLeader) -> bool {
         if fault.timed.removes(suspect, &self.info.all_groups()) {
             return true;
@@ -87,7 +89,8 @@ impl<'a> FailoverEvidence<'a> {
             && self.faults.counted().filter(is_long).any(|fault| self.has_removed(fault, suspect))
     }
 
-    /// How often the system continued without a suspect. With a `cause`, only faults that remove a node in that way count.
+    /// Counts the failovers away from `suspect`. If `cause` is set, only faults with that kind of outage are
+    /// considered.
     pub fn count(&self, suspect: &PossibleLeader, cause: Option<Outage>) -> u64 {
         let faults = self.faults.effective.iter().filter(|fault| fault.timed.outage().is_some());
         let faults = faults.filter(|fault| cause.is_none() || fault.timed.outage() == cause);
@@ -104,7 +107,7 @@ impl<'a> FailoverEvidence<'a> {
         count as u64
     }
 
-    /// Returns the change in which a fault caused another node to replace `leader`.
+    /// Returns the leader change in which `fault` caused another node to replace `leader`.
     pub fn change_caused_by(&self, fault: &Effective<'_>, leader: NodeId) -> Option<&'a LeaderChange> {
         self.leadership
             .changes
@@ -112,8 +115,8 @@ impl<'a> FailoverEvidence<'a> {
             .find(|change| change.previous == leader && self.has_caused(fault, change))
     }
 
-    /// Whether a change of leader is credited to a fault. If several faults could have caused it, the credit goes to the latest
-    /// one that removed the old leader.
+    /// Returns whether a leader change is attributed to `fault`. If several faults could have caused it, it is
+    /// attributed to the latest one that removed the old leader.
     fn has_caused(&self, fault: &Effective<'_>, change: &LeaderChange) -> bool {
         if !may_have_caused(fault, change) || self.has_awaited_heal(fault, change) {
             return false;
@@ -126,8 +129,9 @@ impl<'a> FailoverEvidence<'a> {
         !self.faults.effective.iter().any(|other| may_have_caused(other, change) && rank(other) > rank(fault))
     }
 
-    /// Whether nothing shows that a change of leader happened before a fault ended. It may then have depended on the old leader's
-    /// return. The status monitor sees a change with some delay, so a write at another node is evidence too.
+    /// Returns whether a leader change may have happened only after the fault was healed, and so may have depended on
+    /// the old leader's return. The status monitor lags, so a write at another node during the fault also rules this
+    /// out.
     fn has_awaited_heal(&self, fault: &Effective<'_>, change: &LeaderChange) -> bool {
         change.time_ns > fault.active_ns.end
             && !self.faults.ended_at_failover(fault.timed)
@@ -136,9 +140,11 @@ impl<'a> FailoverEvidence<'a> {
             })
     }
 
-    /// Whether a node that could not reach `absent` during a fault acknowledged a write. The write must also have been invoked
-    /// during the fault, because an earlier one may have been committed with the absent node's help. And it must be acknowledged
-    /// in the second half of the fault, because a lease may let the others continue for a moment.
+    /// Returns whether a node that could not reach `absent` acknowledged a write during a fault.
+    ///
+    /// The write must have been invoked during the fault, because `absent` may have helped to commit an earlier one. It
+    /// must also be acknowledged in the second half of the fault, because a lease may briefly keep the other nodes
+    /// serving.
     pub fn continues_without(&self, absent: NodeId, fault: &Effective<'_>) -> bool {
         let cluster = NodeId::all(self.info.nodes);
         let independent = match &fault.injection {
@@ -156,7 +162,7 @@ impl<'a> FailoverEvidence<'a> {
             })
     }
 
-    /// Explains why no failover was observed for these suspects, and what to change.
+    /// Explains why no failover away from `suspects` was observed, and what to change.
     pub fn advise(&self, suspects: &[PossibleLeader], cause: Option<Outage>) -> String {
         let mut names = Vec::new();
         let mut longest_ns = None;
@@ -184,7 +190,7 @@ impl<'a> FailoverEvidence<'a> {
         let longest = duration(longest_ns);
         let missed = format!("no other node {lack} while {absent} was unavailable (for up to {longest})");
         let change = self.longer_faults(longest_ns);
-        // A fault that is shorter than a known failover time is no sign that the system lacks a failover.
+        // A fault shorter than the known failover time does not suggest that the system cannot fail over.
         if self
             .info
             .plan
@@ -200,7 +206,7 @@ impl<'a> FailoverEvidence<'a> {
         format!("{missed}; {change}, or {alternative}")
     }
 
-    /// The setting that limits the length of the faults.
+    /// Suggests which setting to change to get longer faults.
     fn longer_faults(&self, longest_ns: u64) -> String {
         let plan = &self.info.plan;
         if self.faults.effective.iter().any(|fault| fault.timed.origin.is_some()) {
@@ -220,8 +226,8 @@ impl<'a> FailoverEvidence<'a> {
     }
 }
 
-/// Whether a new leader acknowledged nothing while a fault kept its predecessor away, although there was time. Writes after the
-/// fault then prove no failover, because they may depend on the old leader.
+/// Returns whether a new leader acknowledged no writes while the old one was unavailable, despite having enough time.
+/// In that case, writes after the fault do not prove a failover, because they may depend on the old leader.
 pub(super) fn has_stalled(
     info: &RunInfo,
     change: &LeaderChange,
@@ -246,7 +252,7 @@ fn may_have_caused(fault: &Effective<'_>, failover: &LeaderChange) -> bool {
     (fault.window.start_ns..end_ns).contains(&failover.time_ns) && fault.timed.outage().is_some()
 }
 
-/// The nodes that cannot exchange a request and a response with `node`, not even through other nodes, while links are cut.
+/// Returns the nodes that cannot complete a round trip to `node`, even via other nodes, while the `cut` links are down.
 fn separated_from(node: NodeId, cut: &[Link], cluster: &[NodeId]) -> Vec<NodeId> {
     let cut = BTreeSet::from_iter(cut.iter().map(|link| (link.from, link.to)));
     let downstream = reachable(node, cluster, |from, to| !cut.contains(&(from, to)));
@@ -271,11 +277,11 @@ fn reachable(
     reached
 }
 
-/// The changes after which a write was acknowledged under the new leader. If a successor serves nobody and the old leader
-/// returns, neither change is a failover.
+/// Returns the leader changes after which the new leader acknowledged a write. If a new leader serves nothing and the
+/// old one then returns, neither change is a failover.
 fn served_changes(info: &RunInfo, changes: &[LeaderChange], writes: &Writes) -> Vec<LeaderChange> {
     let mut failovers = Vec::new();
-    // The last leader of each replica set that has served.
+    // The last leader that served a write, per replica set.
     let mut serving = BTreeMap::new();
     for (position, change) in changes.iter().enumerate() {
         let replica_set = info.replica_set_of(change.leader);
@@ -296,15 +302,16 @@ fn served_changes(info: &RunInfo, changes: &[LeaderChange], writes: &Writes) -> 
     failovers
 }
 
-/// Collects the moments at which a node has taken the place of another leader of its replica set.
+/// Detects leader changes in a stream of status samples.
 ///
-/// A deposed leader may continue to claim leadership, and not all systems have terms. So a change is the moment at
-/// which a node *begins* to claim it, or still claims it after the latest leader has stepped down. The latter happens if a node
-/// restarts and takes over again between two samples.
+/// A deposed leader may keep claiming leadership, and not all systems have terms. A change is therefore recorded when a
+/// node *starts* to claim leadership, or still claims it after the latest leader has stepped down. The second case
+/// occurs if a node restarts and is re-elected between two samples.
 pub(crate) struct LeaderChanges<'a> {
     info: &'a RunInfo,
-    /// The nodes that claimed leadership in their last response, and the nodes that have ever responded.
+    /// The nodes that claimed leadership in their latest response.
     claimants: BTreeSet<NodeId>,
+    /// The nodes that have responded at least once.
     known: BTreeSet<NodeId>,
     /// The latest leader of each replica set.
     leaders: BTreeMap<&'a str, NodeId>,
@@ -322,7 +329,7 @@ impl<'a> LeaderChanges<'a> {
         }
     }
 
-    /// Adds the next sample, in order of time.
+    /// Adds a sample. Samples must be added in chronological order.
     pub fn add(&mut self, sample: &StatusSample) {
         let Some(status) = &sample.status else { return };
         let node = sample.node;

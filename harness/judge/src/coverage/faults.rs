@@ -1,4 +1,4 @@
-//! The evidence for faults: which of them took effect, and whether data was at risk.
+//! Evidence of faults: which ones took effect, and whether data was at risk at the time.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -18,25 +18,25 @@ use crate::run::Replayed;
 pub(super) struct Effective<'a> {
     pub timed: &'a TimedFault,
     pub window: FaultWindow,
-    /// What it did, with its roles resolved.
+    /// What was injected, with roles resolved to nodes. `None` if the record is missing or malformed.
     pub injection: Option<Injection>,
-    /// The time from the end of its injection to the start of its heal, in nanoseconds since the start of the load.
+    /// From when the injection completed until the heal began, in nanoseconds since the start of the load.
     pub active_ns: Range<u64>,
     pub has_data_at_risk: bool,
 }
 
-/// The faults of a run that took effect.
+/// The faults that took effect in a run.
 pub(super) struct FaultEvidence<'a> {
     run: &'a Replayed<'a>,
     pub effective: Vec<Effective<'a>>,
-    /// The records of each fault, by its number.
+    /// The records for each fault ID.
     records: BTreeMap<u64, Vec<&'a FaultRecord>>,
     /// True if the nodes share state without ever sending a message, for example through a file.
     is_silent: bool,
     first_write_ns: Option<u64>,
 }
 
-/// For each fault with evidence, whether it took effect. A single record without an effect refutes the fault.
+/// Returns whether each fault took effect, if its records say. One record that reports no effect overrides the others.
 pub(crate) fn effects_shown(records: &[FaultRecord]) -> BTreeMap<u64, bool> {
     let mut shown = BTreeMap::new();
     for record in records {
@@ -47,7 +47,7 @@ pub(crate) fn effects_shown(records: &[FaultRecord]) -> BTreeMap<u64, bool> {
     shown
 }
 
-/// Says why a step of a script has ended without the trigger that it waited for, and what to change.
+/// Explains why a script step ended before its trigger fired, and what to change.
 fn explain_missed_event(step: &Effective<'_>, trigger: &str) -> String {
     if step.timed.round.is_some() && [TimedFault::NEW_LEADER, TimedFault::DISK_WRITE].contains(&trigger) {
         let time = duration(step.active_ns.end.saturating_sub(step.active_ns.start));
@@ -94,12 +94,13 @@ impl<'a> FaultEvidence<'a> {
         Self { run, effective, records, is_silent, first_write_ns: writes.first_ns() }
     }
 
-    /// The faults that took effect with data at risk.
+    /// Returns the faults that count towards coverage: those that took effect while data was at risk.
     pub fn counted(&self) -> impl Iterator<Item = &Effective<'a>> + Clone {
         self.effective.iter().filter(|fault| fault.has_data_at_risk)
     }
 
-    /// The scheduled faults that satisfy a request. A rolling restart is no evidence for an upgrade, if both are scheduled.
+    /// Returns the scheduled faults that satisfy a request. If an upgrade is scheduled, rolling restarts do not count
+    /// as one.
     pub fn candidates(&self, requested: &RequestedFault) -> Vec<&'a TimedFault> {
         let mut candidates =
             Vec::from_iter(self.run.schedule.faults.iter().filter(|timed| requested.matches(timed)));
@@ -110,13 +111,13 @@ impl<'a> FaultEvidence<'a> {
         candidates
     }
 
-    /// The number of these scheduled faults that took effect with data at risk. They must be in the schedule's order.
+    /// Counts the `candidates` that took effect while data was at risk. They must be in schedule order.
     pub fn count(&self, candidates: &[&TimedFault]) -> u64 {
         let is_candidate = |id: u64| candidates.binary_search_by_key(&id, |timed| timed.id).is_ok();
         self.counted().filter(|fault| is_candidate(fault.timed.id)).count() as u64
     }
 
-    /// Says why none of these scheduled faults counts, and what to change.
+    /// Explains why none of the `candidates` counts towards coverage, and what to change.
     pub fn advise(&self, candidates: &[&TimedFault]) -> String {
         let Some(first) = candidates.first() else {
             return "no such fault was scheduled, because the load phase is too short or the cluster is \
@@ -138,20 +139,20 @@ impl<'a> FaultEvidence<'a> {
             );
         }
         if is_handwritten {
-            // The requirements of the steps explain this.
+            // The per-step requirements already explain this.
             return String::new();
         }
         let attempted = candidates.iter().find(|timed| self.records.contains_key(&timed.id));
         self.explain_miss(attempted.unwrap_or(first))
     }
 
-    /// Says why a fault of a handwritten schedule does not count. `None` if it does.
+    /// Explains why a handwritten fault did not meet its requirement, or returns `None` if it did.
     pub fn check_step(&self, id: u64) -> Option<String> {
         let Some(timed) = self.run.schedule.faults.get(id as usize) else { return Some(String::new()) };
         let Some(effective) = self.effective.iter().find(|fault| fault.timed.id == id) else {
             return Some(self.explain_miss(timed));
         };
-        // A recorded fault may end at its time instead of its trigger, but a step of a script may not.
+        // Only script steps must end on their trigger. A fault from a recorded schedule may time out instead.
         timed.origin.as_ref()?;
         for record in self.records.get(&id).into_iter().flatten() {
             if let Some(until) = &timed.until
@@ -164,7 +165,7 @@ impl<'a> FaultEvidence<'a> {
         self.lacked_recovery(id).then(|| why.to_owned())
     }
 
-    /// Whether a fault was healed because the injector saw another node lead or serve.
+    /// Returns whether a fault was healed because the injector saw another node become the leader or serve a write.
     pub fn ended_at_failover(&self, timed: &TimedFault) -> bool {
         self.was_ended_by(timed, TimedFault::NEW_LEADER) || self.was_ended_by(timed, TimedFault::SERVED)
     }
@@ -175,14 +176,14 @@ impl<'a> FaultEvidence<'a> {
             && records.any(|record| record.evidence.trigger_fired() == Some(true))
     }
 
-    /// Records the number of rounds that a trigger has ended.
+    /// Records how many rounds were ended by `trigger`.
     pub fn record_round_event(&self, entry: &mut CoverageEntry, trigger: &str) {
         let mut rounds = Vec::from_iter(&self.run.schedule.faults);
         rounds.retain(|timed| timed.round.is_some() && timed.triggers().any(|own| own == trigger));
         let count = rounds.iter().filter(|timed| self.was_ended_by(timed, trigger)).count();
         let is_generated = self.run.schedule.seed.is_some();
 
-        // The user has asked for rounds, not for those that a fixed time limit has cut off.
+        // Do not require a trigger if the test's time limit cut short every round that waited for it.
         if is_generated && count == 0 && !rounds.iter().any(|timed| self.has_reached_limit(timed)) {
             entry.need = RequirementScope::Optional;
             return entry.record(0, || format!("no round waited for {trigger} until its limit"));
@@ -197,7 +198,7 @@ impl<'a> FaultEvidence<'a> {
         });
     }
 
-    /// Whether a fault has lasted as long as it may. Timers are not exact, so nine tenths of that time are enough.
+    /// Returns whether a fault ran for its maximum duration. Timers are imprecise, so 90% of that duration is enough.
     fn has_reached_limit(&self, timed: &TimedFault) -> bool {
         let Some([first, .., last]) = self.records.get(&timed.id).map(Vec::as_slice) else { return false };
         last.time.saturating_sub(first.time) >= timed.for_ms.saturating_mul(900_000)
@@ -212,7 +213,7 @@ impl<'a> FaultEvidence<'a> {
             .any(|record| record.evidence.recovery_wait().is_some_and(|waited| !waited.has_recovered))
     }
 
-    /// Says why a fault had no effect, and what to change.
+    /// Explains why a fault had no effect, and what to change.
     fn explain_miss(&self, timed: &TimedFault) -> String {
         if self.is_silent && timed.fault.kind().is_of_links() {
             return "it had no effect, because the nodes never sent a message; if they share data some \
@@ -237,7 +238,7 @@ impl<'a> FaultEvidence<'a> {
         }
     }
 
-    /// The number of transient disk errors after which one of their nodes had to recover from its files.
+    /// Counts the transient disk errors after which an affected node had to recover from its files.
     pub fn restarted_disk_errors(&self) -> u64 {
         let is_restarted = |error: &&Effective<'_>| {
             let mut records = self.records.get(&error.timed.id).into_iter().flatten();
@@ -254,12 +255,12 @@ impl<'a> FaultEvidence<'a> {
             as u64
     }
 
-    /// Whether a fault hit nodes of this role and no others.
+    /// Returns whether a fault affected only nodes with this role.
     pub fn hits_role(&self, fault: &Effective<'_>, role: &str) -> bool {
         let cluster = NodeId::all(self.run.info.nodes);
         let removed =
             fault.injection.as_ref().map(|injection| injection.removed(&cluster)).unwrap_or_default();
-        // If a whole role is cut off, none of its nodes is isolated.
+        // Partitioning off a whole role isolates no individual node, so also check the group that the fault targets.
         fault.timed.group.as_deref() == Some(role)
             || (!removed.is_empty() && removed.iter().all(|node| self.run.info.group_of(*node) == Some(role)))
     }

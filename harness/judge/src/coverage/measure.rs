@@ -1,4 +1,4 @@
-//! Records the evidence of a run against its requirements.
+//! Records a run's evidence against its requirements.
 
 use std::collections::BTreeMap;
 
@@ -19,16 +19,15 @@ use super::{Coverage, CoverageEntry, Exposure, Requirement, RequirementScope, is
 use crate::Stats;
 use crate::run::{Replayed, advise_on_unread, required_reads, torn_writes};
 
-/// The maximum number of power losses whose writes at risk are listed.
+/// The maximum number of power losses for which the writes at risk are reported.
 const MAX_LISTED: usize = 8;
 
-/// The minimum size of a large value, in bytes. It is about one page, and is the size of the preloaded values.
+/// The minimum size of a large value, in bytes. This is about one page, and matches the size of preloaded values.
 const LARGE_VALUE_BYTES: u64 = 4_000;
 
-/// The age from which a process counts as old, in nanoseconds. Many timers and leases expire within it.
+/// The uptime at which a process is considered old, in nanoseconds. Many timers and leases expire within this time.
 const OLD_PROCESS_NS: u64 = 60_000_000_000;
 
-/// The evidence of one run.
 struct Evidence<'a> {
     run: &'a Replayed<'a>,
     criteria: &'a VerdictCriteria,
@@ -40,8 +39,8 @@ struct Evidence<'a> {
     has_large_values: bool,
 }
 
-/// Derives the requirements of a run, and records its evidence. `operations` are the entries that [`Stats`] has stated and
-/// counted, and `judgements` come from the workload's checkers.
+/// Derives a run's requirements and records its evidence. `operations` contains the entries produced by [`Stats`], and
+/// `judgements` contains the results of the workload's checkers.
 pub(crate) fn measure(
     run: &Replayed<'_>,
     leadership: &Leadership,
@@ -100,7 +99,7 @@ pub(crate) fn measure(
     coverage
 }
 
-/// Keeps a run's other failovers from cancelling a missed one.
+/// Adds an unmet requirement for a missed failover, so that the run's successful failovers cannot mask it.
 fn require_due_failovers(info: &RunInfo, coverage: &mut Coverage) {
     let is_reported = coverage.unmet().any(|entry| matches!(entry.requirement, Requirement::Failover { .. }));
     if !is_reported && let Some(miss) = unresolved_misses(info, &coverage.failover_attempts).first() {
@@ -111,7 +110,7 @@ fn require_due_failovers(info: &RunInfo, coverage: &mut Coverage) {
 }
 
 impl Evidence<'_> {
-    /// This match has no wildcard, so that a new requirement does not compile until it has evidence.
+    /// Records the evidence for an entry. The match is exhaustive, so that new requirements cannot be overlooked.
     fn record(&self, entry: &mut CoverageEntry) {
         let info = self.run.info;
         match entry.requirement.clone() {
@@ -161,7 +160,7 @@ impl Evidence<'_> {
             }
             Requirement::Effect(name) => {
                 for (effect, _) in COMMON_EFFECTS.iter().filter(|(_, known)| *known == name) {
-                    // A clean shutdown ends a process too, but it is no crash.
+                    // An upgrade also stops a process, but a clean shutdown is not a crash.
                     let faults =
                         self.faults.counted().filter(|fault| fault.timed.fault.kind() != FaultKind::Upgrade);
                     entry.observed = faults.filter(|fault| fault.window.has(*effect)).count() as u64;
@@ -174,14 +173,14 @@ impl Evidence<'_> {
             Requirement::RestartAfterDiskError => entry.observed = self.faults.restarted_disk_errors(),
             // A run lists only the requests that its workload never sends.
             Requirement::Requests(_) => {}
-            // `Stats` has counted these, because only the workload knows what an observation is.
+            // `Stats` has already counted these, because only the workload can define an observation.
             Requirement::AnyOperation
             | Requirement::Responses(_)
             | Requirement::Successes(_)
             | Requirement::ObservedWrite => {}
-            // This is added once all other evidence has been recorded.
+            // `require_due_failovers` adds this entry after all other evidence is recorded.
             Requirement::DueFailovers => {}
-            // Only batches have these.
+            // These apply only to batches.
             Requirement::Planned(_)
             | Requirement::Seeds
             | Requirement::Completion
@@ -205,7 +204,7 @@ impl Evidence<'_> {
         }
     }
 
-    /// The claim is decided if each of the workload's checkers has reached a verdict.
+    /// Marks the claim as decided if all of the workload's checkers reached a verdict.
     fn record_claim(&self, entry: &mut CoverageEntry) {
         let mut undecided = Vec::new();
         let mut is_too_short = true;
@@ -228,7 +227,7 @@ impl Evidence<'_> {
     }
 }
 
-/// The state hashes for which another replica has reported one at the same log index.
+/// Returns the state hashes that can be compared, because another replica reported a hash at the same log index.
 fn compared_states(info: &RunInfo) -> Vec<&StateHash> {
     let is_partner = |state: &StateHash, other: &StateHash| {
         other.node != state.node

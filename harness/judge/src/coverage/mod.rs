@@ -1,13 +1,15 @@
 //! Coverage: what a test must demonstrate, and the evidence that it did.
 //!
-//! The absence of violations means little if the faults hit nothing or the clients observed nothing. So each test has a list of
-//! [`Requirement`]s, which `derive.rs` computes from its plan and its target before it starts. `measure.rs` records the run's
-//! evidence against that list. A [`RunVerdict`] is valid only if the list is fully met, and a [`CoveragePool`] applies the same rule to
-//! the combined evidence of a batch. Neither verdict can be constructed outside this module.
+//! The absence of violations means little if the faults had no effect or the clients observed nothing. Each test
+//! therefore has a list of [`Requirement`]s, which `derive.rs` computes from its plan and target before it starts.
+//! `measure.rs` records the run's evidence against that list. A [`RunVerdict`] is valid only if every requirement is
+//! met, and a [`CoveragePool`] applies the same rule to the combined evidence of a batch. Neither verdict can be
+//! constructed outside this module.
 //!
-//! A run that is unknown only because it lacks evidence is *thin*. Other runs of its batch can make up for that. They cannot make
-//! up for any other unknown result, such as a checker timeout, a failed injector or an unreadable key. Nor can they
-//! make up for something that was tried and failed: see `requests.rs` for operations, and `attempts.rs` for failovers.
+//! A run that is unknown only because it lacks evidence is *thin*. Other runs in its batch can supply that evidence.
+//! They cannot compensate for any other unknown result, such as a checker timeout, a failed injector or an unreadable
+//! key, or for something that was attempted and failed: see `requests.rs` for operations and `attempts.rs` for
+//! failovers.
 
 mod attempts;
 mod derive;
@@ -58,7 +60,7 @@ pub fn is_shortage(kind: &str) -> bool {
     kind == TOO_FEW || kind == "nothing"
 }
 
-/// The kind of finding for acknowledged data that could not be read.
+/// The finding kind for acknowledged data that could not be read.
 pub(crate) const FINAL_READ_FAILED: &str = "final-read-failed";
 
 /// Returns whether an unknown finding of this kind could mask a violation in the run, so that even a valid
@@ -68,10 +70,10 @@ pub fn may_hide_violation(kind: &str) -> bool {
     ["exhausted", "undecided", "no-effect", FINAL_READ_FAILED].contains(&kind)
 }
 
-/// The kind of finding for an unmet requirement.
+/// The finding kind for an unmet requirement.
 const NOT_TESTED: &str = "not-tested";
 
-/// The maximum number of unmet requirements that a verdict names.
+/// The maximum number of unmet requirements listed in a verdict.
 const MAX_NAMED: usize = 10;
 
 /// A run's requirements and evidence, stored in the [`COVERAGE`] judgement.
@@ -96,13 +98,13 @@ pub struct Coverage {
     /// The amount of data that was preloaded, in bytes. Absent if there was no preload, or if it failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preload_bytes: Option<u64>,
-    /// The size of the largest value that the load wrote, in bytes. Absent unless it counts as large.
+    /// The size of the largest value written under load, in bytes. `None` if no value was large (about 4 KB or more).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub large_value_bytes: Option<u64>,
     /// Every failover that was due, in chronological order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub failover_attempts: Vec<FailoverAttempt>,
-    /// Which operations met which faults, and the magnitudes that were reached. Only randomized real runs have it.
+    /// What the run exposed the system to. Recorded only for real runs with randomized settings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exposure: Option<Box<Exposure>>,
 }
@@ -130,8 +132,9 @@ pub struct RunVerdict {
 }
 
 impl RunVerdict {
-    /// Combines the other judgements of a run with its coverage. `may_be_thin` is false if any of them is unknown for another
-    /// reason than a lack of evidence. The requirements of an incomplete run are not named, because its end explains them.
+    /// Combines a run's other judgements with its coverage. `may_be_thin` must be false if any of them is unknown for a
+    /// reason other than lack of evidence. An incomplete run's unmet requirements are not listed, because ending early
+    /// explains them.
     pub(crate) fn new(
         mut verdict: TestVerdict,
         mut coverage: Coverage,
@@ -153,7 +156,7 @@ impl RunVerdict {
         Self { verdict, coverage }
     }
 
-    /// Adds the claim by which the run was judged.
+    /// Attaches the claim that the run was judged against.
     pub(crate) fn with_claim(mut self, claim: Option<CheckedClaim>) -> Self {
         self.verdict.claim = claim;
         self
@@ -178,7 +181,7 @@ impl Deref for RunVerdict {
     }
 }
 
-/// Names the unmet requirements that have their own explanation, and gives it for the first `limit` of them.
+/// Reports unmet requirements, preferring those with advice. The first `limit` are explained, and the rest only listed.
 fn name_unmet(coverage: &Coverage, limit: usize, judgement: &mut Judgement) {
     let mut named = Vec::from_iter(coverage.unmet().filter(|entry| !entry.advice.is_empty()));
     if named.is_empty() {
@@ -197,7 +200,7 @@ fn name_unmet(coverage: &Coverage, limit: usize, judgement: &mut Judgement) {
     }
 }
 
-/// The kind of a finding about these unmet requirements.
+/// Returns the finding kind to use for these unmet requirements.
 fn kind_of(entries: &[&CoverageEntry]) -> &'static str {
     let is_unread = entries.iter().any(|entry| matches!(entry.requirement, Requirement::FinalRead(_)));
     if is_unread { FINAL_READ_FAILED } else { NOT_TESTED }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::attempts::FailoverTallies;
 use super::{Coverage, CoverageEntry, Requirement, RequirementScope, RunVerdict, wording};
 
-/// A requirement, with its workload if evidence from other workloads does not count for it.
+/// A requirement, plus the workload's name if evidence is pooled per workload.
 type Key = (Requirement, Option<String>);
 
 /// The combined evidence from runs that share a configuration: a sweep, a search, a campaign cell or one side
@@ -22,12 +22,12 @@ type Key = (Requirement, Option<String>);
 #[derive(Clone, Debug, Default)]
 pub struct CoveragePool {
     entries: BTreeMap<Key, CoverageEntry>,
-    /// The worst verdict of the runs that are not thin.
+    /// The worst verdict among the runs that are not thin.
     worst: Option<Verdict>,
     runs: u64,
     failovers: FailoverTallies,
     thin: u64,
-    /// For each requirement, the number of thin runs that lack its evidence.
+    /// The number of thin runs that left each requirement unmet.
     thin_by_requirement: BTreeMap<String, u64>,
     /// Whether any run has contributed its list of requirements.
     has_coverage: bool,
@@ -40,16 +40,16 @@ pub struct CoveragePool {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BatchVerdict {
     verdict: Verdict,
-    /// The number of runs that were unknown only because they lacked evidence of their own.
+    /// The number of runs that were unknown only for lack of evidence.
     pub thin: u64,
-    /// The number of runs that were unknown only for lack of evidence, by unmet requirement.
+    /// How many of the thin runs left each requirement unmet.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub thin_by_requirement: BTreeMap<String, u64>,
     /// Short descriptions of what the runs tested collectively.
     pub tested: Vec<String>,
-    /// What no run has tested, whether it was required or not.
+    /// What no run tested, including optional requirements.
     pub not_tested: Vec<String>,
-    /// The unmet requirements, each with the change that would meet it.
+    /// The unmet requirements, each with advice on how to meet it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unmet: Vec<String>,
 }
@@ -80,7 +80,7 @@ impl CoveragePool {
         self.longest_fault_ns = self.longest_fault_ns.max(coverage.longest_fault_ns);
         self.failovers.add_run(&coverage.failover_attempts);
         for entry in &coverage.requirements {
-            // The tallies decide this requirement for the whole batch.
+            // For a batch, `FailoverTallies` decides this requirement.
             if entry.requirement != Requirement::DueFailovers {
                 self.merge(key(entry, coverage), entry);
             }
@@ -124,7 +124,7 @@ impl CoveragePool {
         self.require(Requirement::Seeds, done >= planned.max(1), advise);
     }
 
-    /// Requires that the batch was not interrupted, and that no results are missing. Each of the `gaps` describes missing results.
+    /// Requires that the batch was not interrupted and has no missing results. `gaps` describes any that are missing.
     pub fn require_completion(&mut self, is_interrupted: bool, gaps: &[impl Display]) {
         self.require(Requirement::Completion, !is_interrupted && gaps.is_empty(), || {
             if gaps.is_empty() {
@@ -150,7 +150,7 @@ impl CoveragePool {
         missed
     }
 
-    /// Requires exactly those scheduled faults that `is_required` selects, whatever the individual runs required.
+    /// Makes the faults that match `is_required` required and all others optional, overriding the individual runs.
     pub fn require_faults(&mut self, is_required: impl Fn(&RequestedFault) -> bool) {
         for entry in self.entries.values_mut() {
             let Requirement::Fault(fault) = &entry.requirement else { continue };
@@ -222,7 +222,8 @@ impl CoveragePool {
     }
 }
 
-/// Explains an unmet requirement of a batch. The advice of a single run would give that run's count instead of the total.
+/// Explains a batch's unmet requirement. A run's advice is reused only if nothing was observed, as it quotes per-run
+/// counts.
 fn explain(pooled: &CoverageEntry) -> String {
     if pooled.observed == 0 {
         return pooled.explain();
@@ -267,7 +268,7 @@ impl BatchVerdict {
 }
 
 impl Default for BatchVerdict {
-    /// The verdict on a batch without runs, which is unknown.
+    /// Returns the verdict for an empty batch, which is unknown.
     fn default() -> Self {
         CoveragePool::default().conclude()
     }

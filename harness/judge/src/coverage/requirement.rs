@@ -22,7 +22,7 @@ pub enum Requirement {
     RoundEvent(String),
     /// A fault in a handwritten schedule took effect, and every event it waited for occurred.
     Step {
-        /// The fault's number in the schedule.
+        /// The fault's ID in the schedule.
         id: u64,
         /// The fault's location and label, for messages.
         name: String,
@@ -35,7 +35,7 @@ pub enum Requirement {
         /// How the leader must have become unavailable, or `None` for any cause.
         cause: Option<Outage>,
     },
-    /// The failovers that were due happened. Only a run with missed failovers lists this requirement.
+    /// The failovers that were due took place. This requirement is listed only for runs with a missed failover.
     DueFailovers,
     /// The clients invoked an operation.
     AnyOperation,
@@ -69,15 +69,16 @@ pub enum Requirement {
     Compaction,
     /// A power loss kept only the beginning of a write.
     TornWrite,
-    /// A node was killed after it had continued past a transient disk error, or was restarted because it had not.
+    /// A node restarted after a transient disk error, either because of the error or because a later fault killed it.
     RestartAfterDiskError,
-    /// The workload sent these types of request, which the target declares. A run lists only those that it does not send.
+    /// The workload sent these request types, which the target declares. A run lists only the types that it never
+    /// sends.
     Requests(Vec<String>),
     /// A search tested something that its target declares, identified by a phrase such as `the store workload`.
     Planned(String),
     /// A batch ran every seed in a closed range, or at least one seed in an open range.
     Seeds,
-    /// A batch was not interrupted, and none of its results is missing.
+    /// A batch ran to completion, and no results are missing.
     Completion,
     /// A run reached every coverage point that the nodes declare.
     CoveragePoints,
@@ -109,15 +110,15 @@ impl Requirement {
             | Self::TornWrite
             | Self::RestartAfterDiskError
             | Self::Requests(_) => true,
-            // A batch judges the attempts of all its runs together.
+            // A batch judges the failover attempts from all its runs together.
             Self::DueFailovers => true,
-            // A node that cannot be read may have lost the data of this very run.
+            // A node that cannot be read may have lost data in this particular run.
             Self::FinalRead(_) => false,
             Self::Planned(_) | Self::Seeds | Self::Completion | Self::CoveragePoints => false,
         }
     }
 
-    /// Whether only runs of the same workload can provide evidence for it.
+    /// Returns whether evidence for this requirement is pooled separately for each workload.
     pub(super) fn is_per_workload(&self) -> bool {
         matches!(
             self,
@@ -130,7 +131,7 @@ impl Requirement {
     }
 }
 
-/// Writes a noun phrase, such as `a kill fault with acknowledged data at risk`.
+/// Formats the requirement as a noun phrase, such as `a kill fault with acknowledged data at risk`.
 impl fmt::Display for Requirement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -196,7 +197,7 @@ pub enum RequirementScope {
     Run,
 }
 
-/// A requirement with the evidence for it.
+/// A requirement and the evidence for it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CoverageEntry {
     /// What must be demonstrated.
@@ -211,7 +212,7 @@ pub struct CoverageEntry {
     /// explains it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub advice: String,
-    /// Whether the run tried to meet the requirement and failed. Other runs cannot make up for that.
+    /// Whether the run tried and failed to meet the requirement. Other runs cannot compensate for this.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_failed: bool,
 }
@@ -228,7 +229,7 @@ impl CoverageEntry {
         self.advice = if self.is_met() { String::new() } else { advise() };
     }
 
-    /// Records that the run tried to meet the requirement, and how it failed.
+    /// Records that the run tried and failed to meet the requirement, and appends `how` to the advice.
     pub(super) fn fail(&mut self, how: &str) {
         self.has_failed = true;
         self.advice = if self.advice.is_empty() { how.to_owned() } else { format!("{}; {how}", self.advice) };

@@ -1,4 +1,4 @@
-//! What a running test can still do to meet its requirements.
+//! Determines how a running test should be extended to meet its requirements.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,8 @@ pub struct CoverageShortfall {
     pub needs_load: bool,
     /// The distinct scheduled faults that were intended to satisfy an unmet requirement.
     pub faults: Vec<TimedFault>,
-    /// Faults that tell a slow failover from a failed one. Each lasts until another node serves, or until the failover limit.
+    /// Faults that distinguish a slow failover from a failed one. Each lasts until another node serves a write or the
+    /// failover limit expires.
     pub failover_tests: Vec<TimedFault>,
 }
 
@@ -28,7 +29,7 @@ impl CoverageShortfall {
         !self.needs_load && self.faults.is_empty() && self.failover_tests.is_empty()
     }
 
-    /// Adds the longest of some faults.
+    /// Adds the longest candidate, preferring faults that do not wait for a trigger.
     fn add_longest<'a>(&mut self, candidates: impl IntoIterator<Item = &'a TimedFault>) {
         let longest = candidates.into_iter().max_by_key(|timed| (timed.trigger.is_none(), timed.for_ms));
         if let Some(timed) = longest
@@ -39,7 +40,7 @@ impl CoverageShortfall {
     }
 }
 
-/// Finds the shortfall of a running test from its coverage so far.
+/// Computes a running test's shortfall from its coverage so far.
 pub(crate) fn shortfall(
     run: &Replayed<'_>,
     leadership: &Leadership,
@@ -71,7 +72,7 @@ pub(crate) fn shortfall(
             Requirement::Responses(name) | Requirement::Successes(name) => {
                 shortfall.needs_load |= invoked.contains(name.as_str());
             }
-            // The faults of a handwritten schedule are exactly those that the user wants.
+            // Never add faults to a handwritten schedule.
             _ if run.schedule.request.is_none() => {}
             Requirement::Fault(requested) => shortfall.add_longest(faults.candidates(requested)),
             Requirement::AnyFault => shortfall.add_longest(&run.schedule.faults),
@@ -95,8 +96,8 @@ pub(crate) fn shortfall(
     shortfall
 }
 
-/// Returns generated faults that remove the current leader in the same way as the fault of a missed failover. If the leader is
-/// unknown, there is one for each node that it may be.
+/// Returns generated faults that can retry a missed failover by removing the leader in the same way. If the leader is
+/// unknown, returns one fault per possible leader.
 fn repetitions<'a>(run: &Replayed<'a>, miss: &FailoverAttempt) -> Vec<&'a TimedFault> {
     if run.schedule.request.is_none() {
         return Vec::new();
@@ -112,9 +113,9 @@ fn repetitions<'a>(run: &Replayed<'a>, miss: &FailoverAttempt) -> Vec<&'a TimedF
     faults
 }
 
-/// Returns a copy of a fault that lasts until another node serves, or until just after the failover limit.
+/// Returns a copy of a fault that lasts until another node serves a write, or until just past the failover limit.
 fn failover_test(run: &Replayed<'_>, timed: &TimedFault, limit_ns: u64) -> TimedFault {
-    // The limit applies only from the end of the recovery from the previous fault.
+    // The limit starts counting only once the cluster has recovered from the previous fault.
     let margin_ms = run.info.plan.system_timing().unwrap_or_default().recovery_ms.saturating_add(1_000);
     // The delay gives the status monitor time to see the new leader.
     let until = HealTrigger { delay_ms: 500, ..HealTrigger::new(TimedFault::SERVED) };

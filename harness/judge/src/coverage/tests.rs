@@ -32,25 +32,25 @@ impl Checker for Lenient {
     }
 }
 
-/// A complete run of 100 s on three nodes, whose first leader is n1.
+/// A complete 100 s run on three nodes, with n1 as the first leader.
 struct Run {
     info: RunInfo,
     schedule: Schedule,
-    /// The second at which each write is acknowledged, and the number of its node.
+    /// The acknowledged writes, as `(second, node number)`.
     writes: Vec<(u64, u16)>,
-    /// The same for the writes that fail.
+    /// The failed writes, as `(second, node number)`.
     failed_writes: Vec<(u64, u16)>,
-    /// The seconds at which n1 and n2 take turns as the leader.
+    /// The times, in seconds, at which leadership alternates between n1 and n2.
     changes_s: Vec<u64>,
-    /// The numbers of the faults that have no effect.
+    /// The IDs of the faults that have no effect.
     missed: Vec<u64>,
     heal_evidence: Evidence,
-    /// The workload's requirements, other than an observed write.
+    /// The workload's requirements, in addition to `ObservedWrite`.
     operations: Vec<CoverageEntry>,
 }
 
 impl Run {
-    /// A run that requests the kinds of these faults, but no failover.
+    /// Creates a run that requires each of these fault kinds, but no failover.
     fn new(faults: Vec<TimedFault>, writes: &[(u64, u16)]) -> Self {
         let load = Phase { name: "load".to_owned(), start_ns: 0, end_ns: 100 * SECOND_NS };
         let mut info = RunInfo { nodes: 3, has_leader: true, phases: vec![load], ..RunInfo::default() };
@@ -191,7 +191,7 @@ impl Run {
         self.coverage().unmet().map(CoverageEntry::explain).collect()
     }
 
-    /// The verdict, if all other judgements have this one.
+    /// Returns the run's verdict, given the combined verdict of its other judgements.
     fn verdict(&self, others: Verdict) -> RunVerdict {
         let verdict = TestVerdict::compose([("lenient".to_owned(), Judgement::new(others))].into());
         RunVerdict::new(verdict, self.coverage(), others == Verdict::Valid, true)
@@ -217,7 +217,7 @@ fn power_loss(at_s: u64) -> TimedFault {
     )
 }
 
-/// A run whose leader is killed from 10 s to 40 s, and that requires a failover.
+/// A run that requires a failover, and whose leader is down from 10 s to 40 s.
 fn leader_kill(writes: &[(u64, u16)]) -> Run {
     Run::new(vec![kill(10, 30, Targets::Role(Role::Leader))], writes).with_failover()
 }
@@ -228,7 +228,7 @@ fn kills_in_turn(writes: &[(u64, u16)]) -> Run {
         .without_leader()
 }
 
-/// A run without a known leader, in which the links between n1 and these nodes are cut from 10 s to 40 s.
+/// A run without a known leader, in which n1 is partitioned from `others` from 10 s to 40 s.
 fn cut_from_n1(others: &[u16], writes: &[(u64, u16)]) -> Run {
     let links = both_ways(&[NodeId::new(1)], &Vec::from_iter(others.iter().copied().map(NodeId::new)));
     let partition = Partition { shape: PartitionShape::One, mode: CutMode::Drop, hub: None, links };
@@ -379,7 +379,7 @@ fn a_declaration_waives_the_failover() {
         "a failover, because the target declares that it does not fail over"
     );
 
-    // A side of a comparison has the timing of the slowest side.
+    // In a comparison, every target uses the slowest target's timing, so the declaration is recorded separately.
     let mut side = leader_kill(&[(1, 1)]);
     side.info.lacks_failover = true;
     assert_eq!(side.unmet(), NONE);
@@ -478,7 +478,7 @@ fn an_extension_adds_no_faults_to_a_script() {
     assert!(leader_kill(&[(1, 1)]).into_script().measure().1.is_empty());
 }
 
-/// A run with its failover, and a thin one without.
+/// Returns the verdict of a run that failed over, and a thin run that did not.
 fn covered_and_thin() -> (RunVerdict, Run) {
     let covered = Run { changes_s: vec![30], ..leader_kill(&[(1, 1), (35, 2)]) };
     (covered.verdict(Verdict::Valid), leader_kill(&[(1, 1)]))

@@ -4,7 +4,7 @@ use ordalia_history::verdict::text::{count, duration, many};
 
 use super::{Coverage, CoverageEntry, Requirement, RequirementScope};
 
-/// The maximum number of crash points that are named.
+/// The maximum number of crash points to list.
 const MAX_CRASH_POINTS: usize = 3;
 
 impl Coverage {
@@ -16,7 +16,7 @@ impl Coverage {
             let counts = Vec::from_iter(self.writes_at_risk.iter().map(|writes| count(*writes)));
             phrases.push(format!("acknowledged writes at risk at each power loss: {}", counts.join("; ")));
         }
-        // The rare points are the interesting ones, so those next to sends and appends come last.
+        // Rare crash points are the most interesting, so list those next to sends and writes last.
         let mut points = Vec::from_iter(&self.crash_points);
         points.sort_by_key(|point| point.matches("a send").count() + point.matches("write(").count());
         for point in points.iter().take(MAX_CRASH_POINTS) {
@@ -49,8 +49,8 @@ impl Coverage {
     }
 }
 
-/// Describes the entries that are met. `totals` are the number of faults and the length of the longest in nanoseconds. Without
-/// them, the phrases have no numbers, except for the number of missed failovers.
+/// Describes the requirements that are met. `totals` holds the number of faults and the longest fault's duration in
+/// nanoseconds. If it is `None`, all counts except `misses` are omitted.
 pub(super) fn tested(entries: &[CoverageEntry], totals: Option<(u64, u64)>, misses: usize) -> Vec<String> {
     let mut phrases = Vec::new();
     let mut faults = Vec::new();
@@ -99,19 +99,19 @@ pub(super) fn tested(entries: &[CoverageEntry], totals: Option<(u64, u64)>, miss
     phrases
 }
 
-/// Names the entries that are not met.
+/// Lists the requirements that are not met.
 pub(super) fn not_tested(entries: &[CoverageEntry]) -> Vec<String> {
     let mut phrases: Vec<String> = Vec::new();
     for entry in entries.iter().filter(|entry| !entry.is_met()) {
         let phrase = match &entry.requirement {
-            // The verdict names these, and they are not about the system.
+            // These concern the test rather than the system, and the verdict already reports them.
             Requirement::Step { .. }
             | Requirement::TriggeredFault(None)
             | Requirement::DueFailovers
             | Requirement::Planned(_)
             | Requirement::Seeds
             | Requirement::Completion => continue,
-            // The kind of fault that has this effect is named already.
+            // The fault kind with this effect is already listed.
             Requirement::Effect(name) if phrases.iter().any(|phrase| is_kind_of(phrase, name)) => continue,
             Requirement::Fault(fault) => fault.to_string(),
             Requirement::Failover { .. }

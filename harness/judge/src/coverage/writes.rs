@@ -1,4 +1,4 @@
-//! The writes that were acknowledged or failed during the load.
+//! The writes that were acknowledged or failed during the load phase.
 
 use std::ops::Range;
 
@@ -12,7 +12,7 @@ use crate::run::Replayed;
 /// How long a write may stay in the operating system's cache. Linux writes dirty pages back after 30 s.
 const AT_RISK_NS: u64 = 30_000_000_000;
 
-/// The errors that a broken client produces without involving a node.
+/// Errors that originate in the client program rather than in a node.
 const CLIENT_ERRORS: [&str; 3] = [CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION];
 
 /// A completed write. Times are in nanoseconds since the start of the load.
@@ -20,7 +20,7 @@ const CLIENT_ERRORS: [&str; 3] = [CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTI
 pub(super) struct Write {
     pub completed_ns: u64,
     pub invoked_ns: u64,
-    /// The node that received it, if the history says.
+    /// The node that received the write, if recorded.
     pub node: Option<NodeId>,
 }
 
@@ -29,7 +29,7 @@ pub(super) struct Writes {
     acknowledged: Vec<Write>,
     /// The writes that ended in a server error or a timeout, in order of invocation.
     failed: Vec<Write>,
-    /// False for a workload that only reads. Its faults need no data at risk.
+    /// False for a read-only workload, whose faults count even though no data is at risk.
     has_attempts: bool,
     pub load_end_ns: u64,
 }
@@ -58,7 +58,7 @@ impl Writes {
         Self { acknowledged, failed, has_attempts, load_end_ns }
     }
 
-    /// The writes that were invoked within a time span, and failed.
+    /// Returns the failed writes that were invoked within a time span.
     pub fn failed_within(&self, span_ns: Range<u64>) -> impl Iterator<Item = &Write> {
         let start = self.failed.partition_point(|write| write.invoked_ns < span_ns.start);
         self.failed[start..].iter().take_while(move |write| write.invoked_ns < span_ns.end)
@@ -75,12 +75,14 @@ impl Writes {
         &self.acknowledged[start..self.count_before(span_ns.end).max(start)]
     }
 
-    /// Whether a write within a time span satisfies a condition. Always true for a workload that only reads.
+    /// Returns whether any write acknowledged in a time span satisfies `is_counted`. Always true for a read-only
+    /// workload.
     pub fn any_within(&self, span_ns: Range<u64>, is_counted: impl Fn(&Write) -> bool) -> bool {
         !self.has_attempts || self.within(span_ns).iter().any(is_counted)
     }
 
-    /// The writes that a fault could harm. A fault that terminates processes acts at its start, and the others until their end.
+    /// Returns the writes that a fault could lose. A kill threatens only earlier writes, whereas other faults also
+    /// threaten writes made while they are active.
     pub fn at_risk(&self, window: &FaultWindow) -> &[Write] {
         if window.has(FaultEffect::LosesUnsyncedData) {
             self.within(window.start_ns.saturating_sub(AT_RISK_NS)..window.start_ns)
@@ -91,7 +93,7 @@ impl Writes {
         }
     }
 
-    /// Whether a fault had data at risk, or needs none.
+    /// Returns whether a fault put data at risk. Always true for a read-only workload.
     pub fn is_exposed_to(&self, window: &FaultWindow) -> bool {
         !self.has_attempts || !self.at_risk(window).is_empty()
     }

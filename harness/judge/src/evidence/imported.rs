@@ -1,4 +1,5 @@
-//! A history passes only if it shows something: a system that refuses or forgets all writes breaks few models.
+//! Requires an imported history to observe an update, because a system that rejects or forgets every write satisfies
+//! most models.
 
 use std::collections::HashSet;
 
@@ -6,10 +7,10 @@ use ordalia_history::verdict::text::{count, many};
 use ordalia_history::verdict::{TestVerdict, Verdict};
 use ordalia_history::{Operation, Operations, Outcome, Value};
 
-/// The number of updates from which one must be observed. A shorter history is taken for an example, and judged as it is.
+/// Histories with fewer updates are assumed to be handwritten examples, and need no observation.
 const MANY_UPDATES: usize = 10;
 
-/// The operations that only read.
+/// The read-only operation types.
 const READS: [&str; 2] = ["read", "get"];
 
 /// Updates whose success reveals nothing about the state. Any other successful operation, such as a cas, is
@@ -38,7 +39,7 @@ fn unobserved(operations: Operations<'_>, invented: usize) -> Option<String> {
     let mut seen = Seen::default();
     let observation =
         operations.find(&mut |at, operation| at >= invented && operation.is_client() && seen.add(operation));
-    // Without any update, the objects may have had any value at first.
+    // If no update succeeded, any result could be an initial value, so only a change in the results is an observation.
     let is_observed = observation.is_some() || seen.committed == 0 && seen.results_vary;
     if is_observed || seen.updates < MANY_UPDATES {
         return None;
@@ -51,21 +52,21 @@ fn unobserved(operations: Operations<'_>, invented: usize) -> Option<String> {
     ))
 }
 
-/// What the operations of clients have shown so far.
+/// Tracks whether any client operation has observed an update.
 #[derive(Default)]
 struct Seen {
     updates: usize,
     committed: u64,
     first_result: Option<Value>,
     results_vary: bool,
-    /// Whether something counts as an observation as soon as an update has succeeded.
+    /// Whether an operation has revealed the state. This is an observation only if an update also succeeded.
     shows_state: bool,
-    /// The blank values that were read, and that were written. A read of 0 shows a write of 0.
+    /// The blank values that were read (index 0) and written (index 1). Reading 0 is an observation if 0 was written.
     blank: [HashSet<Value>; 2],
 }
 
 impl Seen {
-    /// Adds an operation. Returns whether an update is certainly observed by now.
+    /// Adds an operation, and returns whether an update has been observed so far.
     fn add(&mut self, operation: &Operation) -> bool {
         let is_update = !READS.contains(&operation.f.as_str());
         self.updates += usize::from(is_update);
@@ -88,7 +89,7 @@ impl Seen {
     }
 }
 
-/// Whether a value is what an object has before its first update.
+/// Returns whether a value looks like an initial state, such as null, 0 or an empty list.
 fn is_blank(value: &Value) -> bool {
     match value {
         Value::Null => true,

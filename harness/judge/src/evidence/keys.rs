@@ -1,4 +1,4 @@
-//! One key that works is no evidence for the others. A store passes only if most of its keys took writes and showed them.
+//! Per-key evidence. One working key says nothing about the others, so most keys must accept writes and return them.
 
 use foldhash::HashMap;
 
@@ -6,40 +6,39 @@ use ordalia_history::verdict::wording::values;
 use ordalia_history::verdict::{Judgement, is_read_step, message, rows_read};
 use ordalia_history::{FaultWindow, Operation, Outcome, Value};
 
-/// The fewest writes from which a key is judged. With fewer writes, a key can miss a commit by chance.
+/// The minimum number of rejected writes for a key to be considered starved. Fewer could all fail by chance.
 pub(super) const ENOUGH_WRITES: usize = 5;
-/// Fewer keys without evidence can be chance too.
+/// The minimum number of keys that must lack evidence to affect the verdict.
 const ENOUGH_KEYS: usize = 3;
 
-/// Returns true if so many keys lack evidence that the others do not justify a pass.
+/// Returns true if too many keys lack evidence for the run to pass.
 pub(super) fn are_most_keys(without_evidence: usize, with_evidence: usize) -> bool {
     without_evidence >= ENOUGH_KEYS && without_evidence > with_evidence
 }
 
-/// How to recognize writes, and reads that show one, among the operations with a key.
+/// Identifies which keyed operations write, and which observe a write.
 #[derive(Clone, Copy)]
 pub(crate) struct Accesses {
     pub writes: &'static [&'static str],
     pub shows_write: fn(&Operation) -> bool,
 }
 
-/// What happened to one key.
 #[derive(Default)]
 struct Key {
-    /// The number of writes that were not served while no fault was active. They are counted only until one commits.
+    /// The number of writes that failed while no fault was active. Counting stops at the first commit.
     rejected: usize,
-    /// The number of commits on all keys before the first of these writes.
+    /// The total number of commits on all keys before the first rejected write.
     commits_before: u64,
-    /// Whether a write of another key committed between two of these writes.
+    /// Whether a write to another key committed between two rejected writes.
     others_committed: bool,
-    /// The first completion of a write.
+    /// The history index at which the first successful write completed.
     committed: Option<u64>,
     is_read_later: bool,
     is_seen: bool,
 }
 
 impl Key {
-    /// `commits` is the number of earlier operations that wrote any key and committed.
+    /// Records a write. `commits` is the number of writes committed so far across all keys.
     fn write(&mut self, operation: &Operation, commits: u64, is_rejected: impl FnOnce() -> bool) {
         if operation.outcome == Outcome::Ok {
             self.committed = self.committed.into_iter().chain(operation.complete_index).min();
@@ -63,12 +62,12 @@ impl Key {
     }
 }
 
-/// What happened to each key.
+/// Tracks the writes and reads of each key.
 pub(crate) struct KeyEvidence {
     accesses: Accesses,
     faults: Vec<FaultWindow>,
     keys: HashMap<Value, Key>,
-    /// The number of operations so far that wrote and committed.
+    /// The number of write operations committed so far.
     commits: u64,
 }
 
@@ -77,7 +76,7 @@ impl KeyEvidence {
         Self { accesses, faults, keys: HashMap::default(), commits: 0 }
     }
 
-    /// Adds the next operation of a client, in order of invocation.
+    /// Adds a client operation. Operations must be added in invocation order.
     pub fn add(&mut self, operation: &Operation) {
         let writes = match &operation.key {
             _ if operation.f == "txn" => self.add_transaction(operation),
@@ -87,7 +86,7 @@ impl KeyEvidence {
         self.commits += u64::from(writes && operation.outcome == Outcome::Ok);
     }
 
-    /// Returns whether the transaction writes.
+    /// Adds a transaction, and returns whether it contains a write.
     fn add_transaction(&mut self, operation: &Operation) -> bool {
         let mut own: Vec<&Value> = Vec::new();
         for step in operation.steps() {
@@ -107,7 +106,7 @@ impl KeyEvidence {
         !own.is_empty()
     }
 
-    /// Returns whether the operation writes.
+    /// Adds a single-key operation, and returns whether it is a write.
     fn add_single(&mut self, operation: &Operation, name: &Value) -> bool {
         let is_ok = operation.outcome == Outcome::Ok;
         let shows_write = is_ok && (self.accesses.shows_write)(operation);
@@ -125,7 +124,7 @@ impl KeyEvidence {
         writes
     }
 
-    /// Makes the verdict unknown if most keys rejected all writes, or if no read ever showed the writes of most keys.
+    /// Makes the verdict unknown if most keys rejected every write, or if reads never observed the writes to most keys.
     pub fn judge(&self, judgement: &mut Judgement) {
         let starved = self.names(Key::is_starved);
         let working = self.count(|key| key.committed.is_some());
@@ -165,7 +164,7 @@ impl KeyEvidence {
     }
 }
 
-/// Changes the entry of a key, and copies the key only if it is new.
+/// Updates a map entry, cloning the key only if the entry is new.
 pub(super) fn update<T: Default>(keys: &mut HashMap<Value, T>, name: &Value, change: impl FnOnce(&mut T)) {
     match keys.get_mut(name) {
         Some(key) => change(key),
@@ -188,7 +187,7 @@ mod tests {
     use ordalia_history::Process;
     use ordalia_history::verdict::Verdict;
 
-    /// The kinds of the findings about transactions that follow each other. Each commits or is aborted.
+    /// Returns the finding kinds for sequential transactions, each given as its steps and whether it commits.
     fn judged(txns: impl Iterator<Item = (Value, bool)>, faults: &[FaultWindow]) -> Vec<String> {
         let operation = |((steps, commits), at): ((Value, bool), u64)| Operation {
             process: Process::Client(0),

@@ -1,4 +1,4 @@
-//! The size of a violation.
+//! Measures the size of a violation.
 
 use ordalia_history::verdict::details::{Details, KeyCounts};
 use ordalia_history::verdict::{Judgement, Verdict};
@@ -13,8 +13,8 @@ pub struct LossCount {
 
 impl Details for LossCount {}
 
-/// Returns the size of a judgement's violation: the number of lost items, failing keys or anomalies, whichever is largest. It is
-/// 0 if the judgement is not invalid.
+/// Returns the size of a violation: the number of lost items, failing keys or anomalies, whichever is largest. Returns
+/// 0 unless the judgement is invalid.
 pub fn violation_size(judgement: &Judgement) -> u64 {
     if judgement.valid != Verdict::Invalid {
         return 0;

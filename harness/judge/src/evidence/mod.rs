@@ -1,4 +1,4 @@
-//! What a history must show, so that the absence of violations means something.
+//! The evidence that a history must contain for the absence of violations to be meaningful.
 
 mod imported;
 mod keys;

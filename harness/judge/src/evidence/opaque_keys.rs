@@ -1,7 +1,7 @@
-//! The evidence for each key of a workload whose operations have no known meaning.
+//! Per-key evidence for workloads whose operations are opaque to the harness.
 //!
-//! As for the built-in workloads, one key that works is no evidence for the others, and data that nobody asks for after a restart
-//! may be lost. But here it is not known which operations write, so each kind is judged alike.
+//! As with the built-in workloads, one working key says nothing about the others, and data that is never read after a
+//! restart may have been lost. Because it is unknown which operations write, all operation types are treated alike.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use ordalia_history::verdict::wording::values;
 use ordalia_history::verdict::{HistoryView, Judgement, OperationSource, message};
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Value};
 
-/// What the operations of one kind got on one key.
+/// The outcomes of one operation type on one key.
 #[derive(Default)]
 struct Attempts {
     is_answered: bool,
@@ -73,7 +73,7 @@ fn judge_revisits(operations: &[Operation], faults: &[FaultWindow], judgement: &
         match &operation.key {
             Some(key) if operation.invoked_ns < restart_ns => _ = before.insert(key),
             Some(key) => _ = after.insert(key),
-            // Such an operation may show all keys.
+            // An operation without a key may read every key.
             None if operation.invoked_ns >= restart_ns => return,
             None => {}
         }
@@ -101,7 +101,7 @@ mod tests {
     use ordalia_history::verdict::Verdict;
     use ordalia_history::{Outcome, Process};
 
-    /// Operations that follow each other, each with its key and whether it is served.
+    /// Builds sequential operations from `(key, is_served)` pairs.
     fn operations(steps: impl Iterator<Item = (u64, bool)>) -> Vec<Operation> {
         let operation = |(at, (key, is_served)): (u64, (u64, bool))| Operation {
             process: Process::Client(0),

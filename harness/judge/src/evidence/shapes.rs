@@ -1,22 +1,24 @@
-//! Simple transactions that commit are no evidence for the others: most anomalies need several steps.
+//! Requires transactions of every shape to commit. Most anomalies need several steps, so simple transactions prove
+//! little.
 
 use ordalia_history::verdict::text::count;
 use ordalia_history::verdict::{Judgement, is_read_step as is_read};
 use ordalia_history::{OpError, Operation, Outcome, Value};
 
-/// The number of expected commits from which it is no accident that there was none. The other transactions give the expectation.
+/// A shape that never commits is reported if, at the other transactions' commit rate, this many commits were expected.
 const ENOUGH_EXPECTED_COMMITS: u64 = 10;
 
-/// The same number for the time after the last commit of a shape. It is higher, because contention makes long transactions fail in rows.
+/// The corresponding threshold for a shape that stops committing. It is higher, because contention causes streaks of
+/// aborts.
 const ENOUGH_EXPECTED_LATE_COMMITS: u64 = 40;
 
-/// A commit has stalled if it takes this many times as long as the mean.
+/// A commit has stalled if its latency exceeds the mean by this factor.
 const STALL_FACTOR: u64 = 10;
 
-/// What some transactions do, and how to recognize them by their steps.
+/// A class of transactions: its description, and a predicate on a transaction's steps.
 type Shape = (&'static str, fn(&[Value]) -> bool);
 
-/// The more general shapes come first, because only one is reported.
+/// General shapes come first, because only the first failing shape is reported.
 const SHAPES: [Shape; 6] = [
     ("write and have several steps", writes_in_several_steps),
     ("both read and write", |steps| steps.iter().any(is_read) && !steps.iter().all(is_read)),
@@ -41,38 +43,38 @@ struct Tally {
 }
 
 impl Tally {
-    /// How many of so many transactions would commit at the same rate. `None` if this tally is empty.
+    /// Returns how many of `invoked` transactions would commit at this tally's rate, or `None` if the tally is empty.
     fn expected_of(self, invoked: u64) -> Option<u64> {
         (invoked * self.committed).checked_div(self.invoked)
     }
 }
 
-/// The transactions since the last commit of one shape.
+/// Counts the transactions since a shape last committed.
 #[derive(Clone, Copy, Default)]
 struct SinceCommit {
     shaped: Tally,
     others: Tally,
-    /// The transactions of the shape up to and including its last commit.
+    /// This shape's transactions, up to and including its last commit.
     earlier: Tally,
-    /// Whether the most recent other transaction received a response, which shows that the system was up.
+    /// Whether the latest transaction of another shape received a response, which shows that the system was up.
     is_serving: bool,
 }
 
-/// What happened to the transactions of each shape.
+/// Tracks transaction outcomes per shape.
 #[derive(Default)]
 pub(crate) struct ShapeEvidence {
     shapes: [SinceCommit; SHAPES.len()],
-    /// The number of committed transactions that write in several steps, and the sum of their latencies.
+    /// The number of committed multi-step write transactions. `commit_time_ns` is their total latency.
     commits: u64,
     commit_time_ns: u64,
-    /// When the latest of them that has stalled completed.
+    /// When the latest stalled commit completed.
     stalled_until_ns: u64,
 }
 
 impl ShapeEvidence {
-    /// Adds the next operation of a client, in order of invocation.
+    /// Adds a client operation. Operations must be added in invocation order.
     pub fn add(&mut self, operation: &Operation) {
-        // A node that is down has not seen the shape of a transaction.
+        // A transaction that never reached a node cannot have failed because of its shape.
         if operation.f != "txn" || operation.error.as_ref().is_some_and(OpError::is_unreachable) {
             return;
         }
@@ -93,7 +95,8 @@ impl ShapeEvidence {
             if !is_shaped {
                 since.is_serving = operation.received_response();
             } else if has_committed && !since.is_serving && !operation.received_response() {
-                // A load may end in an outage. That the final reads commit afterwards says nothing about the shape.
+                // The load phase may end during an outage. Final reads that commit afterwards must not count against
+                // this shape.
                 continue;
             }
             let tally = if is_shaped { &mut since.shaped } else { &mut since.others };
@@ -116,10 +119,10 @@ impl ShapeEvidence {
         self.commit_time_ns = self.commit_time_ns.saturating_add(latency_ns);
     }
 
-    /// Makes the verdict unknown if all transactions of one shape failed, or all from some time on, while others committed.
+    /// Makes the verdict unknown if a shape never committed, or stopped committing, while other transactions committed.
     pub fn judge(&self, judgement: &mut Judgement) {
         for (SinceCommit { shaped, others, earlier, .. }, (what, _)) in self.shapes.into_iter().zip(SHAPES) {
-            // Under contention, a shape may always have committed far less often than the others.
+            // Under contention, a shape may commit far less often than the others, so use the lower of the two rates.
             let like_others = others.expected_of(shaped.invoked).unwrap_or(0);
             let expected = like_others.min(earlier.expected_of(shaped.invoked).unwrap_or(u64::MAX));
             let (enough, last) = if earlier.committed > 0 {
@@ -147,12 +150,12 @@ mod tests {
     use ordalia_history::Process;
     use ordalia_history::verdict::Verdict;
 
-    /// The reasons about rounds of four transactions, of which those commit whose position in the run `commits` accepts.
+    /// Judges `rounds` repetitions of four transaction shapes. `commits` decides by position which transactions commit.
     fn reasons(rounds: u64, commits: fn(u64) -> bool) -> Vec<String> {
         reasons_with(None, 0..4 * rounds, commits)
     }
 
-    /// The same for the transactions at these positions, with this kind of error for those that fail.
+    /// Like `reasons`, but for the transactions at `positions`. Those that fail report `error`.
     fn reasons_with(
         error: Option<&str>,
         positions: impl Iterator<Item = u64>,

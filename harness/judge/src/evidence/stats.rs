@@ -1,4 +1,4 @@
-//! `stats`: did each kind of operation succeed often enough for the test to prove anything?
+//! The `stats` checker, which requires each operation type to succeed often enough for the test to be meaningful.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,7 +38,7 @@ pub struct Stats {
 
 type ShowsWrite = fn(&Operation) -> bool;
 
-/// The requirements that [`Stats`] has stated, with their counts.
+/// The requirements that [`Stats`] defines, with their observed counts.
 #[derive(Serialize, Deserialize)]
 struct Stated {
     requirements: Vec<CoverageEntry>,
@@ -49,13 +49,13 @@ impl Details for Stated {}
 /// The [`Stats`] details for a stateful system.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct WriteDetails {
-    /// How many writes committed and were seen.
+    /// The write counts for the whole history.
     pub writes: WriteCounts,
 }
 
 impl Details for WriteDetails {}
 
-/// How many writes committed and were seen.
+/// How many writes were attempted, committed and observed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WriteCounts {
     /// The number of operations that tried to write.
@@ -67,7 +67,7 @@ pub struct WriteCounts {
 }
 
 impl Default for Stats {
-    /// Requires ten responses, three of them ok.
+    /// Requires ten responses and three successes per operation type.
     fn default() -> Self {
         Self { min_responses: 10, min_ok: 3, expected: BTreeSet::new(), rare: BTreeSet::new(), writes: None }
     }
@@ -77,7 +77,7 @@ impl Stats {
     /// The name of the checker in verdicts.
     pub const NAME: &str = "stats";
 
-    /// Moves the stated requirements out of a judgement of this checker, into the coverage of a run.
+    /// Removes the requirements from a `stats` judgement, so that they can be added to the run's coverage.
     pub(crate) fn take_requirements(judgement: &mut Judgement) -> Vec<CoverageEntry> {
         judgement.take::<Stated>().map(|stated| stated.requirements).unwrap_or_default()
     }
@@ -106,7 +106,7 @@ impl Stats {
     }
 }
 
-/// The outcomes of the operations of one kind.
+/// Outcome counts for one operation type.
 #[derive(Clone, Debug, Default, Serialize)]
 struct Count {
     ok: u64,
@@ -114,7 +114,7 @@ struct Count {
     info: u64,
     refused: u64,
     errors: BTreeMap<String, u64>,
-    /// Whether a minimum applies. Operations of nodes have none, unless they are expected.
+    /// Whether the minimum counts apply. They do not apply to node events, unless the type is expected.
     #[serde(skip)]
     is_required: bool,
 }
@@ -156,7 +156,7 @@ impl Checker for Stats {
     }
 }
 
-/// What shows that a system with state has stored something.
+/// Evidence that a stateful system actually stores its writes.
 struct WriteEvidence {
     accesses: Accesses,
     counts: WriteCounts,
@@ -176,7 +176,7 @@ impl WriteEvidence {
         }
     }
 
-    /// Adds the next operation of a client.
+    /// Adds a client operation. Operations must be added in invocation order.
     fn add(&mut self, operation: &Operation) {
         let writes = self.accesses.writes.contains(&operation_kind(&operation.f, &operation.input));
         let is_ok = operation.outcome == Outcome::Ok;
@@ -188,7 +188,7 @@ impl WriteEvidence {
         self.late.add(operation);
     }
 
-    /// The requirement that a read observes a write.
+    /// Returns the coverage entry that requires a read to observe a write.
     fn requirement(&self) -> CoverageEntry {
         let WriteCounts { invoked, committed, seen_by } = self.counts;
         let mut entry = CoverageEntry::new(Requirement::ObservedWrite, RequirementScope::Run);
@@ -205,7 +205,8 @@ impl WriteEvidence {
         entry
     }
 
-    /// Looks for signs that the system stores only a part of what it acknowledges. More runs would not explain those.
+    /// Looks for signs that the system stores only some of what it acknowledges. More runs cannot make up for these
+    /// findings.
     fn judge(&self, source: &dyn OperationSource, judgement: &mut Judgement) {
         let WriteCounts { invoked, committed, seen_by } = self.counts;
         judgement.set(&WriteDetails { writes: self.counts });
@@ -274,7 +275,7 @@ impl Stats {
         judgement
     }
 
-    /// The requirements on the responses and on the successes of one kind of operation.
+    /// Returns the response and success requirements for one operation type.
     fn requirements(&self, kind: &str, count: &Count) -> [CoverageEntry; 2] {
         let tried = count.ok + count.fail + count.info;
         let timeouts = count.errors.get("timeout").copied().unwrap_or(0);
@@ -293,7 +294,7 @@ impl Stats {
         let mut successes =
             CoverageEntry::new(Requirement::Successes(kind.to_owned()), RequirementScope::Run);
         successes.needed = self.min_ok;
-        // Too few responses explain too few successes.
+        // If there are too few responses, that entry's advice also covers the missing successes.
         let has_responses = responses.is_met();
         successes.record(count.ok, || {
             if has_responses { advise(count.ok, "succeeded", self.min_ok) } else { String::new() }

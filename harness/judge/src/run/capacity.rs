@@ -1,4 +1,4 @@
-//! A store that the test has filled is right to reject further writes, so that is no liveness violation.
+//! Excuses a store that the test has filled. Rejecting further writes is correct, and not a liveness violation.
 
 use ordalia_history::verdict::{Judgement, MessagePart, Verdict};
 use ordalia_history::{FaultEffect, OpError};
@@ -7,19 +7,19 @@ use ordalia_store::record::RunInfo;
 
 use super::probe::KIND_NOT_RECOVERED;
 
-/// The kind of [`LIVENESS`](crate::LIVENESS) finding for a store that has run out of space.
+/// The [`LIVENESS`](crate::LIVENESS) finding kind for a store that has run out of space.
 pub const STORE_FULL: &str = "store-full";
 
-/// How common stores say that they have reached a size limit.
+/// Phrases that common stores use to report that they have reached a size limit.
 const PHRASES: [&str; 6] =
     ["no space", "out of space", "space exceeded", "enospc", "maxmemory", "insufficient storage"];
-/// The word "full" does not refer to stored data in a message with one of these words. A queue that never drains is a bug.
+/// In an error that contains one of these words, "full" does not refer to storage. A queue that never drains is a bug.
 const OTHER_SUBJECTS: [&str; 7] = ["queue", "buffer", "pool", "backlog", "channel", "window", "sync"];
 
-/// Makes the findings about failing operation types unknown if the system says that it is full.
+/// Downgrades findings about failing operation types to unknown if the system reports that it is full.
 pub(super) fn excuse_full_store(info: &RunInfo, schedule: &Schedule, liveness: &mut Judgement) {
     let Some(probed) = &info.probe else { return };
-    // After an injected `ENOSPC`, the system must notice that there is space again.
+    // After an injected `ENOSPC`, the system must detect that space is available again.
     if schedule.faults.iter().any(|timed| timed.fault.effects().contains(&FaultEffect::DisturbsDisk)) {
         return;
     }
@@ -59,7 +59,7 @@ mod tests {
 
     use super::*;
 
-    /// The liveness verdict of a run whose writes fail with this message at the end.
+    /// Returns the liveness verdict for a run whose final writes fail with `message`.
     fn verdict(message: &str) -> Verdict {
         let last_error = Some(OpError::with_text("crash", message));
         let attempts = [(

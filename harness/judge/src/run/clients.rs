@@ -1,4 +1,4 @@
-//! `clients`: a client program's assertions and unexpected exceptions.
+//! The `clients` judgement, which covers a client program's assertions and unexpected exceptions.
 //!
 //! A built-in client reports an unparsable response as malformed. In a custom client, such a response raises
 //! an exception, which makes the operation indeterminate. Checkers tolerate all indeterminate operations, so
@@ -26,14 +26,13 @@ pub struct ClientExceptions {
 
 impl Details for ClientExceptions {}
 
-/// The maximum number of exceptions that may lack an explanation. A cluster can change its leader once more after a
-/// fault has ended.
+/// The number of unexplained exceptions to tolerate, because a cluster may change leader once more after a fault ends.
 const MAX_UNEXPLAINED: usize = 2;
 
 /// The maximum number of exception types that are counted separately.
 const MAX_TYPES: usize = 20;
 
-/// The errors that the client programs of a run have reported.
+/// Collects the errors reported by a run's client programs.
 #[derive(Default)]
 pub(super) struct ClientErrors {
     has_any: bool,
@@ -41,7 +40,7 @@ pub(super) struct ClientErrors {
 }
 
 impl ClientErrors {
-    /// Adds the next operation, in order of invocation.
+    /// Adds an operation. Operations must be added in invocation order.
     pub fn add(&mut self, op: &Operation) {
         self.has_any |= op.has_error(CLIENT_ASSERTION);
         if op.has_error(CLIENT_EXCEPTION) || op.has_error(CLIENT_CONNECTION) {
@@ -56,7 +55,7 @@ impl ClientErrors {
         }
     }
 
-    /// Judges the errors by the other operations of the history. Returns `None` if there were no such errors.
+    /// Judges the errors in the context of the whole history. Returns `None` if there were no errors.
     pub fn judge(&self, history: &dyn OperationSource, concurrency: u64) -> Option<Judgement> {
         if !self.has_any {
             return None;
@@ -71,10 +70,11 @@ impl ClientErrors {
     }
 }
 
-/// A failed assertion is a violation, unless no operation of its kind has ever passed it. Then the assertion may be wrong.
+/// Reports failed assertions as violations. If no operation of that type ever passed, the assertion itself may be
+/// wrong, so the verdict is unknown instead.
 fn judge_assertions(history: &dyn OperationSource, judgement: &mut Judgement) {
     let mut answered: BTreeSet<Name> = BTreeSet::new();
-    // For each kind of operation, the first failure and the number of failures.
+    // The first failure and the number of failures, per operation type.
     let mut failures: BTreeMap<Name, (Operation, usize)> = BTreeMap::new();
     history.each_of_clients(&mut |op| {
         if op.received_response() {
@@ -104,8 +104,8 @@ fn judge_assertions(history: &dyn OperationSource, judgement: &mut Judgement) {
     }
 }
 
-/// An exception is unexplained if the same client received a response from the same node after the last fault
-/// ended. An older connection may have been broken by that fault.
+/// Makes the verdict unknown if too many exceptions are unexplained. An exception is explained if a fault was active
+/// since the client's last response from that node, because the fault may have broken the connection.
 fn judge_exceptions(history: &dyn OperationSource, concurrency: u64, judgement: &mut Judgement) {
     let faults = history.faults();
     // The invocation time of the last operation that received a response, per client and node.
@@ -158,7 +158,7 @@ mod tests {
 
     use super::*;
 
-    /// Judges reads of one client. Each step is `ok`, the kind of an error, or `kill` for a fault between two reads.
+    /// Judges one client's reads. Each step is `ok`, an error kind, or `kill` for a fault between two reads.
     fn judged(steps: &[&str]) -> Option<Judgement> {
         let mut events = Vec::new();
         let mut add = |mut event: Value| {

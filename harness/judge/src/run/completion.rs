@@ -1,15 +1,15 @@
-//! Whether the run itself went as planned.
+//! The `run` judgement, which checks that the run itself went as planned.
 
 use ordalia_history::verdict::wording::{at, listed, node};
 use ordalia_history::verdict::{Judgement, Verdict, message};
 
 use ordalia_store::record::{NodeLog, RunInfo};
 
-/// The kind of finding for links of the harness that did not work again.
+/// The finding kind for network links that the harness failed to heal.
 pub(super) const NETWORK_NOT_HEALED: &str = "network-not-healed";
 
-/// Judges whether the nodes ever came to life. They may hang, or wait for another protocol than their description names, so
-/// the verdict is never invalid.
+/// Judges whether the nodes ever became responsive. The verdict is never invalid, because an unresponsive node may just
+/// speak a different protocol than its target declares.
 pub(super) fn judge_start(info: &RunInfo) -> Judgement {
     let mut judgement = Judgement::new(Verdict::Valid);
     if !info.unresponsive.is_empty() {
@@ -20,10 +20,10 @@ pub(super) fn judge_start(info: &RunInfo) -> Judgement {
     judgement
 }
 
-/// Judges whether the run went as planned. `is_torn` is true if the last line of its history is cut off.
+/// Judges whether the run went as planned. `is_torn` is true if the last line of its history is truncated.
 pub(super) fn judge_run(info: &RunInfo, is_torn: bool) -> Judgement {
     let mut judgement = judge_start(info);
-    // A second instance of a server that has outlived its kill must be expected to end.
+    // If a server survived a kill, the second instance that the restart launched is expected to exit.
     for death in info.deaths.iter().filter(|death| !info.survivors.contains(&death.node)) {
         let reason =
             message!("{} exited unexpectedly: {}", node(&death.node), &death.how).with([at(death.time)]);
@@ -46,10 +46,11 @@ pub(super) fn judge_run(info: &RunInfo, is_torn: bool) -> Judgement {
         );
     }
 
-    // A complete run has a record of its heal. If that is missing and no reason is recorded, the controller was killed.
+    // A complete run records its heal. If there is neither a heal nor a reason for ending early, the controller was
+    // killed.
     match &info.heal {
         Some(heal) => {
-            // Problems of the cluster are findings of the judgement of liveness.
+            // Problems with the cluster itself are reported by the liveness judgement.
             if !heal.network_problems.is_empty() {
                 let problems = listed(&heal.network_problems);
                 judgement.unknown(NETWORK_NOT_HEALED, message!("after everything was healed: {}", problems));

@@ -1,7 +1,7 @@
-//! The verdict on a stored run.
+//! Judges a stored run.
 //!
-//! The verdict depends on the recorded files only. So a run whose controller was killed can still be judged, and
-//! judging a run again gives the same verdict.
+//! The verdict depends only on the recorded files. A run can therefore be judged even if its controller was killed, and
+//! judging it again gives the same verdict.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -42,7 +42,7 @@ pub fn judge_directory(
     let info = RunInfo::read(&directory.run_json())?;
     let schedule: Schedule = read_json(&directory.schedule(), "a fault schedule")?;
     let faults = read_fault_records(&directory.faults())?;
-    // The runner has done this already, unless it was killed.
+    // This is a no-op unless the runner was killed before it could merge the events.
     let merged = merge_node_events(directory, &info.deaths)?.unwrap_or_default();
     let history = StoredHistory::open(&directory.history())?;
     let is_torn = history.is_torn() || merged.torn_history;
@@ -68,14 +68,14 @@ pub fn judge_directory(
                 judge.add(sample);
             }
         });
-        // Otherwise the verdict does not depend on the samples.
+        // Ignore a corrupt file if the verdict does not depend on the samples.
         if judge.is_some() || info.has_leader {
             read?;
         }
         judgements.extend(judge.map(|judge| (STATUS.to_owned(), judge.finish().with_property(STATUS))));
     }
 
-    // The capture only explains a violation, so a corrupt one must not withhold the verdict. The report mentions it.
+    // The capture only explains violations, so a corrupt capture must not prevent a verdict. The report mentions it.
     let read_capture = || Capture::read(directory).ok().flatten();
     let verdict = conclude(&run, history.in_memory(), &changes.found, criteria, judgements, &read_capture);
     let claim = judge_claim(criteria, &verdict, history.in_memory(), budget);
@@ -112,8 +112,8 @@ pub fn find_shortfall(
     Ok(coverage::shortfall(&run, &changes.found, &coverage))
 }
 
-/// Reads the records of a test that is still in its load phase, and returns the violation of liveness that a failed wait for
-/// the recovery has shown, if there is one.
+/// Reads the records of a test that is still in its load phase, and returns a liveness violation if the cluster failed
+/// to recover between faults.
 ///
 /// # Errors
 /// Fails if a record cannot be read.
@@ -130,7 +130,7 @@ pub fn find_outage(
     Ok(judgement.with_property(LIVENESS).findings.pop())
 }
 
-/// Checks a history without loading it, if it is not in memory yet and the checker can do that.
+/// Runs a checker, streaming the history if it is not already in memory and the checker supports that.
 fn check(checker: &dyn Checker, history: &StoredHistory, budget: &Budget) -> (Judgement, Vec<EvidenceFile>) {
     if history.in_memory().is_none() {
         if let Some(judgement) = checker.judge_in_passes(history) {
@@ -143,8 +143,8 @@ fn check(checker: &dyn Checker, history: &StoredHistory, budget: &Budget) -> (Ju
     checker.check_with_evidence(history.whole(), budget)
 }
 
-/// Writes the evidence of the checkers, and removes the evidence of an earlier verdict. If two checkers write a file of the
-/// same name, the last one that has content is kept.
+/// Writes the checkers' evidence files, and removes stale ones from an earlier verdict. If several files have the same
+/// name, the last one with content wins.
 fn write_evidence(directory: &RunDirectory, files: Vec<EvidenceFile>) -> Result<(), RecordError> {
     let mut by_name: BTreeMap<&str, Option<Vec<u8>>> = BTreeMap::new();
     for file in files {
@@ -174,7 +174,7 @@ mod tests {
     use super::*;
     use ordalia_store::record::{ConfinedPath, write_history};
 
-    /// A write of `a` during a fault, a read of `b`, an event of a node, and a read of `a` without a completion.
+    /// Stores a history with a write to `a` during a fault, a read of `b`, a node event, and an incomplete read of `a`.
     fn stored(directory: &tempfile::TempDir, most_loaded: usize) -> StoredHistory {
         let fault = |phase| json!({"process": "nemesis", "type": "info", "f": "kill", "value": {"fault": 0, "phase": phase}});
         let lines = [
@@ -212,7 +212,7 @@ mod tests {
         assert!(short.in_memory().is_some() && long.in_memory().is_none());
     }
 
-    /// Notes the indices of the operations that it is told of, and of the events that it reads again.
+    /// Records the indices of the operations that it receives, and of the events that it reloads.
     #[derive(Default)]
     struct Notes {
         is_online: bool,

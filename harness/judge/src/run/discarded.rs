@@ -1,4 +1,4 @@
-//! What a power loss has discarded, according to the evidence in its records.
+//! Describes what a power loss discarded, based on its fault records.
 
 use std::path::Path;
 
@@ -6,12 +6,12 @@ use ordalia_history::verdict::text::{count, many, shorten};
 use ordalia_nemesis::{FaultRecord, LostData};
 use ordalia_node::NodeId;
 
-/// The number of files, and of directory entries, that a description names.
+/// The maximum number of files, and of directory entries, listed in a description.
 const MAX_NAMED: usize = 2;
-/// The longest path in a description, in characters.
+/// The maximum length of a path in a description, in characters.
 const MAX_PATH: usize = 60;
 
-/// The loss of one node.
+/// The data that one node lost in a power loss.
 #[derive(Clone, Debug)]
 pub struct PowerLoss {
     /// The node that lost power.
@@ -26,12 +26,12 @@ impl PowerLoss {
         losses.map(|(node, lost)| Self { node, lost: lost.clone() }).collect()
     }
 
-    /// Whether changes to directories were undone. Some file systems would have kept them.
+    /// Returns whether any directory changes were rolled back. Some file systems would have kept them.
     pub fn has_lost_entries(&self) -> bool {
         self.lost.names > 0
     }
 
-    /// Names the data and the directory entries that were lost, each with the sync that was missing. Empty if nothing was lost.
+    /// Describes the lost data and directory entries, and the missing sync for each. Empty if nothing was lost.
     pub fn describe(&self) -> Vec<String> {
         let LostData { names, largest, ranges, entries, .. } = &self.lost;
         let mut files = Vec::from_iter(largest);
@@ -60,7 +60,7 @@ impl PowerLoss {
     }
 }
 
-/// The number of writes that the power losses in these records have torn.
+/// Counts the writes torn by the power losses in these records.
 pub(crate) fn torn_writes(records: &[FaultRecord]) -> u64 {
     PowerLoss::all(records).iter().map(|loss| loss.lost.torn).fold(0, u64::saturating_add)
 }

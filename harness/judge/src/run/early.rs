@@ -1,12 +1,13 @@
-//! What follows from a violation that was found while the test ran, and from a run that was cut short.
+//! Adjusts the verdict for a run that was cut short, or in which a violation was found while it was running.
 
 use ordalia_history::verdict::{Checker, Judgement, TestVerdict, Verdict};
 
 use ordalia_store::record::RunInfo;
 
-/// Makes sure that the verdict of a run with a live violation is not valid. Also removes the judgements that would only say that
-/// the run was short: a checker may miss the final reads, and a fault may have had no time to take effect. The `run` judgement
-/// lists them.
+/// Ensures that a run is never valid if a violation was found while it was running.
+///
+/// Also removes judgements that merely reflect the early end, such as a checker that lacks its final reads or a fault
+/// that had no time to take effect. The `run` judgement lists the removed judgements.
 pub(super) fn account_for_early_end(
     info: &RunInfo,
     checkers: &[Box<dyn Checker>],
@@ -19,11 +20,11 @@ pub(super) fn account_for_early_end(
         verdict.add(&violation.property, judgement);
     }
 
-    // If the violation has been withdrawn, the unknown judgements say why.
+    // If the violation was withdrawn, keep the unknown judgements, because they explain why.
     let is_settled = info.has_failed_fast() && verdict.valid == Verdict::Invalid;
     let mut not_judged = Vec::new();
     verdict.checkers.retain(|name, judgement| {
-        // A checker that needs the whole history may see false violations in a part of it.
+        // A checker that needs the whole history may report false violations on a prefix.
         let is_doubtful = info.was_cut_short
             && checkers.iter().any(|checker| checker.name() == name && !checker.judges_prefixes());
         let was_seen =
@@ -55,7 +56,7 @@ mod tests {
 
     use super::*;
 
-    /// The verdict of a run in which `safe` was violated early, if the stored history has these verdicts.
+    /// Returns the verdict for a run with a live violation of `safe`, given the verdicts on its stored history.
     fn judged(fail_fast: bool, stored: &[(&str, Verdict)]) -> TestVerdict {
         let live_violation = Some(Finding::violation("safe", "stale", "n2 read an old value"));
         let plan = ordalia_store::plan::TestPlan { fail_fast, ..Default::default() };

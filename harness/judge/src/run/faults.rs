@@ -1,7 +1,7 @@
-//! `faults`: the injectors carried out every fault that they attempted.
+//! The `faults` judgement, which checks that no fault injector failed.
 //!
-//! A fault that merely missed, for example because its node was down already, is a matter of [coverage](crate::Coverage). A fault
-//! that is shown to have failed makes the run unknown, and no other run can make up for that.
+//! A fault that merely had nothing to act on, for example because its node was already down, only affects
+//! [coverage](crate::Coverage). A failed injection makes the run unknown, and other runs cannot compensate for it.
 
 use std::collections::BTreeSet;
 
@@ -12,10 +12,10 @@ use ordalia_nemesis::{FaultKind, Schedule};
 use ordalia_store::record::{FaultRecord, RunInfo};
 use serde::{Deserialize, Serialize};
 
-/// The name of the judgement in a verdict.
+/// The judgement's name in a verdict.
 pub(super) const FAULTS: &str = "faults";
 
-/// The maximum number of spared changes that are named.
+/// The maximum number of entries to list in [`FaultLimitations::spared`].
 const MAX_SPARED: usize = 10;
 
 /// Ways in which a run's faults fell short, even though their injectors worked.
@@ -38,7 +38,7 @@ impl FaultLimitations {
     }
 }
 
-/// Judges the records of the injectors.
+/// Judges the injectors' records.
 pub(super) fn judge_faults(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]) -> Judgement {
     let mut judgement = Judgement::new(Verdict::Valid);
     for record in records.iter().filter(|record| record.effective == Some(false)) {
@@ -58,8 +58,8 @@ pub(super) fn judge_faults(info: &RunInfo, schedule: &Schedule, records: &[Fault
     judgement
 }
 
-/// Describes the unsynced changes that the power losses of a run could not discard. The run does not show that the system
-/// survives the loss of these changes.
+/// Describes the unsynced changes that a run's power losses could not discard. The run does not show that the system
+/// would survive losing them.
 fn spared(schedule: &Schedule, records: &[FaultRecord]) -> BTreeSet<String> {
     let customs = schedule.faults.iter().filter(|timed| timed.fault.kind() == FaultKind::Custom);
     let customs = BTreeSet::from_iter(customs.map(|timed| timed.id));
@@ -81,8 +81,8 @@ fn spared(schedule: &Schedule, records: &[FaultRecord]) -> BTreeSet<String> {
     spared
 }
 
-/// The triggers for which faults timed out waiting throughout a run, to begin or to end. The sampled faults of the simulator wait
-/// for all triggers in turn, so they are left out.
+/// Returns the start and heal triggers that faults waited for but that never fired. Generated schedules in the
+/// simulator are skipped, because they cycle through every trigger.
 fn never_fired(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]) -> BTreeSet<String> {
     if (info.simulated && schedule.seed.is_some()) || info.heal.is_none() {
         return BTreeSet::new();
@@ -103,7 +103,7 @@ fn never_fired(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]) -> 
                 fired.insert(trigger);
             }
         }
-        // A fault waits for the trigger that ends it only after it has begun.
+        // A fault waits for its heal trigger only once it has started.
         if has_begun && let Some(until) = &timed.until {
             awaited.insert(until.trigger.as_str());
             if ended.contains(&timed.id) {

@@ -1,4 +1,4 @@
-//! What the clients got in the final phase of a run.
+//! Collects and judges the results of a run's final phase.
 
 use std::time::Duration;
 
@@ -17,32 +17,31 @@ use ordalia_store::record::{EventualWait, Phase, Programs, RunInfo};
 
 use super::probe::ERROR_LENGTH;
 
-/// The operations of clients from the start of the final phase. Times are in nanoseconds since the start of the load.
+/// A summary of the client operations in the final phase. Times are in nanoseconds since the start of the load.
 #[derive(Default)]
 pub(super) struct FinalPhase {
-    /// The start of the phase; `None` if the run has none.
+    /// When the phase started, or `None` if the run never reached it.
     start_ns: Option<u64>,
-    /// True if every operation counts as a read, because the meaning of the workload's operations is unknown.
+    /// Whether to treat every operation as a read, because the workload's operations are opaque.
     are_all_reads: bool,
-    /// The first invocation.
+    /// The time of the first invocation.
     pub asked_ns: Option<u64>,
     /// The time of the first response.
     pub answered_ns: Option<u64>,
-    /// The last operation, as long as none has received a response.
+    /// The latest operation, or `None` once any operation has received a response.
     pub last_unanswered: Option<Operation>,
-    /// For the keys of each read, the last attempt and the number of attempts; `None` if one of them showed the state.
+    /// The last attempt and the number of attempts for each read, by its keys. `None` once an attempt has succeeded.
     reads: HashMap<Vec<Value>, Option<Box<(Operation, usize)>>>,
 }
 
 impl FinalPhase {
-    /// Starts without operations.
     pub fn new(info: &RunInfo) -> Self {
         let phase = info.phases.iter().find(|phase| phase.name == Phase::FINAL);
         let are_all_reads = info.workload == Programs::WORKLOAD;
         Self { start_ns: phase.map(|phase| phase.start_ns), are_all_reads, ..Self::default() }
     }
 
-    /// Adds the next operation of the history, in order of invocation.
+    /// Adds an operation. Operations must be added in invocation order.
     pub fn add(&mut self, operation: &Operation) {
         if !operation.is_client() || self.start_ns.is_none_or(|start_ns| operation.invoked_ns < start_ns) {
             return;
@@ -63,7 +62,7 @@ impl FinalPhase {
     }
 
     fn add_read(&mut self, keys: Vec<Value>, operation: &Operation) {
-        // A refusal says that a key is absent, but an aborted transaction shows nothing.
+        // A rejected read shows that the key is absent, but an aborted transaction shows nothing.
         let shows_state =
             operation.received_response() && (operation.f != "txn" || operation.outcome == Outcome::Ok);
         if shows_state {
@@ -74,30 +73,30 @@ impl FinalPhase {
         let earlier_attempts = match self.reads.get(&keys) {
             None => 0,
             Some(Some(failed)) => failed.1,
-            // An earlier read has shown the state, so this failure does not matter.
+            // An earlier attempt succeeded, so this failure does not matter.
             Some(None) => return,
         };
         self.reads.insert(keys, Some(Box::new((operation.clone(), earlier_attempts + 1))));
     }
 
-    /// A read that failed every time: its last attempt, and the number of attempts. Of several, the one that was given up first.
+    /// Returns the last attempt and the attempt count of a read that never succeeded, choosing the one abandoned first.
     pub fn failed_read(&self) -> Option<&(Operation, usize)> {
         self.failed_reads().map(|(_, failed)| failed).min_by_key(|(last, _)| last.invoke_index)
     }
 
-    /// All reads that failed every time, in no particular order: their keys, their last attempt and the number of attempts.
+    /// Returns the keys, last attempt and attempt count of every read that never succeeded, in arbitrary order.
     pub fn failed_reads(&self) -> impl Iterator<Item = (&[Value], &(Operation, usize))> {
         self.reads.iter().filter_map(|(keys, failed)| Some((keys.as_slice(), failed.as_deref()?)))
     }
 }
 
-/// The nodes that had to serve the final reads, with what each of them served. A node with damaged data need not serve.
+/// Returns the final read results for each node that had to serve them. Nodes with damaged data are exempt.
 pub(crate) fn required_reads(info: &RunInfo) -> impl Iterator<Item = &NodeFinalReads> {
     let nodes = info.final_reads.iter().flat_map(|results| &results.nodes);
     nodes.filter(|reads| !info.damaged.contains(&reads.name))
 }
 
-/// Says why a node has not served all of its final reads, and what to change.
+/// Explains why a node did not serve all of its final reads, and what to change.
 pub(crate) fn advise_on_unread(info: &RunInfo, reads: &NodeFinalReads) -> String {
     let total = many(reads.served.saturating_add(reads.unread), "final read");
     let shortfall = format!("{} did not serve {} of its {total}", reads.name, count(reads.unread));
@@ -115,7 +114,7 @@ pub(crate) fn advise_on_unread(info: &RunInfo, reads: &NodeFinalReads) -> String
     format!("{shortfall} ({}); {change}", shorten(&one_line(&error.to_string()), ERROR_LENGTH))
 }
 
-/// The finding of a run whose final reads were abandoned, or stopped while they still made progress.
+/// Returns an unknown finding if the final reads were abandoned, or stopped while they were still making progress.
 pub(super) fn still_arriving(info: &RunInfo) -> Option<Finding> {
     if !info.was_cut_short && !info.final_reads.as_ref()?.was_cut_off {
         return None;
@@ -129,7 +128,8 @@ pub(super) fn still_arriving(info: &RunInfo) -> Option<Finding> {
     Some(Finding::new(Verdict::Unknown, "still-arriving", why))
 }
 
-/// The finding that replaces an eventual property's violations if the property did not get the full liveness limit.
+/// Returns the finding that replaces an eventual property's violations if the test did not wait for the full liveness
+/// limit.
 pub(super) fn not_awaited(info: &RunInfo) -> Option<Finding> {
     let why = match info.eventual_wait? {
         EventualWait::Satisfied | EventualWait::Expired => return None,
@@ -148,7 +148,7 @@ pub(super) fn not_awaited(info: &RunInfo) -> Option<Finding> {
     ))
 }
 
-/// Checks that the replicas converged. Whether the data is right is left to the workload's checkers.
+/// Checks that the replicas converged. The workload's checkers decide whether the data is correct.
 pub(super) fn judge_convergence(info: &RunInfo, judgement: &mut Judgement) {
     let is_behind = info.eventual_wait == Some(EventualWait::Expired)
         || required_reads(info).any(|reads| reads.behind > 0);

@@ -1,9 +1,9 @@
-//! A node that its supervisor or the deterministic engine has treated as no real machine does is not blamed for what follows.
+//! Downgrades findings that the harness itself may have caused.
 //!
-//! # What a supervisor cannot avoid, it reports
-//! A signal can end a call with `EINTR` before the supervisor has received it, and some timers follow only the true clock.
-//! The runner records that as `interference`, and `record::judge` then makes each violation unknown. Unlike `blame`, this
-//! includes safety, because a failed write can be a lost one.
+//! The supervisor and the deterministic engine can expose a node to behaviour that no real machine has. For example, a
+//! signal can interrupt a system call with `EINTR` before the supervisor receives the call, and some timers ignore the
+//! skewed clock. The runner records this as `interference`, and every violation then becomes unknown. Unlike `blame`,
+//! this includes safety violations, because a spuriously failed write can lead to data loss.
 
 use ordalia_history::verdict::wording::node;
 use ordalia_history::verdict::{Judgement, TestVerdict, Verdict, message};
@@ -26,8 +26,8 @@ pub(super) fn judge_engine(info: &RunInfo) -> Option<Judgement> {
     Some(judgement)
 }
 
-/// Turns each violation into an unknown finding that names the interference. Any of them may be its consequence: a node can
-/// end, hang, or lose a write. A run without violations keeps its verdict.
+/// Downgrades every violation to an unknown finding that describes the interference, which could have made a node exit,
+/// hang or lose a write. A run without violations keeps its verdict.
 pub(super) fn doubt_violations(info: &RunInfo, verdict: &mut TestVerdict) {
     let cross_check = info.determinism.as_ref().and_then(|engine| engine.cross_check.as_ref());
     let doubt = match (info.interference.first_key_value(), cross_check) {

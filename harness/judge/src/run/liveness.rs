@@ -13,9 +13,9 @@ use super::unreadable::judge_unreadable;
 use crate::coverage::FINAL_READ_FAILED;
 use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_EXCEPTION, HealInfo, Phase, Programs, RunInfo};
 
-/// The kind of finding for a cluster that was not ready after the heal.
+/// The finding kind for a cluster that never became ready after healing.
 pub(super) const NOT_SETTLED: &str = "not-settled";
-/// The kind of finding for a cluster that was ready only after the time limit.
+/// The finding kind for a cluster that became ready only after the liveness limit.
 pub(super) const SETTLED_LATE: &str = "settled-late";
 
 /// Judges whether the cluster recovered within the time limit after the last heal.
@@ -28,7 +28,7 @@ pub(super) fn judge_liveness(
     let mut judgement = Judgement::new(Verdict::Valid);
     judgement.detail("limit_ms", limit_ms);
     if info.findings.iter().any(|finding| finding.property == LIVENESS) {
-        // The run ended with this finding, so there is no recovery time.
+        // The run stopped at this liveness violation, so there is no recovery to judge.
         return judgement;
     }
     let Some(heal) = &info.heal else {
@@ -79,7 +79,7 @@ fn may_be_mistake_of_client(info: &RunInfo, final_phase: &FinalPhase) -> bool {
         && (is_final_reported || errors.any(|error| client_errors.contains(&error.kind.as_str())))
 }
 
-/// Checks that the nodes were up in time, and agreed on a leader if they have one.
+/// Checks that the nodes came up in time and, if the system has a leader, agreed on one.
 fn judge_heal(heal: &HealInfo, limit_ms: u64, judgement: &mut Judgement) {
     let [took, limit] = [heal.took_ms, limit_ms].map(|ms| span(ms.saturating_mul(1_000_000)));
     if !heal.problems.is_empty() {
@@ -97,8 +97,8 @@ fn judge_heal(heal: &HealInfo, limit_ms: u64, judgement: &mut Judgement) {
     }
 }
 
-/// Checks that no final read failed every time that it was tried. What it would have shown is then unknown, even if other
-/// keys work.
+/// Checks that every final read succeeded at least once. Otherwise, its data is unverified, even if other keys are
+/// readable.
 fn judge_final_reads(final_phase: &FinalPhase, judgement: &mut Judgement) {
     let Some((last, times)) = final_phase.failed_read() else { return };
     let key = key_prefix(last.key.as_ref());
@@ -117,7 +117,7 @@ fn judge_answers(info: &RunInfo, limit_ms: u64, final_phase: &FinalPhase, judgem
     let Some(phase) = info.phases.iter().find(|phase| phase.name == Phase::FINAL) else {
         return judgement.unknown("ended-early", "the run ended before its final phase");
     };
-    // A workload may wait before its first operation. That is not the cluster's time.
+    // Measure from the first invocation, because a workload may wait before it starts.
     let Some(asked_ns) = final_phase.asked_ns else { return };
     let limit_ns = limit_ms.saturating_mul(1_000_000);
     let took_ns = final_phase.answered_ns.map(|at_ns| at_ns.saturating_sub(asked_ns));
@@ -149,7 +149,7 @@ fn not_answered(waited_ms: u64, last: Option<&Operation>) -> Message {
     let mut why = message!(
         "with all nodes up and no fault active, no operation received a response for {waited_ms} ms"
     );
-    // The error of another program often has the cause, such as a status of HTTP.
+    // An external system's error, such as an HTTP status, often reveals the cause.
     if let Some(last) = last
         && let Some(error) = &last.error
     {
@@ -167,7 +167,7 @@ mod tests {
     use super::*;
     use ordalia_store::record::Phase;
 
-    /// The findings about reads, each with its key and its outcome. The first one is before the final phase.
+    /// Returns the findings for reads given as `(key, outcome)`. The first read precedes the final phase.
     fn findings(reads: &[(&str, &str)]) -> Vec<(Verdict, String, Option<Value>)> {
         let steps = reads.iter().flat_map(|(key, outcome)| [(*key, "invoke"), (*key, *outcome)]);
         let events = (0_u64..).zip(steps).map(|(index, (key, kind))| {

@@ -1,8 +1,8 @@
-//! The verdict on a run.
+//! Judges a single run.
 //!
-//! All verdicts come from [`judge`]: for real and simulated runs, right after the run or later, from memory or from the
-//! files of a directory ([`judge_directory`]). A verdict depends on the record of the run only, so the runner must record
-//! everything that matters for it.
+//! Real and simulated runs follow the same rules, whether they are judged from memory ([`judge`]) or from a run
+//! directory ([`judge_directory`]). A verdict depends only on the run's records, so the runner must record everything
+//! that could affect it.
 
 mod blame;
 mod capacity;
@@ -90,7 +90,8 @@ fn conclude(
 ) -> RunVerdict {
     let operations = judgements.get_mut(Stats::NAME).map(Stats::take_requirements).unwrap_or_default();
     let coverage = coverage::measure(run, leadership, criteria, &judgements, operations);
-    // The circumstances of the run may explain why a checker saw too little. That does not make the shortage any worse.
+    // Note which checkers merely lacked data before their findings are revised. An external cause for the shortage must
+    // not stop the run from being thin.
     let is_short = |judgement: &Judgement| {
         !judgement.findings.is_empty() && judgement.findings.iter().all(|finding| is_shortage(&finding.kind))
     };
@@ -106,7 +107,7 @@ fn conclude(
         .checkers
         .iter()
         .all(|(name, judgement)| judgement.valid == Verdict::Valid || is_excused(name, judgement));
-    // A run that its engine could not finish has that as its only judgement.
+    // If the engine could not finish the run, that failure is its only judgement.
     let is_complete = run.info.heal.is_some() && run.info.ended_early.is_none() && verdict.checkers.len() > 1;
 
     // The coverage judgement reports the missing operations together with all other unmet requirements.
@@ -131,13 +132,13 @@ fn judge_properties(
         return TestVerdict::compose([("run".to_owned(), judgement.with_property("run"))].into());
     }
     if run.info.phases.is_empty() && !run.info.unresponsive.is_empty() {
-        // There was no load, so all other judgements could only say that they have nothing to judge.
+        // The load phase never started, so there is nothing else to judge.
         let judgement = completion::judge_start(run.info).with_property("run");
         return TestVerdict::compose([("run".to_owned(), judgement)].into());
     }
     let mut verdict = TestVerdict::compose(judgements);
 
-    // A long history is read from its file for each pass, so one pass collects what three judgements need.
+    // Each pass rereads a long history from disk, so collect the data for three judgements in one pass.
     let mut malformed = responses::Malformed::default();
     let mut final_phase = FinalPhase::new(run.info);
     let mut client_errors = clients::ClientErrors::default();
@@ -155,7 +156,7 @@ fn judge_properties(
 
     verdict.metrics = metrics(run.info, loaded_history, checkers);
 
-    // Judge the run itself: whether its injectors worked, it came to its end, and the cluster recovered.
+    // Judge the run itself: whether the injectors worked, the run finished, and the cluster recovered.
     verdict.add(faults::FAULTS, faults::judge_faults(run.info, run.schedule, run.faults));
     verdict.add("run", completion::judge_run(run.info, run.is_torn));
     let mut liveness = liveness::judge_liveness(run.info, &final_phase, run.history);
@@ -166,7 +167,7 @@ fn judge_properties(
         verdict.add(PreloadCheck::PROPERTY, judgement);
     }
 
-    // Invariants and assertions were checked during the run. They are valid unless the run has recorded a violation.
+    // Invariants and assertions were checked during the run, so they are valid unless it recorded a violation.
     for invariant in &run.info.invariants {
         verdict.add(invariant, Judgement::new(Verdict::Valid));
     }
@@ -177,10 +178,10 @@ fn judge_properties(
         add_finding(finding.clone(), &mut verdict);
     }
 
-    // All findings are known now. Revise those that the circumstances of the run explain.
+    // Revise the findings that external causes explain.
     withdraw_unconverged(run.info, checkers, &mut verdict);
     blame::withdraw_explained(run, checkers, &mut verdict);
-    // A failover attempt has already been checked against the circumstances of its own period.
+    // Add failed failovers afterwards, because each attempt was already checked for stalls and overload.
     if let Some(finding) = coverage::failed_failover(&coverage.failover_attempts) {
         add_finding(Finding { property: LIVENESS.to_owned(), ..finding }, &mut verdict);
     }
@@ -209,7 +210,7 @@ fn metrics(info: &RunInfo, loaded_history: Option<&History>, checkers: &[Box<dyn
     metrics
 }
 
-/// Counts the assertions that the run has reached. A single run need not reach them all. `add_finding` adds the violations.
+/// Counts the assertions that the run reached. A single run need not reach them all. `add_finding` adds any violations.
 fn judge_assertions(assertions: &Assertions) -> Judgement {
     let mut judgement = Judgement::new(Verdict::Valid);
     let missing = assertions.missing().count();
@@ -218,7 +219,7 @@ fn judge_assertions(assertions: &Assertions) -> Judgement {
     judgement
 }
 
-/// Marks all findings as expected, if the run had faults that break an assumption of the target.
+/// Marks all violations as expected if the run injected faults that break the target's assumptions.
 fn mark_expected(info: &RunInfo, verdict: &mut TestVerdict) {
     if info.beyond_assumptions.is_empty() {
         return;
@@ -229,8 +230,8 @@ fn mark_expected(info: &RunInfo, verdict: &mut TestVerdict) {
     }
 }
 
-/// Adds what only the run knows to all findings: the number of its clients, and the label and the suspects of each
-/// violation.
+/// Adds run-level context to the findings: the number of clients and, for violations, a refined kind and suspect
+/// faults.
 fn add_context(run: &Replayed<'_>, read_capture: &dyn Fn() -> Option<Capture>, verdict: &mut TestVerdict) {
     let mut violations = Vec::new();
     for finding in verdict.checkers.values_mut().flat_map(|judgement| &mut judgement.findings) {
@@ -257,7 +258,8 @@ fn add_context(run: &Replayed<'_>, read_capture: &dyn Fn() -> Option<Capture>, v
     let mut followed = BTreeSet::new();
     for finding in violations {
         let cited = Vec::from_iter(finding.facts.operations.iter().filter_map(|index| operations.get(index)));
-        // A label or a trail takes a pass over the history, so only the first finding of each kind gets them.
+        // Relabelling and tracing each take a pass over the history, so do them only for the first finding of each
+        // kind.
         let is_first = followed.insert((finding.property.clone(), finding.kind.clone()));
         if let Some(phase) = run.info.phases.iter().find(|phase| is_first && phase.name == Phase::FINAL) {
             partial_commit::label(finding, &cited, run.history, suspects.windows, phase.start_ns);
@@ -273,7 +275,7 @@ fn add_context(run: &Replayed<'_>, read_capture: &dyn Fn() -> Option<Capture>, v
     }
 }
 
-/// Adds a violation that no checker reported to the judgement of its property.
+/// Adds a violation that no checker reported to the judgement for its property.
 fn add_finding(finding: Finding, verdict: &mut TestVerdict) {
     let property = finding.property.clone();
     let mut judgement = verdict.checkers.remove(&property).unwrap_or_else(|| Judgement::new(Verdict::Valid));

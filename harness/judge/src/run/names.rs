@@ -1,4 +1,4 @@
-//! The names under which the judgements of every run appear in its verdict.
+//! The names of the built-in judgements, as they appear in a verdict.
 
 pub use ordalia_store::record::ASSERTIONS;
 
@@ -49,5 +49,5 @@ pub const RESPONSES: &str = "responses";
 /// The name of the judgement on a client program's assertions and exceptions.
 pub const CLIENTS: &str = "clients";
 
-/// The property that a minimum fraction of requests is served. It appears only in runs that violate it.
+/// The name of the property that requires a minimum fraction of requests to be served. It appears only if violated.
 pub const REQUIRED_AVAILABILITY: &str = "required-availability";

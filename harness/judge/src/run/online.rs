@@ -7,7 +7,7 @@ use ordalia_history::{Operation, PairingUpdate, Value};
 
 use ordalia_store::record::StoredHistory;
 
-/// Tells the checker of each operation in its scope, in the order of the events, and returns its result.
+/// Passes each operation in `scope` to the checker, in event order, and returns its result.
 pub(super) fn follow(
     mut checker: Box<dyn OnlineChecker + '_>,
     scope: CheckerScope,
@@ -19,14 +19,14 @@ pub(super) fn follow(
         PairingUpdate::Completed(_, operation) if is_in_scope(&operation) => checker.completed(&operation),
         _ => {}
     });
-    // The checker must also learn of the operations that were still open at the end of the history.
+    // Also pass the operations that were still pending at the end of the history.
     for (_, operation) in open.iter().filter(|(_, operation)| is_in_scope(operation)) {
         checker.completed(operation);
     }
     checker.finish(&|keys| excerpt(history, keys))
 }
 
-/// The operations on some keys, and the faults.
+/// Returns a history with only the fault events and the operations on `keys`.
 fn excerpt(history: &StoredHistory, keys: &[Option<Value>]) -> Option<History> {
     let keys: HashSet<&Option<Value>> = keys.iter().collect();
     let mut events = Vec::new();

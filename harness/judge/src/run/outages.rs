@@ -1,4 +1,5 @@
-//! A cluster must recover from each fault, and not only from the last one. Otherwise a later restart could hide that it hung.
+//! Checks that the cluster recovers from every fault, not just the last one. Otherwise, a later restart could mask a
+//! hang.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -12,12 +13,13 @@ use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION, Pr
 use super::probe::ERROR_LENGTH;
 use super::recorded::Replayed;
 
-/// The number of failed writes that prove an outage.
+/// The minimum number of failed writes that proves an outage.
 const MIN_ATTEMPTS: usize = 5;
 
-/// Adds a violation if a generated fault gave up waiting for a recovery, and no write had been served for the liveness limit.
+/// Adds a violation if a generated fault timed out waiting for recovery, and no write was served within the liveness
+/// limit.
 pub(super) fn judge_outages(run: &Replayed<'_>, judgement: &mut Judgement) {
-    // A script reports its own waits, and the errors of a custom workload may come from its client.
+    // Scripts report their own timeouts, and a custom workload's errors may originate in its client.
     if run.info.simulated || run.schedule.seed.is_none() || run.info.workload == Programs::WORKLOAD {
         return;
     }
@@ -35,7 +37,7 @@ pub(super) fn judge_outages(run: &Replayed<'_>, judgement: &mut Judgement) {
             return judgement.broken("outage", writes.explain("no write was served"));
         }
 
-        // Only a series of rounds waits for every node.
+        // Only rounds wait for every node to recover, so only they can reveal a single node's outage.
         let timed = run.schedule.faults.get(record.fault as usize);
         if timed.is_some_and(|timed| timed.round.is_some()) {
             for node in usual_writers(run) {
@@ -48,14 +50,15 @@ pub(super) fn judge_outages(run: &Replayed<'_>, judgement: &mut Judgement) {
     }
 }
 
-/// Whether the controller was stalled for a considerable part of a period. The nodes then probably were too.
+/// Returns whether the controller was stalled for much of a period, in which case the nodes probably were too.
 fn was_stalled(run: &Replayed<'_>, period_ns: &Range<u64>) -> bool {
     let stalled_ns = run.info.stalled_ns(Interval { start_ns: period_ns.start, end_ns: period_ns.end });
     stalled_ns >= period_ns.end.saturating_sub(period_ns.start) / 4
 }
 
-/// Returns the nodes that acknowledged a write before the first fault, if there are several and no other node failed a request.
-/// Otherwise only some roles take writes, and a fault may pass such a role to another node for good.
+/// Returns the nodes that acknowledged a write before the first fault, provided that there are several and that no
+/// other node failed a request. Otherwise, only some roles accept writes, and a fault may permanently move such a role
+/// to another node.
 fn usual_writers(run: &Replayed<'_>) -> Vec<String> {
     let first_fault_ns = run.history.faults().iter().map(|fault| fault.start_ns).min();
     let mut writers = BTreeSet::new();
@@ -74,8 +77,8 @@ fn usual_writers(run: &Replayed<'_>) -> Vec<String> {
     if writers.len() > 1 && failing.is_subset(&writers) { Vec::from_iter(writers) } else { Vec::new() }
 }
 
-/// Returns the period from the last heal until `end_ns`. `None` if there was no heal, if a fault is still active, or after a
-/// disk fault, which allows a node to reject requests until it is restarted.
+/// Returns the period from the last heal until `end_ns`. Returns `None` if there was no heal, a fault is still active,
+/// or there was a disk fault, after which a node may reject requests until it is restarted.
 fn quiet_before(faults: &[FaultWindow], end_ns: u64) -> Option<Range<u64>> {
     let mut healed_ns = None;
     for fault in faults.iter().filter(|fault| fault.start_ns < end_ns) {
@@ -87,16 +90,16 @@ fn quiet_before(faults: &[FaultWindow], end_ns: u64) -> Option<Range<u64>> {
     Some(healed_ns?..end_ns)
 }
 
-/// Consecutive writes that have all failed.
+/// A series of consecutive failed writes.
 struct UnservedWrites {
-    /// From the invocation of the latest served write, or else from the heal, to the end of the wait.
+    /// From the invocation of the last served write (or from the heal, if later) to the end of the wait.
     period_ns: Range<u64>,
     count: usize,
     last: Operation,
 }
 
 impl UnservedWrites {
-    /// Completes the sentence that begins with `what`.
+    /// Describes the outage in a sentence that starts with `what`.
     fn explain(&self, what: &str) -> Message {
         let error = self.last.error.as_ref().map(ToString::to_string).unwrap_or_default();
         let error = shorten(&one_line(&error), ERROR_LENGTH);
@@ -111,8 +114,9 @@ impl UnservedWrites {
     }
 }
 
-/// Returns the writes at the end of a period, at one node or at all, if enough of them have failed for `limit_ns`. A write
-/// that was in flight at the heal may still have been served before that.
+/// Returns the failed writes at the end of `quiet_ns`, if there are enough and they span at least `limit_ns`. If `node`
+/// is set, only its writes are considered. The span starts at the last served write's invocation rather than its
+/// completion, because a write that was in flight at the heal may have been served earlier.
 fn unserved_writes(
     history: &dyn OperationSource,
     quiet_ns: &Range<u64>,
@@ -151,7 +155,7 @@ mod tests {
 
     use super::*;
 
-    /// Whether writes that end with these errors prove an outage. An empty error stands for a success.
+    /// Returns whether writes with these errors prove an outage. An empty string represents a success.
     fn is_outage(errors: &[&str]) -> bool {
         let mut events = Vec::new();
         for error in errors.iter().map(|error| Some(*error).filter(|error| !error.is_empty())) {

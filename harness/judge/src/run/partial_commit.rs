@@ -1,7 +1,8 @@
-//! Recognizes a transaction of which only some writes have survived.
+//! Recognizes transactions whose writes only partly survived.
 //!
-//! The isolation checker reports that as a cycle such as G-single, which suggests a flaw in concurrency control. If the state is
-//! split by a fault and stays so after all faults were healed, the flaw is in the atomicity of the commit instead. This only relabels a violation.
+//! The isolation checker reports these as a cycle such as G-single, which suggests a concurrency control bug. However,
+//! if a fault splits a transaction and the split persists after healing, the real bug is a non-atomic commit. This
+//! module only relabels existing violations.
 
 use std::collections::HashMap;
 
@@ -9,24 +10,24 @@ use ordalia_history::verdict::wording::{at, describe, expected, show};
 use ordalia_history::verdict::{Finding, OperationSource, is_read_step, message};
 use ordalia_history::{FaultWindow, Operation, Outcome, Value};
 
-/// The kind of such a finding.
+/// The finding kind for a partial commit.
 const KIND: &str = "partial-commit";
 
-/// A step of a transaction that writes.
+/// A write step in a transaction.
 struct Write<'a> {
     txn: &'a Operation,
     key: &'a Value,
     value: &'a Value,
 }
 
-/// What the history says about the keys of some writes.
+/// The final reads and acknowledged writes for a set of keys.
 #[derive(Default)]
 struct FinalState {
     /// The results of the final reads of each key.
     results: HashMap<Value, Vec<Value>>,
-    /// When the write of each key and value was acknowledged.
+    /// When each `(key, value)` write was acknowledged.
     acknowledged_ns: HashMap<(Value, Value), u64>,
-    /// The times of the acknowledged transactions that write each key.
+    /// The invocation and completion times of the acknowledged transactions that wrote each key.
     writers: HashMap<Value, Vec<(u64, u64)>>,
 }
 
@@ -34,7 +35,7 @@ fn steps(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
-/// The last write to each key, unless the operation is not a transaction or has failed.
+/// Returns a transaction's last write to each key. Empty if the operation failed or is not a transaction.
 fn writes(txn: &Operation) -> Vec<Write<'_>> {
     let mut writes = Vec::<Write<'_>>::new();
     if txn.f == "txn" && txn.outcome != Outcome::Fail {
@@ -64,7 +65,7 @@ impl FinalState {
         state
     }
 
-    /// Whether the key was read in the end, and all results `agree`.
+    /// Returns whether the key has final reads, and all their results satisfy `agree`.
     fn always(&self, write: &Write<'_>, agree: impl Fn(&Value) -> bool) -> bool {
         self.results.get(write.key).is_some_and(|results| results.iter().all(agree))
     }
@@ -83,7 +84,7 @@ impl FinalState {
         writers.any(|other| *other != own && other.0 <= own.1 && own.0 <= other.1)
     }
 
-    /// A list lacks the element, or a register still has a value from before the transaction.
+    /// Returns whether the final reads lack a write: a list omits the element, or a register still has an older value.
     fn is_missing(&self, write: &Write<'_>) -> bool {
         self.always(write, |result| match result {
             Value::Null => true,
@@ -96,7 +97,7 @@ impl FinalState {
     }
 }
 
-/// Relabels a violation if one of its `cited` transactions is only partly visible to the reads from `final_start_ns` on.
+/// Relabels a violation if one of its `cited` transactions is only partly visible to reads after `final_start_ns`.
 pub(super) fn label(
     finding: &mut Finding,
     cited: &[&Operation],
@@ -142,8 +143,8 @@ mod tests {
     use super::*;
     use crate::trail::tests::operation;
 
-    /// The label of a violation that cites a write of 2 to the keys `x` and `y` at 100 ns, if they have these results in the end.
-    /// Both were 1 before. A fault ends at `fault_ns`, and `y` gets 3 at `next_ns`.
+    /// Returns the relabelled kind of a violation, given the final values of `x` and `y`. Both keys start at 1, and the
+    /// cited transaction sets both to 2 at 100 ns. A fault ends at `fault_ns`, and `y` is set to 3 at `next_ns`.
     fn kind_with(x: &Value, y: &Value, fault_ns: u64, next_ns: u64) -> String {
         let txn = |time_ns, steps| operation("txn", "n1", time_ns, steps);
         let operations = vec![

@@ -1,4 +1,4 @@
-//! Whether the data that was written before the load has survived the faults.
+//! Checks that the data written before the load phase survived the faults.
 
 use ordalia_history::verdict::details::VerdictCaveat;
 use ordalia_history::verdict::text::{count, many, one_line, shorten};
@@ -9,10 +9,10 @@ use ordalia_store::record::{PreloadCheck, PreloadKeys, PreloadReads, RunInfo};
 use super::probe::ERROR_LENGTH;
 use crate::LossCount;
 
-/// The kind of finding for a preload that the system did not accept.
+/// The finding kind for a preload that the system rejected.
 pub const NO_PRELOAD: &str = "no-preload";
 
-/// Judges the preloaded data. Returns `None` for a run without any.
+/// Judges the preloaded data. Returns `None` if the run had no preload.
 pub(super) fn judge_preload(info: &RunInfo) -> Option<Judgement> {
     if info.simulated || info.plan.preload.is_none_or(|preload| preload.0 == 0) {
         return None;
@@ -88,7 +88,7 @@ fn judge_reads(check: &PreloadCheck, judgement: &mut Judgement) {
     }
 }
 
-/// The last error of a node, and what to change.
+/// Describes a node's last error, and what to change.
 fn advice(reads: &PreloadReads) -> String {
     let error = shorten(&one_line(reads.last_error.as_deref().unwrap_or("no response")), ERROR_LENGTH);
     format!(

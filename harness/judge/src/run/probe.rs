@@ -1,8 +1,8 @@
-//! The part of liveness that the probe shows: at the end each kind of operation succeeds, and each node serves clients.
+//! Judges the liveness probe: at the end of a run, every operation type must succeed and every node must serve clients.
 //!
-//! The verdict is invalid only if something worked earlier in the run, and does not any more. What never worked may be
-//! described wrongly, and a node that refuses may be a follower, so then the verdict is unknown. The latter is ruled out if
-//! all nodes served before the first fault.
+//! The verdict is invalid only if something that worked earlier in the run has stopped working. Otherwise it is
+//! unknown, because something that never worked may be misconfigured. It is also unknown if a node rejects requests,
+//! because the node may be a follower, unless all nodes served before the first fault.
 
 use std::collections::BTreeMap;
 
@@ -16,13 +16,13 @@ use ordalia_history::verdict::{
 use ordalia_history::{Operation, Outcome};
 use serde::{Deserialize, Serialize};
 
-/// The maximum number of characters of an error that are quoted.
+/// The maximum length of a quoted error, in characters.
 pub(super) const ERROR_LENGTH: usize = 120;
 
-/// The kind of finding for an operation type that succeeded earlier, and fails at every node at the end.
+/// The finding kind for an operation type that succeeded earlier, but fails on every node in the probe.
 pub(super) const KIND_NOT_RECOVERED: &str = "kind-not-recovered";
 
-/// The kind of finding for a node that served requests before the faults, but not in the probe.
+/// The finding kind for a node that served requests earlier, but not in the probe.
 pub(super) const NODE_NOT_RECOVERED: &str = "node-not-recovered";
 
 /// The operations that were still failing at the end of a run. The [`LIVENESS`](crate::LIVENESS) judgement
@@ -35,7 +35,7 @@ pub struct FailingOperationTypes {
 
 impl Details for FailingOperationTypes {}
 
-/// Adds the findings of the probe, and its [`FailingOperationTypes`].
+/// Adds the probe's findings and [`FailingOperationTypes`] to a judgement.
 pub(super) fn judge_probe(
     probed: &LivenessProbeResults,
     followers_served: bool,
@@ -45,7 +45,7 @@ pub(super) fn judge_probe(
     let failing: Vec<&str> = probed.failing_kinds().collect();
     let (mut proven, untried): (Vec<&str>, Vec<&str>) =
         failing.iter().partition(|kind| probed.attempts_of(kind).always_failed());
-    // If not even simple transactions commit, a finding about the others adds nothing.
+    // If even simple transactions fail, a finding about multi-key transactions adds nothing.
     if proven.contains(&WRITING_TXN) {
         proven.retain(|kind| *kind != MULTI_KEY_TXN);
     }
@@ -53,11 +53,12 @@ pub(super) fn judge_probe(
         judge_kind(kind, probed, history, judgement);
     }
 
-    // Group the nodes by their shortfall, and report each group once.
+    // Report nodes with the same problem together.
     let mut groups: BTreeMap<Shortfall<'_>, Vec<&NodeLivenessResults>> = BTreeMap::new();
     for node in &probed.nodes {
         if let Some(mut shortfall) = Shortfall::new(node, probed, &failing, history) {
-            // Even where followers serve, a node may be limited to some kinds by design, for example when its disk is full.
+            // Even if followers serve, a node may reject some operation types by design, for example when its disk is
+            // full.
             shortfall.may_be_follower &= !followers_served || shortfall.kind.is_some();
             groups.entry(shortfall).or_default().push(node);
         }
@@ -65,7 +66,7 @@ pub(super) fn judge_probe(
     for (shortfall, nodes) in groups {
         shortfall.report(&nodes, probed, history, judgement);
     }
-    // Some kinds are invoked only after another one has succeeded, so they are no finding of their own.
+    // Some types are invoked only after another succeeds, so report them only if nothing else failed.
     if !untried.is_empty() && judgement.valid == Verdict::Valid {
         let why = message!(
             "no {} operation succeeded at the end of the run, but there were too few attempts to reach \
@@ -81,7 +82,7 @@ pub(super) fn judge_probe(
     judgement.detail("probe_ns", probed.took_ns);
 }
 
-/// Judges a kind of operation that always failed.
+/// Judges an operation type that always failed in the probe.
 fn judge_kind(
     kind: &str,
     probed: &LivenessProbeResults,
@@ -104,21 +105,22 @@ fn judge_kind(
     }
 }
 
-/// What a node has not shown. Nodes with the same shortfall are named in one finding.
+/// What a node failed to serve in the probe. Nodes with equal values share one finding.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Shortfall<'a> {
-    /// A kind of operation that it does not serve; `None` if it serves none.
+    /// An operation type that the node does not serve, or `None` if it serves nothing.
     kind: Option<&'a str>,
-    /// Whether the node has refused such a request, and its role may explain that.
+    /// Whether the node rejected such a request, and being a follower could explain that.
     may_be_follower: bool,
-    /// Whether the node served such requests earlier in the run, and was now asked often enough to say that it has stopped.
+    /// Whether the node served such requests earlier, and failed enough attempts in the probe to show that it has
+    /// stopped.
     has_stopped: bool,
 }
 
 impl<'a> Shortfall<'a> {
-    /// Returns the shortfall of a node, or `None` if the node serves as it should.
+    /// Returns what a node failed to serve, or `None` if it behaved as expected.
     ///
-    /// `failing` are the kinds that no node serves. They are not held against a single node.
+    /// `failing` lists the operation types that no node serves. These are not blamed on individual nodes.
     fn new(
         node: &NodeLivenessResults,
         probed: &'a LivenessProbeResults,
@@ -132,13 +134,13 @@ impl<'a> Shortfall<'a> {
             }
             None
         } else if probed.kinds.is_empty() {
-            // Without a list of kinds, any success is enough.
+            // If no operation types are listed, any success is enough.
             if node.total().ok > 0 {
                 return None;
             }
             None
         } else {
-            // Of the kinds that this node does not serve, name the one that failed most often, unless it serves nothing at all.
+            // Report the unserved type that failed most often, unless the node serves nothing at all.
             let others = probed.kinds.iter().map(String::as_str).filter(|kind| !failing.contains(kind));
             let lacking = others.filter(|kind| !node.served(kind));
             let most_tried = lacking.max_by_key(|kind| attempts(node, Some(kind)).failed())?;
@@ -188,7 +190,7 @@ impl<'a> Shortfall<'a> {
     }
 }
 
-/// The outcomes at a node of one kind of operation, or of all.
+/// Returns a node's outcomes for one operation type, or for all types if `kind` is `None`.
 fn attempts(node: &NodeLivenessResults, kind: Option<&str>) -> LivenessProbeOutcomes {
     kind.map_or_else(|| node.total(), |kind| node.attempts.get(kind).cloned().unwrap_or_default())
 }
@@ -200,7 +202,7 @@ fn sent_to(node: &NodeLivenessResults, kind: Option<&str>) -> impl Fn(&Operation
     }
 }
 
-/// Describes failed attempts: `31 attempts in 30.0 s failed (timeout: …)`
+/// Describes failed attempts, as in `31 attempts in 30.0 s failed (timeout: …)`.
 fn failures(attempts: &LivenessProbeOutcomes, probed: &LivenessProbeResults) -> Message {
     let error =
         attempts.last_error.as_ref().map(|error| shorten(&one_line(&error.to_string()), ERROR_LENGTH));
@@ -209,8 +211,8 @@ fn failures(attempts: &LivenessProbeOutcomes, probed: &LivenessProbeResults) -> 
     message!("{count} in {} failed{error}", span(probed.took_ns))
 }
 
-/// Cites the last of the chosen operations of clients that succeeded, and the next one, which did not. `None` if none
-/// succeeded.
+/// Describes the last successful client operation that satisfies `is_chosen`, and the first failure after it. Returns
+/// `None` if none succeeded.
 fn last_success(history: &dyn OperationSource, is_chosen: impl Fn(&Operation) -> bool) -> Option<Message> {
     let mut last = None;
     let mut next = None;

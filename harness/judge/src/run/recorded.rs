@@ -1,4 +1,4 @@
-//! The input of the judge.
+//! The judge's input.
 
 use ordalia_history::verdict::{History, OperationSource};
 use ordalia_nemesis::Schedule;
@@ -20,5 +20,5 @@ pub struct RecordedRun<'a, H: ?Sized = History> {
     pub is_torn: bool,
 }
 
-/// A record whose history may be too long for the memory.
+/// A recorded run whose history may be streamed from disk, because it is too large for memory.
 pub(crate) type Replayed<'a> = RecordedRun<'a, dyn OperationSource + 'a>;

@@ -1,4 +1,4 @@
-//! `responses`: every response from an external system has the same format as its other responses.
+//! The `responses` judgement, which checks that an external system's responses have a consistent format.
 
 use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::wording::{key_prefix, wrong};
@@ -15,7 +15,7 @@ pub(super) struct Malformed {
 }
 
 impl Malformed {
-    /// Adds the next operation, in order of invocation.
+    /// Adds an operation. Operations must be added in invocation order.
     pub fn add(&mut self, op: &Operation) {
         if op.has_error(MALFORMED_RESPONSE) {
             self.first.get_or_insert_with(|| op.clone());

@@ -27,10 +27,10 @@ use serde::{Deserialize, Serialize};
 
 use ordalia_store::record::{ReportedStatusField, RunInfo, StateHash, StatusSample};
 
-/// A term that a node has reported for at least this long must be on its disk, in nanoseconds.
+/// How long a node must have reported a term before that term is assumed to be durable, in nanoseconds.
 const DURABLE_AFTER_NS: u64 = 2_000_000_000;
 
-/// The effects after which a node may have less data than before.
+/// Fault effects that may legitimately cause a node to lose data.
 const MAY_LOSE_DATA: [FaultEffect; 4] = [
     FaultEffect::DisturbsDisk,
     FaultEffect::ChangesMembers,
@@ -38,7 +38,7 @@ const MAY_LOSE_DATA: [FaultEffect; 4] = [
     FaultEffect::Custom,
 ];
 
-/// What the [`STATUS`](crate::STATUS) judgement could not establish. Each field is a sentence, and is usually absent.
+/// What the [`STATUS`](crate::STATUS) judgement could not verify. Each field is an explanation, and is usually `None`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct StatusCheckCaveats {
     /// Why no states were compared, although the target reports them.
@@ -54,23 +54,23 @@ pub struct StatusCheckCaveats {
 
 impl Details for StatusCheckCaveats {}
 
-/// Judges the samples of a run one by one, in order of time.
+/// Checks a run's status samples, one at a time and in chronological order.
 pub(super) struct StatusJudge<'a> {
     info: &'a RunInfo,
     faults: Vec<FaultWindow>,
-    /// The first node that was seen to lead in each term of each replica set, and when.
+    /// The first leader observed in each replica set and term, and when it was observed.
     leaders: BTreeMap<(&'a str, u64), (NodeId, u64)>,
-    /// The terms and nodes of the claims to lead that may be torn.
+    /// The leadership claims that may be torn reads, as `(term, node)`.
     doubtful_claims: BTreeSet<(u64, NodeId)>,
     nodes: BTreeMap<NodeId, Seen>,
-    /// The highest term that any node of each replica set has reported.
+    /// The highest term reported in each replica set.
     highest_terms: BTreeMap<&'a str, u64>,
     terms: u64,
     commit_indexes: u64,
     judgement: Judgement,
 }
 
-/// A number that a node has reported, with the time of the first sample that has it.
+/// A term or commit index that a node reported, and the time of the sample.
 #[derive(Clone, Copy)]
 struct Since {
     value: u64,
@@ -86,7 +86,7 @@ struct Claim {
     follows_lower_term: bool,
 }
 
-/// What is known of one node.
+/// What the samples so far have shown about one node.
 #[derive(Default)]
 struct Seen {
     /// The time of the node's last sample. Samples are timestamped at the end of a polling round, so the
@@ -94,28 +94,28 @@ struct Seen {
     sampled: u64,
     /// The earliest possible time of the node's last response.
     answered: u64,
-    /// The number of faults that had begun at the last sample.
+    /// The number of faults that had started by the last sample.
     faults: usize,
     /// The process that sent the last response.
     pid: Option<i32>,
-    /// The latest end of the faults that may have ended its process.
+    /// The latest end time of any fault that may have killed the node's process.
     ends_until: Option<u64>,
-    /// The latest end of the faults that may have changed its data.
+    /// The latest end time of any fault that may have changed the node's data.
     changes_until: Option<u64>,
-    /// The latest end of the faults that have paused it.
+    /// The latest end time of any fault that paused the node.
     paused_until: Option<u64>,
     may_have_lost_data: bool,
-    /// The node may have forgotten the terms up to this one, and lead in them.
+    /// The node may have forgotten all terms up to this one, so its leadership claims in those terms are ignored.
     forgotten_term: Option<u64>,
-    /// True if the node was seen to lead.
+    /// Whether the node has ever claimed leadership.
     has_led: bool,
-    /// True if the node has ever reported a term.
+    /// Whether the node has ever reported a term.
     has_term: bool,
     /// The most recently reported term.
     last_term: Option<u64>,
-    /// The claim in that response, which is judged when the next response arrives.
+    /// The leadership claim in the last response, which is judged when the next response arrives.
     claim: Option<Claim>,
-    /// The highest numbers of the present process.
+    /// The current process's latest term. Like `commit_index`, it is cleared when the node may have restarted.
     term: Option<Since>,
     commit_index: Option<Since>,
     /// The highest term that the node must remember after a restart.
@@ -144,17 +144,17 @@ impl<'a> StatusJudge<'a> {
         let mut seen = self.nodes.remove(&node).unwrap_or_default();
         self.note_faults(node, &mut seen, time);
 
-        // Unless a pause explains its silence, somebody else may be restarting it.
+        // A node that is unresponsive but not paused may be restarting outside the harness's control.
         let is_absent = status.is_none() && seen.paused_until.is_none_or(|end| end < seen.sampled);
         if is_absent || self.may_have_restarted(node, &seen, pid, time) {
-            // A new process may report lower numbers, so forget what the old one reported.
+            // A new process may report lower values, so forget what the old one reported.
             seen.term = None;
             seen.commit_index = None;
             let highest_term = self.highest_terms.get(self.info.replica_set_of(node)).copied().unwrap_or(0);
             seen.forgotten_term = seen.may_have_lost_data.then_some(highest_term);
         }
 
-        // The term must not fall, and each term has at most one leader.
+        // The term must not decrease, and each term has at most one leader.
         let is_leader = status.as_ref().is_some_and(Status::is_leader);
         seen.has_led |= is_leader;
         if seen.may_have_lost_data {
@@ -174,7 +174,7 @@ impl<'a> StatusJudge<'a> {
             seen.last_term = Some(term);
         }
 
-        // The commit index of a process must not fall.
+        // A process's commit index must not decrease.
         let has_answered = status.is_some();
         if let Some(value) = status.and_then(|status| status.fields.get(Status::COMMIT_INDEX)?.as_u64()) {
             self.commit_indexes += 1;
@@ -201,7 +201,7 @@ impl<'a> StatusJudge<'a> {
         let highest_term = self.highest_terms.entry(self.info.replica_set_of(node)).or_default();
         *highest_term = now.value.max(*highest_term);
         seen.has_term = true;
-        // A node that has not read its disk yet may say 0.
+        // A node may report term 0 until it has loaded its state from disk.
         let before = if now.value > 0 { seen.term.or(seen.durable_term) } else { seen.term };
         self.require_rise("term-fell", "term", node, before, now);
         let since = seen.term.filter(|term| term.value == now.value).unwrap_or(now);
@@ -270,7 +270,7 @@ impl<'a> StatusJudge<'a> {
         }
     }
 
-    /// Reports a violation of this kind if a number of a node has fallen. `what` names the number.
+    /// Reports a violation of the given `kind` if a node's term or commit index decreased. `what` names the value.
     fn require_rise(&mut self, kind: &str, what: &str, id: NodeId, before: Option<Since>, now: Since) {
         if let Some(Since { value, time }) = before.filter(|before| before.value > now.value) {
             let name = node(&id.to_string());
@@ -287,7 +287,7 @@ impl<'a> StatusJudge<'a> {
         }
     }
 
-    /// Only the first violation of a kind is kept, because each later sample repeats it.
+    /// Adds a violation unless one of this kind already exists, because every later sample would repeat it.
     fn broken(&mut self, kind: &str, message: Message) {
         if !self.judgement.kinds().contains(&kind) {
             self.judgement.broken(kind, message);
@@ -297,7 +297,7 @@ impl<'a> StatusJudge<'a> {
     /// Whether a node may have restarted since its last response. Exits are recorded before the restart.
     fn may_have_restarted(&self, node: NodeId, seen: &Seen, pid: Option<i32>, now_ns: u64) -> bool {
         let mut exits = self.info.deaths.iter().chain(&self.info.restarts);
-        // A rolling restart lasts long, and leaves each of its nodes alone for most of that time.
+        // A rolling restart is long, but each node runs undisturbed for most of it, so trust an unchanged PID.
         let is_same_process = pid.is_some() && pid == seen.pid;
         let ends_until = if is_same_process { None } else { seen.ends_until };
         ends_until.max(seen.changes_until).is_some_and(|end| end >= seen.answered)
@@ -305,7 +305,7 @@ impl<'a> StatusJudge<'a> {
                 .any(|exit| (seen.answered..=now_ns).contains(&exit.time) && exit.node == node.to_string())
     }
 
-    /// Notes the faults of a node that have begun since its last sample.
+    /// Applies the faults that have started since the node's last sample.
     fn note_faults(&self, node: NodeId, seen: &mut Seen, now_ns: u64) {
         for fault in self.faults[seen.faults..].iter().take_while(|fault| fault.start_ns <= now_ns) {
             seen.faults += 1;
@@ -349,7 +349,7 @@ impl<'a> StatusJudge<'a> {
     }
 
     fn compare_states(&mut self) {
-        // The first state that a node of each replica set has given for each index.
+        // The first state reported for each replica set and index.
         let mut first_states = BTreeMap::<(&str, &str), &StateHash>::new();
         let mut compared = 0;
         for other in &self.info.states {
@@ -385,7 +385,7 @@ impl<'a> StatusJudge<'a> {
         self.judgement.set(&gaps);
     }
 
-    /// Why the state of some node was compared with no other.
+    /// Explains why a node's state could not be compared with any other, if there is such a node.
     fn left_out(&self) -> Option<String> {
         let states = &self.info.states;
         let has_partner = |state: &StateHash| {
@@ -402,7 +402,7 @@ impl<'a> StatusJudge<'a> {
     }
 }
 
-/// Whether a fault may concern a node. A change of the members also restarts nodes that it does not name.
+/// Returns whether a fault may affect a node. A membership change also restarts nodes that it does not name.
 fn hits(fault: &FaultWindow, node: NodeId) -> bool {
     fault.nodes.is_empty()
         || fault.has(FaultEffect::ChangesMembers)

@@ -1,8 +1,8 @@
-//! Acknowledged data that a healed cluster still cannot read is as good as lost.
+//! Treats acknowledged data as lost if a healed cluster still cannot read it.
 //!
-//! A failed final read is a violation only if every other explanation is ruled out: the nodes themselves returned the
-//! errors, they had the whole liveness limit, they served other final reads, and the key should hold data. Any other failed
-//! read leaves the verdict unknown.
+//! A failed final read is a violation only if every other explanation is ruled out: the errors came from the nodes, the
+//! nodes had the full liveness limit to recover, they served other final reads, and the key should hold data. Any other
+//! failed read makes the verdict unknown.
 
 use std::collections::HashSet;
 
@@ -16,7 +16,8 @@ use ordalia_store::record::{Programs, RunInfo};
 use super::final_phase::{FinalPhase, still_arriving};
 use super::probe::ERROR_LENGTH;
 
-/// The errors with which a node fails a well-formed request. A timeout is not among them, because a large read may just be slow.
+/// The errors that a node returns for a well-formed request. Timeouts are excluded, because a large read may just be
+/// slow.
 const NODE_ERRORS: [ErrorCode; 4] =
     [ErrorCode::Crash, ErrorCode::TemporarilyUnavailable, ErrorCode::Abort, ErrorCode::TxnConflict];
 
@@ -27,7 +28,8 @@ pub(super) fn judge_unreadable(
     history: &dyn OperationSource,
     judgement: &mut Judgement,
 ) {
-    // A custom workload does not say which operations store data, and a node with damaged data need not serve it.
+    // A custom workload does not declare which operations write, and a node with damaged data is not required to serve
+    // it.
     if info.workload == Programs::WORKLOAD || !info.damaged.is_empty() || still_arriving(info).is_some() {
         return;
     }
@@ -58,8 +60,8 @@ pub(super) fn judge_unreadable(
     judgement.broken("unreadable", why);
 }
 
-/// Returns the keys with an acknowledged write. Keys that may have been deleted count only if some read has found a key
-/// missing, because otherwise the target may just not declare the error that means "not found".
+/// Returns the keys with an acknowledged write. Keys that may have been deleted are included only if some read
+/// successfully reported a missing key. Otherwise, the target may simply not declare its "not found" error.
 fn readable_keys(history: &dyn OperationSource) -> HashSet<Value> {
     let mut written = HashSet::new();
     let mut deleted = HashSet::new();
@@ -91,8 +93,8 @@ mod tests {
 
     const SECOND_NS: u64 = 1_000_000_000;
 
-    /// Whether a run is invalid whose load has these successful operations on key `b`, and whose final reads of that key fail
-    /// with `error` for `seconds`. The liveness limit is 30 s.
+    /// Returns whether a run is invalid if the `load` operations on key `b` succeed, and the final reads of `b` then
+    /// fail with `error` for `seconds`. The liveness limit is 30 s.
     fn is_invalid(load: &[&str], error: &str, seconds: u64) -> bool {
         let load = load.iter().map(|f| (0, *f, "b", None));
         let reads =

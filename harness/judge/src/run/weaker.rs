@@ -1,4 +1,4 @@
-//! What holds instead of a violated claim.
+//! Finds the weaker claims that still hold when a run violates its claim.
 
 use ordalia_history::verdict::details::ConsistencyLevelVerdicts;
 use ordalia_history::verdict::{
@@ -8,10 +8,10 @@ use ordalia_history::verdict::{
 
 use crate::Stats;
 
-/// Each weaker claim gets the memory of the checkers divided by this number, because it only adds to a finding. A search
-/// that cannot decide reaches that limit before the limit of time, so it ends at the same point on every machine.
+/// Divides the memory budget for each weaker claim, since these checks are only informational. An inconclusive search
+/// then runs out of memory before it runs out of time, so it stops at the same point on every machine.
 const MEMORY_DIVISOR: u64 = 256;
-/// Each weaker claim gets the time of the checkers divided by this number.
+/// Divides the time budget for each weaker claim.
 const TIME_DIVISOR: u32 = 6;
 
 /// Returns the claim result for a run with the given verdict. If the claim is violated, the weaker claims are
@@ -31,14 +31,14 @@ pub fn judge_claim(
         return Some(claim);
     }
 
-    // A system that does nothing violates few claims, so a claim holds only with the evidence that a pass needs.
+    // An idle system violates few claims, so a weaker claim holds only if there is enough evidence to pass.
     let needs_stats = criteria.checkers.iter().any(|checker| checker.name() == Stats::NAME);
     let has_stats = verdict.checkers.get(Stats::NAME).is_some_and(|stats| stats.valid == Verdict::Valid);
     let evidence = if has_stats || !needs_stats { Verdict::Valid } else { Verdict::Unknown };
     let budget =
         Budget { time: budget.time / TIME_DIVISOR, memory_bytes: budget.memory_bytes / MEMORY_DIVISOR };
 
-    // The weakest claims come first: they are the quickest to check, and their violation decides the stronger ones.
+    // Check the weakest claims first: they are the fastest, and violating one also violates the stronger ones.
     let mut judged: Vec<(&ClaimInfo, Verdict)> = Vec::new();
     for weaker in criteria.weaker.iter().rev() {
         let implies_violated = judged
@@ -55,7 +55,7 @@ pub fn judge_claim(
     Some(claim)
 }
 
-/// The verdict on a claim, if a judgement lists it in its details. The checker of isolation decides most levels at once.
+/// Returns a claim's verdict if a judgement already lists it. The isolation checker decides most levels in one pass.
 fn listed_verdict(claim: &ClaimInfo, judgements: &[&Judgement]) -> Option<Verdict> {
     for judgement in judgements {
         let Some(levels) = judgement.get::<ConsistencyLevelVerdicts>() else { continue };
@@ -76,7 +76,7 @@ fn check(claim: &ClaimInfo, history: Option<&History>, budget: &Budget) -> Verdi
     }
 }
 
-/// Sorts the claims by their verdicts. Those that follow from a claim that holds are left out.
+/// Groups the claims by verdict, omitting those implied by a stronger claim that holds.
 fn summarize(judged: &[(&ClaimInfo, Verdict)]) -> WeakerClaimVerdicts {
     let mut claims = WeakerClaimVerdicts::default();
     for (claim, verdict) in judged {

@@ -1,4 +1,4 @@
-//! Finds a value in the file operations of the nodes.
+//! Traces a value through the nodes' file operations.
 
 use std::ops::RangeInclusive;
 
@@ -11,7 +11,7 @@ use super::needle::preview;
 use super::subject::sample_values;
 use super::{Needle, Query, TrailEvent, TrailStep, Visibility};
 
-/// Returns what each node has done with the value.
+/// Returns what each node did with the value on disk, and how complete that record is.
 pub(super) fn follow(query: &Query<'_>) -> (Vec<TrailStep>, Visibility) {
     let logs = &query.capture.files;
     let Some(complete_after_ns) = logs.values().map(|log| log.complete_after_ns()).max() else {
@@ -36,7 +36,7 @@ pub(super) fn follow(query: &Query<'_>) -> (Vec<TrailStep>, Visibility) {
     }
 }
 
-/// Returns whether the values that the clients of a run have written can be recognized in its file writes. Returns `None` if those
+/// Returns whether values written by clients are recognizable in the nodes' file writes. Returns `None` if file writes
 /// were not captured, or if no value is distinctive.
 ///
 /// # Errors
@@ -50,7 +50,7 @@ pub fn stores_plain_values(run: &RunDirectory) -> Result<Option<bool>, JudgeErro
     Ok((!needles.is_empty()).then(|| needles.iter().any(is_stored)))
 }
 
-/// The time and the bytes of each write of all nodes.
+/// Returns the time and contents of every file write on every node.
 fn writes(capture: &Capture) -> impl Iterator<Item = (u64, &[u8])> {
     capture.files.values().flat_map(|log| log.iter()).filter_map(|event| match &event.operation {
         FileOperation::Write { bytes, .. } => Some((event.time_ns, bytes.as_slice())),
@@ -58,11 +58,11 @@ fn writes(capture: &Capture) -> impl Iterator<Item = (u64, &[u8])> {
     })
 }
 
-/// A place in a file that holds the value.
+/// A location in a file that holds the value.
 struct StoredCopy {
     inode: Option<u64>,
     offset: u64,
-    /// The position of its [`TrailEvent::Written`] among the steps.
+    /// The index of the corresponding [`TrailEvent::Written`] step.
     step: usize,
 }
 
@@ -70,7 +70,7 @@ struct StoredCopy {
 struct Disk<'a> {
     query: &'a Query<'a>,
     node: NodeId,
-    /// At most one for each file.
+    /// At most one copy per file.
     copies: Vec<StoredCopy>,
     steps: Vec<TrailStep>,
 }
@@ -111,7 +111,7 @@ impl Disk<'_> {
         if event.time_ns <= self.query.last_copy_ns { self.query.needle.find(bytes) } else { None }
     }
 
-    /// Adds a step, unless the same has happened before.
+    /// Adds a step, unless an identical event was already recorded.
     fn add_once(&mut self, cause: &FileEvent, event: TrailEvent, preview: String) {
         if self.steps.iter().all(|step| step.event != event) {
             let time_ns = self.query.capture.since_load(cause.time_ns);
@@ -120,7 +120,8 @@ impl Disk<'_> {
     }
 
     fn add_copy(&mut self, event: &FileEvent, offset: u64, is_synced: bool, preview: String) {
-        // A system that rewrites a page or a file stores the value again with each later write.
+        // Track one copy per file, because a system that rewrites whole pages or files stores the value again on every
+        // write.
         if let Some(copy) = self.copies.iter_mut().find(|copy| copy.inode == event.inode) {
             copy.offset = offset;
             return;
@@ -132,7 +133,7 @@ impl Disk<'_> {
         self.steps.push(TrailStep { time_ns, node: self.node, event: written, preview });
     }
 
-    /// Forgets the copy in the event's file if its offset `is_hit`, and adds a step then.
+    /// Removes the copy in the event's file if its offset satisfies `is_hit`, and records `removal` as a step.
     fn remove_copy(&mut self, event: &FileEvent, is_hit: impl Fn(u64) -> bool, removal: TrailEvent) {
         if let Some(position) =
             self.copies.iter().position(|copy| copy.inode == event.inode && is_hit(copy.offset))
@@ -158,7 +159,7 @@ impl Disk<'_> {
 
     fn discard(&mut self, event: &FileEvent, is_entry: bool, before: &[u8], after: &[u8]) {
         let needle = self.query.needle;
-        // The discarded bytes may contain a short value by chance, unless this node is known to have written it.
+        // The discarded bytes may contain a short value by chance, so trust a match only if this node wrote the value.
         let is_known = needle.is_distinctive() || !self.copies.is_empty();
         let Some(position) = needle.find(before).filter(|_| is_known) else { return };
         if needle.count(before) > needle.count(after) {

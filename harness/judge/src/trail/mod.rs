@@ -1,7 +1,8 @@
-//! Follows the value of a finding through the history, and through the captured traffic and file operations.
+//! Traces the value involved in a finding through the history, the captured traffic and the file operations.
 //!
-//! No protocol or file format is known, so the value is recognized by its bytes. Its absence proves something only if other values
-//! of the run can be recognized in the same place. Otherwise the trail says that it is incomplete.
+//! The system's protocols and file formats are unknown, so the value is recognized by its bytes. Its absence is
+//! meaningful only if other written values, called *controls*, can be recognized in the same part of the capture.
+//! Otherwise, the trail is marked as incomplete.
 
 mod files;
 mod needle;
@@ -21,19 +22,19 @@ use ordalia_node::NodeId;
 use ordalia_store::record::{Capture, RunInfo};
 pub use subject::FollowedWrite;
 
-/// The value of another write is looked for during this time after its invocation, which covers a periodic flush.
+/// How long after its invocation to search for a control value. This is long enough to cover a periodic flush.
 const CONTROL_SPAN_NS: u64 = 2_000_000_000;
 
-/// What became of a written value.
+/// The path that a written value took through the system.
 #[derive(Clone, Debug)]
 pub struct Trail {
-    /// The write, and the reads of its value.
+    /// The write being traced, and the last read that returned its value.
     pub subject: FollowedWrite,
-    /// What happened to the value inside the system, in time order.
+    /// What happened to the value inside the system, in chronological order.
     pub steps: Vec<TrailStep>,
-    /// What the traffic between the nodes can show.
+    /// How reliably the value can be traced in the traffic between nodes.
     pub traffic: Visibility,
-    /// What the file operations can show.
+    /// How reliably the value can be traced in the file operations.
     pub files: Visibility,
 }
 
@@ -42,7 +43,7 @@ pub struct Trail {
 pub struct TrailStep {
     /// Nanoseconds since the start of the load.
     pub time_ns: u64,
-    /// The node at which it happened. For a message, that is the sender.
+    /// The node on which the step happened. For a message, this is the sender.
     pub node: NodeId,
     /// What happened.
     pub event: TrailEvent,
@@ -62,62 +63,63 @@ pub enum TrailEvent {
     },
     /// The value was written to a file.
     Written {
-        /// The file.
+        /// The path of the file that was written.
         path: String,
-        /// The position of the value in the file.
+        /// The value's byte offset in the file.
         offset: u64,
-        /// When the next successful sync of the file began. `None` if there was none while the file had the value.
+        /// When the file's next successful sync began, or `None` if it was never synced while it held the value.
         synced_ns: Option<u64>,
     },
     /// A fault made a write of the value to this file fail.
     WriteFailed(String),
     /// A fault made a sync of this file fail while the value was unsynced.
     SyncFailed(String),
-    /// The node truncated this file, and so removed the value.
+    /// The node removed the value by truncating this file.
     Truncated(String),
-    /// The node wrote other bytes over the value in this file.
+    /// The node overwrote the value in this file.
     Overwritten(String),
-    /// A fault undid the change that had put the value into a file.
+    /// A fault rolled back the change that stored the value in a file.
     Discarded {
-        /// The file.
+        /// The path of the file that lost the value.
         path: String,
-        /// Whether the file's directory entry was undone, rather than its contents.
+        /// Whether the file's directory entry was rolled back, rather than its contents.
         is_entry: bool,
     },
 }
 
-/// Whether the absence of the value from a part of the capture means anything.
+/// How reliably a value can be traced in one part of the capture, and so whether its absence is meaningful.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Visibility {
-    /// Every copy of the value in plain form would have been recognized.
+    /// Every unencoded copy of the value would have been recognized.
     Complete,
-    /// This part was not captured.
+    /// This part of the capture was not recorded.
     NotCaptured,
     /// The nodes wrote nothing at all to their data directories, except perhaps through memory mappings.
     Unused,
-    /// The capture is full, and has lost bytes from the time of the write.
+    /// The capture overflowed, and dropped data from the time of the write or later.
     Overflowed,
-    /// Neither this value nor those of other writes can be followed, so the bytes may be encrypted, compressed or encoded.
+    /// Neither this value nor any other can be traced, so the data may be encrypted, compressed or encoded.
     Encoded,
-    /// The value is so short that it occurs by chance. It was looked for only while its write was in progress.
+    /// The value is short enough to occur by chance, so it was traced only while its write was in progress.
     Ambiguous,
 }
 
-/// The value to look for, and the span of the capture to search, on the capture's clock.
+/// The value to search for, and the time span to search. Times are on the capture's clock unless noted.
 struct Query<'a> {
     capture: &'a Capture,
     needle: &'a Needle,
-    /// The values of other writes, each with the time of its invocation since the start of the load.
+    /// Control values from other writes, each with its invocation time since the start of the load.
     controls: &'a [(Needle, u64)],
     start_ns: u64,
-    /// The time after which a copy of the value no longer counts.
+    /// Copies of the value made after this time are ignored.
     last_copy_ns: u64,
-    /// When the finding is evident.
+    /// When the finding became evident.
     end_ns: u64,
 }
 
 impl Query<'_> {
-    /// Decides the visibility in a part of the capture, which is complete after a time and `shows` some values in a span of time.
+    /// Classifies one part of the capture, which has no gaps after `complete_after_ns`. `shows` returns whether a value
+    /// appears in that part within a time span.
     fn visibility(
         &self,
         complete_after_ns: u64,
@@ -140,8 +142,8 @@ impl Query<'_> {
 }
 
 impl Trail {
-    /// Follows the value that a finding is about. `cited` contains the finding's operations. Returns `None` unless one of them
-    /// writes or returns such a value.
+    /// Traces the value involved in a finding. `cited` contains the finding's operations. Returns `None` if none of
+    /// them writes or returns a traceable value.
     pub fn new(
         finding: &Finding,
         cited: &[&Operation],
@@ -176,7 +178,7 @@ impl Trail {
         Some(Self { subject, steps, traffic, files })
     }
 
-    /// Returns the nodes that are known to have had the value by a time.
+    /// Returns the nodes that are known to have received the value by `time_ns`.
     pub fn holders(&self, time_ns: u64) -> BTreeSet<NodeId> {
         let mut holders = BTreeSet::from_iter(self.subject.node());
         for step in self.steps.iter().filter(|step| step.time_ns <= time_ns) {
@@ -190,7 +192,7 @@ impl Trail {
         holders
     }
 
-    /// Returns the nodes that have written the value to a file, and have not lost it to a fault since.
+    /// Returns the nodes that wrote the value to a file and did not later lose it to a fault.
     pub fn keepers(&self) -> BTreeSet<NodeId> {
         let mut keepers = BTreeSet::new();
         for step in &self.steps {
@@ -205,7 +207,7 @@ impl Trail {
         keepers
     }
 
-    /// Returns whether a node has synced the value to a file from which nothing is known to have removed it.
+    /// Returns whether a node synced the value to a file, and that copy is not known to have been removed.
     pub fn has_synced_copy(&self, node: NodeId) -> bool {
         let mut files = BTreeSet::new();
         for step in self.steps.iter().filter(|step| step.node == node) {

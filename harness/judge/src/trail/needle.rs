@@ -1,35 +1,35 @@
-//! Recognizes a value in bytes of an unknown format.
+//! Recognizes a value in data of an unknown format.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use memchr::memmem::Finder;
 use ordalia_history::Value;
 use ordalia_history::verdict::text::payload;
 
-/// The number of bytes at the start of a long value that are looked for.
+/// Only this many leading bytes of a long value are searched for.
 const MAX_BYTES: usize = 32;
-/// A number with fewer digits may as well be a term, an index, a length or a port.
+/// A number with fewer digits could just as well be a term, an index, a length or a port.
 const MIN_DISTINCTIVE_DIGITS: usize = 7;
-/// The same for other text.
+/// Shorter non-numeric text is likely to occur by chance.
 const MIN_DISTINCTIVE_BYTES: usize = 3;
 
-/// The number of bytes before the value that a preview shows, and its length in characters.
+/// The number of bytes that a preview shows before the value.
 const PREVIEW_LEAD_BYTES: usize = 80;
 const PREVIEW_CHARACTERS: usize = 160;
 
-/// The forms in which a value may appear.
+/// A search pattern that matches a value in each of its likely encodings.
 #[derive(Clone, Debug)]
 pub struct Needle {
     text: Finder<'static>,
-    /// A long value in base64, and a large number as a 32-bit integer in both byte orders. Those also occur within a 64-bit
-    /// integer.
+    /// Alternative encodings: base64 for a long value, and a 32-bit integer in both byte orders for a large number. The
+    /// integer patterns also match within a 64-bit integer.
     encodings: Vec<Finder<'static>>,
 }
 
 impl Needle {
-    /// No form is longer than this many bytes.
+    /// An upper bound on the length of any encoding, in bytes.
     pub(super) const MAX_BYTES: usize = 2 * MAX_BYTES;
 
-    /// Returns `None` unless the value is a number or a string that is not empty.
+    /// Returns `None` unless the value is a number or a non-empty string.
     pub(super) fn new(value: &Value) -> Option<Self> {
         let text = match value {
             Value::String(text) if !text.is_empty() => text.clone(),
@@ -53,7 +53,7 @@ impl Needle {
             encodings.extend([finder(&number.to_le_bytes()), finder(&number.to_be_bytes())]);
         }
         if text.len() >= MIN_DISTINCTIVE_DIGITS {
-            // A record with an encoded value may itself be a byte string in another record.
+            // Also match double encoding, because an encoded record may be nested in another record as a byte string.
             for once in in_base64(text) {
                 encodings.extend(in_base64(once.as_bytes()).map(|twice| finder(twice.as_bytes())));
                 encodings.push(finder(once.as_bytes()));
@@ -77,7 +77,7 @@ impl Needle {
         self.positions(bytes).next()
     }
 
-    /// Returns the number of the value's occurrences.
+    /// Counts the occurrences of the value.
     pub(super) fn count(&self, bytes: &[u8]) -> usize {
         self.positions(bytes).count()
     }
@@ -87,7 +87,7 @@ impl Needle {
         as_text.chain(self.encodings.iter().flat_map(move |encoding| encoding.find_iter(bytes)))
     }
 
-    /// Whether the text at a position is not just a part of a longer word or number.
+    /// Returns whether the match at `position` is a whole token, rather than part of a longer word or number.
     fn stands_alone(&self, bytes: &[u8], position: usize) -> bool {
         let text = self.text.needle();
         if text.len() == MAX_BYTES {
@@ -98,7 +98,7 @@ impl Needle {
         let is_joined_before = before.is_some_and(|byte| continues(text[0], byte));
         let is_joined_after = after.is_some_and(|byte| continues(text[text.len() - 1], byte));
         if !self.is_distinctive() {
-            // The 17 in `k17` or in `0.17` is something else.
+            // For example, 17 must not match `k17` or `0.17`.
             let is_in_word = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'.';
             return !before.is_some_and(is_in_word) && !after.is_some_and(is_in_word);
         }
@@ -111,12 +111,12 @@ impl Needle {
     }
 }
 
-/// The characters that a text determines by itself in base64, for each position in a group of three bytes at which it may begin
-/// (RFC 4648, section 4). JSON libraries encode byte strings in this way.
+/// Returns the base64 characters that depend only on `text`, for each of its three possible alignments (RFC 4648,
+/// section 4). JSON libraries commonly encode byte strings as base64.
 fn in_base64(text: &[u8]) -> [String; 3] {
     [0_usize, 1, 2].map(|alignment| {
         let encoded = BASE64_STANDARD.encode([&[0; 2][..alignment], text].concat());
-        // Each character has six bits. Those at the two ends also have bits of the neighbouring bytes.
+        // Each character encodes six bits. Drop those at either end that include bits from neighbouring bytes.
         encoded[(alignment * 8).div_ceil(6)..(alignment + text.len()) * 8 / 6].to_owned()
     })
 }

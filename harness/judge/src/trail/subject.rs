@@ -1,4 +1,4 @@
-//! Chooses the value to follow, and finds the operations that have written and returned it.
+//! Chooses the value to trace, and finds the operations that wrote and read it.
 
 use std::collections::VecDeque;
 
@@ -9,27 +9,27 @@ use ordalia_store::record::RunInfo;
 
 use super::Needle;
 
-/// The number of other writes that tell whether values can be recognized at all.
+/// The number of other writes used as controls, to test whether values are recognizable at all.
 const CONTROLS: usize = 16;
 
-/// The write that a finding is about, such as the one that a read has missed.
+/// The write that a finding is about, such as one that a read missed.
 #[derive(Clone, Debug)]
 pub struct FollowedWrite {
     /// The operation that wrote the value.
     pub write: Operation,
-    /// The value, as the history has it.
+    /// The value as it appears in the history.
     pub value: Value,
-    /// Whether the finding is that the value was missed. Otherwise the wrong operation has written or returned it.
+    /// Whether the offending operation missed the value, as opposed to writing or returning it.
     pub is_missed: bool,
-    /// The last read that returned the value before the wrong operation began.
+    /// The last read that returned the value before the offending operation began.
     pub last_read: Option<Operation>,
-    /// The bytes of the value.
+    /// The search pattern for the value.
     pub needle: Needle,
-    /// The values of some other acknowledged writes, each with the time of its invocation.
+    /// Control values from other acknowledged writes, each with its invocation time.
     pub(super) controls: Vec<(Needle, u64)>,
 }
 
-/// A value, and the key of its object if there are several.
+/// A value and its key. The key is `None` if the workload has a single object.
 #[derive(Clone, Copy, PartialEq)]
 struct Datum<'a> {
     key: Option<&'a Value>,
@@ -48,7 +48,8 @@ impl FollowedWrite {
         let missed_ns = wrong.map(|wrong| wrong.invoked_ns).or(finding.time_ns()).unwrap_or(u64::MAX);
         let mut write = cited_write.cloned();
         let mut last_read = None;
-        // The first writes had the best chance to reach every node, but only the latest ones may still be in the capture.
+        // Keep both early and late writes: early ones most likely reached every node, but only late ones may still be
+        // captured.
         let mut others = VecDeque::new();
         history.each_of_clients(&mut |operation| {
             let data = written(operation);
@@ -89,13 +90,14 @@ impl FollowedWrite {
         self.write.node.as_deref()?.parse().ok()
     }
 
-    /// Returns when the write ended, or when it began if it never did.
+    /// Returns when the write completed, or when it was invoked if it never completed.
     pub fn completed_ns(&self) -> u64 {
         self.write.completed_ns.unwrap_or(self.write.invoked_ns)
     }
 }
 
-/// The bytes of a value of a write. The history of a transactional workload has numbers where the system has padded values.
+/// Returns the search pattern for a written value. Transactional histories record numbers, but the system stores them
+/// padded.
 fn needle_of(write: &Operation, value: &Value, info: &RunInfo) -> Option<Needle> {
     if write.f == "txn" && value.is_number() {
         Needle::new(&info.plan.load_shape().padded(value.clone()))
@@ -104,7 +106,7 @@ fn needle_of(write: &Operation, value: &Value, info: &RunInfo) -> Option<Needle>
     }
 }
 
-/// Returns the distinctive values of the first and the last acknowledged writes.
+/// Returns search patterns for the first and last few distinctive values that were acknowledged.
 pub(super) fn sample_values(history: &dyn OperationSource, info: &RunInfo) -> Vec<Needle> {
     let mut sample = VecDeque::new();
     history.each_of_clients(&mut |operation| {
@@ -118,10 +120,11 @@ pub(super) fn sample_values(history: &dyn OperationSource, info: &RunInfo) -> Ve
     sample.into()
 }
 
-/// Returns the value to follow, with its write if that is cited. That is the expected value, or else the one of the latest
-/// operation before the wrong one, whose effect is missing or should not be there.
+/// Returns the value to trace, and its write if the finding cites it. This is the expected value if there is one.
+/// Otherwise, it comes from the latest cited operation other than the offending one, whose effect is either missing or
+/// unexpected.
 fn choose<'a>(finding: &'a Finding, cited: &[&'a Operation]) -> Option<(Option<&'a Operation>, Datum<'a>)> {
-    // A request that was applied twice is itself the wrong operation, if it was rejected the second time.
+    // If a duplicated write was rejected the second time, the offending operation is the write itself.
     let is_wrong = |operation: &&&Operation| Some(operation.invoke_index) == finding.facts.wrong;
     if let Some(wrong) =
         cited.iter().find(is_wrong).filter(|_| finding.kind == LinearizabilityFailure::DUPLICATED_WRITE)
@@ -153,8 +156,9 @@ fn choose<'a>(finding: &'a Finding, cited: &[&'a Operation]) -> Option<(Option<&
         .then_some((None, Datum { key: operation.key.as_ref(), value: &operation.output }))
 }
 
-/// Transactions write many values, most of which have nothing to do with the finding. So this chooses one that another cited
-/// transaction has missed, preferably after its commit, or else one that the wrong transaction has returned.
+/// Chooses among the many values that transactions write, most of which are irrelevant to the finding. Prefers a value
+/// that another cited transaction missed, ideally after it committed, and falls back to one that the offending
+/// transaction read.
 fn choose_in_transactions<'a>(
     finding: &Finding,
     cited: &[&'a Operation],
@@ -185,12 +189,13 @@ fn is_scalar(value: &Value) -> bool {
     value.is_string() || value.is_number()
 }
 
-/// The steps of a transaction, each as `[verb, key, value]`. Empty for any other operation.
+/// Returns a transaction's steps, each as `[verb, key, value]`. Empty for any other operation.
 fn steps<'a>(operation: &Operation, value: &'a Value) -> &'a [Value] {
     value.as_array().filter(|_| operation.f == "txn").map_or(&[], Vec::as_slice)
 }
 
-/// The values that an operation may write. In a pair such as the `[from, to]` of a compare-and-set, the last one is written.
+/// Returns the values that an operation may write. For an array input, such as a cas's `[from, to]`, this is the last
+/// element.
 fn written(operation: &Operation) -> Vec<Datum<'_>> {
     if operation.f == "txn" {
         let writes = steps(operation, &operation.input).iter().filter(|step| !is_read_step(step));
@@ -205,7 +210,7 @@ fn written(operation: &Operation) -> Vec<Datum<'_>> {
     Vec::from_iter(value.map(|value| Datum { key: operation.key.as_ref(), value }))
 }
 
-/// Whether an operation has read the value.
+/// Returns whether an operation read the value.
 fn returns(operation: &Operation, datum: Datum<'_>) -> bool {
     let contains = |result: &Value| {
         result == datum.value || result.as_array().is_some_and(|all| all.contains(datum.value))

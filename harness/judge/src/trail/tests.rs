@@ -1,4 +1,4 @@
-//! Trails of a write of 7000017 to n1 from 100 to 110 ns, which a read at n2 misses from 900 to 910 ns.
+//! By default, these tests write 7000017 to n1 at 100–110 ns, and a read on n2 misses it at 900–910 ns.
 
 use ordalia_history::verdict::{History, LinearizabilityFailure};
 use ordalia_history::{Outcome, Process, Value};
@@ -9,7 +9,7 @@ use super::*;
 
 pub(crate) const VALUE: &str = "7000017";
 
-/// A write of a value, or a read that returns it, which takes 10 ns.
+/// A successful 10 ns operation that writes or returns `value`.
 pub(crate) fn operation(f: &str, node: &str, time_ns: u64, value: Value) -> Operation {
     Operation {
         process: Process::Client(0),
@@ -28,12 +28,12 @@ pub(crate) fn operation(f: &str, node: &str, time_ns: u64, value: Value) -> Oper
     }
 }
 
-/// The run of the finding. An earlier write has the value 7000016.
+/// A run with one finding. Its history starts with an unrelated write of 7000016.
 pub(crate) struct Scene {
     pub kind: &'static str,
     pub write: Operation,
     pub read: Operation,
-    /// The operations between those two.
+    /// The operations between `write` and `read`.
     pub between: Vec<Operation>,
     pub capture: Capture,
 }
@@ -64,7 +64,7 @@ impl Scene {
         self
     }
 
-    /// Adds an operation on a node's file `wal`.
+    /// Adds an operation on a node's `wal` file.
     pub(crate) fn file(mut self, time_ns: u64, node: u16, operation: FileOperation) -> Self {
         let log = self.capture.files.entry(NodeId::new(node)).or_insert_with(|| CaptureLog::new(1 << 20));
         log.push(FileEvent { time_ns, path: "wal".to_owned(), inode: Some(1), operation });
@@ -92,7 +92,7 @@ impl Scene {
         )
     }
 
-    /// Moves the operations on the files of n1 so far to another file.
+    /// Moves all of n1's file operations so far to a different file.
     pub(crate) fn in_other_file(mut self) -> Self {
         let log = self.capture.files.get_mut(&NodeId::new(1)).unwrap();
         let events = Vec::from_iter(log.iter().cloned());

@@ -1,4 +1,4 @@
-//! Finds a value in the traffic between the nodes.
+//! Traces a value through the traffic between nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -8,7 +8,7 @@ use ordalia_store::record::{CapturedEvent, Transfer};
 use super::needle::preview;
 use super::{Needle, Query, TrailEvent, TrailStep, Visibility};
 
-/// Returns the first delivery of the value on each link, and the first loss before it.
+/// Returns the value's first delivery on each link, and the first dropped message before that delivery.
 pub(super) fn follow(query: &Query<'_>) -> (Vec<TrailStep>, Visibility) {
     let capture = query.capture;
     if !capture.has_peer_traffic {
@@ -21,7 +21,7 @@ pub(super) fn follow(query: &Query<'_>) -> (Vec<TrailStep>, Visibility) {
 
     let mut steps = Vec::new();
     let mut seen = BTreeSet::new();
-    // The end of each flow's previous transfer, because the value may be split between two packets.
+    // Keep the end of each flow's previous transfer, because the value may be split across two packets.
     let mut tails = BTreeMap::<_, &[u8]>::new();
     for transfer in transfers.clone().filter(is_in_span) {
         let (Some(from), Some(to)) = (transfer.from, transfer.to) else { continue };
@@ -46,7 +46,8 @@ pub(super) fn follow(query: &Query<'_>) -> (Vec<TrailStep>, Visibility) {
         }
     }
 
-    // A node may forward requests in plain text, and replicate them in another form. A forwarded value passes only two nodes.
+    // A node may forward requests in plain text but replicate them encoded. Forwarding involves only two nodes, so
+    // require the value to appear on three.
     let nodes = BTreeSet::from_iter(transfers.clone().flat_map(|transfer| [transfer.from, transfer.to]));
     let is_seen_spreading = |needle: &Needle, span: RangeInclusive<u64>| {
         let mut reached = BTreeSet::new();
@@ -59,7 +60,7 @@ pub(super) fn follow(query: &Query<'_>) -> (Vec<TrailStep>, Visibility) {
     (steps, query.visibility(capture.traffic.complete_after_ns(), is_seen_spreading))
 }
 
-/// Returns the position of the value in `bytes`, which is 0 if it begins in the `previous` bytes.
+/// Returns the value's position in `bytes`, or 0 if the value starts in `previous` and continues into `bytes`.
 fn locate(needle: &Needle, previous: &[u8], bytes: &[u8]) -> Option<usize> {
     needle.find(bytes).or_else(|| {
         let seam = [previous, &bytes[..bytes.len().min(Needle::MAX_BYTES)]].concat();

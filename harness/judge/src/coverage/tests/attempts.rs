@@ -1,4 +1,4 @@
-//! Tests of requirements that were tried and failed.
+//! Tests for failovers and operations that were attempted but failed.
 
 use ordalia_history::verdict::Interval;
 
@@ -7,7 +7,7 @@ use super::*;
 
 const LEADER: Targets = Targets::Role(Role::Leader);
 
-/// A run of a system with a failover time of 1 s.
+/// A run with a failover time of 1 s and a liveness limit of 30 s.
 fn timed(faults: Vec<TimedFault>, writes: &[(u64, u16)]) -> Run {
     let mut run = Run::new(faults, writes).with_failover();
     run.info.plan.failover_time = Some(FailoverExpectation::After(Duration::from_secs(1)));
@@ -15,7 +15,7 @@ fn timed(faults: Vec<TimedFault>, writes: &[(u64, u16)]) -> Run {
     run
 }
 
-/// A run in which the leader is killed at 10 s, and n2 rejects writes until it is back.
+/// A run in which the leader is killed at 10 s, and n2 rejects writes until the leader restarts.
 fn stuck(for_s: u64) -> Run {
     let failed_writes = Vec::from_iter((10..10 + for_s).map(|second| (second, 2)));
     Run { failed_writes, ..timed(vec![kill(10, for_s, LEADER)], &[(1, 1)]) }
@@ -30,7 +30,7 @@ fn outcomes(run: &Run) -> Vec<FailoverOutcome> {
     run.coverage().failover_attempts.iter().map(|attempt| attempt.outcome).collect()
 }
 
-/// Judges a batch with so many copies of each run. Like a large batch, it drops the coverage that the pool does not need.
+/// Judges a batch given as `(copies, run)` pairs. Like a large batch, it drops coverage that the pool does not need.
 fn batch(runs: &[(usize, Run)]) -> Verdict {
     let mut pool = CoveragePool::default();
     for (copies, run) in runs {
@@ -144,7 +144,8 @@ fn an_earlier_failover_does_not_cancel_a_missed_one() {
     assert_eq!(run.unmet(), ["the failovers that were due"]);
 }
 
-/// A run without a known leader. After one crash of each node, it misses a failover of n1, and then survives these crashes.
+/// A run without a known leader. It survives one crash per node, misses a failover when n1 crashes again, and then
+/// survives crashes of the `later` nodes.
 fn leaderless_miss(later: &[u16]) -> Run {
     let mut faults = Vec::new();
     let mut writes = vec![(1, 1)];

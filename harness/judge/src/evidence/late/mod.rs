@@ -1,6 +1,7 @@
-//! Writes that were seen early in a run are no evidence for the later ones.
+//! Detects a store that starts to drop writes partway through a run.
 //!
-//! Weak models allow any read to be stale, so a store that begins to drop its writes breaks none of them.
+//! Weak consistency models allow any read to be stale, so such a store violates none of them. Observing the early
+//! writes is therefore not enough: reads must keep observing writes until the end of the run.
 
 mod tails;
 
@@ -13,10 +14,10 @@ use ordalia_history::verdict::wording::{at, describe, node};
 use ordalia_history::verdict::{Judgement, WRITING_TXN, is_read_step, message, operation_kind, rows_read};
 use ordalia_history::{Operation, Outcome, Value};
 
-/// Fewer writes in a row can be missed because replication lags.
+/// The minimum number of consecutive missed writes that replication lag cannot explain.
 const ENOUGH_MISSED: usize = 10;
 
-/// A key with a value that an operation wrote or read.
+/// A read or write of one key by an operation.
 struct Access<'a> {
     operation: &'a Operation,
     key: &'a Value,
@@ -24,7 +25,7 @@ struct Access<'a> {
 }
 
 impl Access<'_> {
-    /// The index of the completion. An operation with an unknown outcome never ends.
+    /// Returns the completion's history index, or `u64::MAX` if the outcome is unknown.
     fn end(&self) -> u64 {
         if self.operation.outcome != Outcome::Ok {
             return u64::MAX;
@@ -38,12 +39,12 @@ impl Access<'_> {
 enum Mode {
     Read,
     Write,
-    /// A compare-and-set. It can hide a write from the next read, but is no evidence that plain writes are stored.
+    /// A compare-and-set. It can hide a write from the next read, but does not show that plain writes are stored.
     Replace,
     Delete,
 }
 
-/// Visits the updates of a client's operation that may have taken effect, and its reads if it succeeded.
+/// Visits a client operation's updates if they may have taken effect, and its reads if it succeeded.
 fn each_access<'a>(operation: &'a Operation, mut visit: impl FnMut(Mode, Access<'a>)) {
     match (operation.f.as_str(), &operation.key) {
         _ if operation.outcome == Outcome::Fail => {}
@@ -60,7 +61,7 @@ fn each_access<'a>(operation: &'a Operation, mut visit: impl FnMut(Mode, Access<
     }
 }
 
-/// Visits the reads that cannot show a write of the same transaction, and then the last write of each key.
+/// Visits a transaction's external reads, followed by its last write to each key.
 fn each_access_of_transaction<'a>(operation: &'a Operation, mut visit: impl FnMut(Mode, Access<'a>)) {
     let is_ok = operation.outcome == Outcome::Ok;
     let mut own = Vec::<Access<'a>>::new();
@@ -82,7 +83,7 @@ fn each_access_of_transaction<'a>(operation: &'a Operation, mut visit: impl FnMu
     }
 }
 
-/// The written values that the result of a read shows: the elements of a list, or else the result itself.
+/// Returns the values that a read observed: the elements of a list, or otherwise the result itself.
 fn shown(result: &Value) -> &[Value] {
     result.as_array().map_or(std::slice::from_ref(result), Vec::as_slice)
 }
@@ -91,13 +92,13 @@ fn is_read_only(operation: &Operation) -> bool {
     operation_kind(&operation.f, &operation.input) != WRITING_TXN
 }
 
-/// The writes that may have taken effect and the reads that succeeded, in the order of their invocations.
+/// The writes that may have taken effect and the reads that succeeded, in invocation order.
 #[derive(Default)]
 struct Accesses<'a> {
     writes: Vec<Access<'a>>,
     reads: Vec<Access<'a>>,
     replacements: Vec<Access<'a>>,
-    /// For each key, the invocation of each delete, and when it and all earlier ones had ended.
+    /// The deletes of each key, as `(invocation index, latest completion index of this or any earlier delete)`.
     deletes: HashMap<&'a Value, Vec<(u64, u64)>>,
 }
 
@@ -119,7 +120,8 @@ impl<'a> Accesses<'a> {
         accesses
     }
 
-    /// When the deletes that a read of an absent key may show ended at the latest; 0 if there are none.
+    /// If `read` found its key absent, returns the latest completion index of any delete that could explain it.
+    /// Otherwise 0.
     fn deleted(&self, read: &Access<'a>) -> u64 {
         if !read.value.is_null() {
             return 0;
@@ -130,7 +132,7 @@ impl<'a> Accesses<'a> {
             .map_or(0, |(_, end)| *end)
     }
 
-    /// The writes that began after another write of their key had committed.
+    /// Returns the writes that were invoked after another write to the same key had committed.
     fn overwrites(&self) -> Vec<&Access<'a>> {
         let mut first_ends = HashMap::default();
         let is_overwrite = |write: &&Access<'a>| {
@@ -142,18 +144,18 @@ impl<'a> Accesses<'a> {
     }
 }
 
-/// A key, and the node that was asked for it.
+/// A key, and the node that a request for it was sent to.
 type Replica<'a> = (&'a Value, Option<&'a str>);
 
-/// What the reads say about the writes.
+/// An index of which writes the reads observed.
 struct Observations<'a> {
     seen: HashSet<(&'a Value, &'a Value)>,
-    /// For each key and node, the invocation of each read, and when the update that it shows ended at the latest.
+    /// The reads of each replica, as `(invocation index, latest completion index of the update that was observed)`.
     reads: HashMap<Replica<'a>, Vec<(u64, u64)>>,
 }
 
 impl<'a> Observations<'a> {
-    /// Uses only the reads of the operations that `counts` accepts.
+    /// Builds the index from the reads whose operations satisfy `counts`.
     fn new(accesses: &Accesses<'a>, counts: fn(&Operation) -> bool) -> Self {
         let mut ends = HashMap::default();
         for write in accesses.writes.iter().chain(&accesses.replacements) {
@@ -164,7 +166,8 @@ impl<'a> Observations<'a> {
         for read in accesses.reads.iter().filter(|read| counts(read.operation)) {
             let Access { operation, key, value } = read;
             observations.seen.extend(shown(value).iter().map(|element| (*key, element)));
-            // A list has no single write: it keeps each element, whatever is appended later.
+            // A list matches no single write, so it gets index 0. That is safe, because later appends cannot hide an
+            // element.
             let written = ends.get(&(*key, *value)).copied().unwrap_or(0).max(accesses.deleted(read));
             observations
                 .reads
@@ -179,7 +182,7 @@ impl<'a> Observations<'a> {
         self.seen.contains(&(write.key, write.value))
     }
 
-    /// Whether the next read of the key, at the node that acknowledged the write, showed a state from before it.
+    /// Returns whether the next read of the key, on the node that acknowledged the write, returned an older state.
     fn missed(&self, write: &Access<'a>) -> bool {
         let reads =
             self.reads.get(&(write.key, write.operation.node.as_deref())).map_or(&[][..], Vec::as_slice);
@@ -187,7 +190,8 @@ impl<'a> Observations<'a> {
         next.is_some_and(|(_, written)| *written <= write.operation.invoke_index)
     }
 
-    /// The first of the writes after the last visible one that a read missed, and their number, if it is no accident.
+    /// Looks at the writes after the last observed one. If reads missed enough of them, returns the first and their
+    /// count.
     fn missed_tail<'w>(&self, writes: &[&'w Access<'a>]) -> Option<(&'w Operation, usize)> {
         let tail = writes.iter().rev().take_while(|write| !self.shows(write));
         let missed: Vec<_> = tail.filter(|write| self.missed(write)).collect();
@@ -206,7 +210,7 @@ impl<'a> Observations<'a> {
 fn judge_late_writes(operations: &[Operation], judgement: &mut Judgement) {
     let accesses = Accesses::new(operations);
     let observations = Observations::new(&accesses, |_| true);
-    // Then reads and writes have values of different forms, or another rule has already said that nothing was seen.
+    // Either reads and writes use different value formats, or another rule has reported that nothing was observed.
     if !accesses.writes.iter().any(|write| observations.shows(write)) {
         return;
     }
@@ -257,7 +261,8 @@ mod tests {
     use ordalia_history::Process;
     use ordalia_history::verdict::{History, Verdict};
 
-    /// The findings about 60 writes of one key at two nodes in turn. Each is read back, and is stored only if `keeps` it.
+    /// Returns the findings for 60 writes to one key, alternating between two nodes. Each write is followed by a read,
+    /// and is stored only if `keeps` returns true.
     fn findings(verb: &str, keeps: fn(u64) -> bool) -> Vec<(String, Vec<String>)> {
         let mut operations = Vec::new();
         let mut state = Vec::new();
@@ -297,8 +302,9 @@ mod tests {
         judgement
     }
 
-    /// Overlapping transactions on keys that are replaced over time. From some time on the store drops all writes, those at
-    /// one node, or those to keys with a value, or it hides the writes from read-only transactions.
+    /// Generates overlapping transactions over a sliding window of keys. At a random point, the store may develop a
+    /// bug: it drops all writes, one node's writes or all overwrites, or it hides new writes from read-only
+    /// transactions.
     fn random_history(seed: u64) -> Vec<Operation> {
         let mut state = seed;
         let mut below = move |end: u64| {

@@ -1,8 +1,9 @@
-//! Finds, with little memory, the part of a history that the rule about late writes must look at.
+//! Finds the part of a history that the late-write check needs, without loading the whole history.
 //!
-//! The rule judges several sequences of writes, each from its last write that a read shows. One pass remembers only the last
-//! write of each key, and so finds a write of each sequence that is shown, though perhaps not the last one. Usually too few
-//! writes follow it to break the rule. Otherwise the rule gets all operations on the keys that were written from there on.
+//! The check examines several sequences of writes: all writes, overwrites, and each node's writes. In each, only the
+//! *tail* matters, which starts at the last observed write. A single pass that remembers just the latest write per key
+//! finds an observed write in each sequence, though not necessarily the last one. Usually, too few writes follow it to
+//! fail the check. Otherwise, the check runs on all operations that access a key written in a tail.
 
 use std::collections::BTreeMap;
 
@@ -13,15 +14,16 @@ use crate::evidence::keys::update;
 use ordalia_history::verdict::{Judgement, OperationSource};
 use ordalia_history::{Name, Operation, Outcome, Value};
 
-/// The place of a write in a sequence.
+/// A write's position in a sequence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Place {
     invoke_index: u64,
-    /// The number of earlier writes of the sequence that were ok. Only such writes can be missed.
+    /// The number of earlier successful writes in the sequence. Only successful writes can be missed.
     ok_before: u64,
 }
 
-/// A sequence of writes. Its tail begins with the last write that is known to be shown, or else with the first one.
+/// A sequence of writes. Its tail starts at the last write known to be observed, or at the first write if there is
+/// none.
 #[derive(Debug, Default)]
 struct Sequence {
     ok: u64,
@@ -49,7 +51,7 @@ impl Sequence {
     }
 }
 
-/// A write that no read-only operation has shown yet, with its places.
+/// A write that no read-only operation has observed yet, and its position in each sequence.
 #[derive(Debug)]
 struct Unseen {
     value: Value,
@@ -60,25 +62,26 @@ struct Unseen {
 
 #[derive(Debug, Default)]
 struct Key {
-    /// The earliest completion of a write that was ok.
+    /// The history index at which the first successful write completed.
     first_end: Option<u64>,
-    /// It is boxed, because most keys of a long run have none.
+    /// The latest write, until a read-only operation observes it. Boxed, because it is `None` for most keys in a long
+    /// run.
     last: Option<Box<Unseen>>,
 }
 
-/// The tails of all sequences of writes that the rule judges.
+/// Tracks the tail of each sequence of writes.
 #[derive(Debug, Default)]
 pub(crate) struct LateEvidence {
     keys: HashMap<Value, Key>,
     all: Sequence,
-    /// All writes again, but only read-only operations can show them.
+    /// The same writes as `all`, but counting only observations by read-only operations.
     for_read_only: Sequence,
     overwrites: Sequence,
     by_node: BTreeMap<Name, Sequence>,
 }
 
 impl LateEvidence {
-    /// Adds the next operation of a client, in order of invocation.
+    /// Adds a client operation. Operations must be added in invocation order.
     pub fn add(&mut self, operation: &Operation) {
         each_access(operation, |mode, access| match mode {
             Mode::Read => self.read(&access),
@@ -125,8 +128,8 @@ impl LateEvidence {
         }
     }
 
-    /// Makes the verdict unknown if, from some time on, no read showed the writes that the cluster or one node acknowledged.
-    /// `source` must have the operations that were added.
+    /// Makes the verdict unknown if, after some point, no read observed the writes acknowledged by the cluster or by
+    /// one node. `source` must contain the operations that were added.
     pub fn judge(&self, source: &dyn OperationSource, judgement: &mut Judgement) {
         if !self.cluster_sequences().into_iter().chain(self.by_node.values()).any(Sequence::has_long_tail) {
             return;
@@ -147,7 +150,7 @@ impl LateEvidence {
         [&self.all, &self.for_read_only, &self.overwrites]
     }
 
-    /// The keys of the writes in all tails, and some more. The rule looks at no write of another key.
+    /// Returns a superset of the keys written in any tail. Writes to other keys cannot affect the check.
     fn keys_of_tails(&self, source: &dyn OperationSource) -> HashSet<Value> {
         let mut keys = HashSet::default();
         source.each_of_clients(&mut |operation| {

@@ -14,35 +14,35 @@ use ordalia_nemesis::{Fault, Schedule, TimedFault};
 
 use ordalia_store::record::{CLIENT_ENDED, Retry, RunInfo};
 
-/// The kind of finding that replaces a timing finding if the controller was suspended or overloaded.
+/// The finding kind that replaces a timing finding if the controller was suspended or overloaded.
 pub const CONTROLLER_STALLED: &str = "controller-stalled";
 
 const MS: u64 = 1_000_000;
-/// A stall explains what went wrong in a time span of up to this multiple of its length.
+/// A stall explains failures in a time span of up to this multiple of its duration.
 const STALL_REACH: u64 = 4;
-/// Nodes are expected to meet their own deadlines despite shorter stalls, which any busy machine has.
+/// Shorter stalls occur on any busy machine, so nodes must meet their deadlines despite them.
 const LONG_STALL_NS: u64 = 1_000 * MS;
 
 /// Why the system is not to blame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cause {
-    /// The controller was stopped or overloaded.
+    /// The controller was suspended or overloaded.
     Stall,
     /// The client program exited before responding.
     ClientEnded,
-    /// The clients did not wait long enough, or nothing shows that they did.
+    /// The client timeout was too short, or there is no evidence that it was long enough.
     ShortTimeout,
-    /// A server outlived the kill of its command, so its restart started a second one.
+    /// A server survived when its command was killed, so the restart launched a second instance.
     Survivor,
-    /// A node has damaged data, with which it need not serve.
+    /// A node's data is damaged, so it is not required to serve.
     Damage,
-    /// A node may still wait for a deadline that it has computed while its wall clock was far ahead.
+    /// A node may still be waiting for a deadline that it computed while its wall clock was far ahead.
     Clock,
-    /// A link between two nodes that are up has stayed cut, in a network that is not ours.
+    /// A link between two running nodes is still cut, on a network that the harness does not own.
     Unhealed,
 }
 
-/// The causes that a single operation can have. Of equally common ones, the last counts.
+/// The causes that can apply to an individual operation. Later entries win ties.
 const OF_OPERATIONS: [Cause; 3] = [Cause::ClientEnded, Cause::ShortTimeout, Cause::Stall];
 
 /// A set of client operations that received no response.
@@ -50,19 +50,19 @@ const OF_OPERATIONS: [Cause; 3] = [Cause::ClientEnded, Cause::ShortTimeout, Caus
 pub(super) struct Unanswered {
     pub count: usize,
     pub timed_out: usize,
-    /// The number of operations with each of [`OF_OPERATIONS`].
+    /// How many operations each cause in [`OF_OPERATIONS`] explains.
     explained: [usize; OF_OPERATIONS.len()],
 }
 
 impl Unanswered {
-    /// The most common cause, if most of the operations have one.
+    /// Returns the most common cause, provided that most of the operations are explained.
     pub fn main_cause(&self) -> Option<Cause> {
         let (cause, _) = OF_OPERATIONS.into_iter().zip(self.explained).max_by_key(|(_, count)| *count)?;
         (2 * self.explained.iter().sum::<usize>() > self.count).then_some(cause)
     }
 }
 
-/// What the record of a run shows about these causes. The history is read only if a finding needs it.
+/// Looks up external causes in a run's records. The history is read only if a finding requires it.
 pub(super) struct Evidence<'a> {
     info: &'a RunInfo,
     history: &'a dyn OperationSource,
@@ -96,7 +96,7 @@ impl<'a> Evidence<'a> {
         unanswered
     }
 
-    /// The names of the chosen operations of clients.
+    /// Returns the types of the client operations that satisfy `is_chosen`.
     fn kinds(&self, is_chosen: impl Fn(&Operation) -> bool) -> BTreeSet<Name> {
         let mut kinds = BTreeSet::new();
         self.history.each_of_clients(&mut |op| {
@@ -129,14 +129,14 @@ impl<'a> Evidence<'a> {
         op.latency_ns().is_some_and(|latency_ns| latency_ns >= self.timeout_ns())
     }
 
-    /// Whether the controller missed a considerable part of a time span.
+    /// Returns whether the controller was stalled for a significant fraction of `window`.
     pub fn stalled_much(&self, window: Interval) -> bool {
         let stalled_ns = self.info.stalled_ns(window);
         stalled_ns > 0
             && stalled_ns.saturating_mul(STALL_REACH) >= window.end_ns.saturating_sub(window.start_ns)
     }
 
-    /// Whether the controller missed a considerable part of the probe, whose requests follow the history.
+    /// Returns whether the controller was stalled for much of the liveness probe, which runs after the history ends.
     pub fn stalled_in_probe(&self) -> bool {
         self.probe()
             .is_some_and(|probe| self.info.stalled_ns(probe) >= LONG_STALL_NS && self.stalled_much(probe))
@@ -148,10 +148,10 @@ impl<'a> Evidence<'a> {
         Some(Interval { start_ns, end_ns: start_ns.saturating_add(took_ns) })
     }
 
-    /// Whether the nodes had too little undisturbed time before `end_ns`.
+    /// Returns whether a long stall left the nodes too little time before `end_ns`.
     pub fn stalled_shortly_before(&self, end_ns: u64) -> bool {
         let mut stalled_ns = 0_u64;
-        // Go back in time, and add up the stalls until they are a considerable part of the time since they began.
+        // Sum the stalls backwards from `end_ns`, until they make up a significant fraction of the elapsed time.
         for stall in self.info.stalls.iter().rev().filter(|stall| stall.start_ns < end_ns) {
             stalled_ns = stalled_ns.saturating_add(stall.end_ns.min(end_ns).saturating_sub(stall.start_ns));
             if stalled_ns >= LONG_STALL_NS
@@ -163,7 +163,7 @@ impl<'a> Evidence<'a> {
         false
     }
 
-    /// Why the cluster or its links were not ready after the heal, or with `is_late` why they were ready only late.
+    /// Returns the external cause, if any, of a failure to recover after healing, or of a late recovery if `is_late`.
     pub fn explain_heal(&self, is_late: bool) -> Option<Cause> {
         let phase = self.info.phases.iter().find(|phase| phase.name == "heal")?;
         let window = Interval { start_ns: phase.start_ns, end_ns: phase.end_ns };
@@ -181,7 +181,7 @@ impl<'a> Evidence<'a> {
     /// Returns a cause that explains any missing response after healing. The affected node may be the leader
     /// or be required for a quorum.
     pub fn lasting_fault(&self) -> Option<Cause> {
-        // A proxy is also silent if the system sends nothing.
+        // A proxied link also looks cut if the system simply sends nothing over it.
         let is_tested = self.info.placed.is_some() && !self.info.proxied;
         let is_cut =
             is_tested && self.info.heal.as_ref().is_some_and(|heal| !heal.network_problems.is_empty());
@@ -236,11 +236,11 @@ impl<'a> Evidence<'a> {
         retry.answered && retry.waited_ms >= self.info.client_timeout_ms()
     }
 
-    /// The finding that names a cause. It is the same for all judgements, so that it is shown once.
+    /// Returns the finding that reports a cause. It is identical for all judgements, so it is displayed only once.
     pub fn finding(&self, cause: Cause) -> Finding {
         let (kind, message) = match cause {
             Cause::Stall => {
-                // Stalls during the probe count too, although it follows the last phase.
+                // Include the probe, which runs after the last phase.
                 let end_ns = self.probe_end_ns();
                 let stalled = span(self.info.stalled_ns(Interval { start_ns: 0, end_ns }));
                 let total = span(end_ns);

@@ -22,16 +22,16 @@ use super::probe::{KIND_NOT_RECOVERED, NODE_NOT_RECOVERED};
 use super::recorded::Replayed;
 use crate::Stats;
 
-/// What a finding about time rests on.
+/// The evidence that a timing finding is based on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Basis {
-    /// The probes of the controller after the faults were healed.
+    /// The controller's readiness checks after the faults were healed.
     Heal,
     /// Responses missing from this time onwards, in nanoseconds since the load started.
     Answers { from_ns: u64 },
-    /// Something that the nodes did not do in time.
+    /// A deadline that the nodes missed.
     Deadline,
-    /// Something that a cluster which has recovered would have by the end.
+    /// A final state that is expected only if the cluster recovered.
     Recovery,
 }
 
@@ -63,7 +63,7 @@ pub(super) fn withdraw_explained(
     verdict.valid = verdict.checkers.values().map(|judgement| judgement.valid).max().unwrap_or(verdict.valid);
 }
 
-/// Withdraws the findings about missing data if a run's final reads were skipped, or stopped while data was still arriving.
+/// Withdraws findings about missing data if the final reads were skipped, or stopped while data was still arriving.
 pub fn withdraw_unconverged(info: &RunInfo, checkers: &[Box<dyn Checker>], verdict: &mut TestVerdict) {
     let still_arriving = super::final_phase::still_arriving(info);
     let not_awaited = super::final_phase::not_awaited(info);
@@ -85,7 +85,8 @@ pub fn withdraw_unconverged(info: &RunInfo, checkers: &[Box<dyn Checker>], verdi
     verdict.valid = verdict.checkers.values().map(|judgement| judgement.valid).max().unwrap_or(verdict.valid);
 }
 
-/// Replaces the explained findings of one judgement by their causes. `basis` returns `None` for a finding that is not about time.
+/// Replaces a judgement's explained findings with their causes. `basis` returns `None` for findings unrelated to
+/// timing.
 fn review(
     name: &str,
     judgement: &mut Judgement,
@@ -147,16 +148,17 @@ fn explain(finding: &Finding, basis: Basis, evidence: &Evidence<'_>) -> (Option<
     }
 }
 
-/// The requests of the probe are not in the history, so only retries can explain what it found.
+/// Attributes a finding to slow nodes based on the retries. The probe's requests are not in the history, so nothing
+/// else can explain its findings.
 fn explain_by_retries(finding: &Finding, unanswered: &Unanswered, evidence: &Evidence<'_>) -> Option<Cause> {
     let has_no_proof = finding.valid == Verdict::Unknown || unanswered.count == 0;
     (has_no_proof && evidence.are_slow(&finding.facts.nodes)).then_some(Cause::ShortTimeout)
 }
 
-/// Returns the time span from the beginning of a finding, or from `from_ns` if that is earlier, to the end of the run.
+/// Returns the time span from the start of a finding, or from `from_ns` if that is earlier, to the end of the run.
 fn window(finding: &Finding, from_ns: u64, evidence: &Evidence<'_>) -> Interval {
     let start_ns = finding.facts.interval.map_or(from_ns, |interval| interval.start_ns.min(from_ns));
-    // The final phase can be over in milliseconds, and these findings rest on the probe that follows it.
+    // These findings are based on the probe, so include it. The final phase alone may last only milliseconds.
     let is_from_probe = [KIND_NOT_RECOVERED, NODE_NOT_RECOVERED].contains(&finding.kind.as_str());
     Interval { start_ns, end_ns: if is_from_probe { evidence.probe_end_ns() } else { evidence.end_ns() } }
 }

@@ -36,7 +36,7 @@ fn info(healed_ms: u64, stalls_ms: &[(u64, u64)]) -> RunInfo {
     }
 }
 
-/// A read that is answered, and then reads at n1 and n2 in the final phase that end with this error after so long.
+/// One successful read, followed by final-phase reads on n1 and n2 that fail with `error` after `latency_ms`.
 fn history(error: &str, latency_ms: u64) -> History {
     let failing = (0..8).map(|at| (11_000 + at * 1_100, at % 2 + 1, "fail", Some(error)));
     let reads = [(0, 1, "ok", None)].into_iter().chain(failing);
@@ -72,7 +72,7 @@ impl Checker for Progress {
     }
 }
 
-/// The only finding that is left of a violation.
+/// Applies the withdrawal rules to a single violation, and returns the one finding that remains.
 fn reviewed(info: &RunInfo, history: &History, (property, kind): (&str, &str), message: Message) -> Finding {
     let mut judgement = Judgement::new(Verdict::Valid);
     judgement.broken(kind, message);

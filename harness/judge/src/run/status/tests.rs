@@ -1,18 +1,19 @@
-//! Each invariant of the status is broken once, and each excuse is used once.
+//! Tests each status invariant, and each situation that excuses an apparent violation.
 
 use super::*;
 use ordalia_store::record::NodeDeath;
 
 const SECOND: u64 = 1_000_000_000;
 
-/// A sample: its second, the node, and its role, term and commit index unless it did not answer.
+/// A sample as `(second, node, status)`. The status is `(role, term, commit index)`, or `None` if there was no
+/// response.
 type Line = (u64, u16, Option<(&'static str, u64, u64)>);
 
 fn reporting(reported: &[ReportedStatusField]) -> RunInfo {
     RunInfo { reported: reported.to_vec(), ..RunInfo::default() }
 }
 
-/// A fault of n1 in the first half of a second.
+/// A fault on n1 that lasts for the first half of the given second.
 fn fault(effect: FaultEffect, second: u64) -> FaultWindow {
     let start_ns = second * SECOND + 1;
     let nodes = vec!["n1".to_owned()];
@@ -26,7 +27,7 @@ fn judged(info: &RunInfo, faults: &[FaultWindow], lines: &[Line]) -> Judgement {
     judged_with_pids(info, faults, lines, |_| None)
 }
 
-/// The same if the process of each second is known.
+/// Like `judged`, but `pid` returns the process ID for each second.
 fn judged_with_pids(
     info: &RunInfo,
     faults: &[FaultWindow],
@@ -49,7 +50,7 @@ fn kinds(faults: &[FaultWindow], lines: &[Line]) -> String {
         .join(" ")
 }
 
-/// Samples of the follower n1, one each second from 1 on.
+/// Samples of n1 as a follower, one per second starting at 1 s, from `(term, commit index)` pairs.
 fn follower(numbers: &[(u64, u64)]) -> Vec<Line> {
     (1..).zip(numbers).map(|(second, &(term, index))| (second, 1, Some(("follower", term, index)))).collect()
 }
@@ -69,7 +70,7 @@ fn a_term_has_one_leader_even_at_different_times() {
     );
 }
 
-/// The judgement if n2 leads in term 3, and n1 gives these roles and terms.
+/// Judges a run in which n2 is the leader in term 3, while n1 reports these roles and terms.
 fn beside_the_leader_of_term_3(answers: &[(&'static str, u64)]) -> Judgement {
     let mut lines = Vec::new();
     for (second, &(role, term)) in (1..).zip(answers) {

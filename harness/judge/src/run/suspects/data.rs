@@ -1,4 +1,4 @@
-//! The evidence in the trail of a value that was lost or missed.
+//! Identifies suspect faults from the trail of a value that was lost or missed.
 
 use std::collections::BTreeSet;
 
@@ -10,21 +10,21 @@ use ordalia_node::NodeId;
 use super::{FaultEvidence, Suspect, SuspectFaults, node_of, only, victims};
 use crate::{PowerLoss, Trail, TrailEvent, Visibility};
 
-/// A node may not have caught up yet if its fault has ended this recently.
+/// How long a node may take to catch up after a fault ends.
 const CATCH_UP_NS: u64 = 100_000_000;
 
-/// A finding with its trail.
+/// A finding, its trail, and the faults that could have caused it.
 pub(super) struct Case<'a, 'c> {
     pub faults: SuspectFaults<'a>,
     pub candidates: &'c [&'a FaultWindow],
     pub finding: &'c Finding,
-    /// The operation that has missed the value.
+    /// The operation that missed the value.
     pub wrong: Option<&'c Operation>,
     pub trail: &'c Trail,
 }
 
 impl<'a> Case<'a, '_> {
-    /// Returns the suspects of the strongest evidence that there is.
+    /// Returns the suspects with the strongest available evidence.
     pub(super) fn suspects(&self) -> Vec<Suspect<'a>> {
         let suspect =
             |evidence, fault: Option<&'a FaultWindow>| fault.map(|fault| Suspect { fault, evidence });
@@ -45,7 +45,7 @@ impl<'a> Case<'a, '_> {
         ];
         let mut suspects = Vec::from_iter(direct.into_iter().flatten());
         suspects.dedup_by_key(|suspect| suspect.fault.fault);
-        // The value of a stale read may well exist, unless the trail shows its loss.
+        // After a stale read, the value may still exist, so only direct evidence of its loss counts.
         if suspects.is_empty() && !is_stale {
             let circumstantial = suspect(FaultEvidence::StoppedHolders, self.stopping_holders())
                 .or_else(|| suspect(FaultEvidence::DiscardedData, self.discarding_data()))
@@ -59,15 +59,15 @@ impl<'a> Case<'a, '_> {
         2 * nodes > usize::from(self.faults.nodes)
     }
 
-    /// The candidates that were not yet over when the value was last known to exist.
+    /// Returns the candidates that had not yet ended when the value was last known to exist.
     fn since_last_seen(&self) -> impl Iterator<Item = &'a FaultWindow> + '_ {
         let subject = &self.trail.subject;
         let seen_ns = subject.last_read.as_ref().unwrap_or(&subject.write).invoked_ns;
         self.candidates.iter().copied().filter(move |fault| fault.overlaps(seen_ns, u64::MAX))
     }
 
-    /// The fault that was disturbing a node's disk at the last of these steps. A majority that has stored the value excuses it,
-    /// and so does a durable copy next to the discarded one.
+    /// Returns the disk fault or power loss that was active at the last step matching `is_meant`. Returns `None` if a
+    /// majority stored the value anyway, or if the node had a durable copy besides the discarded one.
     fn at_step(&self, is_meant: impl Fn(&TrailEvent) -> bool) -> Option<&'a FaultWindow> {
         let step = self.trail.steps.iter().rfind(|step| is_meant(&step.event))?;
         let mut keepers = self.trail.keepers();
@@ -92,7 +92,7 @@ impl<'a> Case<'a, '_> {
         self.at_step(|event| matches!(event, TrailEvent::Discarded { .. }))
     }
 
-    /// Whether a fault cuts or delays every link from some nodes to others.
+    /// Returns whether a fault cuts or delays every link from `senders` to `receivers`.
     fn separates(
         &self,
         fault: &FaultWindow,
@@ -105,7 +105,7 @@ impl<'a> Case<'a, '_> {
         !senders.is_empty() && !receivers.is_empty() && senders.iter().all(is_changed)
     }
 
-    /// Whether a fault of links keeps messages back for this long.
+    /// Returns whether a network fault blocks messages, or delays them for at least `duration_ns`.
     fn holds_messages(&self, fault: &FaultWindow, duration_ns: u64) -> bool {
         match self.faults.injection_of(fault) {
             Some(Injection::Links { change: LinkChange::Delay { delay_ms, .. }, .. }) => {
@@ -115,11 +115,11 @@ impl<'a> Case<'a, '_> {
         }
     }
 
-    /// A partition that has kept the value from at least half of the nodes, although the write was acknowledged.
+    /// Returns a partition that kept an acknowledged value from at least half of the nodes.
     fn confining_value(&self) -> Option<&'a FaultWindow> {
         let subject = &self.trail.subject;
         let completed_ns = subject.completed_ns();
-        // Without the traffic, the value may have spread as soon as the partition was healed.
+        // Without a full traffic capture, the value may have been replicated as soon as the partition healed.
         let since_ns =
             if self.trail.traffic == Visibility::Complete { subject.write.invoked_ns } else { completed_ns };
         let mut partitions =
@@ -134,8 +134,8 @@ impl<'a> Case<'a, '_> {
         confining.filter(|_| subject.write.outcome == Outcome::Ok)
     }
 
-    /// The fault that was keeping the reader's node from its peers when the write completed, if the value had not got there by the
-    /// time of the read.
+    /// Returns the fault that isolated the reader's node when the write completed, if the value had not reached that
+    /// node by the time of the read.
     fn isolating_reader(&self) -> Option<&'a FaultWindow> {
         let read = self.wrong?;
         let reader = node_of(read)?;
@@ -159,7 +159,8 @@ impl<'a> Case<'a, '_> {
         })
     }
 
-    /// The first fault that has ended every process with the value, if no file is known to have had it.
+    /// Returns the first fault that killed every process holding the value, unless the value is known to have reached a
+    /// file.
     fn stopping_holders(&self) -> Option<&'a FaultWindow> {
         let is_alone = self.faults.nodes == 1;
         let knows_holders = is_alone || self.trail.traffic == Visibility::Complete;
@@ -167,7 +168,7 @@ impl<'a> Case<'a, '_> {
             Visibility::Complete => {
                 !self.trail.steps.iter().any(|step| matches!(step.event, TrailEvent::Written { .. }))
             }
-            // The other nodes never had the value, whether or not these have stored it.
+            // Without a file capture, it is enough that the value never reached a majority.
             _ => !self.is_majority(self.trail.holders(u64::MAX).len()),
         };
         let fault = self.since_last_seen().find(|fault| {
@@ -180,8 +181,8 @@ impl<'a> Case<'a, '_> {
         fault.filter(|_| knows_holders && is_unstored)
     }
 
-    /// The first power loss that has discarded something on a majority, unless the value was synced by then. What survives the
-    /// first one is durable.
+    /// Returns the first power loss that hit a majority and discarded data, unless the value was synced before it.
+    /// Later power losses are irrelevant, because anything that survives the first is durable.
     fn discarding_data(&self) -> Option<&'a FaultWindow> {
         let mut discarding = self.since_last_seen().filter(|fault| {
             let losses = PowerLoss::all(self.faults.records_of(fault));
@@ -194,6 +195,7 @@ impl<'a> Case<'a, '_> {
         (!was_synced).then_some(first)
     }
 
+    /// Returns the only fault since the value was last read, if it is a kill or a partition.
     fn following_last_read(&self) -> Option<&'a FaultWindow> {
         self.trail.subject.last_read.as_ref()?;
         only(self.since_last_seen())

@@ -1,8 +1,8 @@
-//! Names the faults for which a run has evidence that they caused a finding.
+//! Identifies the faults that probably caused a finding.
 //!
-//! Being close in time is no evidence, because a test spends much of its time under faults. A fault must have touched the
-//! finding's value, the node that failed, or an operation that stalled. Many findings therefore have no suspect, and only shrinking
-//! tells which faults they need.
+//! Proximity in time is not evidence, because faults are active for much of a test. A suspect fault must have affected
+//! the finding's value, the node that failed, or an operation that stalled. Many findings therefore have no suspect,
+//! and only shrinking can reveal which faults they require.
 
 mod data;
 #[cfg(test)]
@@ -19,10 +19,10 @@ use serde::Deserialize;
 use crate::Trail;
 use crate::coverage::{NO_FAILOVER, effects_shown};
 
-/// A node that fails this soon after a fault has ended is still recovering from it.
+/// How long after a fault ends a node is still considered to be recovering from it.
 const RECOVERY_NS: u64 = 1_000_000_000;
 
-/// An operation has stalled if a fault covers this much of it.
+/// The minimum overlap with a fault for an operation to count as stalled by it.
 const STALL_NS: u64 = 100_000_000;
 
 /// The number of consecutive messages that one operation may plausibly wait for.
@@ -42,34 +42,34 @@ pub struct SuspectFaults<'a> {
 /// A fault, and the reason to suspect it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Suspect<'a> {
-    /// The fault.
+    /// The fault's time window and targets.
     pub fault: &'a FaultWindow,
-    /// What connects it with the finding.
+    /// What links the fault to the finding.
     pub evidence: FaultEvidence,
 }
 
-/// What connects a fault with a finding.
+/// What links a fault to a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FaultEvidence {
     /// No node took over during this fault.
     PreventedFailover,
-    /// It made a write or a sync of the value fail.
+    /// The fault made a write or sync of the value fail.
     FailedToStoreValue,
-    /// It removed the value from a file, which left at most half of the nodes with a stored copy.
+    /// The fault removed the value from a file, leaving at most half of the nodes with a stored copy.
     DiscardedValue,
-    /// It stopped all nodes that had the value, and none of them had written it to a file.
+    /// The fault killed every node that had the value before any of them wrote it to a file.
     StoppedHolders,
-    /// It kept the value from at least half of the nodes.
+    /// The fault prevented the value from reaching at least half of the nodes.
     ConfinedValue,
-    /// It kept the value from the node that later missed it.
+    /// The fault prevented the value from reaching the node that later missed it.
     IsolatedReader,
-    /// It discarded unsynced data on a majority of the nodes, after the value was last seen.
+    /// The fault hit a majority of the nodes and discarded unsynced data after the value was last seen.
     DiscardedData,
-    /// A read returned the value before it, and it is the only fault from then until the value was missed.
+    /// The fault is the only one between the last read that returned the value and the read that missed it.
     FollowedLastRead,
-    /// A node that it hit failed before it had recovered.
+    /// A node failed during the fault, or while recovering from it.
     HitFailedNode,
-    /// An operation of the finding stalled during it, at a node that it affected.
+    /// One of the finding's operations stalled on an affected node during the fault.
     StalledOperation,
 }
 
@@ -102,12 +102,13 @@ impl<'a> SuspectFaults<'a> {
         }
     }
 
-    /// Returns the faults that had an effect, and whose time fits a finding.
+    /// Returns the faults that took effect, and whose timing is consistent with causing the finding.
     pub fn candidates(&self, finding: &Finding) -> Vec<&'a FaultWindow> {
         self.with_effect(self.windows.iter().filter(|fault| finding.can_be_caused_by(fault)).collect())
     }
 
-    /// Keeps the faults that count as tested. Without records, or for a fault that was never healed, the effect is not known.
+    /// Removes the faults that had no effect. A fault that was never healed or has no records is kept, as its effect is
+    /// unknown.
     pub fn with_effect(&self, mut faults: Vec<&'a FaultWindow>) -> Vec<&'a FaultWindow> {
         let shown = effects_shown(self.records);
         faults.retain(|fault| {
@@ -125,7 +126,7 @@ impl<'a> SuspectFaults<'a> {
         self.records_of(fault).find_map(|record| Injection::deserialize(&record.resolved).ok())
     }
 
-    /// The links that a fault has changed. Empty for a fault of nodes.
+    /// Returns the links that a fault changed. Empty unless it is a network fault.
     fn links_of(&self, fault: &FaultWindow) -> Vec<Link> {
         match self.injection_of(fault) {
             Some(Injection::Links { links, .. }) => links,
@@ -144,7 +145,8 @@ impl<'a> SuspectFaults<'a> {
         2 * outgoing.max(incoming) >= usize::from(self.nodes)
     }
 
-    /// Whether a fault can explain why an operation took this long. A few milliseconds of latency cannot, and neither can a clock.
+    /// Returns whether a fault can explain an operation's duration. Small network delays, clock skew and duplicates
+    /// cannot.
     fn can_stall(&self, fault: &FaultWindow, duration_ns: u64) -> bool {
         match self.injection_of(fault) {
             Some(Injection::Links { change: LinkChange::Delay { delay_ms, .. }, .. }) => {
@@ -154,7 +156,7 @@ impl<'a> SuspectFaults<'a> {
         }
     }
 
-    /// The fault under which a cited operation has spent most of its time, if it is the only such fault.
+    /// Returns the fault that was active for most of a cited operation, if there is exactly one such fault.
     fn of_stalled_operation(
         &self,
         candidates: &[&'a FaultWindow],
@@ -177,7 +179,7 @@ impl<'a> SuspectFaults<'a> {
     }
 }
 
-/// The latest fault of the process or the disk of a node that has failed during it or just after it.
+/// Returns the latest process or disk fault on a node that failed during the fault or just after it.
 fn of_failed_node<'a>(candidates: &[&'a FaultWindow], finding: &Finding) -> Option<Suspect<'a>> {
     let time_ns = finding.time_ns()?;
     let fault = candidates.iter().rfind(|fault| {
@@ -197,7 +199,7 @@ fn node_of(operation: &Operation) -> Option<NodeId> {
     operation.node.as_deref()?.parse().ok()
 }
 
-/// The only item. `None` if there are several.
+/// Returns the iterator's only item, or `None` if it has zero or several.
 fn only<T>(mut items: impl Iterator<Item = T>) -> Option<T> {
     items.next().filter(|_| items.next().is_none())
 }

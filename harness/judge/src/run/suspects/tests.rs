@@ -1,4 +1,4 @@
-//! The suspects for the [`Scene`] of a missed write, in a cluster of three nodes.
+//! Tests which faults are suspected when a read misses a write in a three-node [`Scene`].
 
 use std::ops::Range;
 
@@ -79,7 +79,7 @@ impl Faults {
 
 const ALL: &[&str] = &["n1", "n2", "n3"];
 
-/// A scene in which the traffic shows values.
+/// A scenario in which values are recognizable in the captured traffic.
 fn with_visible_traffic() -> Scene {
     Scene::default().send(12, [1, 2], "7000016").send(13, [1, 3], "7000016")
 }
