@@ -140,19 +140,19 @@ mod tests {
     }
 
     #[test]
-    fn an_operation_meets_a_fault_only_during_it_or_just_before() {
+    fn response_overlaps_a_fault_only_during_or_just_before_it() {
         let is_met = |time_s: u64| meets(&[time_s * SECOND], &kill("n1", 5, 7), 20 * SECOND);
         assert_eq!([3, 4, 7, 8].map(is_met), [false, true, true, false]);
     }
 
     #[test]
-    fn only_the_restarts_of_a_node_reset_its_age() {
+    fn uptime_ignores_restarts_of_other_nodes() {
         let faults = [&kill("n1", 2, 3), &kill("n2", 5, 6), &kill("n1", 9, 10)];
         assert_eq!(longest_life_ns("n1", &faults, 12 * SECOND), 6 * SECOND);
     }
 
     #[test]
-    fn the_expected_value_of_a_cas_does_not_count_as_written() {
+    fn cas_writes_only_its_new_value() {
         assert_eq!(written_bytes("cas", &json!(["a long value", "new"])), 3);
     }
 }

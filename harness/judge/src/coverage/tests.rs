@@ -251,7 +251,7 @@ fn only_recent_writes_are_at_risk_at_a_power_loss() {
 }
 
 #[test]
-fn every_fault_kind_is_required_if_it_is_requested() {
+fn requested_fault_kinds_are_required() {
     for &kind in FaultKind::ALL {
         let mut run = Run::new(Vec::new(), &[(1, 1)]);
         run.request().faults.push(RequestedFault::new(kind));
@@ -260,7 +260,7 @@ fn every_fault_kind_is_required_if_it_is_requested() {
 }
 
 #[test]
-fn a_sampled_kind_may_miss_if_another_takes_effect() {
+fn sampled_faults_need_only_one_to_take_effect() {
     let pause = TimedFault::new(20_000, 1_000, Pause::new(node(1)));
     let mut run = Run::new(vec![kill(10, 1, node(1)), pause], &[(1, 1)]);
     *run.request() = FaultRequest { is_sampled: true, ..FaultRequest::default() };
@@ -271,7 +271,7 @@ fn a_sampled_kind_may_miss_if_another_takes_effect() {
 }
 
 #[test]
-fn the_triggers_mix_needs_a_fault_that_a_trigger_started() {
+fn requested_triggers_must_start_a_fault() {
     let mut run = Run::new(vec![kill(10, 1, node(1)), kill(20, 1, node(2)).on("snapshot", 0)], &[(1, 1)]);
     run.request().triggers.push("snapshot".to_owned());
     assert_eq!(run.unmet(), NONE);
@@ -280,7 +280,7 @@ fn the_triggers_mix_needs_a_fault_that_a_trigger_started() {
 }
 
 #[test]
-fn the_summary_names_a_crash_point_that_was_reached() {
+fn summary_lists_reached_crash_points() {
     let mut run = Run::new(vec![kill(10, 1, node(1))], &[(1, 1)]);
     let hits =
         serde_json::json!([{"node": "n1", "point": "after unlink(log)"}, {"node": "n2", "point": null}]);
@@ -298,7 +298,7 @@ fn stalled_threads_are_not_listed_as_a_pause() {
 }
 
 #[test]
-fn a_rolling_restart_is_no_evidence_for_an_upgrade() {
+fn rolling_restart_does_not_count_as_an_upgrade() {
     let upgrade = |at_ms, to| TimedFault::new(at_ms, 1, Upgrade { targets: node(1), to, when: None });
     let mut run = Run::new(vec![upgrade(10_000, Some(Version::New)), upgrade(20_000, None)], &[(1, 1)]);
     run.missed = vec![0];
@@ -306,29 +306,29 @@ fn a_rolling_restart_is_no_evidence_for_an_upgrade() {
 }
 
 #[test]
-fn a_failover_counts_only_if_another_node_acknowledges_a_write_after_it() {
+fn failover_requires_a_later_write_on_another_node() {
     for (write, unmet) in [((35, 2), &NONE[..]), ((35, 1), &["a failover"]), ((2, 2), &["a failover"])] {
         assert_eq!(Run { changes_s: vec![30], ..leader_kill(&[(1, 1), write]) }.unmet(), unmet);
     }
 }
 
 #[test]
-fn a_leader_that_serves_only_after_its_predecessor_has_returned_is_no_failover() {
+fn new_leader_must_serve_before_the_old_one_returns() {
     assert_eq!(Run { changes_s: vec![12], ..leader_kill(&[(1, 1), (50, 2)]) }.unmet(), ["a failover"]);
 }
 
 #[test]
-fn writes_that_stop_soon_after_a_node_is_gone_are_no_failover() {
+fn writes_only_at_the_start_of_an_outage_are_not_a_failover() {
     assert_eq!(kills_in_turn(&[(1, 1), (11, 2), (35, 1), (55, 1)]).unmet(), ["a failover"]);
 }
 
 #[test]
-fn the_return_of_a_leader_whose_successor_has_served_nobody_is_no_failover() {
+fn old_leader_replacing_an_idle_successor_is_not_a_failover() {
     assert_eq!(Run { changes_s: vec![30, 41], ..leader_kill(&[(1, 1), (50, 3)]) }.unmet(), ["a failover"]);
 }
 
 #[test]
-fn a_fault_that_outlasts_the_failover_time_must_cause_a_failover_itself() {
+fn fault_longer_than_the_failover_time_must_cause_a_failover() {
     let mut run = Run { changes_s: vec![70], ..leader_kill(&[(1, 1), (80, 2)]) };
     run.info.plan.failover_time = Some(FailoverExpectation::After(Duration::from_secs(20)));
     assert_eq!(run.unmet(), ["a failover after a crash"]);
@@ -336,7 +336,7 @@ fn a_fault_that_outlasts_the_failover_time_must_cause_a_failover_itself() {
 }
 
 #[test]
-fn each_group_with_a_leader_needs_its_own_failover() {
+fn each_group_with_a_leader_must_fail_over() {
     let mut run = Run { changes_s: vec![30], ..leader_kill(&[(1, 1), (35, 2)]) };
     let groups = <[NodeGroup; 2]>::from(NodeGroup::split(4, ("store", 2), "metadata"));
     run.info.groups = groups.map(|group| NodeGroup { elects: true, ..group }).to_vec();
@@ -345,32 +345,32 @@ fn each_group_with_a_leader_needs_its_own_failover() {
 }
 
 #[test]
-fn without_a_known_leader_writes_must_continue_while_each_node_is_away() {
+fn unknown_leader_requires_writes_while_each_node_is_down() {
     assert_eq!(kills_in_turn(&[(1, 1), (15, 2), (35, 1), (55, 1)]).unmet(), NONE);
     let advice = kills_in_turn(&[(1, 1), (25, 2), (35, 1), (55, 1)]).advice();
     assert!(advice.contains("while n1 was unavailable"), "{advice}");
 }
 
 #[test]
-fn writes_on_both_sides_of_a_partition_show_that_no_node_is_indispensable() {
+fn writes_on_both_sides_of_a_partition_count_as_a_failover() {
     assert_eq!(cut_from_n1(&[2, 3], &[(35, 1), (36, 2)]).unmet(), NONE);
     assert_eq!(cut_from_n1(&[2, 3], &[(35, 1)]).unmet(), ["a failover"]);
 }
 
 #[test]
-fn a_node_that_is_reachable_through_another_one_is_not_away() {
+fn indirectly_reachable_node_is_not_isolated() {
     assert_eq!(cut_from_n1(&[2], &[(35, 1), (36, 2), (37, 3)]).unmet(), ["a failover"]);
 }
 
 #[test]
-fn a_partition_proves_nothing_about_nodes_that_share_data_without_messages() {
+fn partition_has_no_effect_if_nodes_send_no_messages() {
     let mut run = cut_from_n1(&[2, 3], &[(35, 1), (36, 2)]);
     run.info.traffic = Some(ordalia_store::record::Traffic::default());
     assert!(run.advice().contains("the nodes never sent a message"), "{}", run.advice());
 }
 
 #[test]
-fn a_declaration_waives_the_failover() {
+fn target_can_declare_that_it_never_fails_over() {
     let mut declared = leader_kill(&[(1, 1)]);
     declared.info.plan.failover_time = Some(FailoverExpectation::Never);
     assert_eq!(declared.unmet(), NONE);
@@ -386,7 +386,7 @@ fn a_declaration_waives_the_failover() {
 }
 
 #[test]
-fn a_script_requires_a_failover_only_if_it_removes_the_leader_for_long_enough() {
+fn script_requires_a_failover_only_for_a_long_leader_outage() {
     let mut run = leader_kill(&[(1, 1)]).into_script();
     assert_eq!(run.unmet(), ["a failover"]);
     run.schedule.faults[0].for_ms = 200;
@@ -394,7 +394,7 @@ fn a_script_requires_a_failover_only_if_it_removes_the_leader_for_long_enough() 
 }
 
 #[test]
-fn a_script_that_removes_the_new_leader_at_once_requires_no_failover() {
+fn script_that_immediately_kills_the_new_leader_requires_no_failover() {
     let unmet_after = |pause_s: u64| {
         let elected = HealTrigger::new(TimedFault::NEW_LEADER);
         let first = kill(10, 30, Targets::Role(Role::Leader)).until(elected);
@@ -409,14 +409,14 @@ fn a_script_that_removes_the_new_leader_at_once_requires_no_failover() {
 }
 
 #[test]
-fn a_script_that_names_a_node_requires_a_failover_only_if_that_node_leads() {
+fn killing_a_named_node_requires_a_failover_only_if_it_is_the_leader() {
     let killing = |number| Run::new(vec![kill(10, 30, node(number))], &[(1, 1)]).into_script();
     assert_eq!(killing(1).unmet(), ["a failover"]);
     assert_eq!(killing(2).unmet(), NONE);
 }
 
 #[test]
-fn a_step_that_times_out_is_named_with_its_line() {
+fn timed_out_step_is_reported_with_its_line_number() {
     let mut run = Run::new(vec![kill(10, 1, node(2))], &[(1, 1)]).into_script();
     run.heal_evidence = EvidenceItem::HealTrigger { trigger_fired: false, trigger_node: None }.into();
     run.schedule.faults[0].until = Some(HealTrigger::at(NodeId::new(2), "elected"));
@@ -425,7 +425,7 @@ fn a_step_that_times_out_is_named_with_its_line() {
 }
 
 #[test]
-fn a_role_that_no_fault_has_hit_is_listed_but_not_required() {
+fn untargeted_role_is_listed_but_not_required() {
     let mut run = Run::new(vec![kill(10, 1, node(1))], &[(1, 1)]);
     run.info.groups = <[NodeGroup; 2]>::from(NodeGroup::split(3, ("store", 2), "cache")).to_vec();
     assert_eq!(run.unmet(), NONE);
@@ -433,7 +433,7 @@ fn a_role_that_no_fault_has_hit_is_listed_but_not_required() {
 }
 
 #[test]
-fn a_deposed_leader_that_still_claims_leadership_is_no_second_failover() {
+fn stale_claim_from_a_deposed_leader_is_not_a_leader_change() {
     let info = RunInfo::default();
     let mut changes = LeaderChanges::new(&info);
     let roles = [(1, "leader"), (2, "follower"), (1, "leader"), (2, "leader"), (1, "leader"), (2, "leader")];
@@ -452,7 +452,7 @@ fn a_deposed_leader_that_still_claims_leadership_is_no_second_failover() {
 }
 
 #[test]
-fn a_restarted_leader_that_is_never_seen_as_a_follower_takes_over_again() {
+fn reelection_between_samples_is_detected() {
     let info = RunInfo::default();
     let mut changes = LeaderChanges::new(&info);
     let roles = [(1, "leader"), (2, "follower"), (2, "leader"), (2, "follower"), (1, "leader")];
@@ -468,13 +468,13 @@ fn a_restarted_leader_that_is_never_seen_as_a_follower_takes_over_again() {
 }
 
 #[test]
-fn an_extension_repeats_only_the_fault_whose_failover_is_missing() {
+fn shortfall_repeats_only_faults_without_a_failover() {
     let (_, shortfall) = kills_in_turn(&[(1, 1), (15, 2), (55, 1)]).measure();
     assert_eq!(Vec::from_iter(shortfall.faults.iter().map(|timed| timed.id)), [1]);
 }
 
 #[test]
-fn an_extension_adds_no_faults_to_a_script() {
+fn shortfall_adds_no_faults_to_a_script() {
     assert!(leader_kill(&[(1, 1)]).into_script().measure().1.is_empty());
 }
 
@@ -493,14 +493,14 @@ fn conclude(runs: &[&RunVerdict]) -> BatchVerdict {
 }
 
 #[test]
-fn a_thin_run_is_counted_but_does_not_spoil_a_covered_batch() {
+fn covered_batch_passes_despite_a_thin_run() {
     let (covered, thin) = covered_and_thin();
     let batch = conclude(&[&thin.verdict(Verdict::Valid), &covered]);
     assert_eq!((batch.verdict(), batch.thin), (Verdict::Valid, 1));
 }
 
 #[test]
-fn a_batch_of_thin_runs_names_what_none_of_them_has() {
+fn batch_of_thin_runs_lists_its_unmet_requirements() {
     let thin = covered_and_thin().1.verdict(Verdict::Valid);
     let batch = conclude(&[&thin, &thin]);
     assert_eq!(batch.verdict(), Verdict::Unknown);
@@ -508,7 +508,7 @@ fn a_batch_of_thin_runs_names_what_none_of_them_has() {
 }
 
 #[test]
-fn another_unknown_judgement_is_never_pooled_away() {
+fn unknown_judgement_makes_the_batch_unknown() {
     let (covered, thin) = covered_and_thin();
     assert_eq!(conclude(&[&thin.verdict(Verdict::Unknown), &covered]).verdict(), Verdict::Unknown);
 }
@@ -521,7 +521,7 @@ fn a_batch_without_coverage_is_unknown() {
 }
 
 #[test]
-fn operation_counts_add_up_within_a_workload_only() {
+fn operation_counts_are_pooled_per_workload() {
     let thin = |workload: &str| {
         let entry = CoverageEntry {
             needed: 10,
@@ -554,7 +554,7 @@ fn a_pool_needs_only_coverage_that_adds_evidence() {
 }
 
 #[test]
-fn a_batch_of_sampled_faults_needs_a_failover_even_if_no_seed_has_planned_one() {
+fn batch_with_sampled_outages_requires_a_failover() {
     let mut run = Run::new(vec![kill(10, 5, node(2))], &[(1, 1)]);
     run.request().is_sampled = true;
     let batch = conclude(&[&run.verdict(Verdict::Valid)]);

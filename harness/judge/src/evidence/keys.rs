@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_store_in_which_one_key_takes_writes_is_unknown_unless_a_fault_explains_it() {
+    fn writes_rejected_on_most_keys_are_unknown_unless_a_fault_is_active() {
         let writes =
             |working: u64| (0..50).map(move |at| (json!([["append", at % 5, at]]), at % 5 < working));
         assert_eq!(judged(writes(1), &[]), ["keys-not-written"]);
@@ -235,13 +235,13 @@ mod tests {
     }
 
     #[test]
-    fn keys_that_reject_writes_while_all_others_do_too_are_not_starved() {
+    fn keys_are_not_starved_if_all_keys_reject_writes() {
         let writes = (0..50).map(|at| (json!([["append", at % 5, at]]), at == 0));
         assert_eq!(judged(writes, &[]), [""; 0]);
     }
 
     #[test]
-    fn a_store_that_shows_the_writes_of_one_key_is_unknown() {
+    fn writes_observed_on_only_one_key_are_unknown() {
         let txns = |kept: u64| {
             let read = move |key| json!([["r", key, if key < kept { json!([1]) } else { Value::Null }]]);
             (0..5).flat_map(move |key| {

@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_finding_may_stand_for_many_lost_writes() {
+    fn size_counts_lost_writes_rather_than_findings() {
         let mut judgement = Judgement::new(Verdict::Valid);
         judgement.broken("lost", "40 writes were lost");
         judgement.set(&LossCount { lost_count: 40 });

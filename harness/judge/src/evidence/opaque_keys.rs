@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn a_store_in_which_one_key_works_is_unknown() {
+    fn store_with_only_one_working_key_is_unknown() {
         let verdict = |working: u64| {
             let operations = operations((0..50).map(|at| (at / 10, at / 10 < working)));
             let mut judgement = Judgement::new(Verdict::Valid);
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_from_before_a_kill_must_be_used_after_it() {
+    fn keys_must_be_accessed_again_after_a_kill() {
         let kill = FaultWindow {
             fault: 0,
             effects: vec![FaultEffect::EndsProcess, FaultEffect::KeepsDown],

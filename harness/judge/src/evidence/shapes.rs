@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn each_shape_of_transaction_must_commit() {
+    fn every_transaction_shape_must_commit() {
         assert_eq!(
             reasons(10, |at| at % 4 < 2),
             ["none of the 20 transactions that write and have several steps committed, but 20 others did"]
@@ -215,24 +215,24 @@ mod tests {
     }
 
     #[test]
-    fn early_commits_are_no_evidence_for_the_rest_of_the_run() {
+    fn shape_that_stops_committing_is_reported() {
         assert!(reasons(40, |at| at % 4 < 2 || at < 20)[0].starts_with("none of the last 70 transactions"));
     }
 
     #[test]
-    fn a_shape_that_always_commits_rarely_may_fail_many_times_in_a_row() {
+    fn rarely_committing_shape_may_abort_many_times_in_a_row() {
         assert_eq!(reasons(100, |at| at % 4 < 2 || (at < 240 && at % 40 < 4)), [""; 0]);
     }
 
     #[test]
-    fn a_cluster_that_is_down_when_the_load_ends_has_aborted_nothing() {
+    fn connection_errors_do_not_count_as_aborts() {
         let counts = ["conflict", "connection-refused"]
             .map(|kind| reasons_with(Some(kind), 0..160, |at| at % 4 < 2 || at < 20).len());
         assert_eq!(counts, [1, 0]);
     }
 
     #[test]
-    fn silence_counts_against_a_shape_only_while_others_are_answered() {
+    fn timeouts_count_only_while_other_shapes_get_responses() {
         let final_reads = (400..1200).step_by(4);
         let outage =
             reasons_with(Some("timeout"), (0..400).chain(final_reads), |at| !(20..400).contains(&at));
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn a_few_aborts_are_chance() {
+    fn a_few_aborts_are_tolerated() {
         assert_eq!(reasons(4, |at| at % 4 < 2), [""; 0]);
         assert_eq!(reasons(30, |at| at % 4 < 2 || at > 115), [""; 0]);
     }

@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn other_lasting_errors_remain_violations() {
+    fn other_persistent_errors_remain_violations() {
         for message in [
             "quota manager not initialized",
             "proposal queue is full",

@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_explains_the_exceptions_until_the_next_answer() {
+    fn fault_explains_exceptions_until_the_next_response() {
         assert_eq!(
             verdict(&["ok", "kill", CLIENT_EXCEPTION, CLIENT_EXCEPTION, CLIENT_EXCEPTION, "ok"]),
             Verdict::Valid
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn exceptions_of_the_connection_are_only_counted() {
+    fn connection_errors_are_counted_but_tolerated() {
         let judgement = judged(&["ok", CLIENT_CONNECTION, CLIENT_CONNECTION, CLIENT_CONNECTION]).unwrap();
         assert_eq!(judgement.valid, Verdict::Valid);
         assert_eq!(json!(judgement)["exceptions"], json!({"ValueError": 3}));

@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn the_general_checkers_judge_a_long_history_as_a_short_one_without_loading_it() {
+    fn streamed_and_loaded_histories_get_the_same_judgements() {
         let directory = tempfile::tempdir().unwrap();
         let short = stored(&directory, 8);
         let long = stored(&directory, 7);
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_history_is_loaded_only_for_a_checker_that_is_not_online() {
+    fn long_history_is_loaded_only_for_offline_checkers() {
         let directory = tempfile::tempdir().unwrap();
         let history = stored(&directory, 0);
         let budget = Budget::default();

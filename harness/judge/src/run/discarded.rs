@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn lost_data_is_named_with_its_file_and_offsets() {
+    fn lost_data_is_described_by_file_and_offsets() {
         let lost =
             json!({"bytes": 40, "largest": {"wal": 40}, "ranges": {"wal": {"start": 100, "end": 140}}});
         assert_eq!(
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vanished_file_is_named_with_the_directory_that_was_not_synced() {
+    fn lost_file_is_described_with_its_unsynced_directory() {
         let lost = json!({"names": 1, "entries": {"kv/k1": "creation"}});
         assert_eq!(describe(&lost), ["the creation of kv/k1 (the directory kv was not synced)"]);
     }

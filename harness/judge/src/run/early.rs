@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_failed_fast_is_not_blamed_for_being_short() {
+    fn fail_fast_drops_judgements_that_need_a_full_run() {
         let invalid = Verdict::Invalid;
         let unknown = Verdict::Unknown;
         let stored = [("safe", invalid), ("stats", invalid), ("faults", unknown), ("run", Verdict::Valid)];

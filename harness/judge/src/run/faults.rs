@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_power_loss_has_spared_is_named() {
+    fn changes_spared_by_a_power_loss_are_listed() {
         let loss = |kept: &[&str]| {
             let kept = kept.iter().map(ToString::to_string).collect();
             let lost = Box::new(LostData { kept, ..LostData::default() });
@@ -162,14 +162,14 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_that_failed_is_unknown_and_one_that_missed_is_not() {
+    fn only_a_failed_injection_makes_the_run_unknown() {
         let schedule = Schedule::new(3, Some(7), vec![kill(1)]);
         let judged = |effective| judge_faults(&RunInfo::default(), &schedule, &[record(0, effective)]).valid;
         assert_eq!([judged(Some(false)), judged(None)], [Verdict::Unknown, Verdict::Valid]);
     }
 
     #[test]
-    fn a_trigger_that_never_fired_is_named() {
+    fn triggers_that_never_fired_are_listed() {
         let faults = vec![kill(1).on("snapshot", 0), kill(2).on("election", 0), kill(3).on("election", 0)];
         let begun = FaultRecord { phase: FaultPhase::Start, ..record(2, Some(true)) };
         let info = RunInfo { heal: Some(HealInfo::default()), ..RunInfo::default() };

@@ -288,7 +288,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_finding_outside_of_what_is_assumed_is_told_as_expected() {
+    fn violation_outside_the_targets_assumptions_is_marked_as_expected() {
         let mut broken = Judgement::new(Verdict::Valid);
         broken.broken("stale", "n2 read an old value");
         let judged = |beyond_assumptions| {

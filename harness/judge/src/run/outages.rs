@@ -180,17 +180,17 @@ mod tests {
     }
 
     #[test]
-    fn a_write_that_is_served_just_after_the_heal_does_not_disprove_an_outage() {
+    fn write_served_just_after_the_heal_does_not_disprove_an_outage() {
         assert!(is_outage(&["", "timeout", "timeout", "timeout", "timeout", "timeout"]));
     }
 
     #[test]
-    fn failures_after_a_later_served_write_are_too_brief() {
+    fn outage_is_measured_from_the_last_served_write() {
         assert!(!is_outage(&["", "", "", "", "timeout", "timeout", "timeout", "timeout", "timeout"]));
     }
 
     #[test]
-    fn a_broken_client_is_no_outage() {
+    fn client_errors_are_not_an_outage() {
         assert!(!is_outage(&[CLIENT_EXCEPTION; MIN_ATTEMPTS]));
     }
 }

@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn a_transaction_that_is_missing_from_one_of_its_keys_is_a_partial_commit() {
+    fn transaction_missing_from_one_key_is_a_partial_commit() {
         assert_eq!([kind(&json!(2), &json!(1)), kind(&json!([1, 2]), &json!([1, 3]))], [KIND; 2]);
     }
 

@@ -122,12 +122,12 @@ mod tests {
     }
 
     #[test]
-    fn a_written_key_that_the_nodes_cannot_read_within_the_limit_is_a_violation() {
+    fn key_unreadable_for_the_liveness_limit_is_a_violation() {
         assert!(is_invalid(&["write"], "crash", 30));
     }
 
     #[test]
-    fn the_nodes_get_the_whole_liveness_limit() {
+    fn key_unreadable_for_less_than_the_limit_is_not_a_violation() {
         assert!(!is_invalid(&["write"], "crash", 29));
     }
 
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn the_error_for_a_missing_key_may_just_be_undeclared() {
+    fn read_error_on_an_absent_key_is_not_a_violation() {
         assert!(!is_invalid(&[], "crash", 30));
         assert!(!is_invalid(&["write", "delete"], "crash", 30));
     }

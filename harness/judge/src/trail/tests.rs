@@ -145,13 +145,13 @@ fn a_value_that_is_split_between_packets_is_found() {
 }
 
 #[test]
-fn a_missing_value_counts_as_absent_only_if_other_values_can_be_seen() {
+fn trail_is_complete_only_if_control_values_are_visible() {
     let visibility = |earlier| Scene::default().send(12, [1, 2], earlier).trail().traffic;
     assert_eq!(["put 7000016", "chg 2555561"].map(visibility), [Visibility::Complete, Visibility::Encoded]);
 }
 
 #[test]
-fn a_value_that_is_visible_only_where_it_is_forwarded_leaves_the_trail_incomplete() {
+fn trail_is_incomplete_if_only_forwarded_requests_are_visible() {
     let forwarded = || Scene::default().send(102, [1, 2], VALUE);
     let visibility = |replicated| forwarded().send(103, [2, 3], replicated).trail().traffic;
     assert_eq!([VALUE, "2555562"].map(visibility), [Visibility::Complete, Visibility::Encoded]);
@@ -172,14 +172,14 @@ fn a_short_value_is_followed_only_during_its_write() {
 }
 
 #[test]
-fn a_write_has_the_time_of_the_next_sync() {
+fn write_step_records_the_next_sync() {
     let scene =
         Scene::default().file(101, 1, SYNC).store(102, 1, RECORD).file(300, 1, SYNC).file(400, 1, SYNC);
     assert_eq!(scene.events(), [written(Some(300))]);
 }
 
 #[test]
-fn a_sync_after_the_power_loss_has_not_saved_the_value() {
+fn sync_after_a_power_loss_does_not_save_the_value() {
     let scene = Scene::default().store(102, 1, RECORD).discard(200, 1, [RECORD, ""]).file(300, 1, SYNC);
     assert_eq!(
         scene.events(),
@@ -188,13 +188,13 @@ fn a_sync_after_the_power_loss_has_not_saved_the_value() {
 }
 
 #[test]
-fn a_value_that_survives_next_to_discarded_bytes_is_not_discarded() {
+fn discarding_adjacent_bytes_does_not_discard_the_value() {
     let scene = Scene::default().store(102, 1, RECORD).discard(200, 1, ["put 7000017 put 7000018", RECORD]);
     assert_eq!(scene.events(), [written(None)]);
 }
 
 #[test]
-fn a_truncation_is_a_step_only_if_it_cuts_the_value_off() {
+fn truncation_is_a_step_only_if_it_removes_the_value() {
     let truncate =
         |length| Scene::default().store(102, 1, RECORD).file(200, 1, FileOperation::Truncate(length));
     assert_eq!(truncate(111).events().len(), 1);
@@ -202,7 +202,7 @@ fn a_truncation_is_a_step_only_if_it_cuts_the_value_off() {
 }
 
 #[test]
-fn a_finding_that_cites_a_read_follows_the_write_of_its_value() {
+fn cited_read_is_traced_back_to_its_write() {
     let scene = Scene::default();
     let seen = operation("read", "n3", 500, json!(7_000_017));
     let history = History {
@@ -215,7 +215,7 @@ fn a_finding_that_cites_a_read_follows_the_write_of_its_value() {
 }
 
 #[test]
-fn of_a_transaction_the_value_that_was_missed_is_followed() {
+fn transaction_trail_follows_the_missed_value() {
     let write = operation("txn", "n1", 100, json!([["append", "x", 1], ["append", "y", 2]]));
     let read = operation("txn", "n2", 900, json!([["r", "x", []], ["r", "y", [2]]]));
     let history = History { events: Vec::new(), operations: vec![write.clone(), read.clone()] };
@@ -225,12 +225,12 @@ fn of_a_transaction_the_value_that_was_missed_is_followed() {
 }
 
 #[test]
-fn a_node_that_only_syncs_has_not_used_its_files() {
+fn files_are_unused_if_they_are_only_synced() {
     assert_eq!(Scene::default().file(101, 1, SYNC).trail().files, Visibility::Unused);
 }
 
 #[test]
-fn a_rejected_request_that_was_applied_is_followed_itself() {
+fn duplicated_write_trail_follows_the_rejected_request() {
     let read =
         Operation { outcome: Outcome::Fail, ..operation("cas", "n2", 900, json!([7_000_017, 7_000_018])) };
     let subject =

@@ -49,33 +49,33 @@ fn a_completed_failover_is_recorded_with_its_fault_and_duration() {
 }
 
 #[test]
-fn the_length_of_a_fault_decides_whether_a_failover_was_not_due_missed_or_failed() {
+fn failover_outcome_depends_on_fault_duration() {
     assert_eq!([1, 5, 31].map(|for_s| outcomes(&stuck(for_s))), [vec![], vec![Missed], vec![Failed]]);
 }
 
 #[test]
-fn an_overloaded_machine_is_not_a_failed_failover() {
+fn miss_on_an_overloaded_machine_is_inconclusive() {
     let mut run = stuck(31);
     run.info.controller_delay_us = Some(50_000);
     assert_eq!(outcomes(&run), [Inconclusive]);
 }
 
 #[test]
-fn a_stalled_controller_is_not_a_failed_failover() {
+fn miss_during_a_controller_stall_is_inconclusive() {
     let mut run = stuck(31);
     run.info.stalls.push(Interval { start_ns: 12 * SECOND_NS, end_ns: 20 * SECOND_NS });
     assert_eq!(outcomes(&run), [Inconclusive]);
 }
 
 #[test]
-fn a_system_that_was_never_seen_to_fail_over_has_no_violation() {
+fn miss_is_not_a_violation_if_the_failover_time_is_unknown() {
     let mut run = stuck(31);
     run.info.plan.failover_time = Some(FailoverExpectation::Unknown);
     assert_eq!(outcomes(&run), [Missed]);
 }
 
 #[test]
-fn a_system_that_keeps_acknowledging_writes_has_no_violation() {
+fn miss_is_not_a_violation_if_writes_still_succeed() {
     let run = Run { writes: vec![(1, 1), (35, 3)], failed_writes: vec![(36, 2)], ..stuck(31) };
     assert_eq!(outcomes(&run), [Missed]);
 }
@@ -86,7 +86,7 @@ fn no_failover_is_due_while_a_second_node_is_down() {
 }
 
 #[test]
-fn a_failover_after_a_kill_is_not_credited_to_the_pause_before_it() {
+fn failover_after_a_kill_is_not_attributed_to_an_earlier_pause() {
     let pause = TimedFault::new(5_000, 5_200, Pause::new(LEADER));
     let crash = TimedFault::new(10_400, 9_000, Kill { targets: LEADER });
     let run = Run { changes_s: vec![11], ..timed(vec![pause, crash], &[(1, 1), (12, 2)]) };
@@ -94,21 +94,21 @@ fn a_failover_after_a_kill_is_not_credited_to_the_pause_before_it() {
 }
 
 #[test]
-fn a_failover_during_two_faults_is_credited_to_the_later_one() {
+fn failover_during_two_faults_is_attributed_to_the_later_one() {
     let pause = TimedFault::new(5_000, 9_000, Pause::new(LEADER));
     let run = Run { changes_s: vec![11], ..timed(vec![pause, kill(10, 9, LEADER)], &[(1, 1), (12, 2)]) };
     assert_eq!(run.unmet(), ["a failover after a partition or pause"]);
 }
 
 #[test]
-fn one_of_two_nodes_is_not_a_quorum_that_must_take_over() {
+fn miss_is_not_a_violation_in_a_two_node_cluster() {
     let mut run = stuck(31);
     run.info.nodes = 2;
     assert_eq!(outcomes(&run), [Missed]);
 }
 
 #[test]
-fn misses_in_runs_that_pass_on_their_own_still_count_in_a_batch() {
+fn misses_in_passing_runs_count_against_the_batch() {
     let faults = vec![kill(10, 5, LEADER), kill(30, 20, LEADER)];
     let recovering = Run { changes_s: vec![31], ..timed(faults, &[(1, 1), (32, 2)]) };
     assert!(recovering.unmet().is_empty());
@@ -123,14 +123,14 @@ fn an_election_that_waits_for_the_old_leader_is_a_miss() {
 }
 
 #[test]
-fn a_write_during_the_fault_confirms_a_failover_that_is_seen_late() {
+fn write_during_the_fault_confirms_a_failover_observed_late() {
     let crash = TimedFault::new(10_000, 4_500, Kill { targets: LEADER });
     let run = Run { changes_s: vec![15], ..timed(vec![crash], &[(1, 1), (14, 2), (16, 2)]) };
     assert_eq!(outcomes(&run), [Completed]);
 }
 
 #[test]
-fn a_cause_whose_faults_are_all_too_short_is_named_as_not_tested() {
+fn crash_failover_is_listed_as_untested_if_kills_are_too_short() {
     let pause = TimedFault::new(10_000, 9_000, Pause::new(LEADER));
     let run = Run { changes_s: vec![11], ..timed(vec![pause, kill(30, 1, node(3))], &[(1, 1), (12, 2)]) };
     assert!(run.unmet().is_empty());
@@ -138,7 +138,7 @@ fn a_cause_whose_faults_are_all_too_short_is_named_as_not_tested() {
 }
 
 #[test]
-fn an_earlier_failover_does_not_cancel_a_missed_one() {
+fn earlier_failover_does_not_excuse_a_miss() {
     let faults = vec![kill(10, 5, LEADER), kill(30, 5, node(2))];
     let run = Run { changes_s: vec![11], ..timed(faults, &[(1, 1), (12, 2)]) };
     assert_eq!(run.unmet(), ["the failovers that were due"]);
@@ -162,17 +162,17 @@ fn leaderless_miss(later: &[u16]) -> Run {
 }
 
 #[test]
-fn removing_a_follower_does_not_resolve_a_miss_of_an_unknown_leader() {
+fn miss_with_unknown_leader_is_not_resolved_by_removing_some_nodes() {
     assert_eq!(leaderless_miss(&[1, 2]).unmet(), ["the failovers that were due"]);
 }
 
 #[test]
-fn removing_every_node_resolves_a_miss_of_an_unknown_leader() {
+fn miss_with_unknown_leader_is_resolved_by_removing_every_node() {
     assert!(leaderless_miss(&[1, 2, 3]).unmet().is_empty());
 }
 
 #[test]
-fn an_extension_removes_every_node_after_a_miss_of_an_unknown_leader() {
+fn shortfall_retests_every_node_if_the_leader_is_unknown() {
     assert_eq!(leaderless_miss(&[]).measure().1.failover_tests.len(), 3);
 }
 
@@ -186,28 +186,28 @@ fn misses_with_different_causes_add_up() {
 }
 
 #[test]
-fn an_extension_holds_a_fault_past_the_limit_after_a_miss() {
+fn shortfall_retests_a_miss_beyond_the_failover_limit() {
     let [test] = &stuck(5).measure().1.failover_tests[..] else { panic!() };
     assert!(test.for_ms > 30_000 && test.until.is_some(), "{test:?}");
 }
 
 #[test]
-fn a_failed_failover_ends_the_extensions() {
+fn shortfall_is_empty_after_a_failed_failover() {
     assert!(stuck(31).measure().1.is_empty());
 }
 
 #[test]
-fn no_number_of_failovers_cancels_repeated_misses() {
+fn many_failovers_do_not_excuse_repeated_misses() {
     assert_eq!(batch(&[(100, failing_over(1)), (2, stuck(5))]), Verdict::Unknown);
 }
 
 #[test]
-fn runs_in_which_no_failover_was_due_are_pooled_away() {
+fn runs_without_a_due_failover_do_not_count_against_the_batch() {
     assert_eq!(batch(&[(2, failing_over(1)), (6, stuck(1))]), Verdict::Valid);
 }
 
 #[test]
-fn rare_misses_within_the_range_of_slow_failovers_pass() {
+fn rare_misses_pass_if_other_failovers_were_similarly_slow() {
     assert_eq!(batch(&[(100, failing_over(1)), (1, failing_over(3)), (2, stuck(5))]), Verdict::Valid);
 }
 
@@ -217,7 +217,7 @@ fn a_slow_failover_does_not_excuse_frequent_misses() {
 }
 
 #[test]
-fn operations_that_keep_failing_are_pooled_away_only_if_a_fault_explains_them() {
+fn run_with_failing_operations_is_thin_only_if_a_fault_explains_them() {
     let is_thin = |fault_s| {
         let responses = CoverageEntry::new(Requirement::Responses("write".to_owned()), RequirementScope::Run);
         let run = Run {

@@ -345,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn the_operations_that_are_left_out_do_not_change_the_judgement() {
+    fn streaming_check_matches_the_full_check() {
         let mut unknown = 0;
         for seed in 0..150 {
             let operations = random_history(seed);
@@ -368,7 +368,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_that_is_deleted_or_replaced_before_the_next_read_was_not_missed() {
+    fn deleted_or_replaced_write_is_not_missed() {
         let verdict = |round: [&str; 3]| {
             let first = [("write", json!(0)), ("read", json!(0))];
             let value = |f, number: i64| match f {
@@ -402,7 +402,7 @@ mod tests {
     }
 
     #[test]
-    fn a_single_node_that_drops_writes_is_named() {
+    fn finding_identifies_the_node_that_drops_writes() {
         for verb in ["w", "append"] {
             assert_eq!(findings(verb, |number| number < 30 || number % 2 == 0)[0].1, ["n2"]);
         }

@@ -100,7 +100,7 @@ fn a_stall_explains_only_what_happened_during_it() {
 }
 
 #[test]
-fn a_stall_explains_the_failures_of_the_probe() {
+fn stall_during_the_probe_explains_its_failures() {
     let probe =
         Some(ordalia_history::verdict::LivenessProbeResults { took_ns: 5_000 * MS, ..Default::default() });
     let info = RunInfo { probe, ..info(10_100, &[(20_200, 25_000)]) };
@@ -108,7 +108,7 @@ fn a_stall_explains_the_failures_of_the_probe() {
 }
 
 #[test]
-fn a_stall_in_a_brief_final_phase_does_not_explain_the_failures_of_a_long_probe() {
+fn brief_stall_before_the_probe_does_not_explain_its_failures() {
     let probe =
         Some(ordalia_history::verdict::LivenessProbeResults { took_ns: 3_000 * MS, ..Default::default() });
     let mut info = RunInfo { probe, ..info(10_100, &[(10_100, 10_400)]) };
@@ -117,7 +117,7 @@ fn a_stall_in_a_brief_final_phase_does_not_explain_the_failures_of_a_long_probe(
 }
 
 #[test]
-fn what_is_missing_is_excused_only_with_the_failure_to_recover() {
+fn missing_data_is_excused_only_if_a_stall_prevented_recovery() {
     let missing = ("progress", "missing");
     let stalled = info(25_000, &[(10_000, 25_000)]);
     assert_eq!(kind_after(&stalled, missing), "missing");
@@ -137,7 +137,7 @@ fn data_that_was_still_arriving_is_not_lost() {
 }
 
 #[test]
-fn a_node_hangs_if_a_request_that_it_used_to_serve_times_out_too() {
+fn node_is_blamed_if_previously_served_requests_also_time_out() {
     let mut events = history("timeout", 1_000).events;
     events[0].f = "write".into();
     events[1].f = "write".into();
@@ -160,12 +160,12 @@ fn a_node_hangs_if_a_request_that_it_used_to_serve_times_out_too() {
 }
 
 #[test]
-fn a_stall_never_hides_a_violation_of_safety() {
+fn stall_never_excuses_a_safety_violation() {
     assert_eq!(kind_after(&info(10_100, &[(0, 20_000)]), ("linearizable", "stale")), "stale");
 }
 
 #[test]
-fn damaged_data_excuses_missing_answers_but_no_wrong_ones() {
+fn damaged_data_excuses_missing_responses_but_not_wrong_ones() {
     let info = RunInfo { damaged: vec!["n1".to_owned()], ..info(10_100, &[]) };
     let kinds = [SILENT, (LIVENESS, NOT_SETTLED), ("linearizable", "stale")]
         .map(|finding| kind_after(&info, finding));
@@ -173,7 +173,7 @@ fn damaged_data_excuses_missing_answers_but_no_wrong_ones() {
 }
 
 #[test]
-fn so_does_a_link_that_has_stayed_cut_unless_it_is_a_silent_proxy() {
+fn unhealed_link_excuses_missing_responses_unless_proxied() {
     let heal = Some(HealInfo { network_problems: vec!["n1→n2".to_owned()], ..HealInfo::default() });
     let placed = Some(PlacementInfo { kind: PlacementKind::Running, places: Vec::new() });
     let info = RunInfo { heal, placed, ..info(10_100, &[]) };
@@ -185,7 +185,7 @@ fn so_does_a_link_that_has_stayed_cut_unless_it_is_a_silent_proxy() {
 }
 
 #[test]
-fn the_time_of_a_stall_is_not_counted_against_a_late_cluster() {
+fn stall_time_is_subtracted_from_recovery_time() {
     let late = (LIVENESS, SETTLED_LATE);
     assert_eq!(kind_after(&info(21_000, &[(12_000, 13_500)]), late), "controller-stalled");
     assert_eq!(kind_after(&info(24_000, &[(12_000, 13_500)]), late), SETTLED_LATE);
@@ -206,7 +206,7 @@ fn a_missed_deadline_is_explained_by_a_long_stall_shortly_before_it() {
 }
 
 #[test]
-fn a_late_answer_excuses_the_slow_node_and_not_the_one_that_hangs() {
+fn late_response_excuses_a_slow_node_but_not_a_hung_one() {
     let retry = |node: &str, waited_ms, answered| Retry {
         node: node.to_owned(),
         f: "read".to_owned(),
@@ -229,7 +229,7 @@ fn a_late_answer_excuses_the_slow_node_and_not_the_one_that_hangs() {
 }
 
 #[test]
-fn a_client_that_ends_is_not_the_fault_of_the_cluster() {
+fn client_exit_is_not_blamed_on_the_cluster() {
     let finding = reviewed(&info(10_100, &[]), &history(CLIENT_ENDED, 30), SILENT, Message::default());
     assert_eq!((finding.valid, finding.kind.as_str()), (Verdict::Unknown, CLIENT_ENDED));
 }

@@ -60,7 +60,7 @@ fn has_detail(judgement: &Judgement, name: &str) -> bool {
 }
 
 #[test]
-fn a_term_has_one_leader_even_at_different_times() {
+fn two_leaders_in_one_term_are_a_violation_even_at_different_times() {
     let leads = |second, node, term| (second, node, Some(("leader", term, 0)));
     assert_eq!(kinds(&[], &[leads(1, 1, 2), leads(2, 2, 3), leads(3, 1, 2)]), "", "a deposed leader");
     let judgement = judged(&reporting(&[]), &[], &[leads(1, 1, 2), leads(5, 2, 2), leads(6, 2, 2)]);
@@ -81,7 +81,7 @@ fn beside_the_leader_of_term_3(answers: &[(&'static str, u64)]) -> Judgement {
 }
 
 #[test]
-fn one_answer_during_a_change_of_the_term_may_be_torn() {
+fn single_response_during_a_term_change_may_be_torn() {
     let old_role = [("leader", 2), ("leader", 3), ("follower", 3)];
     let old_term = [("follower", 3), ("leader", 3), ("leader", 4)];
     for answers in [&old_role[..], &old_role[..2], &old_term[..]] {
@@ -92,7 +92,7 @@ fn one_answer_during_a_change_of_the_term_may_be_torn() {
 }
 
 #[test]
-fn a_second_leader_is_found_if_it_repeats_its_claim_or_its_term_is_steady() {
+fn second_leader_is_reported_if_its_claim_repeats_or_its_term_is_stable() {
     let repeated = [("follower", 2), ("leader", 3), ("leader", 3), ("follower", 4)];
     let steady = [("follower", 3), ("leader", 3), ("follower", 3)];
     for answers in [&repeated[..], &steady[..]] {
@@ -101,13 +101,13 @@ fn a_second_leader_is_found_if_it_repeats_its_claim_or_its_term_is_steady() {
 }
 
 #[test]
-fn an_ordinary_change_of_the_leader_raises_no_doubt() {
+fn normal_leader_change_adds_no_caveat() {
     let judgement = beside_the_leader_of_term_3(&[("leader", 2), ("leader", 2), ("follower", 3)]);
     assert!(!has_detail(&judgement, "doubtful_leader"));
 }
 
 #[test]
-fn a_running_node_never_goes_back() {
+fn term_and_commit_index_must_not_decrease_without_a_restart() {
     assert_eq!(kinds(&[], &follower(&[(1, 5), (1, 5), (2, 7)])), "");
     assert_eq!(kinds(&[], &follower(&[(2, 5), (1, 5)])), "term-fell");
     assert_eq!(kinds(&[], &follower(&[(2, 5), (2, 4)])), "commit-index-fell");
@@ -115,7 +115,7 @@ fn a_running_node_never_goes_back() {
 }
 
 #[test]
-fn a_restart_may_lose_the_commit_index_and_a_term_that_is_new() {
+fn restart_may_lose_the_commit_index_and_a_recent_term() {
     let kill = |second| [fault(FaultEffect::EndsProcess, second)];
     let lines = follower(&[(2, 5), (2, 5), (2, 5), (3, 5), (2, 0)]);
     assert_eq!(kinds(&kill(4), &lines), "");
@@ -131,7 +131,7 @@ fn a_restart_may_lose_the_commit_index_and_a_term_that_is_new() {
 }
 
 #[test]
-fn a_rolling_restart_excuses_only_the_change_of_the_process() {
+fn rolling_restart_excuses_a_decrease_only_when_the_pid_changes() {
     let rolling = [FaultWindow { end_ns: Some(9 * SECOND), ..fault(FaultEffect::EndsProcess, 0) }];
     let kinds = |numbers: [(u64, u64); 5]| {
         let pid = |second| Some(if second < 5 { 100 } else { 101 });
@@ -143,7 +143,7 @@ fn a_rolling_restart_excuses_only_the_change_of_the_process() {
 }
 
 #[test]
-fn an_old_term_survives_a_restart_unless_the_data_may_be_gone() {
+fn durable_term_must_survive_a_restart_unless_data_may_be_lost() {
     let lines = follower(&[(3, 5), (3, 5), (3, 5), (3, 5), (0, 0), (1, 0)]);
     assert_eq!(kinds(&[fault(FaultEffect::EndsProcess, 4)], &lines[..5]), "");
     assert_eq!(kinds(&[fault(FaultEffect::EndsProcess, 4)], &lines), "term-fell");
@@ -153,7 +153,7 @@ fn an_old_term_survives_a_restart_unless_the_data_may_be_gone() {
 }
 
 #[test]
-fn a_fault_that_may_lose_data_excuses_nothing_that_happens_long_after_it() {
+fn data_loss_fault_does_not_excuse_later_violations() {
     let custom = [fault(FaultEffect::Custom, 1)];
     assert_eq!(kinds(&custom, &follower(&[(2, 5), (1, 0), (2, 5), (2, 6), (2, 4)])), "commit-index-fell");
     let leads = |second, node, term| (second, node, Some(("leader", term, 0)));
@@ -165,7 +165,7 @@ fn a_fault_that_may_lose_data_excuses_nothing_that_happens_long_after_it() {
 }
 
 #[test]
-fn a_leader_without_a_term_is_not_blamed() {
+fn leader_without_a_term_is_unknown() {
     let info = reporting(&[ReportedStatusField::Term]);
     let mut judge = StatusJudge::new(&info, Vec::new());
     for (node, term) in [(1, Some(1)), (2, None)] {
@@ -176,7 +176,7 @@ fn a_leader_without_a_term_is_not_blamed() {
 }
 
 #[test]
-fn neither_a_pause_nor_an_exit_at_another_time_is_an_excuse() {
+fn pauses_and_unrelated_exits_do_not_excuse_a_decrease() {
     let lines = [(1, 1, Some(("follower", 2, 5))), (2, 1, None), (3, 1, Some(("follower", 2, 4)))];
     assert_eq!(kinds(&[fault(FaultEffect::Pauses, 1)], &lines), "commit-index-fell");
     let restarts = vec![NodeDeath { node: "n1".to_owned(), time: 4 * SECOND + 1, ..NodeDeath::default() }];
@@ -188,7 +188,7 @@ fn neither_a_pause_nor_an_exit_at_another_time_is_an_excuse() {
 }
 
 #[test]
-fn what_was_never_reported_is_not_valid() {
+fn term_that_is_never_reported_is_unknown() {
     let judgement = judged(&reporting(&[ReportedStatusField::Term]), &[], &[(1, 1, None)]);
     assert_eq!((judgement.valid, judgement.findings.len()), (Verdict::Unknown, 1));
 }

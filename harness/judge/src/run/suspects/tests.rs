@@ -85,12 +85,12 @@ fn with_visible_traffic() -> Scene {
 }
 
 #[test]
-fn a_fault_is_not_suspected_just_because_it_came_next() {
+fn timing_alone_does_not_make_a_fault_suspect() {
     assert_eq!(Faults::default().kill(120..200, &["n1"]).suspects_in(&Scene::default()), []);
 }
 
 #[test]
-fn the_power_loss_that_discarded_the_value_is_suspected_rather_than_a_larger_one() {
+fn power_loss_that_discarded_the_value_is_preferred_to_a_larger_one() {
     let scene = Scene::default().store(102, 1, VALUE).discard(510, 1, [VALUE, ""]);
     let faults =
         Faults::default().power_loss(200..300, &["n2", "n3"], 9_000).power_loss(500..600, &["n1"], 7);
@@ -98,7 +98,7 @@ fn the_power_loss_that_discarded_the_value_is_suspected_rather_than_a_larger_one
 }
 
 #[test]
-fn a_discarded_copy_is_no_evidence_if_a_majority_has_stored_the_value() {
+fn discarded_copy_is_ignored_if_a_majority_stored_the_value() {
     let scene = Scene::default().store(102, 1, VALUE).store(103, 2, VALUE).store(104, 3, VALUE).discard(
         510,
         1,
@@ -108,7 +108,7 @@ fn a_discarded_copy_is_no_evidence_if_a_majority_has_stored_the_value() {
 }
 
 #[test]
-fn a_discarded_copy_is_no_evidence_if_the_node_has_synced_another() {
+fn discarded_copy_is_ignored_if_the_node_synced_another() {
     let synced =
         Scene::default().store(102, 1, VALUE).file(103, 1, FileOperation::Sync { has_failed: false });
     let scene = synced.in_other_file().store(104, 1, VALUE).discard(510, 1, [VALUE, ""]);
@@ -129,14 +129,14 @@ fn a_sync_after_the_restart_does_not_excuse_a_power_loss() {
 }
 
 #[test]
-fn a_failed_sync_of_the_value_is_evidence() {
+fn disk_fault_that_failed_the_sync_is_suspected() {
     let scene = Scene::default().store(102, 1, VALUE).file(103, 1, FileOperation::Sync { has_failed: true });
     let faults = Faults::default().add(50..150, &[FaultEffect::DisturbsDisk], &["n1"], Default::default());
     assert_eq!(faults.suspects_in(&scene), [(0, FaultEvidence::FailedToStoreValue)]);
 }
 
 #[test]
-fn without_a_capture_the_first_power_loss_of_a_majority_that_discarded_anything_is_suspected() {
+fn first_lossy_majority_power_loss_is_suspected_without_a_capture() {
     let faults = Faults::default().power_loss(200..250, &["n1"], 7).power_loss(300..350, ALL, 0);
     let faults = faults.power_loss(400..450, ALL, 7).power_loss(500..550, ALL, 7);
     assert_eq!(faults.suspects_in(&Scene::default()), [(2, FaultEvidence::DiscardedData)]);
@@ -157,7 +157,7 @@ fn a_kill_is_suspected_only_if_no_other_node_had_the_value() {
 }
 
 #[test]
-fn a_stale_read_is_attributed_to_the_fault_that_kept_the_value_from_its_node() {
+fn stale_read_is_attributed_to_the_fault_that_isolated_the_reader() {
     let scene = Scene { kind: LinearizabilityFailure::STALE_READ, ..with_visible_traffic() };
     let faults = Faults::default().isolate(40..800, 3).isolate(50..950, 2).kill(800..850, &["n2"]);
     assert_eq!(faults.suspects_in(&scene), [(1, FaultEvidence::IsolatedReader)]);
@@ -165,7 +165,7 @@ fn a_stale_read_is_attributed_to_the_fault_that_kept_the_value_from_its_node() {
 }
 
 #[test]
-fn a_stale_read_is_attributed_to_a_delay_only_if_that_outlasts_the_time_until_the_read() {
+fn stale_read_is_attributed_to_a_delay_only_if_it_is_long_enough() {
     let read = operation("read", "n2", 5_000_000, Value::Null);
     let scene = Scene { kind: LinearizabilityFailure::STALE_READ, read, ..with_visible_traffic() };
     let suspects = |delay_ms| {
@@ -187,7 +187,7 @@ fn a_stale_read_is_attributed_to_the_power_loss_that_discarded_the_newer_value()
 }
 
 #[test]
-fn a_fault_that_the_value_has_survived_is_not_suspected() {
+fn fault_before_the_last_successful_read_is_not_suspected() {
     let scene = Scene { between: vec![operation("read", "n2", 400, json!(7_000_017))], ..Scene::default() };
     let faults = Faults::default().kill(200..300, ALL).kill(500..600, ALL);
     assert_eq!(faults.suspects_in(&scene), [(1, FaultEvidence::FollowedLastRead)]);
@@ -201,7 +201,7 @@ fn a_fault_without_an_effect_is_not_suspected() {
 }
 
 #[test]
-fn a_crash_is_attributed_to_a_fault_of_its_node_from_which_it_was_recovering() {
+fn crash_is_attributed_to_a_recent_fault_on_the_same_node() {
     const SECOND: u64 = 1_000_000_000;
     let suspects = |time_ns| {
         let mut crash = Finding::violation("run", "exited", "");
@@ -220,7 +220,7 @@ fn a_crash_is_attributed_to_a_fault_of_its_node_from_which_it_was_recovering() {
 }
 
 #[test]
-fn a_pause_is_suspected_only_if_an_operation_has_stalled_in_it() {
+fn pause_is_suspected_only_if_it_stalled_an_operation() {
     let faults = Faults::default().add(50..5 * STALL_NS, &[FaultEffect::Pauses], &["n1"], Default::default());
     let suspects = |completed_ns| {
         let mut scene =
@@ -232,7 +232,7 @@ fn a_pause_is_suspected_only_if_an_operation_has_stalled_in_it() {
 }
 
 #[test]
-fn a_failure_of_the_first_start_precedes_every_fault() {
+fn initial_startup_failure_has_no_suspects() {
     let scene = Scene { kind: Finding::FIRST_START, ..with_visible_traffic() };
     assert_eq!(Faults::default().isolate(50..400, 1).suspects_in(&scene), []);
 }
