@@ -13,7 +13,7 @@
 //! | no fault injector failed | unknown | `run/faults.rs` |
 //! | the run finished, and no node exited unexpectedly | unknown or invalid | `run/completion.rs` |
 //! | the system recovered, and every node serves every operation type | invalid | `run/liveness.rs`, `run/probe.rs` |
-//! | a connected quorum took over from a removed leader within the failover limit | invalid | `coverage/due.rs` |
+//! | a connected quorum took over from a removed leader within the failover limit | invalid | `coverage/due_failovers.rs` |
 //! | responses were well-formed, and no client assertion failed | invalid | `run/responses.rs`, `run/clients.rs` |
 //! | the terms and states that the nodes report are consistent | invalid | `run/status.rs` |
 //!

@@ -14,7 +14,7 @@
 mod attempts;
 mod derive;
 mod disturbances;
-mod due;
+mod due_failovers;
 mod exposure;
 mod failovers;
 mod faults;
@@ -33,7 +33,7 @@ use std::ops::Deref;
 
 pub use attempts::{FailoverAttempt, FailoverOutcome};
 pub use derive::requirements;
-pub(crate) use due::{NO_FAILOVER, failed_failover};
+pub(crate) use due_failovers::{NO_FAILOVER, failed_failover};
 pub use exposure::Exposure;
 pub(crate) use failovers::{LeaderChanges, Leadership};
 pub(crate) use faults::effects_shown;

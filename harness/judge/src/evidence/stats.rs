@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::evidence::keys::{Accesses, KeyEvidence};
-use crate::evidence::late::LateEvidence;
+use crate::evidence::late_writes::LateEvidence;
 use crate::evidence::shapes::ShapeEvidence;
 use crate::{CoverageEntry, Requirement, RequirementScope, TOO_FEW};
 use ordalia_history::verdict::details::Details;

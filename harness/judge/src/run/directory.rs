@@ -12,9 +12,9 @@ use ordalia_history::verdict::{
 use ordalia_nemesis::Schedule;
 use ordalia_store::record::JudgeError;
 
-use super::online::follow;
+use super::online_checker::follow;
 use super::outages::judge_outages;
-use super::recorded::Replayed;
+use super::recorded_run::Replayed;
 use super::status::StatusJudge;
 use super::{STATUS, conclude, judge_claim};
 use crate::coverage::{self, LeaderChanges};

@@ -9,7 +9,7 @@ use ordalia_node::ErrorCode;
 use super::final_phase::{FinalPhase, judge_convergence};
 use super::names::LIVENESS;
 use super::probe::{ERROR_LENGTH, judge_probe};
-use super::unreadable::judge_unreadable;
+use super::unreadable_data::judge_unreadable;
 use crate::coverage::FINAL_READ_FAILED;
 use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_EXCEPTION, HealInfo, Phase, Programs, RunInfo};
 

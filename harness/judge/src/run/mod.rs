@@ -9,24 +9,24 @@ mod capacity;
 mod clients;
 mod completion;
 mod directory;
-mod discarded;
-mod early;
+mod early_end;
 mod faults;
 mod final_phase;
 mod interference;
 mod liveness;
 mod names;
-mod online;
+mod online_checker;
 mod outages;
 mod partial_commit;
+mod power_loss;
 mod preload;
 mod probe;
-mod recorded;
+mod recorded_run;
 mod responses;
 mod status;
 mod suspects;
-mod unreadable;
-mod weaker;
+mod unreadable_data;
+mod weaker_claims;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,8 +34,6 @@ pub use blame::{CONTROLLER_STALLED, withdraw_unconverged};
 pub use capacity::STORE_FULL;
 pub use clients::ClientExceptions;
 pub use directory::{find_outage, find_shortfall, judge_directory};
-pub use discarded::PowerLoss;
-pub(crate) use discarded::torn_writes;
 pub use faults::FaultLimitations;
 use final_phase::FinalPhase;
 pub(crate) use final_phase::{advise_on_unread, required_reads};
@@ -44,13 +42,15 @@ use ordalia_history::verdict::{
     Budget, Checker, Finding, History, Judgement, Metric, MetricInputs, TestVerdict, Verdict, VerdictCriteria,
 };
 use ordalia_node::Assertions;
+pub use power_loss::PowerLoss;
+pub(crate) use power_loss::torn_writes;
 pub use preload::NO_PRELOAD;
 pub use probe::FailingOperationTypes;
-pub use recorded::RecordedRun;
-pub(crate) use recorded::Replayed;
+pub use recorded_run::RecordedRun;
+pub(crate) use recorded_run::Replayed;
 pub use status::StatusCheckCaveats;
 pub use suspects::{FaultEvidence, Suspect, SuspectFaults};
-pub use weaker::judge_claim;
+pub use weaker_claims::judge_claim;
 
 use ordalia_store::record::{Capture, Phase, PreloadCheck, RunInfo, StatusSample};
 
@@ -185,7 +185,7 @@ fn judge_properties(
     if let Some(finding) = coverage::failed_failover(&coverage.failover_attempts) {
         add_finding(Finding { property: LIVENESS.to_owned(), ..finding }, &mut verdict);
     }
-    early::account_for_early_end(run.info, checkers, &mut verdict);
+    early_end::account_for_early_end(run.info, checkers, &mut verdict);
     interference::doubt_violations(run.info, &mut verdict);
     mark_expected(run.info, &mut verdict);
     verdict

@@ -11,7 +11,7 @@ use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome};
 use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION, Programs};
 
 use super::probe::ERROR_LENGTH;
-use super::recorded::Replayed;
+use super::recorded_run::Replayed;
 
 /// The minimum number of failed writes that proves an outage.
 const MIN_ATTEMPTS: usize = 5;

@@ -7,8 +7,8 @@ use ordalia_store::record::{
     Capture, FileEvent, FileOperation, JudgeError, RunDirectory, RunInfo, StoredHistory,
 };
 
+use super::followed_write::sample_values;
 use super::needle::preview;
-use super::subject::sample_values;
 use super::{Needle, Query, TrailEvent, TrailStep, Visibility};
 
 /// Returns what each node did with the value on disk, and how complete that record is.

@@ -5,8 +5,8 @@
 //! Otherwise, the trail is marked as incomplete.
 
 mod files;
+mod followed_write;
 mod needle;
-mod subject;
 #[cfg(test)]
 pub(crate) mod tests;
 mod traffic;
@@ -15,12 +15,12 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 pub use files::stores_plain_values;
+pub use followed_write::FollowedWrite;
 pub use needle::Needle;
 use ordalia_history::Operation;
 use ordalia_history::verdict::{Finding, OperationSource};
 use ordalia_node::NodeId;
 use ordalia_store::record::{Capture, RunInfo};
-pub use subject::FollowedWrite;
 
 /// How long after its invocation to search for a control value. This is long enough to cover a periodic flush.
 const CONTROL_SPAN_NS: u64 = 2_000_000_000;

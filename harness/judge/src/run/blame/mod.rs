@@ -19,7 +19,7 @@ use super::completion::NETWORK_NOT_HEALED;
 use super::liveness::{NOT_SETTLED, SETTLED_LATE};
 use super::names::{LIVENESS, REQUIRED_AVAILABILITY};
 use super::probe::{KIND_NOT_RECOVERED, NODE_NOT_RECOVERED};
-use super::recorded::Replayed;
+use super::recorded_run::Replayed;
 use crate::Stats;
 
 /// The evidence that a timing finding is based on.

@@ -4,9 +4,9 @@
 //! the finding's value, the node that failed, or an operation that stalled. Many findings therefore have no suspect,
 //! and only shrinking can reveal which faults they require.
 
-mod data;
 #[cfg(test)]
 mod tests;
+mod trail_analysis;
 
 use std::collections::BTreeSet;
 
@@ -94,7 +94,7 @@ impl<'a> SuspectFaults<'a> {
         let wrong =
             cited.iter().copied().find(|operation| Some(operation.invoke_index) == finding.facts.wrong);
         let of_data = trail.map(|trail| {
-            data::Case { faults: *self, candidates: &candidates, finding, wrong, trail }.suspects()
+            trail_analysis::Case { faults: *self, candidates: &candidates, finding, wrong, trail }.suspects()
         });
         match of_data {
             Some(suspects) if !suspects.is_empty() => suspects,
