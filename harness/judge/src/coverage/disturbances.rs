@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use ordalia_history::FaultEffect;
 
-use crate::run::Replayed;
+use crate::run::StreamedRun;
 
 /// The minimum time allowed for recovering from a fault, in milliseconds.
 const MIN_RECOVERY_MS: u64 = 500;
@@ -23,7 +23,7 @@ struct Disturbance {
 pub(super) struct Disturbances(Vec<Disturbance>);
 
 impl Disturbances {
-    pub fn new(run: &Replayed<'_>) -> Self {
+    pub fn new(run: &StreamedRun<'_>) -> Self {
         let recovery_ms = run.info.plan.system_timing().unwrap_or_default().recovery_ms.max(MIN_RECOVERY_MS);
         let recovered_ns = |end_ns: u64| end_ns.saturating_add(recovery_ms.saturating_mul(1_000_000));
 

@@ -13,7 +13,7 @@ use super::attempts::{FailoverAttempt, FailoverOutcome};
 use super::derive::failover_groups;
 use super::disturbances::Disturbances;
 use super::failovers::{FailoverEvidence, has_stalled};
-use super::faults::Effective;
+use super::faults::EffectiveFault;
 
 /// The kind of liveness finding for a quorum that did not take over.
 pub(crate) const NO_FAILOVER: &str = "no-failover";
@@ -58,7 +58,7 @@ impl FailoverEvidence<'_> {
     /// Returns the attempt that a fault caused, or `None` if no failover was due.
     fn attempt(
         &self,
-        fault: &Effective<'_>,
+        fault: &EffectiveFault<'_>,
         suspect: &PossibleLeader,
         group: Option<&String>,
         disturbances: &Disturbances,
@@ -103,7 +103,7 @@ impl FailoverEvidence<'_> {
     /// Returns when the other nodes took over from `absent`, or `None` if they did not.
     fn takeover_ns(
         &self,
-        fault: &Effective<'_>,
+        fault: &EffectiveFault<'_>,
         suspect: &PossibleLeader,
         absent: NodeId,
         span_ns: &Range<u64>,
@@ -125,7 +125,7 @@ impl FailoverEvidence<'_> {
     /// Returns whether the lack of a takeover is evidence against the system.
     fn shows_miss(
         &self,
-        fault: &Effective<'_>,
+        fault: &EffectiveFault<'_>,
         suspect: &PossibleLeader,
         absent: NodeId,
         span_ns: &Range<u64>,

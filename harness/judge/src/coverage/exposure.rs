@@ -8,8 +8,8 @@ use ordalia_history::verdict::{only_reads, operation_kind};
 use ordalia_history::{FaultEffect, FaultWindow, Outcome, Value};
 use serde::{Deserialize, Serialize};
 
-use super::faults::FaultEvidence;
-use crate::run::Replayed;
+use super::faults::EffectiveFaults;
+use crate::run::StreamedRun;
 
 /// An operation overlaps a fault if its response arrives during the fault, or at most this long before it starts.
 const LEAD_NS: u64 = 1_000_000_000;
@@ -31,7 +31,7 @@ pub struct Exposure {
 
 impl Exposure {
     /// Measures the exposure of a run whose load phase ended at `load_end_ns`.
-    pub(super) fn measure(run: &Replayed<'_>, faults: &FaultEvidence<'_>, load_end_ns: u64) -> Self {
+    pub(super) fn measure(run: &StreamedRun<'_>, faults: &EffectiveFaults<'_>, load_end_ns: u64) -> Self {
         let mut exposure = Self { value_bytes: run.info.largest_value_bytes.unwrap_or(0), ..Self::default() };
         if run.info.preload_error.is_none() {
             exposure.written_bytes = run.info.plan.preload.map_or(0, |preload| preload.0);
@@ -100,7 +100,7 @@ fn written_bytes(f: &str, input: &Value) -> u64 {
 }
 
 /// Returns the longest uptime of any process during the load phase.
-pub(super) fn process_age_ns(run: &Replayed<'_>, faults: &FaultEvidence<'_>, load_end_ns: u64) -> u64 {
+pub(super) fn process_age_ns(run: &StreamedRun<'_>, faults: &EffectiveFaults<'_>, load_end_ns: u64) -> u64 {
     let windows = Vec::from_iter(faults.effective.iter().map(|fault| &fault.window));
     let nodes = ordalia_node::NodeId::all(run.info.nodes);
     nodes.iter().map(|node| longest_life_ns(&node.to_string(), &windows, load_end_ns)).max().unwrap_or(0)

@@ -10,7 +10,7 @@ use ordalia_store::plan::span;
 use ordalia_store::record::{RunInfo, StatusSample};
 
 use super::derive::outlasts_failover;
-use super::faults::{Effective, FaultEvidence};
+use super::faults::{EffectiveFault, EffectiveFaults};
 use super::writes::Writes;
 
 /// A leader change is still attributed to a fault if it is observed at most this long after the fault ends.
@@ -50,7 +50,7 @@ impl Leadership {
 pub(super) struct FailoverEvidence<'a> {
     pub info: &'a RunInfo,
     pub leadership: &'a Leadership,
-    pub faults: &'a FaultEvidence<'a>,
+    pub faults: &'a EffectiveFaults<'a>,
     pub writes: &'a Writes,
     failovers: Vec<LeaderChange>,
 }
@@ -59,7 +59,7 @@ impl<'a> FailoverEvidence<'a> {
     pub fn new(
         info: &'a RunInfo,
         leadership: &'a Leadership,
-        faults: &'a FaultEvidence<'a>,
+        faults: &'a EffectiveFaults<'a>,
         writes: &'a Writes,
     ) -> Self {
         let mut failovers = served_changes(info, &leadership.changes, writes);
@@ -70,7 +70,7 @@ impl<'a> FailoverEvidence<'a> {
 
     /// Returns whether a fault removed only `suspect`. This includes a fault that names the node that was then the
     /// leader.
-    fn has_removed(&self, fault: &Effective<'_>, suspect: &PossibleLeader) -> bool {
+    fn has_removed(&self, fault: &EffectiveFault<'_>, suspect: &PossibleLeader) -> bool {
         if fault.timed.removes(suspect, &self.info.all_groups()) {
             return true;
         }
@@ -84,7 +84,7 @@ impl<'a> FailoverEvidence<'a> {
 
     /// Whether the leader was removed for long enough that another node should have replaced it.
     pub fn was_due(&self, schedule: &Schedule, suspect: &PossibleLeader) -> bool {
-        let is_long = |fault: &&Effective<'_>| outlasts_failover(self.info, schedule, fault.timed);
+        let is_long = |fault: &&EffectiveFault<'_>| outlasts_failover(self.info, schedule, fault.timed);
         matches!(suspect, PossibleLeader::Leader(_))
             && self.faults.counted().filter(is_long).any(|fault| self.has_removed(fault, suspect))
     }
@@ -108,7 +108,7 @@ impl<'a> FailoverEvidence<'a> {
     }
 
     /// Returns the leader change in which `fault` caused another node to replace `leader`.
-    pub fn change_caused_by(&self, fault: &Effective<'_>, leader: NodeId) -> Option<&'a LeaderChange> {
+    pub fn change_caused_by(&self, fault: &EffectiveFault<'_>, leader: NodeId) -> Option<&'a LeaderChange> {
         self.leadership
             .changes
             .iter()
@@ -117,12 +117,12 @@ impl<'a> FailoverEvidence<'a> {
 
     /// Returns whether a leader change is attributed to `fault`. If several faults could have caused it, it is
     /// attributed to the latest one that removed the old leader.
-    fn has_caused(&self, fault: &Effective<'_>, change: &LeaderChange) -> bool {
+    fn has_caused(&self, fault: &EffectiveFault<'_>, change: &LeaderChange) -> bool {
         if !may_have_caused(fault, change) || self.has_awaited_heal(fault, change) {
             return false;
         }
         let cluster = NodeId::all(self.info.nodes);
-        let rank = |fault: &Effective<'_>| {
+        let rank = |fault: &EffectiveFault<'_>| {
             let removed = fault.injection.as_ref().map(|injection| injection.removed(&cluster));
             (removed.is_some_and(|removed| removed.contains(&change.previous)), fault.window.start_ns)
         };
@@ -132,7 +132,7 @@ impl<'a> FailoverEvidence<'a> {
     /// Returns whether a leader change may have happened only after the fault was healed, and so may have depended on
     /// the old leader's return. The status monitor lags, so a write at another node during the fault also rules this
     /// out.
-    fn has_awaited_heal(&self, fault: &Effective<'_>, change: &LeaderChange) -> bool {
+    fn has_awaited_heal(&self, fault: &EffectiveFault<'_>, change: &LeaderChange) -> bool {
         change.time_ns > fault.active_ns.end
             && !self.faults.ended_at_failover(fault.timed)
             && !self.writes.any_within(fault.active_ns.clone(), |write| {
@@ -145,7 +145,7 @@ impl<'a> FailoverEvidence<'a> {
     /// The write must have been invoked during the fault, because `absent` may have helped to commit an earlier one. It
     /// must also be acknowledged in the second half of the fault, because a lease may briefly keep the other nodes
     /// serving.
-    pub fn continues_without(&self, absent: NodeId, fault: &Effective<'_>) -> bool {
+    pub fn continues_without(&self, absent: NodeId, fault: &EffectiveFault<'_>) -> bool {
         let cluster = NodeId::all(self.info.nodes);
         let independent = match &fault.injection {
             Some(Injection::Links { links, .. }) => separated_from(absent, links, &cluster),
@@ -231,7 +231,7 @@ impl<'a> FailoverEvidence<'a> {
 pub(super) fn has_stalled(
     info: &RunInfo,
     change: &LeaderChange,
-    fault: &Effective<'_>,
+    fault: &EffectiveFault<'_>,
     writes: &Writes,
 ) -> bool {
     let waiting_ns = match fault.timed.outage() {
@@ -247,7 +247,7 @@ pub(super) fn has_stalled(
         && !writes.any_within(change.time_ns..end_ns, |write| write.node != Some(change.previous))
 }
 
-fn may_have_caused(fault: &Effective<'_>, failover: &LeaderChange) -> bool {
+fn may_have_caused(fault: &EffectiveFault<'_>, failover: &LeaderChange) -> bool {
     let end_ns = fault.window.end_ns.unwrap_or(u64::MAX).saturating_add(ELECTION_LAG_NS);
     (fault.window.start_ns..end_ns).contains(&failover.time_ns) && fault.timed.outage().is_some()
 }
@@ -307,7 +307,7 @@ fn served_changes(info: &RunInfo, changes: &[LeaderChange], writes: &Writes) -> 
 /// A deposed leader may keep claiming leadership, and not all systems have terms. A change is therefore recorded when a
 /// node *starts* to claim leadership, or still claims it after the latest leader has stepped down. The second case
 /// occurs if a node restarts and is re-elected between two samples.
-pub(crate) struct LeaderChanges<'a> {
+pub(crate) struct LeaderTracker<'a> {
     info: &'a RunInfo,
     /// The nodes that claimed leadership in their latest response.
     claimants: BTreeSet<NodeId>,
@@ -318,7 +318,7 @@ pub(crate) struct LeaderChanges<'a> {
     pub found: Leadership,
 }
 
-impl<'a> LeaderChanges<'a> {
+impl<'a> LeaderTracker<'a> {
     pub fn new(info: &'a RunInfo) -> Self {
         Self {
             info,

@@ -12,10 +12,10 @@ use serde::Deserialize;
 use super::derive::is_transient_disk_error;
 use super::writes::Writes;
 use super::{CoverageEntry, RequirementScope};
-use crate::run::Replayed;
+use crate::run::StreamedRun;
 
 /// A fault that took effect.
-pub(super) struct Effective<'a> {
+pub(super) struct EffectiveFault<'a> {
     pub timed: &'a TimedFault,
     pub window: FaultWindow,
     /// What was injected, with roles resolved to nodes. `None` if the record is missing or malformed.
@@ -26,9 +26,9 @@ pub(super) struct Effective<'a> {
 }
 
 /// The faults that took effect in a run.
-pub(super) struct FaultEvidence<'a> {
-    run: &'a Replayed<'a>,
-    pub effective: Vec<Effective<'a>>,
+pub(super) struct EffectiveFaults<'a> {
+    run: &'a StreamedRun<'a>,
+    pub effective: Vec<EffectiveFault<'a>>,
     /// The records for each fault ID.
     records: BTreeMap<u64, Vec<&'a FaultRecord>>,
     /// True if the nodes share state without ever sending a message, for example through a file.
@@ -48,7 +48,7 @@ pub(crate) fn effects_shown(records: &[FaultRecord]) -> BTreeMap<u64, bool> {
 }
 
 /// Explains why a script step ended before its trigger fired, and what to change.
-fn explain_missed_event(step: &Effective<'_>, trigger: &str) -> String {
+fn explain_missed_event(step: &EffectiveFault<'_>, trigger: &str) -> String {
     if step.timed.round.is_some() && [TimedFault::NEW_LEADER, TimedFault::DISK_WRITE].contains(&trigger) {
         let time = duration(step.active_ns.end.saturating_sub(step.active_ns.start));
         return format!(
@@ -60,9 +60,9 @@ fn explain_missed_event(step: &Effective<'_>, trigger: &str) -> String {
     format!("it timed out after {time} waiting for {trigger}; increase its `for`")
 }
 
-impl<'a> FaultEvidence<'a> {
+impl<'a> EffectiveFaults<'a> {
     /// Collects the evidence. `has_state` is true if the workload stores data.
-    pub fn new(run: &'a Replayed<'a>, writes: &Writes, has_state: bool) -> Self {
+    pub fn new(run: &'a StreamedRun<'a>, writes: &Writes, has_state: bool) -> Self {
         let has_no_traffic =
             run.info.traffic.is_some_and(|sent| sent.between_nodes == 0 && sent.with_services == 0);
         let is_silent = has_no_traffic && has_state;
@@ -82,7 +82,7 @@ impl<'a> FaultEvidence<'a> {
             let record = |phase| own.iter().find(|record| record.phase == phase);
             let start_ns = record(FaultPhase::Started).map_or(window.start_ns, |record| record.time);
             let end_ns = record(FaultPhase::Heal).map(|record| record.time).or(window.end_ns);
-            effective.push(Effective {
+            effective.push(EffectiveFault {
                 timed,
                 injection: record(FaultPhase::Start)
                     .and_then(|start| Injection::deserialize(&start.resolved).ok()),
@@ -95,7 +95,7 @@ impl<'a> FaultEvidence<'a> {
     }
 
     /// Returns the faults that count towards coverage: those that took effect while data was at risk.
-    pub fn counted(&self) -> impl Iterator<Item = &Effective<'a>> + Clone {
+    pub fn counted(&self) -> impl Iterator<Item = &EffectiveFault<'a>> + Clone {
         self.effective.iter().filter(|fault| fault.has_data_at_risk)
     }
 
@@ -240,9 +240,9 @@ impl<'a> FaultEvidence<'a> {
 
     /// Counts the transient disk errors after which an affected node had to recover from its files.
     pub fn restarted_disk_errors(&self) -> u64 {
-        let is_restarted = |error: &&Effective<'_>| {
+        let is_restarted = |error: &&EffectiveFault<'_>| {
             let mut records = self.records.get(&error.timed.id).into_iter().flatten();
-            let ends_node = |later: &Effective<'_>| {
+            let ends_node = |later: &EffectiveFault<'_>| {
                 later.window.start_ns > error.window.start_ns
                     && later.window.has(FaultEffect::EndsProcess)
                     && !later.window.has(FaultEffect::DisturbsDisk)
@@ -256,7 +256,7 @@ impl<'a> FaultEvidence<'a> {
     }
 
     /// Returns whether a fault affected only nodes with this role.
-    pub fn hits_role(&self, fault: &Effective<'_>, role: &str) -> bool {
+    pub fn hits_role(&self, fault: &EffectiveFault<'_>, role: &str) -> bool {
         let cluster = NodeId::all(self.run.info.nodes);
         let removed =
             fault.injection.as_ref().map(|injection| injection.removed(&cluster)).unwrap_or_default();

@@ -12,12 +12,12 @@ use super::derive::{COMMON_EFFECTS, derive, may_name_leader};
 use super::disturbances::Disturbances;
 use super::exposure::process_age_ns;
 use super::failovers::{FailoverEvidence, Leadership};
-use super::faults::FaultEvidence;
+use super::faults::EffectiveFaults;
 use super::requests::mark_if_failed;
 use super::writes::Writes;
 use super::{Coverage, CoverageEntry, Exposure, Requirement, RequirementScope, is_shortage};
 use crate::Stats;
-use crate::run::{Replayed, advise_on_unread, required_reads, torn_writes};
+use crate::run::{StreamedRun, advise_on_unread, required_reads, torn_writes};
 
 /// The maximum number of power losses for which the writes at risk are reported.
 const MAX_LISTED: usize = 8;
@@ -28,11 +28,11 @@ const LARGE_VALUE_BYTES: u64 = 4_000;
 /// The uptime at which a process is considered old, in nanoseconds. Many timers and leases expire within this time.
 const OLD_PROCESS_NS: u64 = 60_000_000_000;
 
-struct Evidence<'a> {
-    run: &'a Replayed<'a>,
+struct RunEvidence<'a> {
+    run: &'a StreamedRun<'a>,
     criteria: &'a VerdictCriteria,
     judgements: &'a BTreeMap<String, Judgement>,
-    faults: &'a FaultEvidence<'a>,
+    faults: &'a EffectiveFaults<'a>,
     failovers: FailoverEvidence<'a>,
     longest_fault_ns: u64,
     process_age_ns: u64,
@@ -42,7 +42,7 @@ struct Evidence<'a> {
 /// Derives a run's requirements and records its evidence. `operations` contains the entries produced by [`Stats`], and
 /// `judgements` contains the results of the workload's checkers.
 pub(crate) fn measure(
-    run: &Replayed<'_>,
+    run: &StreamedRun<'_>,
     leadership: &Leadership,
     criteria: &VerdictCriteria,
     judgements: &BTreeMap<String, Judgement>,
@@ -50,7 +50,7 @@ pub(crate) fn measure(
 ) -> Coverage {
     let writes = Writes::new(run);
     let has_state = operations.iter().any(|entry| entry.requirement == Requirement::ObservedWrite);
-    let faults = FaultEvidence::new(run, &writes, has_state);
+    let faults = EffectiveFaults::new(run, &writes, has_state);
 
     let mut coverage = Coverage { workload: run.info.workload.clone(), ..Coverage::default() };
     for fault in faults.counted() {
@@ -80,7 +80,7 @@ pub(crate) fn measure(
     coverage.failover_attempts = failovers.attempts(&disturbances);
     let longest_fault_ns = coverage.longest_fault_ns;
     let has_large_values = coverage.preload_bytes.is_some() || coverage.large_value_bytes.is_some();
-    let evidence = Evidence {
+    let evidence = RunEvidence {
         run,
         criteria,
         judgements,
@@ -109,7 +109,7 @@ fn require_due_failovers(info: &RunInfo, coverage: &mut Coverage) {
     }
 }
 
-impl Evidence<'_> {
+impl RunEvidence<'_> {
     /// Records the evidence for an entry. The match is exhaustive, so that new requirements cannot be overlooked.
     fn record(&self, entry: &mut CoverageEntry) {
         let info = self.run.info;

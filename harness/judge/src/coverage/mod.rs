@@ -35,7 +35,7 @@ pub use attempts::{FailoverAttempt, FailoverOutcome};
 pub use derive::requirements;
 pub(crate) use due_failovers::{NO_FAILOVER, failed_failover};
 pub use exposure::Exposure;
-pub(crate) use failovers::{LeaderChanges, Leadership};
+pub(crate) use failovers::{LeaderTracker, Leadership};
 pub(crate) use faults::effects_shown;
 pub(crate) use measure::measure;
 use ordalia_history::verdict::details::Details;

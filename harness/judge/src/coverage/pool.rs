@@ -12,7 +12,7 @@ use super::attempts::FailoverTallies;
 use super::{Coverage, CoverageEntry, Requirement, RequirementScope, RunVerdict, wording};
 
 /// A requirement, plus the workload's name if evidence is pooled per workload.
-type Key = (Requirement, Option<String>);
+type PoolKey = (Requirement, Option<String>);
 
 /// The combined evidence from runs that share a configuration: a sweep, a search, a campaign cell or one side
 /// of a comparison.
@@ -21,7 +21,7 @@ type Key = (Requirement, Option<String>);
 /// towards them. Missed failovers count too, so that the runs that fail over cannot cancel those that do not.
 #[derive(Clone, Debug, Default)]
 pub struct CoveragePool {
-    entries: BTreeMap<Key, CoverageEntry>,
+    entries: BTreeMap<PoolKey, CoverageEntry>,
     /// The worst verdict among the runs that are not thin.
     worst: Option<Verdict>,
     runs: u64,
@@ -87,7 +87,7 @@ impl CoveragePool {
         }
     }
 
-    fn merge(&mut self, key: Key, entry: &CoverageEntry) {
+    fn merge(&mut self, key: PoolKey, entry: &CoverageEntry) {
         let pooled =
             self.entries.entry(key).or_insert_with(|| CoverageEntry { observed: 0, ..entry.clone() });
         pooled.observed = pooled.observed.saturating_add(entry.observed);
@@ -237,7 +237,7 @@ fn explain(pooled: &CoverageEntry) -> String {
     )
 }
 
-fn key(entry: &CoverageEntry, coverage: &Coverage) -> Key {
+fn key(entry: &CoverageEntry, coverage: &Coverage) -> PoolKey {
     let workload = entry.requirement.is_per_workload().then(|| coverage.workload.clone());
     (entry.requirement.clone(), workload)
 }

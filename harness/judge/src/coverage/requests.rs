@@ -6,13 +6,13 @@ use ordalia_history::{Operation, Outcome};
 
 use super::disturbances::Disturbances;
 use super::{CoverageEntry, Requirement};
-use crate::run::Replayed;
+use crate::run::StreamedRun;
 
 /// The number of failed attempts on an undisturbed cluster that rules out bad luck.
 const MIN_ATTEMPTS: u64 = 50;
 
 /// Marks an unmet requirement as failed if the clients tried often enough to meet it while no fault was active.
-pub(super) fn mark_if_failed(run: &Replayed<'_>, disturbances: &Disturbances, entry: &mut CoverageEntry) {
+pub(super) fn mark_if_failed(run: &StreamedRun<'_>, disturbances: &Disturbances, entry: &mut CoverageEntry) {
     if entry.is_met() || run.info.was_overloaded() {
         return;
     }
@@ -44,7 +44,7 @@ pub(super) fn mark_if_failed(run: &Replayed<'_>, disturbances: &Disturbances, en
 
 /// Counts the matching client operations that started and ended in the same undisturbed period.
 fn count_undisturbed(
-    run: &Replayed<'_>,
+    run: &StreamedRun<'_>,
     disturbances: &Disturbances,
     is_counted: &dyn Fn(&Operation) -> bool,
 ) -> u64 {

@@ -6,10 +6,10 @@ use ordalia_nemesis::{HealTrigger, PossibleLeader, TimedFault};
 
 use super::attempts::{FailoverAttempt, FailoverOutcome, unresolved_misses};
 use super::failovers::{FailoverEvidence, Leadership};
-use super::faults::FaultEvidence;
+use super::faults::EffectiveFaults;
 use super::writes::Writes;
 use super::{Coverage, Requirement};
-use crate::run::Replayed;
+use crate::run::StreamedRun;
 
 /// The unmet requirements that a running test could still satisfy with more load or more faults.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -42,12 +42,12 @@ impl CoverageShortfall {
 
 /// Computes a running test's shortfall from its coverage so far.
 pub(crate) fn shortfall(
-    run: &Replayed<'_>,
+    run: &StreamedRun<'_>,
     leadership: &Leadership,
     coverage: &Coverage,
 ) -> CoverageShortfall {
     let writes = Writes::new(run);
-    let faults = FaultEvidence::new(run, &writes, false);
+    let faults = EffectiveFaults::new(run, &writes, false);
     let failovers = FailoverEvidence::new(run.info, leadership, &faults, &writes);
     let groups = run.info.all_groups();
     // Some operation types occur only in the final phase, so more load would not help them.
@@ -98,7 +98,7 @@ pub(crate) fn shortfall(
 
 /// Returns generated faults that can retry a missed failover by removing the leader in the same way. If the leader is
 /// unknown, returns one fault per possible leader.
-fn repetitions<'a>(run: &Replayed<'a>, miss: &FailoverAttempt) -> Vec<&'a TimedFault> {
+fn repetitions<'a>(run: &StreamedRun<'a>, miss: &FailoverAttempt) -> Vec<&'a TimedFault> {
     if run.schedule.request.is_none() {
         return Vec::new();
     }
@@ -114,7 +114,7 @@ fn repetitions<'a>(run: &Replayed<'a>, miss: &FailoverAttempt) -> Vec<&'a TimedF
 }
 
 /// Returns a copy of a fault that lasts until another node serves a write, or until just past the failover limit.
-fn failover_test(run: &Replayed<'_>, timed: &TimedFault, limit_ns: u64) -> TimedFault {
+fn failover_test(run: &StreamedRun<'_>, timed: &TimedFault, limit_ns: u64) -> TimedFault {
     // The limit starts counting only once the cluster has recovered from the previous fault.
     let margin_ms = run.info.plan.system_timing().unwrap_or_default().recovery_ms.saturating_add(1_000);
     // The delay gives the status monitor time to see the new leader.

@@ -15,14 +15,14 @@ use ordalia_store::record::{HealInfo, Phase, RunInfo, StatusSample};
 
 use super::failovers::LeaderChange;
 use super::*;
-use crate::run::Replayed;
+use crate::run::StreamedRun;
 
 const SECOND_NS: u64 = 1_000_000_000;
 
 /// A checker that accepts every history.
-struct Lenient;
+struct AcceptingChecker;
 
-impl Checker for Lenient {
+impl Checker for AcceptingChecker {
     fn name(&self) -> &str {
         "lenient"
     }
@@ -160,14 +160,14 @@ impl Run {
     fn measure(&self) -> (Coverage, CoverageShortfall) {
         let faults = self.records();
         let history = self.history(&faults);
-        let run = Replayed {
+        let run = StreamedRun {
             info: &self.info,
             schedule: &self.schedule,
             faults: &faults,
             history: &history,
             is_torn: false,
         };
-        let criteria = VerdictCriteria::from(vec![Box::new(Lenient) as Box<dyn Checker>]);
+        let criteria = VerdictCriteria::from(vec![Box::new(AcceptingChecker) as Box<dyn Checker>]);
         let judgements = [("lenient".to_owned(), Judgement::new(Verdict::Valid))].into();
         let observed = CoverageEntry {
             observed: 1,
@@ -435,7 +435,7 @@ fn untargeted_role_is_listed_but_not_required() {
 #[test]
 fn stale_claim_from_a_deposed_leader_is_not_a_leader_change() {
     let info = RunInfo::default();
-    let mut changes = LeaderChanges::new(&info);
+    let mut changes = LeaderTracker::new(&info);
     let roles = [(1, "leader"), (2, "follower"), (1, "leader"), (2, "leader"), (1, "leader"), (2, "leader")];
     for (time, (node, role)) in (0..).zip(roles) {
         changes.add(&StatusSample {
@@ -454,7 +454,7 @@ fn stale_claim_from_a_deposed_leader_is_not_a_leader_change() {
 #[test]
 fn reelection_between_samples_is_detected() {
     let info = RunInfo::default();
-    let mut changes = LeaderChanges::new(&info);
+    let mut changes = LeaderTracker::new(&info);
     let roles = [(1, "leader"), (2, "follower"), (2, "leader"), (2, "follower"), (1, "leader")];
     for (time, (node, role)) in (0..).zip(roles) {
         changes.add(&StatusSample {

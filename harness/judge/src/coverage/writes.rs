@@ -7,7 +7,7 @@ use ordalia_history::{FaultEffect, FaultWindow, Outcome};
 use ordalia_node::NodeId;
 use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION};
 
-use crate::run::Replayed;
+use crate::run::StreamedRun;
 
 /// How long a write may stay in the operating system's cache. Linux writes dirty pages back after 30 s.
 const AT_RISK_NS: u64 = 30_000_000_000;
@@ -35,7 +35,7 @@ pub(super) struct Writes {
 }
 
 impl Writes {
-    pub fn new(run: &Replayed<'_>) -> Self {
+    pub fn new(run: &StreamedRun<'_>) -> Self {
         let load_end_ns = run.info.phases.first().map_or(u64::MAX, |load| load.end_ns);
         let mut acknowledged = Vec::new();
         let mut failed = Vec::new();

@@ -36,7 +36,7 @@ pub fn require_observation(
 }
 
 fn unobserved(operations: Operations<'_>, invented: usize) -> Option<String> {
-    let mut seen = Seen::default();
+    let mut seen = ObservationTracker::default();
     let observation =
         operations.find(&mut |at, operation| at >= invented && operation.is_client() && seen.add(operation));
     // If no update succeeded, any result could be an initial value, so only a change in the results is an observation.
@@ -54,7 +54,7 @@ fn unobserved(operations: Operations<'_>, invented: usize) -> Option<String> {
 
 /// Tracks whether any client operation has observed an update.
 #[derive(Default)]
-struct Seen {
+struct ObservationTracker {
     updates: usize,
     committed: u64,
     first_result: Option<Value>,
@@ -65,7 +65,7 @@ struct Seen {
     blank: [HashSet<Value>; 2],
 }
 
-impl Seen {
+impl ObservationTracker {
     /// Adds an operation, and returns whether an update has been observed so far.
     fn add(&mut self, operation: &Operation) -> bool {
         let is_update = !READS.contains(&operation.f.as_str());

@@ -18,13 +18,13 @@ pub(super) fn are_most_keys(without_evidence: usize, with_evidence: usize) -> bo
 
 /// Identifies which keyed operations write, and which observe a write.
 #[derive(Clone, Copy)]
-pub(crate) struct Accesses {
+pub(crate) struct AccessRules {
     pub writes: &'static [&'static str],
     pub shows_write: fn(&Operation) -> bool,
 }
 
 #[derive(Default)]
-struct Key {
+struct KeyState {
     /// The number of writes that failed while no fault was active. Counting stops at the first commit.
     rejected: usize,
     /// The total number of commits on all keys before the first rejected write.
@@ -37,7 +37,7 @@ struct Key {
     is_seen: bool,
 }
 
-impl Key {
+impl KeyState {
     /// Records a write. `commits` is the number of writes committed so far across all keys.
     fn write(&mut self, operation: &Operation, commits: u64, is_rejected: impl FnOnce() -> bool) {
         if operation.outcome == Outcome::Ok {
@@ -64,15 +64,15 @@ impl Key {
 
 /// Tracks the writes and reads of each key.
 pub(crate) struct KeyEvidence {
-    accesses: Accesses,
+    accesses: AccessRules,
     faults: Vec<FaultWindow>,
-    keys: HashMap<Value, Key>,
+    keys: HashMap<Value, KeyState>,
     /// The number of write operations committed so far.
     commits: u64,
 }
 
 impl KeyEvidence {
-    pub fn new(accesses: Accesses, faults: Vec<FaultWindow>) -> Self {
+    pub fn new(accesses: AccessRules, faults: Vec<FaultWindow>) -> Self {
         Self { accesses, faults, keys: HashMap::default(), commits: 0 }
     }
 
@@ -126,7 +126,7 @@ impl KeyEvidence {
 
     /// Makes the verdict unknown if most keys rejected every write, or if reads never observed the writes to most keys.
     pub fn judge(&self, judgement: &mut Judgement) {
-        let starved = self.names(Key::is_starved);
+        let starved = self.names(KeyState::is_starved);
         let working = self.count(|key| key.committed.is_some());
         if are_most_keys(starved.len(), working) {
             let count = starved.len();
@@ -152,14 +152,14 @@ impl KeyEvidence {
         }
     }
 
-    fn names(&self, is_chosen: fn(&Key) -> bool) -> Vec<&Value> {
+    fn names(&self, is_chosen: fn(&KeyState) -> bool) -> Vec<&Value> {
         let mut names =
             Vec::from_iter(self.keys.iter().filter(|(_, key)| is_chosen(key)).map(|(name, _)| name));
         names.sort_by_cached_key(|name| name.to_string());
         names
     }
 
-    fn count(&self, is_chosen: fn(&Key) -> bool) -> usize {
+    fn count(&self, is_chosen: fn(&KeyState) -> bool) -> usize {
         self.keys.values().filter(|key| is_chosen(key)).count()
     }
 }
@@ -205,7 +205,7 @@ mod tests {
             complete_index: Some(2 * at + 1),
         };
         let mut evidence =
-            KeyEvidence::new(Accesses { writes: &[], shows_write: |_| false }, faults.to_vec());
+            KeyEvidence::new(AccessRules { writes: &[], shows_write: |_| false }, faults.to_vec());
         for one in txns.zip(0..).map(operation) {
             evidence.add(&one);
         }

@@ -51,7 +51,7 @@ impl Tally {
 
 /// Counts the transactions since a shape last committed.
 #[derive(Clone, Copy, Default)]
-struct SinceCommit {
+struct ShapeTally {
     shaped: Tally,
     others: Tally,
     /// This shape's transactions, up to and including its last commit.
@@ -63,7 +63,7 @@ struct SinceCommit {
 /// Tracks transaction outcomes per shape.
 #[derive(Default)]
 pub(crate) struct ShapeEvidence {
-    shapes: [SinceCommit; SHAPES.len()],
+    shapes: [ShapeTally; SHAPES.len()],
     /// The number of committed multi-step write transactions. `commit_time_ns` is their total latency.
     commits: u64,
     commit_time_ns: u64,
@@ -84,7 +84,7 @@ impl ShapeEvidence {
             if is_shaped && operation.outcome == Outcome::Ok {
                 let invoked = since.earlier.invoked + since.shaped.invoked + 1;
                 let earlier = Tally { invoked, committed: since.earlier.committed + 1 };
-                *since = SinceCommit { earlier, ..SinceCommit::default() };
+                *since = ShapeTally { earlier, ..ShapeTally::default() };
                 continue;
             }
             let has_committed = since.earlier.committed > 0;
@@ -121,7 +121,7 @@ impl ShapeEvidence {
 
     /// Makes the verdict unknown if a shape never committed, or stopped committing, while other transactions committed.
     pub fn judge(&self, judgement: &mut Judgement) {
-        for (SinceCommit { shaped, others, earlier, .. }, (what, _)) in self.shapes.into_iter().zip(SHAPES) {
+        for (ShapeTally { shaped, others, earlier, .. }, (what, _)) in self.shapes.into_iter().zip(SHAPES) {
             // Under contention, a shape may commit far less often than the others, so use the lower of the two rates.
             let like_others = others.expected_of(shaped.invoked).unwrap_or(0);
             let expected = like_others.min(earlier.expected_of(shaped.invoked).unwrap_or(u64::MAX));

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::evidence::keys::{Accesses, KeyEvidence};
-use crate::evidence::late_writes::LateEvidence;
+use crate::evidence::keys::{AccessRules, KeyEvidence};
+use crate::evidence::late_writes::LateWriteEvidence;
 use crate::evidence::shapes::ShapeEvidence;
 use crate::{CoverageEntry, Requirement, RequirementScope, TOO_FEW};
 use ordalia_history::verdict::details::Details;
@@ -40,11 +40,11 @@ type ShowsWrite = fn(&Operation) -> bool;
 
 /// The requirements that [`Stats`] defines, with their observed counts.
 #[derive(Serialize, Deserialize)]
-struct Stated {
+struct StatsRequirements {
     requirements: Vec<CoverageEntry>,
 }
 
-impl Details for Stated {}
+impl Details for StatsRequirements {}
 
 /// The [`Stats`] details for a stateful system.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -79,7 +79,7 @@ impl Stats {
 
     /// Removes the requirements from a `stats` judgement, so that they can be added to the run's coverage.
     pub(crate) fn take_requirements(judgement: &mut Judgement) -> Vec<CoverageEntry> {
-        judgement.take::<Stated>().map(|stated| stated.requirements).unwrap_or_default()
+        judgement.take::<StatsRequirements>().map(|stated| stated.requirements).unwrap_or_default()
     }
 
     /// Requires the given operation types to occur.
@@ -108,7 +108,7 @@ impl Stats {
 
 /// Outcome counts for one operation type.
 #[derive(Clone, Debug, Default, Serialize)]
-struct Count {
+struct OutcomeCounts {
     ok: u64,
     fail: u64,
     info: u64,
@@ -119,7 +119,7 @@ struct Count {
     is_required: bool,
 }
 
-impl Count {
+impl OutcomeCounts {
     fn add(&mut self, operation: &Operation) {
         match operation.outcome {
             Outcome::Ok => self.ok += 1,
@@ -158,21 +158,21 @@ impl Checker for Stats {
 
 /// Evidence that a stateful system actually stores its writes.
 struct WriteEvidence {
-    accesses: Accesses,
+    accesses: AccessRules,
     counts: WriteCounts,
     keys: KeyEvidence,
     shapes: ShapeEvidence,
-    late: LateEvidence,
+    late: LateWriteEvidence,
 }
 
 impl WriteEvidence {
-    fn new(accesses: Accesses, source: &dyn OperationSource) -> Self {
+    fn new(accesses: AccessRules, source: &dyn OperationSource) -> Self {
         Self {
             accesses,
             counts: WriteCounts::default(),
             keys: KeyEvidence::new(accesses, source.faults()),
             shapes: ShapeEvidence::default(),
-            late: LateEvidence::default(),
+            late: LateWriteEvidence::default(),
         }
     }
 
@@ -233,12 +233,12 @@ impl WriteEvidence {
 
 impl Stats {
     fn judge_source(&self, source: &dyn OperationSource) -> Judgement {
-        let expected = |kind| (Name::from(kind), Count { is_required: true, ..Count::default() });
-        let mut by_kind: BTreeMap<Name, Count> = self.expected.iter().map(expected).collect();
-        let mut total = Count::default();
+        let expected = |kind| (Name::from(kind), OutcomeCounts { is_required: true, ..OutcomeCounts::default() });
+        let mut by_kind: BTreeMap<Name, OutcomeCounts> = self.expected.iter().map(expected).collect();
+        let mut total = OutcomeCounts::default();
         let mut evidence = self
             .writes
-            .map(|(writes, shows_write)| WriteEvidence::new(Accesses { writes, shows_write }, source));
+            .map(|(writes, shows_write)| WriteEvidence::new(AccessRules { writes, shows_write }, source));
         source.each(&mut |operation| {
             by_kind.entry(operation.f.clone()).or_default().add(operation);
             total.add(operation);
@@ -268,7 +268,7 @@ impl Stats {
         for entry in requirements.iter().filter(|entry| !entry.advice.is_empty()) {
             judgement.unknown(TOO_FEW, entry.explain());
         }
-        judgement.set(&Stated { requirements });
+        judgement.set(&StatsRequirements { requirements });
         judgement.detail("count", source.operation_count());
         judgement.detail("total", total);
         judgement.detail("by_f", by_kind);
@@ -276,7 +276,7 @@ impl Stats {
     }
 
     /// Returns the response and success requirements for one operation type.
-    fn requirements(&self, kind: &str, count: &Count) -> [CoverageEntry; 2] {
+    fn requirements(&self, kind: &str, count: &OutcomeCounts) -> [CoverageEntry; 2] {
         let tried = count.ok + count.fail + count.info;
         let timeouts = count.errors.get("timeout").copied().unwrap_or(0);
         let change =

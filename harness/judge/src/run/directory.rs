@@ -14,10 +14,10 @@ use ordalia_store::record::JudgeError;
 
 use super::online_checker::follow;
 use super::outages::judge_outages;
-use super::recorded_run::Replayed;
+use super::recorded_run::StreamedRun;
 use super::status::StatusJudge;
 use super::{STATUS, conclude, judge_claim};
-use crate::coverage::{self, LeaderChanges};
+use crate::coverage::{self, LeaderTracker};
 use crate::{CoverageShortfall, LIVENESS, RunVerdict, Stats};
 use ordalia_store::record::write_whole;
 use ordalia_store::record::{
@@ -46,7 +46,7 @@ pub fn judge_directory(
     let merged = merge_node_events(directory, &info.deaths)?.unwrap_or_default();
     let history = StoredHistory::open(&directory.history())?;
     let is_torn = history.is_torn() || merged.torn_history;
-    let run = Replayed { info: &info, schedule: &schedule, faults: &faults, history: &history, is_torn };
+    let run = StreamedRun { info: &info, schedule: &schedule, faults: &faults, history: &history, is_torn };
 
     let mut judgements = BTreeMap::new();
     let mut evidence = Vec::new();
@@ -59,7 +59,7 @@ pub fn judge_directory(
         evidence.extend(files);
     }
     // A run whose nodes never came up has no samples.
-    let mut changes = LeaderChanges::new(&info);
+    let mut changes = LeaderTracker::new(&info);
     if directory.status().exists() {
         let mut judge = (!info.reported.is_empty()).then(|| StatusJudge::new(&info, history.faults()));
         let read = each_json_line(&directory.status(), "the status of a node", |sample| {
@@ -99,8 +99,8 @@ pub fn find_shortfall(
 ) -> Result<CoverageShortfall, JudgeError> {
     let faults = read_fault_records(&directory.faults())?;
     let history = StoredHistory::open(&directory.history())?;
-    let run = Replayed { info, schedule, faults: &faults, history: &history, is_torn: false };
-    let mut changes = LeaderChanges::new(info);
+    let run = StreamedRun { info, schedule, faults: &faults, history: &history, is_torn: false };
+    let mut changes = LeaderTracker::new(info);
     each_json_line(&directory.status(), "the status of a node", |sample| changes.add(&sample))?;
 
     let mut operations = Vec::new();
@@ -124,7 +124,7 @@ pub fn find_outage(
 ) -> Result<Option<Finding>, JudgeError> {
     let faults = read_fault_records(&directory.faults())?;
     let history = StoredHistory::open(&directory.history())?;
-    let run = Replayed { info, schedule, faults: &faults, history: &history, is_torn: false };
+    let run = StreamedRun { info, schedule, faults: &faults, history: &history, is_torn: false };
     let mut judgement = Judgement::new(Verdict::Valid);
     judge_outages(&run, &mut judgement);
     Ok(judgement.with_property(LIVENESS).findings.pop())
@@ -214,12 +214,12 @@ mod tests {
 
     /// Records the indices of the operations that it receives, and of the events that it reloads.
     #[derive(Default)]
-    struct Notes {
+    struct RecordingChecker {
         is_online: bool,
         told: Vec<String>,
     }
 
-    impl Checker for Notes {
+    impl Checker for RecordingChecker {
         fn name(&self) -> &str {
             "notes"
         }
@@ -233,7 +233,7 @@ mod tests {
         }
     }
 
-    impl OnlineChecker for Notes {
+    impl OnlineChecker for RecordingChecker {
         fn invoked(&mut self, operation: &Operation) {
             self.told.push(format!("+{}", operation.invoke_index));
         }
@@ -260,11 +260,11 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let history = stored(&directory, 0);
         let budget = Budget::default();
-        let (judgement, _) = check(&Notes { is_online: true, ..Notes::default() }, &history, &budget);
+        let (judgement, _) = check(&RecordingChecker { is_online: true, ..RecordingChecker::default() }, &history, &budget);
         assert_eq!(json!(judgement)["told"], "+0 +2 -2 -0 +7 -7");
         assert_eq!(json!(judgement)["reread"], json!([0, 1, 5, 6, 7]));
         assert!(history.in_memory().is_none());
-        check(&Notes::default(), &history, &budget);
+        check(&RecordingChecker::default(), &history, &budget);
         assert!(history.in_memory().is_some());
     }
 }

@@ -47,14 +47,14 @@ pub(crate) use power_loss::torn_writes;
 pub use preload::NO_PRELOAD;
 pub use probe::FailingOperationTypes;
 pub use recorded_run::RecordedRun;
-pub(crate) use recorded_run::Replayed;
+pub(crate) use recorded_run::StreamedRun;
 pub use status::StatusCheckCaveats;
 pub use suspects::{FaultEvidence, Suspect, SuspectFaults};
 pub use weaker_claims::judge_claim;
 
 use ordalia_store::record::{Capture, Phase, PreloadCheck, RunInfo, StatusSample};
 
-use crate::coverage::{self, LeaderChanges, Leadership};
+use crate::coverage::{self, LeaderTracker, Leadership};
 use crate::{Coverage, RunVerdict, Stats, TOO_FEW, Trail, is_shortage};
 
 /// Judges a run by checking its history against the workload's criteria and verifying that the run went as
@@ -70,18 +70,18 @@ pub fn judge(
     for checker in &criteria.checkers {
         judgements.insert(checker.name().to_owned(), checker.check(history, budget));
     }
-    let mut changes = LeaderChanges::new(info);
+    let mut changes = LeaderTracker::new(info);
     for sample in status {
         changes.add(sample);
     }
-    let run = Replayed { info, schedule, faults, history, is_torn };
+    let run = StreamedRun { info, schedule, faults, history, is_torn };
     conclude(&run, Some(history), &changes.found, criteria, judgements, &|| None)
 }
 
 /// Combines the checker judgements with the run-level judgements and coverage. `loaded_history` is the
 /// history, if it is in memory. `read_capture` is called only if there is a violation.
 fn conclude(
-    run: &Replayed<'_>,
+    run: &StreamedRun<'_>,
     loaded_history: Option<&History>,
     leadership: &Leadership,
     criteria: &VerdictCriteria,
@@ -122,7 +122,7 @@ fn conclude(
 
 /// Adds the run-level judgements to the checker judgements.
 fn judge_properties(
-    run: &Replayed<'_>,
+    run: &StreamedRun<'_>,
     loaded_history: Option<&History>,
     checkers: &[Box<dyn Checker>],
     judgements: BTreeMap<String, Judgement>,
@@ -139,7 +139,7 @@ fn judge_properties(
     let mut verdict = TestVerdict::compose(judgements);
 
     // Each pass rereads a long history from disk, so collect the data for three judgements in one pass.
-    let mut malformed = responses::Malformed::default();
+    let mut malformed = responses::MalformedResponses::default();
     let mut final_phase = FinalPhase::new(run.info);
     let mut client_errors = clients::ClientErrors::default();
     run.history.each(&mut |operation| {
@@ -232,7 +232,7 @@ fn mark_expected(info: &RunInfo, verdict: &mut TestVerdict) {
 
 /// Adds run-level context to the findings: the number of clients and, for violations, a refined kind and suspect
 /// faults.
-fn add_context(run: &Replayed<'_>, read_capture: &dyn Fn() -> Option<Capture>, verdict: &mut TestVerdict) {
+fn add_context(run: &StreamedRun<'_>, read_capture: &dyn Fn() -> Option<Capture>, verdict: &mut TestVerdict) {
     let mut violations = Vec::new();
     for finding in verdict.checkers.values_mut().flat_map(|judgement| &mut judgement.findings) {
         finding.concurrency = Some(run.info.concurrency() as u64);

@@ -11,14 +11,14 @@ use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome};
 use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION, Programs};
 
 use super::probe::ERROR_LENGTH;
-use super::recorded_run::Replayed;
+use super::recorded_run::StreamedRun;
 
 /// The minimum number of failed writes that proves an outage.
 const MIN_ATTEMPTS: usize = 5;
 
 /// Adds a violation if a generated fault timed out waiting for recovery, and no write was served within the liveness
 /// limit.
-pub(super) fn judge_outages(run: &Replayed<'_>, judgement: &mut Judgement) {
+pub(super) fn judge_outages(run: &StreamedRun<'_>, judgement: &mut Judgement) {
     // Scripts report their own timeouts, and a custom workload's errors may originate in its client.
     if run.info.simulated || run.schedule.seed.is_none() || run.info.workload == Programs::WORKLOAD {
         return;
@@ -51,7 +51,7 @@ pub(super) fn judge_outages(run: &Replayed<'_>, judgement: &mut Judgement) {
 }
 
 /// Returns whether the controller was stalled for much of a period, in which case the nodes probably were too.
-fn was_stalled(run: &Replayed<'_>, period_ns: &Range<u64>) -> bool {
+fn was_stalled(run: &StreamedRun<'_>, period_ns: &Range<u64>) -> bool {
     let stalled_ns = run.info.stalled_ns(Interval { start_ns: period_ns.start, end_ns: period_ns.end });
     stalled_ns >= period_ns.end.saturating_sub(period_ns.start) / 4
 }
@@ -59,7 +59,7 @@ fn was_stalled(run: &Replayed<'_>, period_ns: &Range<u64>) -> bool {
 /// Returns the nodes that acknowledged a write before the first fault, provided that there are several and that no
 /// other node failed a request. Otherwise, only some roles accept writes, and a fault may permanently move such a role
 /// to another node.
-fn usual_writers(run: &Replayed<'_>) -> Vec<String> {
+fn usual_writers(run: &StreamedRun<'_>) -> Vec<String> {
     let first_fault_ns = run.history.faults().iter().map(|fault| fault.start_ns).min();
     let mut writers = BTreeSet::new();
     let mut failing = BTreeSet::new();

@@ -54,9 +54,9 @@ pub(super) fn judge_probe(
     }
 
     // Report nodes with the same problem together.
-    let mut groups: BTreeMap<Shortfall<'_>, Vec<&NodeLivenessResults>> = BTreeMap::new();
+    let mut groups: BTreeMap<ServiceGap<'_>, Vec<&NodeLivenessResults>> = BTreeMap::new();
     for node in &probed.nodes {
-        if let Some(mut shortfall) = Shortfall::new(node, probed, &failing, history) {
+        if let Some(mut shortfall) = ServiceGap::new(node, probed, &failing, history) {
             // Even if followers serve, a node may reject some operation types by design, for example when its disk is
             // full.
             shortfall.may_be_follower &= !followers_served || shortfall.kind.is_some();
@@ -107,7 +107,7 @@ fn judge_kind(
 
 /// What a node failed to serve in the probe. Nodes with equal values share one finding.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Shortfall<'a> {
+struct ServiceGap<'a> {
     /// An operation type that the node does not serve, or `None` if it serves nothing.
     kind: Option<&'a str>,
     /// Whether the node rejected such a request, and being a follower could explain that.
@@ -117,7 +117,7 @@ struct Shortfall<'a> {
     has_stopped: bool,
 }
 
-impl<'a> Shortfall<'a> {
+impl<'a> ServiceGap<'a> {
     /// Returns what a node failed to serve, or `None` if it behaved as expected.
     ///
     /// `failing` lists the operation types that no node serves. These are not blamed on individual nodes.

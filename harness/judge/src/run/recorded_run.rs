@@ -21,4 +21,4 @@ pub struct RecordedRun<'a, H: ?Sized = History> {
 }
 
 /// A recorded run whose history may be streamed from disk, because it is too large for memory.
-pub(crate) type Replayed<'a> = RecordedRun<'a, dyn OperationSource + 'a>;
+pub(crate) type StreamedRun<'a> = RecordedRun<'a, dyn OperationSource + 'a>;

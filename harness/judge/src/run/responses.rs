@@ -9,12 +9,12 @@ use ordalia_store::record::{MALFORMED_RESPONSE, ParsedResponses};
 
 /// The malformed responses in a history.
 #[derive(Default)]
-pub(super) struct Malformed {
+pub(super) struct MalformedResponses {
     first: Option<Operation>,
     count: usize,
 }
 
-impl Malformed {
+impl MalformedResponses {
     /// Adds an operation. Operations must be added in invocation order.
     pub fn add(&mut self, op: &Operation) {
         if op.has_error(MALFORMED_RESPONSE) {

@@ -62,7 +62,7 @@ pub(super) struct StatusJudge<'a> {
     leaders: BTreeMap<(&'a str, u64), (NodeId, u64)>,
     /// The leadership claims that may be torn reads, as `(term, node)`.
     doubtful_claims: BTreeSet<(u64, NodeId)>,
-    nodes: BTreeMap<NodeId, Seen>,
+    nodes: BTreeMap<NodeId, NodeState>,
     /// The highest term reported in each replica set.
     highest_terms: BTreeMap<&'a str, u64>,
     terms: u64,
@@ -72,14 +72,14 @@ pub(super) struct StatusJudge<'a> {
 
 /// A term or commit index that a node reported, and the time of the sample.
 #[derive(Clone, Copy)]
-struct Since {
+struct Reading {
     value: u64,
     time: u64,
 }
 
 /// A response in which a node claims to be the leader.
 #[derive(Clone, Copy)]
-struct Claim {
+struct LeadershipClaim {
     term: u64,
     time: u64,
     /// Whether the previous response had a lower term.
@@ -88,7 +88,7 @@ struct Claim {
 
 /// What the samples so far have shown about one node.
 #[derive(Default)]
-struct Seen {
+struct NodeState {
     /// The time of the node's last sample. Samples are timestamped at the end of a polling round, so the
     /// response was produced between the previous sample and this one.
     sampled: u64,
@@ -114,12 +114,12 @@ struct Seen {
     /// The most recently reported term.
     last_term: Option<u64>,
     /// The leadership claim in the last response, which is judged when the next response arrives.
-    claim: Option<Claim>,
+    claim: Option<LeadershipClaim>,
     /// The current process's latest term. Like `commit_index`, it is cleared when the node may have restarted.
-    term: Option<Since>,
-    commit_index: Option<Since>,
+    term: Option<Reading>,
+    commit_index: Option<Reading>,
     /// The highest term that the node must remember after a restart.
-    durable_term: Option<Since>,
+    durable_term: Option<Reading>,
 }
 
 impl<'a> StatusJudge<'a> {
@@ -161,7 +161,7 @@ impl<'a> StatusJudge<'a> {
             seen.durable_term = None;
         }
         if let Some(term) = status.as_ref().and_then(|status| status.term) {
-            self.add_term(node, &mut seen, Since { value: term, time });
+            self.add_term(node, &mut seen, Reading { value: term, time });
             if let Some(claim) = seen.claim.take() {
                 let is_repeated = is_leader && term == claim.term;
                 let has_risen = claim.follows_lower_term || term > claim.term;
@@ -169,7 +169,7 @@ impl<'a> StatusJudge<'a> {
             }
             if is_leader && Some(term) > seen.forgotten_term {
                 let follows_lower_term = seen.last_term.is_some_and(|last| last < term);
-                seen.claim = Some(Claim { term, time, follows_lower_term });
+                seen.claim = Some(LeadershipClaim { term, time, follows_lower_term });
             }
             seen.last_term = Some(term);
         }
@@ -183,9 +183,9 @@ impl<'a> StatusJudge<'a> {
                 "commit index",
                 node,
                 seen.commit_index,
-                Since { value, time },
+                Reading { value, time },
             );
-            seen.commit_index = Some(Since { value, time });
+            seen.commit_index = Some(Reading { value, time });
         }
 
         if has_answered {
@@ -196,7 +196,7 @@ impl<'a> StatusJudge<'a> {
         self.nodes.insert(node, seen);
     }
 
-    fn add_term(&mut self, node: NodeId, seen: &mut Seen, now: Since) {
+    fn add_term(&mut self, node: NodeId, seen: &mut NodeState, now: Reading) {
         self.terms += 1;
         let highest_term = self.highest_terms.entry(self.info.replica_set_of(node)).or_default();
         *highest_term = now.value.max(*highest_term);
@@ -212,7 +212,7 @@ impl<'a> StatusJudge<'a> {
         seen.term = if now.value > 0 { Some(since) } else { None };
     }
 
-    fn add_claim(&mut self, node: NodeId, claim: Claim, may_be_torn: bool) {
+    fn add_claim(&mut self, node: NodeId, claim: LeadershipClaim, may_be_torn: bool) {
         if may_be_torn {
             self.doubtful_claims.insert((claim.term, node));
         } else {
@@ -271,8 +271,8 @@ impl<'a> StatusJudge<'a> {
     }
 
     /// Reports a violation of the given `kind` if a node's term or commit index decreased. `what` names the value.
-    fn require_rise(&mut self, kind: &str, what: &str, id: NodeId, before: Option<Since>, now: Since) {
-        if let Some(Since { value, time }) = before.filter(|before| before.value > now.value) {
+    fn require_rise(&mut self, kind: &str, what: &str, id: NodeId, before: Option<Reading>, now: Reading) {
+        if let Some(Reading { value, time }) = before.filter(|before| before.value > now.value) {
             let name = node(&id.to_string());
             let lower = now.value;
             self.broken(
@@ -295,7 +295,7 @@ impl<'a> StatusJudge<'a> {
     }
 
     /// Whether a node may have restarted since its last response. Exits are recorded before the restart.
-    fn may_have_restarted(&self, node: NodeId, seen: &Seen, pid: Option<i32>, now_ns: u64) -> bool {
+    fn may_have_restarted(&self, node: NodeId, seen: &NodeState, pid: Option<i32>, now_ns: u64) -> bool {
         let mut exits = self.info.deaths.iter().chain(&self.info.restarts);
         // A rolling restart is long, but each node runs undisturbed for most of it, so trust an unchanged PID.
         let is_same_process = pid.is_some() && pid == seen.pid;
@@ -306,7 +306,7 @@ impl<'a> StatusJudge<'a> {
     }
 
     /// Applies the faults that have started since the node's last sample.
-    fn note_faults(&self, node: NodeId, seen: &mut Seen, now_ns: u64) {
+    fn note_faults(&self, node: NodeId, seen: &mut NodeState, now_ns: u64) {
         for fault in self.faults[seen.faults..].iter().take_while(|fault| fault.start_ns <= now_ns) {
             seen.faults += 1;
             if hits(fault, node) {

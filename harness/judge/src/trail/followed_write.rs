@@ -31,7 +31,7 @@ pub struct FollowedWrite {
 
 /// A value and its key. The key is `None` if the workload has a single object.
 #[derive(Clone, Copy, PartialEq)]
-struct Datum<'a> {
+struct KeyValue<'a> {
     key: Option<&'a Value>,
     value: &'a Value,
 }
@@ -123,7 +123,7 @@ pub(super) fn sample_values(history: &dyn OperationSource, info: &RunInfo) -> Ve
 /// Returns the value to trace, and its write if the finding cites it. This is the expected value if there is one.
 /// Otherwise, it comes from the latest cited operation other than the offending one, whose effect is either missing or
 /// unexpected.
-fn choose<'a>(finding: &'a Finding, cited: &[&'a Operation]) -> Option<(Option<&'a Operation>, Datum<'a>)> {
+fn choose<'a>(finding: &'a Finding, cited: &[&'a Operation]) -> Option<(Option<&'a Operation>, KeyValue<'a>)> {
     // If a duplicated write was rejected the second time, the offending operation is the write itself.
     let is_wrong = |operation: &&&Operation| Some(operation.invoke_index) == finding.facts.wrong;
     if let Some(wrong) =
@@ -133,7 +133,7 @@ fn choose<'a>(finding: &'a Finding, cited: &[&'a Operation]) -> Option<(Option<&
         return Some((Some(wrong), *datum));
     }
 
-    let is_expected = |datum: &Datum<'_>| {
+    let is_expected = |datum: &KeyValue<'_>| {
         finding.facts.expected.contains(datum.value)
             && finding.facts.key.as_ref().is_none_or(|key| datum.key == Some(key))
     };
@@ -153,7 +153,7 @@ fn choose<'a>(finding: &'a Finding, cited: &[&'a Operation]) -> Option<(Option<&
         return Some((Some(operation), *datum));
     }
     is_scalar(&operation.output)
-        .then_some((None, Datum { key: operation.key.as_ref(), value: &operation.output }))
+        .then_some((None, KeyValue { key: operation.key.as_ref(), value: &operation.output }))
 }
 
 /// Chooses among the many values that transactions write, most of which are irrelevant to the finding. Prefers a value
@@ -162,7 +162,7 @@ fn choose<'a>(finding: &'a Finding, cited: &[&'a Operation]) -> Option<(Option<&
 fn choose_in_transactions<'a>(
     finding: &Finding,
     cited: &[&'a Operation],
-) -> Option<(&'a Operation, Datum<'a>)> {
+) -> Option<(&'a Operation, KeyValue<'a>)> {
     let mut missed = None;
     let mut returned = None;
     for &write in cited {
@@ -196,10 +196,10 @@ fn steps<'a>(operation: &Operation, value: &'a Value) -> &'a [Value] {
 
 /// Returns the values that an operation may write. For an array input, such as a cas's `[from, to]`, this is the last
 /// element.
-fn written(operation: &Operation) -> Vec<Datum<'_>> {
+fn written(operation: &Operation) -> Vec<KeyValue<'_>> {
     if operation.f == "txn" {
         let writes = steps(operation, &operation.input).iter().filter(|step| !is_read_step(step));
-        return writes.map(|step| Datum { key: Some(&step[1]), value: &step[2] }).collect();
+        return writes.map(|step| KeyValue { key: Some(&step[1]), value: &step[2] }).collect();
     }
     let value = match &operation.input {
         Value::Array(arguments) => arguments.last(),
@@ -207,11 +207,11 @@ fn written(operation: &Operation) -> Vec<Datum<'_>> {
         scalar => Some(scalar),
     };
     let value = value.filter(|value| is_scalar(value) && operation.f != "read");
-    Vec::from_iter(value.map(|value| Datum { key: operation.key.as_ref(), value }))
+    Vec::from_iter(value.map(|value| KeyValue { key: operation.key.as_ref(), value }))
 }
 
 /// Returns whether an operation read the value.
-fn returns(operation: &Operation, datum: Datum<'_>) -> bool {
+fn returns(operation: &Operation, datum: KeyValue<'_>) -> bool {
     let contains = |result: &Value| {
         result == datum.value || result.as_array().is_some_and(|all| all.contains(datum.value))
     };

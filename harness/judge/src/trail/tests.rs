@@ -29,7 +29,7 @@ pub(crate) fn operation(f: &str, node: &str, time_ns: u64, value: Value) -> Oper
 }
 
 /// A run with one finding. Its history starts with an unrelated write of 7000016.
-pub(crate) struct Scene {
+pub(crate) struct Scenario {
     pub kind: &'static str,
     pub write: Operation,
     pub read: Operation,
@@ -38,7 +38,7 @@ pub(crate) struct Scene {
     pub capture: Capture,
 }
 
-impl Default for Scene {
+impl Default for Scenario {
     fn default() -> Self {
         Self {
             kind: LinearizabilityFailure::LOST_WRITE,
@@ -50,7 +50,7 @@ impl Default for Scene {
     }
 }
 
-impl Scene {
+impl Scenario {
     pub(crate) fn send(mut self, time_ns: u64, [from, to]: [u16; 2], bytes: &str) -> Self {
         self.capture.has_peer_traffic = true;
         self.capture.traffic.push(Transfer {
@@ -134,39 +134,39 @@ const SYNC: FileOperation = FileOperation::Sync { has_failed: false };
 #[test]
 fn only_the_first_delivery_on_a_link_is_a_step() {
     let scene =
-        Scene::default().send(102, [1, 2], VALUE).send(103, [1, 3], "7000018").send(104, [1, 2], VALUE);
+        Scenario::default().send(102, [1, 2], VALUE).send(103, [1, 3], "7000018").send(104, [1, 2], VALUE);
     assert_eq!(scene.events(), [TrailEvent::Sent { to: NodeId::new(2), arrived_ns: Some(102) }]);
 }
 
 #[test]
 fn a_value_that_is_split_between_packets_is_found() {
-    let scene = Scene::default().send(102, [1, 2], "put 7000").send(103, [1, 2], "017\n");
+    let scene = Scenario::default().send(102, [1, 2], "put 7000").send(103, [1, 2], "017\n");
     assert_eq!(scene.trail().holders(900).len(), 2);
 }
 
 #[test]
 fn trail_is_complete_only_if_control_values_are_visible() {
-    let visibility = |earlier| Scene::default().send(12, [1, 2], earlier).trail().traffic;
+    let visibility = |earlier| Scenario::default().send(12, [1, 2], earlier).trail().traffic;
     assert_eq!(["put 7000016", "chg 2555561"].map(visibility), [Visibility::Complete, Visibility::Encoded]);
 }
 
 #[test]
 fn trail_is_incomplete_if_only_forwarded_requests_are_visible() {
-    let forwarded = || Scene::default().send(102, [1, 2], VALUE);
+    let forwarded = || Scenario::default().send(102, [1, 2], VALUE);
     let visibility = |replicated| forwarded().send(103, [2, 3], replicated).trail().traffic;
     assert_eq!([VALUE, "2555562"].map(visibility), [Visibility::Complete, Visibility::Encoded]);
 }
 
 #[test]
 fn a_gap_after_the_write_makes_the_trail_incomplete() {
-    let mut scene = Scene::default().send(102, [1, 2], VALUE);
+    let mut scene = Scenario::default().send(102, [1, 2], VALUE);
     scene.capture.traffic.note_gap(105);
     assert_eq!(scene.trail().traffic, Visibility::Overflowed);
 }
 
 #[test]
 fn a_short_value_is_followed_only_during_its_write() {
-    let scene = Scene { write: operation("write", "n1", 100, json!(3)), ..Scene::default() };
+    let scene = Scenario { write: operation("write", "n1", 100, json!(3)), ..Scenario::default() };
     let trail = scene.send(102, [1, 2], "add 3").send(200, [1, 3], "term 3").trail();
     assert_eq!((trail.steps.len(), trail.traffic), (1, Visibility::Ambiguous));
 }
@@ -174,13 +174,13 @@ fn a_short_value_is_followed_only_during_its_write() {
 #[test]
 fn write_step_records_the_next_sync() {
     let scene =
-        Scene::default().file(101, 1, SYNC).store(102, 1, RECORD).file(300, 1, SYNC).file(400, 1, SYNC);
+        Scenario::default().file(101, 1, SYNC).store(102, 1, RECORD).file(300, 1, SYNC).file(400, 1, SYNC);
     assert_eq!(scene.events(), [written(Some(300))]);
 }
 
 #[test]
 fn sync_after_a_power_loss_does_not_save_the_value() {
-    let scene = Scene::default().store(102, 1, RECORD).discard(200, 1, [RECORD, ""]).file(300, 1, SYNC);
+    let scene = Scenario::default().store(102, 1, RECORD).discard(200, 1, [RECORD, ""]).file(300, 1, SYNC);
     assert_eq!(
         scene.events(),
         [written(None), TrailEvent::Discarded { path: "wal".to_owned(), is_entry: false }]
@@ -189,21 +189,21 @@ fn sync_after_a_power_loss_does_not_save_the_value() {
 
 #[test]
 fn discarding_adjacent_bytes_does_not_discard_the_value() {
-    let scene = Scene::default().store(102, 1, RECORD).discard(200, 1, ["put 7000017 put 7000018", RECORD]);
+    let scene = Scenario::default().store(102, 1, RECORD).discard(200, 1, ["put 7000017 put 7000018", RECORD]);
     assert_eq!(scene.events(), [written(None)]);
 }
 
 #[test]
 fn truncation_is_a_step_only_if_it_removes_the_value() {
     let truncate =
-        |length| Scene::default().store(102, 1, RECORD).file(200, 1, FileOperation::Truncate(length));
+        |length| Scenario::default().store(102, 1, RECORD).file(200, 1, FileOperation::Truncate(length));
     assert_eq!(truncate(111).events().len(), 1);
     assert_eq!(truncate(100).events()[1], TrailEvent::Truncated("wal".to_owned()));
 }
 
 #[test]
 fn cited_read_is_traced_back_to_its_write() {
-    let scene = Scene::default();
+    let scene = Scenario::default();
     let seen = operation("read", "n3", 500, json!(7_000_017));
     let history = History {
         events: Vec::new(),
@@ -226,7 +226,7 @@ fn transaction_trail_follows_the_missed_value() {
 
 #[test]
 fn files_are_unused_if_they_are_only_synced() {
-    assert_eq!(Scene::default().file(101, 1, SYNC).trail().files, Visibility::Unused);
+    assert_eq!(Scenario::default().file(101, 1, SYNC).trail().files, Visibility::Unused);
 }
 
 #[test]
@@ -234,6 +234,6 @@ fn duplicated_write_trail_follows_the_rejected_request() {
     let read =
         Operation { outcome: Outcome::Fail, ..operation("cas", "n2", 900, json!([7_000_017, 7_000_018])) };
     let subject =
-        Scene { kind: LinearizabilityFailure::DUPLICATED_WRITE, read, ..Scene::default() }.trail().subject;
+        Scenario { kind: LinearizabilityFailure::DUPLICATED_WRITE, read, ..Scenario::default() }.trail().subject;
     assert_eq!((subject.value, subject.is_missed), (json!(7_000_018), false));
 }

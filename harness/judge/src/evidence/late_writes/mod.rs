@@ -8,7 +8,7 @@ mod tails;
 use std::collections::BTreeMap;
 
 use foldhash::{HashMap, HashSet};
-pub(crate) use tails::LateEvidence;
+pub(crate) use tails::LateWriteEvidence;
 
 use ordalia_history::verdict::wording::{at, describe, node};
 use ordalia_history::verdict::{Judgement, WRITING_TXN, is_read_step, message, operation_kind, rows_read};
@@ -36,7 +36,7 @@ impl Access<'_> {
 
 /// What an access does to its key.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Mode {
+enum AccessKind {
     Read,
     Write,
     /// A compare-and-set. It can hide a write from the next read, but does not show that plain writes are stored.
@@ -45,24 +45,24 @@ enum Mode {
 }
 
 /// Visits a client operation's updates if they may have taken effect, and its reads if it succeeded.
-fn each_access<'a>(operation: &'a Operation, mut visit: impl FnMut(Mode, Access<'a>)) {
+fn each_access<'a>(operation: &'a Operation, mut visit: impl FnMut(AccessKind, Access<'a>)) {
     match (operation.f.as_str(), &operation.key) {
         _ if operation.outcome == Outcome::Fail => {}
         ("txn", _) => each_access_of_transaction(operation, visit),
-        ("write", Some(key)) => visit(Mode::Write, Access { operation, key, value: &operation.input }),
-        ("cas", Some(key)) => visit(Mode::Replace, Access { operation, key, value: &operation.input[1] }),
-        ("delete", Some(key)) => visit(Mode::Delete, Access { operation, key, value: &Value::Null }),
+        ("write", Some(key)) => visit(AccessKind::Write, Access { operation, key, value: &operation.input }),
+        ("cas", Some(key)) => visit(AccessKind::Replace, Access { operation, key, value: &operation.input[1] }),
+        ("delete", Some(key)) => visit(AccessKind::Delete, Access { operation, key, value: &Value::Null }),
         ("read", Some(key)) if operation.outcome == Outcome::Ok => {
             // Some reads return a version or a guarantee after the value.
             let value = operation.output.get(0).unwrap_or(&operation.output);
-            visit(Mode::Read, Access { operation, key, value });
+            visit(AccessKind::Read, Access { operation, key, value });
         }
         _ => {}
     }
 }
 
 /// Visits a transaction's external reads, followed by its last write to each key.
-fn each_access_of_transaction<'a>(operation: &'a Operation, mut visit: impl FnMut(Mode, Access<'a>)) {
+fn each_access_of_transaction<'a>(operation: &'a Operation, mut visit: impl FnMut(AccessKind, Access<'a>)) {
     let is_ok = operation.outcome == Outcome::Ok;
     let mut own = Vec::<Access<'a>>::new();
     for step in operation.steps() {
@@ -73,13 +73,13 @@ fn each_access_of_transaction<'a>(operation: &'a Operation, mut visit: impl FnMu
         } else if is_ok {
             for (key, value) in rows_read(step) {
                 if own.iter().all(|write| write.key != key) {
-                    visit(Mode::Read, Access { operation, key, value });
+                    visit(AccessKind::Read, Access { operation, key, value });
                 }
             }
         }
     }
     for write in own {
-        visit(Mode::Write, write);
+        visit(AccessKind::Write, write);
     }
 }
 
@@ -107,10 +107,10 @@ impl<'a> Accesses<'a> {
         let mut accesses = Self::default();
         for operation in operations {
             each_access(operation, |mode, access| match mode {
-                Mode::Read => accesses.reads.push(access),
-                Mode::Write => accesses.writes.push(access),
-                Mode::Replace => accesses.replacements.push(access),
-                Mode::Delete => {
+                AccessKind::Read => accesses.reads.push(access),
+                AccessKind::Write => accesses.writes.push(access),
+                AccessKind::Replace => accesses.replacements.push(access),
+                AccessKind::Delete => {
                     let deletes = accesses.deletes.entry(access.key).or_default();
                     let earlier = deletes.last().map_or(0, |(_, end)| *end);
                     deletes.push((operation.invoke_index, access.end().max(earlier)));
@@ -205,7 +205,7 @@ impl<'a> Observations<'a> {
 /// Makes the verdict unknown if, after some point, no read observed the writes acknowledged by the cluster or
 /// by one node.
 ///
-/// `operations` contains client operations, and may omit any that [`LateEvidence`] has shown to be
+/// `operations` contains client operations, and may omit any that [`LateWriteEvidence`] has shown to be
 /// irrelevant.
 fn judge_late_writes(operations: &[Operation], judgement: &mut Judgement) {
     let accesses = Accesses::new(operations);
@@ -293,7 +293,7 @@ mod tests {
     }
 
     fn in_passes(operations: Vec<Operation>) -> Judgement {
-        let mut evidence = LateEvidence::default();
+        let mut evidence = LateWriteEvidence::default();
         let mut judgement = Judgement::new(Verdict::Valid);
         for one in &operations {
             evidence.add(one);

@@ -9,14 +9,14 @@ use std::collections::BTreeMap;
 
 use foldhash::{HashMap, HashSet};
 
-use super::{Access, ENOUGH_MISSED, Mode, each_access, is_read_only, judge_late_writes, shown};
+use super::{Access, ENOUGH_MISSED, AccessKind, each_access, is_read_only, judge_late_writes, shown};
 use crate::evidence::keys::update;
 use ordalia_history::verdict::{Judgement, OperationSource};
 use ordalia_history::{Name, Operation, Outcome, Value};
 
 /// A write's position in a sequence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
+struct Position {
     invoke_index: u64,
     /// The number of earlier successful writes in the sequence. Only successful writes can be missed.
     ok_before: u64,
@@ -27,18 +27,18 @@ struct Place {
 #[derive(Debug, Default)]
 struct Sequence {
     ok: u64,
-    tail: Option<Place>,
+    tail: Option<Position>,
 }
 
 impl Sequence {
-    fn push(&mut self, write: &Operation) -> Place {
-        let place = Place { invoke_index: write.invoke_index, ok_before: self.ok };
+    fn push(&mut self, write: &Operation) -> Position {
+        let place = Position { invoke_index: write.invoke_index, ok_before: self.ok };
         self.ok += u64::from(write.outcome == Outcome::Ok);
         self.tail.get_or_insert(place);
         place
     }
 
-    fn mark_shown(&mut self, place: Place) {
+    fn mark_shown(&mut self, place: Position) {
         self.tail = self.tail.max(Some(place));
     }
 
@@ -53,26 +53,26 @@ impl Sequence {
 
 /// A write that no read-only operation has observed yet, and its position in each sequence.
 #[derive(Debug)]
-struct Unseen {
+struct UnobservedWrite {
     value: Value,
-    among_all: Place,
-    among_overwrites: Option<Place>,
-    at_node: Option<(Name, Place)>,
+    among_all: Position,
+    among_overwrites: Option<Position>,
+    at_node: Option<(Name, Position)>,
 }
 
 #[derive(Debug, Default)]
-struct Key {
+struct KeyState {
     /// The history index at which the first successful write completed.
     first_end: Option<u64>,
     /// The latest write, until a read-only operation observes it. Boxed, because it is `None` for most keys in a long
     /// run.
-    last: Option<Box<Unseen>>,
+    last: Option<Box<UnobservedWrite>>,
 }
 
 /// Tracks the tail of each sequence of writes.
 #[derive(Debug, Default)]
-pub(crate) struct LateEvidence {
-    keys: HashMap<Value, Key>,
+pub(crate) struct LateWriteEvidence {
+    keys: HashMap<Value, KeyState>,
     all: Sequence,
     /// The same writes as `all`, but counting only observations by read-only operations.
     for_read_only: Sequence,
@@ -80,13 +80,13 @@ pub(crate) struct LateEvidence {
     by_node: BTreeMap<Name, Sequence>,
 }
 
-impl LateEvidence {
+impl LateWriteEvidence {
     /// Adds a client operation. Operations must be added in invocation order.
     pub fn add(&mut self, operation: &Operation) {
         each_access(operation, |mode, access| match mode {
-            Mode::Read => self.read(&access),
-            Mode::Write => self.write(&access),
-            Mode::Replace | Mode::Delete => {}
+            AccessKind::Read => self.read(&access),
+            AccessKind::Write => self.write(&access),
+            AccessKind::Replace | AccessKind::Delete => {}
         });
     }
 
@@ -97,14 +97,14 @@ impl LateEvidence {
             self.for_read_only.push(operation);
             let at_node =
                 |name: &Name| (name.clone(), self.by_node.entry(name.clone()).or_default().push(operation));
-            let last = Unseen {
+            let last = UnobservedWrite {
                 value: write.value.clone(),
                 among_all: self.all.push(operation),
                 among_overwrites: (first_end < operation.invoke_index)
                     .then(|| self.overwrites.push(operation)),
                 at_node: operation.node.as_ref().map(at_node),
             };
-            *key = Key { first_end: Some(first_end), last: Some(Box::new(last)) };
+            *key = KeyState { first_end: Some(first_end), last: Some(Box::new(last)) };
         });
     }
 
@@ -162,7 +162,7 @@ impl LateEvidence {
                 .any(|writes| writes.has_begun_tail(operation))
             {
                 each_access(operation, |mode, access| {
-                    if mode == Mode::Write {
+                    if mode == AccessKind::Write {
                         keys.insert(access.key.clone());
                     }
                 });

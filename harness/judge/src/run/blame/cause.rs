@@ -47,14 +47,14 @@ const OF_OPERATIONS: [Cause; 3] = [Cause::ClientEnded, Cause::ShortTimeout, Caus
 
 /// A set of client operations that received no response.
 #[derive(Default)]
-pub(super) struct Unanswered {
+pub(super) struct MissingResponses {
     pub count: usize,
     pub timed_out: usize,
     /// How many operations each cause in [`OF_OPERATIONS`] explains.
     explained: [usize; OF_OPERATIONS.len()],
 }
 
-impl Unanswered {
+impl MissingResponses {
     /// Returns the most common cause, provided that most of the operations are explained.
     pub fn main_cause(&self) -> Option<Cause> {
         let (cause, _) = OF_OPERATIONS.into_iter().zip(self.explained).max_by_key(|(_, count)| *count)?;
@@ -63,24 +63,24 @@ impl Unanswered {
 }
 
 /// Looks up external causes in a run's records. The history is read only if a finding requires it.
-pub(super) struct Evidence<'a> {
+pub(super) struct CauseEvidence<'a> {
     info: &'a RunInfo,
     history: &'a dyn OperationSource,
     schedule: &'a Schedule,
     answered_kinds: OnceCell<BTreeSet<Name>>,
 }
 
-impl<'a> Evidence<'a> {
+impl<'a> CauseEvidence<'a> {
     pub fn new(info: &'a RunInfo, schedule: &'a Schedule, history: &'a dyn OperationSource) -> Self {
         Self { info, schedule, history, answered_kinds: OnceCell::new() }
     }
 
     /// Returns the operations since `from_ns` that received no response, restricted to the finding's nodes
     /// and operation types if it specifies any.
-    pub fn unanswered(&self, facts: &FindingEvidence, from_ns: u64) -> Unanswered {
+    pub fn unanswered(&self, facts: &FindingEvidence, from_ns: u64) -> MissingResponses {
         let kinds = self.kinds(|op| !op.received_response() && facts.operations.contains(&op.invoke_index));
         let is_at_node = |op: &Operation| facts.nodes.iter().any(|node| op.node.as_deref() == Some(node));
-        let mut unanswered = Unanswered::default();
+        let mut unanswered = MissingResponses::default();
         self.history.each_of_clients(&mut |op| {
             let is_relevant =
                 (facts.nodes.is_empty() || is_at_node(op)) && (kinds.is_empty() || kinds.contains(&op.f));

@@ -10,7 +10,7 @@ mod cause;
 mod tests;
 
 pub use cause::CONTROLLER_STALLED;
-use cause::{Cause, Evidence, Unanswered};
+use cause::{Cause, CauseEvidence, MissingResponses};
 use ordalia_history::verdict::wording::span;
 use ordalia_history::verdict::{Checker, Finding, Interval, Judgement, TestVerdict, Verdict, message};
 use ordalia_store::record::RunInfo;
@@ -19,7 +19,7 @@ use super::completion::NETWORK_NOT_HEALED;
 use super::liveness::{NOT_SETTLED, SETTLED_LATE};
 use super::names::{LIVENESS, REQUIRED_AVAILABILITY};
 use super::probe::{KIND_NOT_RECOVERED, NODE_NOT_RECOVERED};
-use super::recorded_run::Replayed;
+use super::recorded_run::StreamedRun;
 use crate::Stats;
 
 /// The evidence that a timing finding is based on.
@@ -28,7 +28,7 @@ enum Basis {
     /// The controller's readiness checks after the faults were healed.
     Heal,
     /// Responses missing from this time onwards, in nanoseconds since the load started.
-    Answers { from_ns: u64 },
+    Responses { from_ns: u64 },
     /// A deadline that the nodes missed.
     Deadline,
     /// A final state that is expected only if the cluster recovered.
@@ -38,22 +38,22 @@ enum Basis {
 /// Replaces each timing finding that the record explains. Simulated runs have no stalls, and have retries
 /// only for async services.
 pub(super) fn withdraw_explained(
-    run: &Replayed<'_>,
+    run: &StreamedRun<'_>,
     checkers: &[Box<dyn Checker>],
     verdict: &mut TestVerdict,
 ) {
     if run.info.simulated && run.info.retries.is_empty() {
         return;
     }
-    let evidence = Evidence::new(run.info, run.schedule, run.history);
+    let evidence = CauseEvidence::new(run.info, run.schedule, run.history);
     let load_end_ns = run.info.phases.first().map_or(0, |load| load.end_ns);
     let has_not_recovered = run.info.heal.as_ref().is_some_and(|heal| !heal.problems.is_empty());
     for (name, judgement) in &mut verdict.checkers {
         let checker = checkers.iter().find(|checker| checker.name() == name);
         let basis = |finding: &Finding| match (name.as_str(), finding.kind.as_str()) {
             (LIVENESS, NOT_SETTLED | SETTLED_LATE) | ("run", NETWORK_NOT_HEALED) => Some(Basis::Heal),
-            (LIVENESS | "recovery", _) => Some(Basis::Answers { from_ns: load_end_ns }),
-            (Stats::NAME | "availability" | REQUIRED_AVAILABILITY, _) => Some(Basis::Answers { from_ns: 0 }),
+            (LIVENESS | "recovery", _) => Some(Basis::Responses { from_ns: load_end_ns }),
+            (Stats::NAME | "availability" | REQUIRED_AVAILABILITY, _) => Some(Basis::Responses { from_ns: 0 }),
             _ if checker?.is_about_time(finding) => Some(Basis::Deadline),
             _ if has_not_recovered && checker?.relies_on_recovery(finding) => Some(Basis::Recovery),
             _ => None,
@@ -90,7 +90,7 @@ pub fn withdraw_unconverged(info: &RunInfo, checkers: &[Box<dyn Checker>], verdi
 fn review(
     name: &str,
     judgement: &mut Judgement,
-    evidence: &Evidence<'_>,
+    evidence: &CauseEvidence<'_>,
     basis: impl Fn(&Finding) -> Option<Basis>,
 ) {
     let mut causes = Vec::new();
@@ -124,7 +124,7 @@ fn review(
 
 /// Returns a finding's external cause, if any. The flag is true if there is none and most operations without
 /// a response timed out.
-fn explain(finding: &Finding, basis: Basis, evidence: &Evidence<'_>) -> (Option<Cause>, bool) {
+fn explain(finding: &Finding, basis: Basis, evidence: &CauseEvidence<'_>) -> (Option<Cause>, bool) {
     match basis {
         Basis::Heal => (evidence.explain_heal(finding.kind == SETTLED_LATE), false),
         Basis::Recovery => (evidence.explain_heal(false), false),
@@ -132,7 +132,7 @@ fn explain(finding: &Finding, basis: Basis, evidence: &Evidence<'_>) -> (Option<
             let evident_ns = finding.facts.interval.map_or(evidence.end_ns(), |interval| interval.end_ns);
             (evidence.stalled_shortly_before(evident_ns).then_some(Cause::Stall), false)
         }
-        Basis::Answers { from_ns } => {
+        Basis::Responses { from_ns } => {
             let window = window(finding, from_ns, evidence);
             let is_in_probe = finding.property == LIVENESS && evidence.stalled_in_probe();
             if is_in_probe || evidence.stalled_much(window) {
@@ -150,13 +150,13 @@ fn explain(finding: &Finding, basis: Basis, evidence: &Evidence<'_>) -> (Option<
 
 /// Attributes a finding to slow nodes based on the retries. The probe's requests are not in the history, so nothing
 /// else can explain its findings.
-fn explain_by_retries(finding: &Finding, unanswered: &Unanswered, evidence: &Evidence<'_>) -> Option<Cause> {
+fn explain_by_retries(finding: &Finding, unanswered: &MissingResponses, evidence: &CauseEvidence<'_>) -> Option<Cause> {
     let has_no_proof = finding.valid == Verdict::Unknown || unanswered.count == 0;
     (has_no_proof && evidence.are_slow(&finding.facts.nodes)).then_some(Cause::ShortTimeout)
 }
 
 /// Returns the time span from the start of a finding, or from `from_ns` if that is earlier, to the end of the run.
-fn window(finding: &Finding, from_ns: u64, evidence: &Evidence<'_>) -> Interval {
+fn window(finding: &Finding, from_ns: u64, evidence: &CauseEvidence<'_>) -> Interval {
     let start_ns = finding.facts.interval.map_or(from_ns, |interval| interval.start_ns.min(from_ns));
     // These findings are based on the probe, so include it. The final phase alone may last only milliseconds.
     let is_from_probe = [KIND_NOT_RECOVERED, NODE_NOT_RECOVERED].contains(&finding.kind.as_str());

@@ -52,9 +52,9 @@ fn history(error: &str, latency_ms: u64) -> History {
     History::new(events.enumerate().map(event).collect()).unwrap()
 }
 
-struct Progress;
+struct ProgressChecker;
 
-impl Checker for Progress {
+impl Checker for ProgressChecker {
     fn name(&self) -> &str {
         "progress"
     }
@@ -77,9 +77,9 @@ fn reviewed(info: &RunInfo, history: &History, (property, kind): (&str, &str), m
     let mut judgement = Judgement::new(Verdict::Valid);
     judgement.broken(kind, message);
     let mut verdict = TestVerdict::compose([(property.to_owned(), judgement.with_property(property))].into());
-    let run = Replayed { info, schedule: &Schedule::empty(2), faults: &[], history, is_torn: false };
-    withdraw_unconverged(run.info, &[Box::new(Progress)], &mut verdict);
-    withdraw_explained(&run, &[Box::new(Progress)], &mut verdict);
+    let run = StreamedRun { info, schedule: &Schedule::empty(2), faults: &[], history, is_torn: false };
+    withdraw_unconverged(run.info, &[Box::new(ProgressChecker)], &mut verdict);
+    withdraw_explained(&run, &[Box::new(ProgressChecker)], &mut verdict);
     let [finding] = &verdict.checkers[property].findings[..] else { panic!("{verdict:?}") };
     assert_eq!(verdict.valid, finding.valid);
     finding.clone()

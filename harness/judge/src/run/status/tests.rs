@@ -7,7 +7,7 @@ const SECOND: u64 = 1_000_000_000;
 
 /// A sample as `(second, node, status)`. The status is `(role, term, commit index)`, or `None` if there was no
 /// response.
-type Line = (u64, u16, Option<(&'static str, u64, u64)>);
+type Sample = (u64, u16, Option<(&'static str, u64, u64)>);
 
 fn reporting(reported: &[ReportedStatusField]) -> RunInfo {
     RunInfo { reported: reported.to_vec(), ..RunInfo::default() }
@@ -23,7 +23,7 @@ fn fault(effect: FaultEffect, second: u64) -> FaultWindow {
     FaultWindow { fault: 0, kind, effects: vec![effect], label, nodes, start_ns, end_ns }
 }
 
-fn judged(info: &RunInfo, faults: &[FaultWindow], lines: &[Line]) -> Judgement {
+fn judged(info: &RunInfo, faults: &[FaultWindow], lines: &[Sample]) -> Judgement {
     judged_with_pids(info, faults, lines, |_| None)
 }
 
@@ -31,7 +31,7 @@ fn judged(info: &RunInfo, faults: &[FaultWindow], lines: &[Line]) -> Judgement {
 fn judged_with_pids(
     info: &RunInfo,
     faults: &[FaultWindow],
-    lines: &[Line],
+    lines: &[Sample],
     pid: fn(u64) -> Option<i32>,
 ) -> Judgement {
     let mut judge = StatusJudge::new(info, faults.to_vec());
@@ -44,14 +44,14 @@ fn judged_with_pids(
     judge.finish()
 }
 
-fn kinds(faults: &[FaultWindow], lines: &[Line]) -> String {
+fn kinds(faults: &[FaultWindow], lines: &[Sample]) -> String {
     judged(&reporting(&[ReportedStatusField::Term, ReportedStatusField::CommitIndex]), faults, lines)
         .kinds()
         .join(" ")
 }
 
 /// Samples of n1 as a follower, one per second starting at 1 s, from `(term, commit index)` pairs.
-fn follower(numbers: &[(u64, u64)]) -> Vec<Line> {
+fn follower(numbers: &[(u64, u64)]) -> Vec<Sample> {
     (1..).zip(numbers).map(|(second, &(term, index))| (second, 1, Some(("follower", term, index)))).collect()
 }
 

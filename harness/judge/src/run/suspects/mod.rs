@@ -94,7 +94,7 @@ impl<'a> SuspectFaults<'a> {
         let wrong =
             cited.iter().copied().find(|operation| Some(operation.invoke_index) == finding.facts.wrong);
         let of_data = trail.map(|trail| {
-            trail_analysis::Case { faults: *self, candidates: &candidates, finding, wrong, trail }.suspects()
+            trail_analysis::TrailAnalysis { faults: *self, candidates: &candidates, finding, wrong, trail }.suspects()
         });
         match of_data {
             Some(suspects) if !suspects.is_empty() => suspects,

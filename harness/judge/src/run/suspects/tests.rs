@@ -1,4 +1,4 @@
-//! Tests which faults are suspected when a read misses a write in a three-node [`Scene`].
+//! Tests which faults are suspected when a read misses a write in a three-node [`Scenario`].
 
 use std::ops::Range;
 
@@ -8,7 +8,7 @@ use ordalia_store::record::FileOperation;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::trail::tests::{Scene, VALUE, operation};
+use crate::trail::tests::{Scenario, VALUE, operation};
 
 #[derive(Default)]
 struct Faults {
@@ -72,7 +72,7 @@ impl Faults {
             .collect()
     }
 
-    fn suspects_in(&self, scene: &Scene) -> Vec<(u64, FaultEvidence)> {
+    fn suspects_in(&self, scene: &Scenario) -> Vec<(u64, FaultEvidence)> {
         self.suspects(&scene.finding(), &[&scene.write, &scene.read], Some(&scene.trail()))
     }
 }
@@ -80,18 +80,18 @@ impl Faults {
 const ALL: &[&str] = &["n1", "n2", "n3"];
 
 /// A scenario in which values are recognizable in the captured traffic.
-fn with_visible_traffic() -> Scene {
-    Scene::default().send(12, [1, 2], "7000016").send(13, [1, 3], "7000016")
+fn with_visible_traffic() -> Scenario {
+    Scenario::default().send(12, [1, 2], "7000016").send(13, [1, 3], "7000016")
 }
 
 #[test]
 fn timing_alone_does_not_make_a_fault_suspect() {
-    assert_eq!(Faults::default().kill(120..200, &["n1"]).suspects_in(&Scene::default()), []);
+    assert_eq!(Faults::default().kill(120..200, &["n1"]).suspects_in(&Scenario::default()), []);
 }
 
 #[test]
 fn power_loss_that_discarded_the_value_is_preferred_to_a_larger_one() {
-    let scene = Scene::default().store(102, 1, VALUE).discard(510, 1, [VALUE, ""]);
+    let scene = Scenario::default().store(102, 1, VALUE).discard(510, 1, [VALUE, ""]);
     let faults =
         Faults::default().power_loss(200..300, &["n2", "n3"], 9_000).power_loss(500..600, &["n1"], 7);
     assert_eq!(faults.suspects_in(&scene), [(1, FaultEvidence::DiscardedValue)]);
@@ -99,7 +99,7 @@ fn power_loss_that_discarded_the_value_is_preferred_to_a_larger_one() {
 
 #[test]
 fn discarded_copy_is_ignored_if_a_majority_stored_the_value() {
-    let scene = Scene::default().store(102, 1, VALUE).store(103, 2, VALUE).store(104, 3, VALUE).discard(
+    let scene = Scenario::default().store(102, 1, VALUE).store(103, 2, VALUE).store(104, 3, VALUE).discard(
         510,
         1,
         [VALUE, ""],
@@ -110,7 +110,7 @@ fn discarded_copy_is_ignored_if_a_majority_stored_the_value() {
 #[test]
 fn discarded_copy_is_ignored_if_the_node_synced_another() {
     let synced =
-        Scene::default().store(102, 1, VALUE).file(103, 1, FileOperation::Sync { has_failed: false });
+        Scenario::default().store(102, 1, VALUE).file(103, 1, FileOperation::Sync { has_failed: false });
     let scene = synced.in_other_file().store(104, 1, VALUE).discard(510, 1, [VALUE, ""]);
     assert_eq!(Faults::default().power_loss(500..600, &["n1"], 7).suspects_in(&scene), []);
 }
@@ -118,7 +118,7 @@ fn discarded_copy_is_ignored_if_the_node_synced_another() {
 #[test]
 fn a_sync_after_the_restart_does_not_excuse_a_power_loss() {
     let suspects = |synced_ns| {
-        let scene = Scene::default().store(102, 1, VALUE).file(
+        let scene = Scenario::default().store(102, 1, VALUE).file(
             synced_ns,
             1,
             FileOperation::Sync { has_failed: false },
@@ -130,7 +130,7 @@ fn a_sync_after_the_restart_does_not_excuse_a_power_loss() {
 
 #[test]
 fn disk_fault_that_failed_the_sync_is_suspected() {
-    let scene = Scene::default().store(102, 1, VALUE).file(103, 1, FileOperation::Sync { has_failed: true });
+    let scene = Scenario::default().store(102, 1, VALUE).file(103, 1, FileOperation::Sync { has_failed: true });
     let faults = Faults::default().add(50..150, &[FaultEffect::DisturbsDisk], &["n1"], Default::default());
     assert_eq!(faults.suspects_in(&scene), [(0, FaultEvidence::FailedToStoreValue)]);
 }
@@ -139,7 +139,7 @@ fn disk_fault_that_failed_the_sync_is_suspected() {
 fn first_lossy_majority_power_loss_is_suspected_without_a_capture() {
     let faults = Faults::default().power_loss(200..250, &["n1"], 7).power_loss(300..350, ALL, 0);
     let faults = faults.power_loss(400..450, ALL, 7).power_loss(500..550, ALL, 7);
-    assert_eq!(faults.suspects_in(&Scene::default()), [(2, FaultEvidence::DiscardedData)]);
+    assert_eq!(faults.suspects_in(&Scenario::default()), [(2, FaultEvidence::DiscardedData)]);
 }
 
 #[test]
@@ -158,7 +158,7 @@ fn a_kill_is_suspected_only_if_no_other_node_had_the_value() {
 
 #[test]
 fn stale_read_is_attributed_to_the_fault_that_isolated_the_reader() {
-    let scene = Scene { kind: LinearizabilityFailure::STALE_READ, ..with_visible_traffic() };
+    let scene = Scenario { kind: LinearizabilityFailure::STALE_READ, ..with_visible_traffic() };
     let faults = Faults::default().isolate(40..800, 3).isolate(50..950, 2).kill(800..850, &["n2"]);
     assert_eq!(faults.suspects_in(&scene), [(1, FaultEvidence::IsolatedReader)]);
     assert_eq!(faults.suspects_in(&scene.send(102, [1, 2], VALUE)), []);
@@ -167,7 +167,7 @@ fn stale_read_is_attributed_to_the_fault_that_isolated_the_reader() {
 #[test]
 fn stale_read_is_attributed_to_a_delay_only_if_it_is_long_enough() {
     let read = operation("read", "n2", 5_000_000, Value::Null);
-    let scene = Scene { kind: LinearizabilityFailure::STALE_READ, read, ..with_visible_traffic() };
+    let scene = Scenario { kind: LinearizabilityFailure::STALE_READ, read, ..with_visible_traffic() };
     let suspects = |delay_ms| {
         let links = vec![Link { from: NodeId::new(1), to: NodeId::new(2) }];
         let delay = json!(Injection::Links { links, change: LinkChange::Delay { delay_ms, jitter_ms: 0 } });
@@ -181,14 +181,14 @@ fn stale_read_is_attributed_to_a_delay_only_if_it_is_long_enough() {
 #[test]
 fn a_stale_read_is_attributed_to_the_power_loss_that_discarded_the_newer_value() {
     let scene =
-        Scene { kind: LinearizabilityFailure::STALE_READ, ..Scene::default() }.discard(510, 1, [VALUE, ""]);
+        Scenario { kind: LinearizabilityFailure::STALE_READ, ..Scenario::default() }.discard(510, 1, [VALUE, ""]);
     let faults = Faults::default().power_loss(500..600, ALL, 7);
     assert_eq!(faults.suspects_in(&scene), [(0, FaultEvidence::DiscardedValue)]);
 }
 
 #[test]
 fn fault_before_the_last_successful_read_is_not_suspected() {
-    let scene = Scene { between: vec![operation("read", "n2", 400, json!(7_000_017))], ..Scene::default() };
+    let scene = Scenario { between: vec![operation("read", "n2", 400, json!(7_000_017))], ..Scenario::default() };
     let faults = Faults::default().kill(200..300, ALL).kill(500..600, ALL);
     assert_eq!(faults.suspects_in(&scene), [(1, FaultEvidence::FollowedLastRead)]);
 }
@@ -224,7 +224,7 @@ fn pause_is_suspected_only_if_it_stalled_an_operation() {
     let faults = Faults::default().add(50..5 * STALL_NS, &[FaultEffect::Pauses], &["n1"], Default::default());
     let suspects = |completed_ns| {
         let mut scene =
-            Scene { read: operation("read", "n2", 9 * STALL_NS, Value::Null), ..Scene::default() };
+            Scenario { read: operation("read", "n2", 9 * STALL_NS, Value::Null), ..Scenario::default() };
         scene.write.completed_ns = Some(completed_ns);
         faults.suspects_in(&scene)
     };
@@ -233,6 +233,6 @@ fn pause_is_suspected_only_if_it_stalled_an_operation() {
 
 #[test]
 fn initial_startup_failure_has_no_suspects() {
-    let scene = Scene { kind: Finding::FIRST_START, ..with_visible_traffic() };
+    let scene = Scenario { kind: Finding::FIRST_START, ..with_visible_traffic() };
     assert_eq!(Faults::default().isolate(50..400, 1).suspects_in(&scene), []);
 }

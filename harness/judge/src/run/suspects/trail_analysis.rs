@@ -14,7 +14,7 @@ use crate::{PowerLoss, Trail, TrailEvent, Visibility};
 const CATCH_UP_NS: u64 = 100_000_000;
 
 /// A finding, its trail, and the faults that could have caused it.
-pub(super) struct Case<'a, 'c> {
+pub(super) struct TrailAnalysis<'a, 'c> {
     pub faults: SuspectFaults<'a>,
     pub candidates: &'c [&'a FaultWindow],
     pub finding: &'c Finding,
@@ -23,7 +23,7 @@ pub(super) struct Case<'a, 'c> {
     pub trail: &'c Trail,
 }
 
-impl<'a> Case<'a, '_> {
+impl<'a> TrailAnalysis<'a, '_> {
     /// Returns the suspects with the strongest available evidence.
     pub(super) fn suspects(&self) -> Vec<Suspect<'a>> {
         let suspect =
