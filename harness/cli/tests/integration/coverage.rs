@@ -115,7 +115,7 @@ proptest! {
         prop_assume!(!complete.coverage().is_thin);
         prop_assert_eq!(complete.valid, Verdict::Valid);
 
-        for entry in complete.coverage().requirements.iter().filter(|entry| entry.need == RequirementScope::Run) {
+        for entry in complete.coverage().requirements.iter().filter(|entry| entry.scope == RequirementScope::Run) {
             let mut reduced = run.clone();
             let mut budget = Budget::default();
             remove_evidence(&entry.requirement, &mut reduced, &mut budget);
@@ -155,7 +155,7 @@ fn scope_of_missed_writes(percent: u64) -> RequirementScope {
     let coverage = verdict.coverage();
     let entry = coverage.requirements.iter().find(|entry| entry.requirement == requirement).unwrap();
     assert!(!entry.is_met());
-    entry.need
+    entry.scope
 }
 
 #[test]

@@ -88,7 +88,7 @@ struct Tally {
     /// The duration of each miss, in nanoseconds.
     misses_ns: Vec<u64>,
     /// The number of runs that had a miss and no completed failover.
-    runs_without: u64,
+    runs_without_failover: u64,
 }
 
 impl Tally {
@@ -117,7 +117,8 @@ impl FailoverTallies {
             } else if attempt.outcome == FailoverOutcome::Completed {
                 tally.slowest_ns = tally.slowest_ns.max(Some(attempt.waited_ns));
             }
-            tally.runs_without = u64::from(tally.slowest_ns.is_none() && !tally.misses_ns.is_empty());
+            tally.runs_without_failover =
+                u64::from(tally.slowest_ns.is_none() && !tally.misses_ns.is_empty());
         }
         Self(tallies)
     }
@@ -127,7 +128,7 @@ impl FailoverTallies {
             let tally = self.0.entry(requirement).or_default();
             tally.slowest_ns = tally.slowest_ns.max(added.slowest_ns);
             tally.misses_ns.extend(added.misses_ns);
-            tally.runs_without += added.runs_without;
+            tally.runs_without_failover += added.runs_without_failover;
         }
     }
 
@@ -147,7 +148,8 @@ impl FailoverTallies {
     /// Returns whether `tally` has enough misses to prevent a batch of `runs` runs from passing.
     fn has_repeated_misses(&self, tally: &Tally, runs: u64) -> bool {
         let all_unexplained: usize = self.0.values().map(Tally::unexplained).sum();
-        let is_frequent = tally.runs_without >= 2 && tally.runs_without * FREQUENT_ONE_IN >= runs;
+        let is_frequent =
+            tally.runs_without_failover >= 2 && tally.runs_without_failover * FREQUENT_ONE_IN >= runs;
         (tally.unexplained() > 0 && all_unexplained >= 2) || is_frequent
     }
 
@@ -199,12 +201,12 @@ pub(super) fn unresolved_misses<'a>(
 /// removing a follower looks like a successful failover, so consecutive attempts must have removed every possible
 /// leader.
 fn has_failed_over(info: &RunInfo, miss: &FailoverAttempt, later: &[FailoverAttempt]) -> bool {
-    let suspects = PossibleLeader::all(&info.all_groups(), miss.group.as_deref());
+    let possible_leaders = PossibleLeader::all(&info.all_groups(), miss.group.as_deref());
     let is_comparable = |attempt: &FailoverAttempt| {
         attempt.outcome == FailoverOutcome::Completed && attempt.requirement() == miss.requirement()
     };
     later.split(|attempt| !is_comparable(attempt)).any(|succession| {
-        suspects.iter().all(|suspect| match suspect {
+        possible_leaders.iter().all(|possible_leader| match possible_leader {
             PossibleLeader::Leader(_) => !succession.is_empty(),
             PossibleLeader::Node(node) => succession.iter().any(|attempt| attempt.node == *node),
         })

@@ -129,7 +129,7 @@ fn add_faults(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEnt
 fn add_round_events(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEntry>) {
     let rounds = schedule.faults.iter().filter(|timed| timed.round.is_some() && timed.origin.is_none());
     for trigger in BTreeSet::from_iter(rounds.flat_map(TimedFault::triggers)) {
-        let need = if schedule.seed.is_none() {
+        let scope = if schedule.seed.is_none() {
             RequirementScope::Run
         } else if trigger != TimedFault::ACKNOWLEDGED {
             // The generator does not know whether the system ever writes to disk or changes its leader.
@@ -139,7 +139,7 @@ fn add_round_events(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<Cover
         } else {
             RequirementScope::Run
         };
-        entries.push(CoverageEntry::new(Requirement::RoundEvent(trigger.to_owned()), need));
+        entries.push(CoverageEntry::new(Requirement::RoundEvent(trigger.to_owned()), scope));
     }
 }
 
@@ -189,13 +189,13 @@ fn add_failovers(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<Coverage
 
     let groups = info.all_groups();
     for group in failover_groups(info) {
-        let need = failover_need(info, schedule, &groups, &group);
-        entries.push(CoverageEntry::new(Requirement::Failover { group: group.clone(), cause: None }, need));
+        let scope = failover_scope(info, schedule, &groups, &group);
+        entries.push(CoverageEntry::new(Requirement::Failover { group: group.clone(), cause: None }, scope));
 
         // A fault that outlasts the known failover time must cause a failover. Otherwise, that time is too short for
         // this kind of fault, and the test never exercised what happens after such a failover.
         let is_timed =
-            need == RequirementScope::Run && schedule.request.is_some() && info.plan.failover_time.is_some();
+            scope == RequirementScope::Run && schedule.request.is_some() && info.plan.failover_time.is_some();
         for cause in [Outage::Crash, Outage::Silence] {
             if !is_timed || schedule.faults.iter().all(|timed| timed.outage() != Some(cause)) {
                 continue;
@@ -204,14 +204,14 @@ fn add_failovers(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<Coverage
             let is_required = is_planned(info, schedule, &groups, &group, Some(cause));
             entries.push(CoverageEntry::new(
                 Requirement::Failover { group: group.clone(), cause: Some(cause) },
-                if is_required { need } else { RequirementScope::Optional },
+                if is_required { scope } else { RequirementScope::Optional },
             ));
         }
     }
 }
 
 /// Requires a failover if the selected faults can cause one, or if a handwritten fault lasts long enough to cause one.
-fn failover_need(
+fn failover_scope(
     info: &RunInfo,
     schedule: &Schedule,
     groups: &[NodeGroup],
@@ -245,8 +245,10 @@ fn is_planned(
 ) -> bool {
     let long = schedule.faults.iter().filter(|timed| outlasts_failover(info, schedule, timed));
     let faults = long.filter(|timed| cause.is_none() || timed.outage() == cause);
-    let suspects = PossibleLeader::all(groups, group.as_deref());
-    suspects.iter().all(|suspect| faults.clone().any(|timed| timed.removes(suspect, groups)))
+    let possible_leaders = PossibleLeader::all(groups, group.as_deref());
+    possible_leaders
+        .iter()
+        .all(|possible_leader| faults.clone().any(|timed| timed.removes(possible_leader, groups)))
 }
 
 /// Returns whether a fault is guaranteed to last until the system has failed over.

@@ -38,9 +38,9 @@ impl FailoverEvidence<'_> {
 
         let mut attempts = Vec::new();
         for group in failover_groups(self.info) {
-            for suspect in PossibleLeader::all(&groups, group.as_deref()) {
+            for possible_leader in PossibleLeader::all(&groups, group.as_deref()) {
                 for fault in self.faults.counted() {
-                    attempts.extend(self.attempt(fault, &suspect, group.as_ref(), disturbances));
+                    attempts.extend(self.attempt(fault, &possible_leader, group.as_ref(), disturbances));
                 }
             }
         }
@@ -59,7 +59,7 @@ impl FailoverEvidence<'_> {
     fn attempt(
         &self,
         fault: &EffectiveFault<'_>,
-        suspect: &PossibleLeader,
+        possible_leader: &PossibleLeader,
         group: Option<&String>,
         disturbances: &Disturbances,
     ) -> Option<FailoverAttempt> {
@@ -68,7 +68,7 @@ impl FailoverEvidence<'_> {
             return None;
         }
         let cause = fault.timed.outage()?;
-        let node = match suspect {
+        let node = match possible_leader {
             PossibleLeader::Leader(electing) => self.leadership.leader_at(fault.window.start_ns, electing)?,
             PossibleLeader::Node(node) => *node,
         };
@@ -79,13 +79,13 @@ impl FailoverEvidence<'_> {
         let gaps = disturbances.gaps(active_ns, Some(fault.timed.id));
         let mut span_ns = gaps.into_iter().max_by_key(|gap| gap.end - gap.start)?;
 
-        let outcome = match self.takeover_ns(fault, suspect, node, &span_ns) {
+        let outcome = match self.takeover_ns(fault, possible_leader, node, &span_ns) {
             Some(takeover_ns) => {
                 span_ns = span_ns.start.min(takeover_ns)..takeover_ns.min(span_ns.end);
                 FailoverOutcome::Completed
             }
             None if span_ns.end - span_ns.start < due_ns(self.info) => return None,
-            None if self.shows_miss(fault, suspect, node, &span_ns) => FailoverOutcome::Missed,
+            None if self.shows_miss(fault, possible_leader, node, &span_ns) => FailoverOutcome::Missed,
             None => FailoverOutcome::Inconclusive,
         };
         Some(FailoverAttempt {
@@ -100,24 +100,24 @@ impl FailoverEvidence<'_> {
         })
     }
 
-    /// Returns when the other nodes took over from `absent`, or `None` if they did not.
+    /// Returns when the other nodes took over from `removed_node`, or `None` if they did not.
     fn takeover_ns(
         &self,
         fault: &EffectiveFault<'_>,
-        suspect: &PossibleLeader,
-        absent: NodeId,
+        possible_leader: &PossibleLeader,
+        removed_node: NodeId,
         span_ns: &Range<u64>,
     ) -> Option<u64> {
-        if let PossibleLeader::Leader(_) = suspect {
-            let change = self.change_caused_by(fault, absent)?;
+        if let PossibleLeader::Leader(_) = possible_leader {
+            let change = self.change_caused_by(fault, removed_node)?;
             return (!has_stalled(self.info, change, fault, self.writes)).then_some(change.time_ns);
         }
-        if !self.continues_without(absent, fault) {
+        if !self.continues_without(removed_node, fault) {
             return None;
         }
         let mut writes = self.writes.within(fault.active_ns.clone()).iter();
-        let first =
-            writes.find(|write| write.invoked_ns >= fault.active_ns.start && write.node != Some(absent));
+        let first = writes
+            .find(|write| write.invoked_ns >= fault.active_ns.start && write.node != Some(removed_node));
         // A read-only workload has no such write.
         Some(first.map_or(span_ns.start, |write| write.completed_ns))
     }
@@ -126,8 +126,8 @@ impl FailoverEvidence<'_> {
     fn shows_miss(
         &self,
         fault: &EffectiveFault<'_>,
-        suspect: &PossibleLeader,
-        absent: NodeId,
+        possible_leader: &PossibleLeader,
+        removed_node: NodeId,
         span_ns: &Range<u64>,
     ) -> bool {
         let stalled_ns = self.info.stalled_ns(Interval { start_ns: span_ns.start, end_ns: span_ns.end });
@@ -139,12 +139,12 @@ impl FailoverEvidence<'_> {
             return false;
         }
         let mut late_ns = second_half(span_ns);
-        if let PossibleLeader::Leader(_) = suspect {
-            let Some(change) = self.change_caused_by(fault, absent) else { return true };
+        if let PossibleLeader::Leader(_) = possible_leader {
+            let Some(change) = self.change_caused_by(fault, removed_node) else { return true };
             late_ns.start = late_ns.start.max(change.time_ns);
         }
         // Only failed requests prove that the other nodes were not serving.
-        self.writes.failed_within(late_ns).any(|write| write.node != Some(absent))
+        self.writes.failed_within(late_ns).any(|write| write.node != Some(removed_node))
     }
 
     /// Returns how long a miss must last to be a liveness violation, or `None` if it can never be one.
@@ -183,12 +183,12 @@ impl FailoverEvidence<'_> {
 /// Returns the liveness violation for the first failed attempt, if there is one.
 pub(crate) fn failed_failover(attempts: &[FailoverAttempt]) -> Option<Finding> {
     let failed = attempts.iter().find(|attempt| attempt.outcome == FailoverOutcome::Failed)?;
-    let absent = match failed.cause {
+    let state = match failed.cause {
         Outage::Crash => "down",
         Outage::Silence => "unreachable",
     };
     let why = message!(
-        "{} was {absent} for {} from {}, but no other node took over, although all of them were up and \
+        "{} was {state} for {} from {}, but no other node took over, although all of them were up and \
          connected; if a failover may take that long, raise --failover-time",
         node(&failed.node.to_string()),
         span(failed.waited_ns),
@@ -213,12 +213,14 @@ fn second_half(span_ns: &Range<u64>) -> Range<u64> {
     span_ns.start.midpoint(span_ns.end)..span_ns.end
 }
 
-/// Returns whether an injection fully removes `absent` and leaves all other nodes up and connected. A one-way partition
+/// Returns whether an injection fully removes `removed_node` and leaves all other nodes up and connected. A one-way partition
 /// does not qualify, because the leader's heartbeats may still arrive.
-fn removes_only(injection: &Injection, absent: NodeId, nodes: u16) -> bool {
+fn removes_only(injection: &Injection, removed_node: NodeId, nodes: u16) -> bool {
     let mut others = NodeId::all(nodes);
-    let Injection::Links { links, .. } = injection else { return injection.removed(&others) == [absent] };
-    others.retain(|other| *other != absent);
-    let isolation = both_ways(&[absent], &others);
+    let Injection::Links { links, .. } = injection else {
+        return injection.removed(&others) == [removed_node];
+    };
+    others.retain(|other| *other != removed_node);
+    let isolation = both_ways(&[removed_node], &others);
     links.len() == isolation.len() && isolation.iter().all(|link| links.contains(link))
 }

@@ -52,9 +52,9 @@ impl Exposure {
 
         for (operation, mut times_ns) in responses_ns {
             times_ns.sort_unstable();
-            let met = exposure.faults_by_operation.entry(operation).or_default();
-            for fault in faults.counted().filter(|fault| meets(&times_ns, &fault.window, load_end_ns)) {
-                *met.entry(fault.timed.fault.evidence_name().to_owned()).or_default() += 1;
+            let counts = exposure.faults_by_operation.entry(operation).or_default();
+            for fault in faults.counted().filter(|fault| overlaps(&times_ns, &fault.window, load_end_ns)) {
+                *counts.entry(fault.timed.fault.evidence_name().to_owned()).or_default() += 1;
             }
         }
         for fault in faults.counted().filter(|fault| fault.timed.outage().is_some()) {
@@ -68,9 +68,9 @@ impl Exposure {
     /// Merges in another run's exposure, summing the counts and keeping the larger of each size and duration.
     pub fn add(&mut self, other: &Self) {
         for (operation, faults) in &other.faults_by_operation {
-            let met = self.faults_by_operation.entry(operation.clone()).or_default();
+            let counts = self.faults_by_operation.entry(operation.clone()).or_default();
             for (fault, count) in faults {
-                let total = met.entry(fault.clone()).or_default();
+                let total = counts.entry(fault.clone()).or_default();
                 *total = total.saturating_add(*count);
             }
         }
@@ -82,7 +82,7 @@ impl Exposure {
 }
 
 /// Returns whether any response arrived during a fault or just before it. `responses_ns` must be sorted.
-fn meets(responses_ns: &[u64], fault: &FaultWindow, load_end_ns: u64) -> bool {
+fn overlaps(responses_ns: &[u64], fault: &FaultWindow, load_end_ns: u64) -> bool {
     let first = responses_ns.partition_point(|time_ns| *time_ns < fault.start_ns.saturating_sub(LEAD_NS));
     responses_ns.get(first).is_some_and(|time_ns| *time_ns <= fault.end_ns.unwrap_or(load_end_ns))
 }
@@ -103,15 +103,15 @@ fn written_bytes(f: &str, input: &Value) -> u64 {
 pub(super) fn process_age_ns(run: &StreamedRun<'_>, faults: &EffectiveFaults<'_>, load_end_ns: u64) -> u64 {
     let windows = Vec::from_iter(faults.effective.iter().map(|fault| &fault.window));
     let nodes = ordalia_node::NodeId::all(run.info.nodes);
-    nodes.iter().map(|node| longest_life_ns(&node.to_string(), &windows, load_end_ns)).max().unwrap_or(0)
+    nodes.iter().map(|node| longest_uptime_ns(&node.to_string(), &windows, load_end_ns)).max().unwrap_or(0)
 }
 
 /// Returns the longest part of the load phase in which no fault killed `node`. `faults` must be sorted by start time.
-fn longest_life_ns(node: &str, faults: &[&FaultWindow], load_end_ns: u64) -> u64 {
+fn longest_uptime_ns(node: &str, faults: &[&FaultWindow], load_end_ns: u64) -> u64 {
     let mut longest_ns = 0;
     let mut started_ns = 0;
     for fault in faults {
-        if fault.has(FaultEffect::EndsProcess) && fault.nodes.iter().any(|hit| hit == node) {
+        if fault.has(FaultEffect::EndsProcess) && fault.nodes.iter().any(|target| target == node) {
             longest_ns = longest_ns.max(fault.start_ns.min(load_end_ns).saturating_sub(started_ns));
             started_ns = started_ns.max(fault.end_ns.unwrap_or(load_end_ns));
         }
@@ -141,14 +141,14 @@ mod tests {
 
     #[test]
     fn response_overlaps_a_fault_only_during_or_just_before_it() {
-        let is_met = |time_s: u64| meets(&[time_s * SECOND], &kill("n1", 5, 7), 20 * SECOND);
+        let is_met = |time_s: u64| overlaps(&[time_s * SECOND], &kill("n1", 5, 7), 20 * SECOND);
         assert_eq!([3, 4, 7, 8].map(is_met), [false, true, true, false]);
     }
 
     #[test]
     fn uptime_ignores_restarts_of_other_nodes() {
         let faults = [&kill("n1", 2, 3), &kill("n2", 5, 6), &kill("n1", 9, 10)];
-        assert_eq!(longest_life_ns("n1", &faults, 12 * SECOND), 6 * SECOND);
+        assert_eq!(longest_uptime_ns("n1", &faults, 12 * SECOND), 6 * SECOND);
     }
 
     #[test]

@@ -68,13 +68,13 @@ impl<'a> FailoverEvidence<'a> {
         Self { info, leadership, faults, writes, failovers }
     }
 
-    /// Returns whether a fault removed only `suspect`. This includes a fault that names the node that was then the
+    /// Returns whether a fault removed only `possible_leader`. This includes a fault that names the node that was then the
     /// leader.
-    fn has_removed(&self, fault: &EffectiveFault<'_>, suspect: &PossibleLeader) -> bool {
-        if fault.timed.removes(suspect, &self.info.all_groups()) {
+    fn has_removed(&self, fault: &EffectiveFault<'_>, possible_leader: &PossibleLeader) -> bool {
+        if fault.timed.removes(possible_leader, &self.info.all_groups()) {
             return true;
         }
-        let (PossibleLeader::Leader(electing), Some(injection)) = (suspect, &fault.injection) else {
+        let (PossibleLeader::Leader(electing), Some(injection)) = (possible_leader, &fault.injection) else {
             return false;
         };
         let leader = self.leadership.leader_at(fault.window.start_ns, electing);
@@ -83,24 +83,25 @@ impl<'a> FailoverEvidence<'a> {
     }
 
     /// Whether the leader was removed for long enough that another node should have replaced it.
-    pub fn was_due(&self, schedule: &Schedule, suspect: &PossibleLeader) -> bool {
+    pub fn was_due(&self, schedule: &Schedule, possible_leader: &PossibleLeader) -> bool {
         let is_long = |fault: &&EffectiveFault<'_>| outlasts_failover(self.info, schedule, fault.timed);
-        matches!(suspect, PossibleLeader::Leader(_))
-            && self.faults.counted().filter(is_long).any(|fault| self.has_removed(fault, suspect))
+        matches!(possible_leader, PossibleLeader::Leader(_))
+            && self.faults.counted().filter(is_long).any(|fault| self.has_removed(fault, possible_leader))
     }
 
-    /// Counts the failovers away from `suspect`. If `cause` is set, only faults with that kind of outage are
+    /// Counts the failovers away from `possible_leader`. If `cause` is set, only faults with that kind of outage are
     /// considered.
-    pub fn count(&self, suspect: &PossibleLeader, cause: Option<Outage>) -> u64 {
+    pub fn count(&self, possible_leader: &PossibleLeader, cause: Option<Outage>) -> u64 {
         let faults = self.faults.effective.iter().filter(|fault| fault.timed.outage().is_some());
         let faults = faults.filter(|fault| cause.is_none() || fault.timed.outage() == cause);
-        let count = match suspect {
+        let count = match possible_leader {
             PossibleLeader::Leader(electing) => {
-                let own = self.failovers.iter().filter(|failover| electing.contains(&failover.leader));
-                own.filter(|failover| {
-                    cause.is_none() || faults.clone().any(|fault| self.has_caused(fault, failover))
-                })
-                .count()
+                let matching = self.failovers.iter().filter(|failover| electing.contains(&failover.leader));
+                matching
+                    .filter(|failover| {
+                        cause.is_none() || faults.clone().any(|fault| self.has_caused(fault, failover))
+                    })
+                    .count()
             }
             PossibleLeader::Node(node) => faults.filter(|fault| self.continues_without(*node, fault)).count(),
         };
@@ -118,7 +119,7 @@ impl<'a> FailoverEvidence<'a> {
     /// Returns whether a leader change is attributed to `fault`. If several faults could have caused it, it is
     /// attributed to the latest one that removed the old leader.
     fn has_caused(&self, fault: &EffectiveFault<'_>, change: &LeaderChange) -> bool {
-        if !may_have_caused(fault, change) || self.has_awaited_heal(fault, change) {
+        if !may_have_caused(fault, change) || self.may_depend_on_heal(fault, change) {
             return false;
         }
         let cluster = NodeId::all(self.info.nodes);
@@ -132,7 +133,7 @@ impl<'a> FailoverEvidence<'a> {
     /// Returns whether a leader change may have happened only after the fault was healed, and so may have depended on
     /// the old leader's return. The status monitor lags, so a write at another node during the fault also rules this
     /// out.
-    fn has_awaited_heal(&self, fault: &EffectiveFault<'_>, change: &LeaderChange) -> bool {
+    fn may_depend_on_heal(&self, fault: &EffectiveFault<'_>, change: &LeaderChange) -> bool {
         change.time_ns > fault.active_ns.end
             && !self.faults.ended_at_failover(fault.timed)
             && !self.writes.any_within(fault.active_ns.clone(), |write| {
@@ -140,17 +141,17 @@ impl<'a> FailoverEvidence<'a> {
             })
     }
 
-    /// Returns whether a node that could not reach `absent` acknowledged a write during a fault.
+    /// Returns whether a node that could not reach `removed_node` acknowledged a write during a fault.
     ///
-    /// The write must have been invoked during the fault, because `absent` may have helped to commit an earlier one. It
+    /// The write must have been invoked during the fault, because `removed_node` may have helped to commit an earlier one. It
     /// must also be acknowledged in the second half of the fault, because a lease may briefly keep the other nodes
     /// serving.
-    pub fn continues_without(&self, absent: NodeId, fault: &EffectiveFault<'_>) -> bool {
+    pub fn continues_without(&self, removed_node: NodeId, fault: &EffectiveFault<'_>) -> bool {
         let cluster = NodeId::all(self.info.nodes);
         let independent = match &fault.injection {
-            Some(Injection::Links { links, .. }) => separated_from(absent, links, &cluster),
-            Some(injection) if injection.removed(&cluster).contains(&absent) => {
-                Vec::from_iter(cluster.into_iter().filter(|node| *node != absent))
+            Some(Injection::Links { links, .. }) => separated_from(removed_node, links, &cluster),
+            Some(injection) if injection.removed(&cluster).contains(&removed_node) => {
+                Vec::from_iter(cluster.into_iter().filter(|node| *node != removed_node))
             }
             _ => Vec::new(),
         };
@@ -162,34 +163,37 @@ impl<'a> FailoverEvidence<'a> {
             })
     }
 
-    /// Explains why no failover away from `suspects` was observed, and what to change.
-    pub fn advise(&self, suspects: &[PossibleLeader], cause: Option<Outage>) -> String {
+    /// Explains why no failover away from `possible_leaders` was observed, and what to change.
+    pub fn advise(&self, possible_leaders: &[PossibleLeader], cause: Option<Outage>) -> String {
         let mut names = Vec::new();
         let mut longest_ns = None;
-        for suspect in suspects {
-            if let PossibleLeader::Node(node) = suspect {
+        for possible_leader in possible_leaders {
+            if let PossibleLeader::Node(node) = possible_leader {
                 names.push(node.to_string());
             }
             for fault in &self.faults.effective {
-                if self.has_removed(fault, suspect) && (cause.is_none() || fault.timed.outage() == cause) {
+                if self.has_removed(fault, possible_leader)
+                    && (cause.is_none() || fault.timed.outage() == cause)
+                {
                     let end_ns = fault.active_ns.end.min(self.writes.load_end_ns);
                     longest_ns = longest_ns.max(Some(end_ns.saturating_sub(fault.active_ns.start)));
                 }
             }
         }
 
-        let absent = if names.is_empty() { "the leader".to_owned() } else { names.join(" or ") };
+        let removed = if names.is_empty() { "the leader".to_owned() } else { names.join(" or ") };
         let Some(longest_ns) = longest_ns else {
-            return format!("no fault made {absent} unavailable; use a longer --time-limit");
+            return format!("no fault made {removed} unavailable; use a longer --time-limit");
         };
-        let lack = if names.is_empty() {
+        let expectation = if names.is_empty() {
             "became the leader and acknowledged a write"
         } else {
             "acknowledged a write"
         };
         let longest = duration(longest_ns);
-        let missed = format!("no other node {lack} while {absent} was unavailable (for up to {longest})");
-        let change = self.longer_faults(longest_ns);
+        let missed =
+            format!("no other node {expectation} while {removed} was unavailable (for up to {longest})");
+        let change = self.advise_longer_faults(longest_ns);
         // A fault shorter than the known failover time does not suggest that the system cannot fail over.
         if self
             .info
@@ -207,7 +211,7 @@ impl<'a> FailoverEvidence<'a> {
     }
 
     /// Suggests which setting to change to get longer faults.
-    fn longer_faults(&self, longest_ns: u64) -> String {
+    fn advise_longer_faults(&self, longest_ns: u64) -> String {
         let plan = &self.info.plan;
         if self.faults.effective.iter().any(|fault| fault.timed.origin.is_some()) {
             return "increase the step's `for`".to_owned();
@@ -312,10 +316,10 @@ pub(crate) struct LeaderTracker<'a> {
     /// The nodes that claimed leadership in their latest response.
     claimants: BTreeSet<NodeId>,
     /// The nodes that have responded at least once.
-    known: BTreeSet<NodeId>,
+    responders: BTreeSet<NodeId>,
     /// The latest leader of each replica set.
     leaders: BTreeMap<&'a str, NodeId>,
-    pub found: Leadership,
+    pub leadership: Leadership,
 }
 
 impl<'a> LeaderTracker<'a> {
@@ -323,9 +327,9 @@ impl<'a> LeaderTracker<'a> {
         Self {
             info,
             claimants: BTreeSet::new(),
-            known: BTreeSet::new(),
+            responders: BTreeSet::new(),
             leaders: BTreeMap::new(),
-            found: Leadership::default(),
+            leadership: Leadership::default(),
         }
     }
 
@@ -334,7 +338,7 @@ impl<'a> LeaderTracker<'a> {
         let Some(status) = &sample.status else { return };
         let node = sample.node;
         // In a multi-leader system, each leader claims leadership in its first response.
-        let is_first_response = self.known.insert(node);
+        let is_first_response = self.responders.insert(node);
         if !status.is_leader() {
             self.claimants.remove(&node);
             return;
@@ -347,9 +351,9 @@ impl<'a> LeaderTracker<'a> {
             return;
         }
         match self.leaders.insert(replica_set, node) {
-            None => self.found.first.push(node),
+            None => self.leadership.first.push(node),
             Some(previous) if previous != node && !is_first_response => {
-                self.found.changes.push(LeaderChange { time_ns: sample.time, previous, leader: node });
+                self.leadership.changes.push(LeaderChange { time_ns: sample.time, previous, leader: node });
             }
             Some(_) => {}
         }

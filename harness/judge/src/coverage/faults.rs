@@ -37,14 +37,14 @@ pub(super) struct EffectiveFaults<'a> {
 }
 
 /// Returns whether each fault took effect, if its records say. One record that reports no effect overrides the others.
-pub(crate) fn effects_shown(records: &[FaultRecord]) -> BTreeMap<u64, bool> {
-    let mut shown = BTreeMap::new();
+pub(crate) fn recorded_effects(records: &[FaultRecord]) -> BTreeMap<u64, bool> {
+    let mut effects = BTreeMap::new();
     for record in records {
         if let Some(effective) = record.effective {
-            *shown.entry(record.fault).or_insert(true) &= effective;
+            *effects.entry(record.fault).or_insert(true) &= effective;
         }
     }
-    shown
+    effects
 }
 
 /// Explains why a script step ended before its trigger fired, and what to change.
@@ -71,15 +71,15 @@ impl<'a> EffectiveFaults<'a> {
             records.entry(record.fault).or_default().push(record);
         }
 
-        let shown = effects_shown(run.faults);
+        let effects = recorded_effects(run.faults);
         let mut effective = Vec::new();
         for window in run.history.faults() {
             let Some(timed) = run.schedule.faults.get(window.fault as usize) else { continue };
-            if shown.get(&window.fault) != Some(&true) || (is_silent && timed.fault.kind().is_of_links()) {
+            if effects.get(&window.fault) != Some(&true) || (is_silent && timed.fault.kind().is_of_links()) {
                 continue;
             }
-            let own = records.get(&window.fault).map_or(&[][..], Vec::as_slice);
-            let record = |phase| own.iter().find(|record| record.phase == phase);
+            let fault_records = records.get(&window.fault).map_or(&[][..], Vec::as_slice);
+            let record = |phase| fault_records.iter().find(|record| record.phase == phase);
             let start_ns = record(FaultPhase::Started).map_or(window.start_ns, |record| record.time);
             let end_ns = record(FaultPhase::Heal).map(|record| record.time).or(window.end_ns);
             effective.push(EffectiveFault {
@@ -179,13 +179,15 @@ impl<'a> EffectiveFaults<'a> {
     /// Records how many rounds were ended by `trigger`.
     pub fn record_round_event(&self, entry: &mut CoverageEntry, trigger: &str) {
         let mut rounds = Vec::from_iter(&self.run.schedule.faults);
-        rounds.retain(|timed| timed.round.is_some() && timed.triggers().any(|own| own == trigger));
+        rounds.retain(|timed| {
+            timed.round.is_some() && timed.triggers().any(|fault_records| fault_records == trigger)
+        });
         let count = rounds.iter().filter(|timed| self.was_ended_by(timed, trigger)).count();
         let is_generated = self.run.schedule.seed.is_some();
 
         // Do not require a trigger if the test's time limit cut short every round that waited for it.
         if is_generated && count == 0 && !rounds.iter().any(|timed| self.has_reached_limit(timed)) {
-            entry.need = RequirementScope::Optional;
+            entry.scope = RequirementScope::Optional;
             return entry.record(0, || format!("no round waited for {trigger} until its limit"));
         }
         let change = if is_generated {

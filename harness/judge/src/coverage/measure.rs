@@ -190,17 +190,20 @@ impl RunEvidence<'_> {
 
     fn record_failover(&self, entry: &mut CoverageEntry, group: Option<&str>, cause: Option<Outage>) {
         let info = self.run.info;
-        let mut suspects = PossibleLeader::all(&info.all_groups(), group);
-        let counts = suspects.iter().map(|suspect| self.failovers.count(suspect, cause));
+        let mut possible_leaders = PossibleLeader::all(&info.all_groups(), group);
+        let counts =
+            possible_leaders.iter().map(|possible_leader| self.failovers.count(possible_leader, cause));
         entry.observed = counts.min().unwrap_or(0);
         if may_name_leader(info, self.run.schedule)
-            && suspects.iter().any(|suspect| self.failovers.was_due(self.run.schedule, suspect))
+            && possible_leaders
+                .iter()
+                .any(|possible_leader| self.failovers.was_due(self.run.schedule, possible_leader))
         {
-            entry.need = RequirementScope::Run;
+            entry.scope = RequirementScope::Run;
         }
-        if entry.need != RequirementScope::Optional {
-            suspects.retain(|suspect| self.failovers.count(suspect, cause) == 0);
-            entry.record(entry.observed, || self.failovers.advise(&suspects, cause));
+        if entry.scope != RequirementScope::Optional {
+            possible_leaders.retain(|possible_leader| self.failovers.count(possible_leader, cause) == 0);
+            entry.record(entry.observed, || self.failovers.advise(&possible_leaders, cause));
         }
     }
 
@@ -229,12 +232,12 @@ impl RunEvidence<'_> {
 
 /// Returns the state hashes that can be compared, because another replica reported a hash at the same log index.
 fn compared_states(info: &RunInfo) -> Vec<&StateHash> {
-    let is_partner = |state: &StateHash, other: &StateHash| {
+    let is_comparable = |state: &StateHash, other: &StateHash| {
         other.node != state.node
             && other.index == state.index
             && info.replica_set_of(other.node) == info.replica_set_of(state.node)
     };
-    info.states.iter().filter(|state| info.states.iter().any(|other| is_partner(state, other))).collect()
+    info.states.iter().filter(|state| info.states.iter().any(|other| is_comparable(state, other))).collect()
 }
 
 fn advise_on_states(info: &RunInfo) -> String {

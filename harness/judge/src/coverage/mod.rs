@@ -36,7 +36,7 @@ pub use derive::requirements;
 pub(crate) use due_failovers::{NO_FAILOVER, failed_failover};
 pub use exposure::Exposure;
 pub(crate) use failovers::{LeaderTracker, Leadership};
-pub(crate) use faults::effects_shown;
+pub(crate) use faults::recorded_effects;
 pub(crate) use measure::measure;
 use ordalia_history::verdict::details::Details;
 use ordalia_history::verdict::text::many;
@@ -74,7 +74,7 @@ pub fn may_hide_violation(kind: &str) -> bool {
 const NOT_TESTED: &str = "not-tested";
 
 /// The maximum number of unmet requirements listed in a verdict.
-const MAX_NAMED: usize = 10;
+const MAX_LISTED: usize = 10;
 
 /// A run's requirements and evidence, stored in the [`COVERAGE`] judgement.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -119,7 +119,7 @@ impl Coverage {
 
     /// Returns the per-run requirements that lack evidence.
     pub fn unmet(&self) -> impl Iterator<Item = &CoverageEntry> {
-        self.requirements.iter().filter(|entry| entry.need == RequirementScope::Run && !entry.is_met())
+        self.requirements.iter().filter(|entry| entry.scope == RequirementScope::Run && !entry.is_met())
     }
 }
 
@@ -146,7 +146,7 @@ impl RunVerdict {
             verdict.valid == Verdict::Invalid || (verdict.valid == Verdict::Unknown && !is_complete);
         if !is_explained {
             // If another judgement is unknown, its cause probably explains the missing evidence too.
-            name_unmet(&coverage, if may_be_thin { MAX_NAMED } else { 1 }, &mut judgement);
+            report_unmet(&coverage, if may_be_thin { MAX_LISTED } else { 1 }, &mut judgement);
         }
 
         let is_poolable = coverage.unmet().all(|entry| entry.requirement.is_poolable() && !entry.has_failed);
@@ -182,26 +182,26 @@ impl Deref for RunVerdict {
 }
 
 /// Reports unmet requirements, preferring those with advice. The first `limit` are explained, and the rest only listed.
-fn name_unmet(coverage: &Coverage, limit: usize, judgement: &mut Judgement) {
-    let mut named = Vec::from_iter(coverage.unmet().filter(|entry| !entry.advice.is_empty()));
-    if named.is_empty() {
-        named.extend(coverage.unmet());
+fn report_unmet(coverage: &Coverage, limit: usize, judgement: &mut Judgement) {
+    let mut reported = Vec::from_iter(coverage.unmet().filter(|entry| !entry.advice.is_empty()));
+    if reported.is_empty() {
+        reported.extend(coverage.unmet());
     }
-    for entry in named.iter().take(limit) {
-        judgement.unknown(kind_of(&[entry]), entry.explain());
+    for entry in reported.iter().take(limit) {
+        judgement.unknown(finding_kind(&[entry]), entry.explain());
     }
-    if let Some(others) = named.get(limit..).filter(|others| !others.is_empty()) {
+    if let Some(others) = reported.get(limit..).filter(|others| !others.is_empty()) {
         let mut names =
-            Vec::from_iter(others.iter().take(MAX_NAMED).map(|entry| entry.requirement.to_string()));
-        if others.len() > MAX_NAMED {
-            names.push(many(others.len() - MAX_NAMED, "other requirement"));
+            Vec::from_iter(others.iter().take(MAX_LISTED).map(|entry| entry.requirement.to_string()));
+        if others.len() > MAX_LISTED {
+            names.push(many(others.len() - MAX_LISTED, "other requirement"));
         }
-        judgement.unknown(kind_of(others), format!("also not tested: {}", names.join("; ")));
+        judgement.unknown(finding_kind(others), format!("also not tested: {}", names.join("; ")));
     }
 }
 
 /// Returns the finding kind to use for these unmet requirements.
-fn kind_of(entries: &[&CoverageEntry]) -> &'static str {
+fn finding_kind(entries: &[&CoverageEntry]) -> &'static str {
     let is_unread = entries.iter().any(|entry| matches!(entry.requirement, Requirement::FinalRead(_)));
     if is_unread { FINAL_READ_FAILED } else { NOT_TESTED }
 }

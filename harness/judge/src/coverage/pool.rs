@@ -92,17 +92,17 @@ impl CoveragePool {
             self.entries.entry(key).or_insert_with(|| CoverageEntry { observed: 0, ..entry.clone() });
         pooled.observed = pooled.observed.saturating_add(entry.observed);
         pooled.needed = pooled.needed.max(entry.needed);
-        if entry.need > pooled.need || pooled.advice.is_empty() {
+        if entry.scope > pooled.scope || pooled.advice.is_empty() {
             pooled.advice.clone_from(&entry.advice);
         }
-        pooled.need = pooled.need.max(entry.need);
+        pooled.scope = pooled.scope.max(entry.scope);
     }
 
     /// Returns whether a run's coverage could change the [conclusion](Self::conclude). Large batches store
     /// coverage only in that case.
     pub fn needs(&self, coverage: &Coverage) -> bool {
         let is_new = |entry: &CoverageEntry| match self.entries.get(&key(entry, coverage)) {
-            Some(pooled) => entry.need > pooled.need || (!pooled.is_met() && entry.observed > 0),
+            Some(pooled) => entry.scope > pooled.scope || (!pooled.is_met() && entry.observed > 0),
             None => true,
         };
         coverage.is_thin
@@ -155,9 +155,9 @@ impl CoveragePool {
         for entry in self.entries.values_mut() {
             let Requirement::Fault(fault) = &entry.requirement else { continue };
             if !is_required(fault) {
-                entry.need = RequirementScope::Optional;
-            } else if entry.need == RequirementScope::Optional {
-                entry.need = RequirementScope::Batch;
+                entry.scope = RequirementScope::Optional;
+            } else if entry.scope == RequirementScope::Optional {
+                entry.scope = RequirementScope::Batch;
                 entry.advice = "it had no effect in any test; use a longer --budget, or list only the other \
                      faults in --faults"
                     .to_owned();
@@ -173,7 +173,7 @@ impl CoveragePool {
             BTreeSet::from_iter(self.entries.keys().filter_map(|(_, workload)| workload.as_ref()));
         let mut unmet = Vec::new();
         for ((_, workload), entry) in &self.entries {
-            if entry.need == RequirementScope::Optional || entry.is_met() {
+            if entry.scope == RequirementScope::Optional || entry.is_met() {
                 continue;
             }
             if let Requirement::Planned(phrase) = &entry.requirement {

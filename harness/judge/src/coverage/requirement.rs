@@ -203,7 +203,8 @@ pub struct CoverageEntry {
     /// What must be demonstrated.
     pub requirement: Requirement,
     /// Which verdicts depend on the requirement.
-    pub need: RequirementScope,
+    #[serde(rename = "need")]
+    pub scope: RequirementScope,
     /// The number of observations required, at least 1.
     pub needed: u64,
     /// The number of observations so far.
@@ -219,8 +220,8 @@ pub struct CoverageEntry {
 
 impl CoverageEntry {
     /// Creates an entry with no evidence that requires a single observation.
-    pub fn new(requirement: Requirement, need: RequirementScope) -> Self {
-        Self { requirement, need, needed: 1, observed: 0, advice: String::new(), has_failed: false }
+    pub fn new(requirement: Requirement, scope: RequirementScope) -> Self {
+        Self { requirement, scope, needed: 1, observed: 0, advice: String::new(), has_failed: false }
     }
 
     /// Records the number of observations. `advise` is called only if they do not meet the requirement.

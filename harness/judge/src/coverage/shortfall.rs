@@ -60,7 +60,7 @@ pub(crate) fn shortfall(
         return shortfall;
     }
     for miss in unresolved_misses(run.info, attempts) {
-        for timed in repetitions(run, miss) {
+        for timed in retry_faults(run, miss) {
             match failovers.limit_ns(miss, attempts) {
                 Some(limit_ns) => shortfall.failover_tests.push(failover_test(run, timed, limit_ns)),
                 None => shortfall.add_longest([timed]),
@@ -80,10 +80,13 @@ pub(crate) fn shortfall(
                 shortfall.add_longest(run.schedule.triggered_faults(name.as_deref()))
             }
             Requirement::Failover { group, cause } => {
-                for suspect in PossibleLeader::all(&groups, group.as_deref()) {
-                    if failovers.count(&suspect, *cause) == 0 {
-                        let removing =
-                            run.schedule.faults.iter().filter(|timed| timed.removes(&suspect, &groups));
+                for possible_leader in PossibleLeader::all(&groups, group.as_deref()) {
+                    if failovers.count(&possible_leader, *cause) == 0 {
+                        let removing = run
+                            .schedule
+                            .faults
+                            .iter()
+                            .filter(|timed| timed.removes(&possible_leader, &groups));
                         shortfall.add_longest(
                             removing.filter(|timed| cause.is_none() || timed.outage() == *cause),
                         );
@@ -98,16 +101,16 @@ pub(crate) fn shortfall(
 
 /// Returns generated faults that can retry a missed failover by removing the leader in the same way. If the leader is
 /// unknown, returns one fault per possible leader.
-fn repetitions<'a>(run: &StreamedRun<'a>, miss: &FailoverAttempt) -> Vec<&'a TimedFault> {
+fn retry_faults<'a>(run: &StreamedRun<'a>, miss: &FailoverAttempt) -> Vec<&'a TimedFault> {
     if run.schedule.request.is_none() {
         return Vec::new();
     }
     let groups = run.info.all_groups();
     let mut faults = Vec::new();
-    for suspect in PossibleLeader::all(&groups, miss.group.as_deref()) {
+    for possible_leader in PossibleLeader::all(&groups, miss.group.as_deref()) {
         let scheduled = run.schedule.faults.iter();
-        let candidates =
-            scheduled.filter(|timed| timed.outage() == Some(miss.cause) && timed.removes(&suspect, &groups));
+        let candidates = scheduled
+            .filter(|timed| timed.outage() == Some(miss.cause) && timed.removes(&possible_leader, &groups));
         faults.extend(candidates.max_by_key(|timed| (timed.id == miss.fault, timed.for_ms)));
     }
     faults

@@ -446,7 +446,7 @@ fn stale_claim_from_a_deposed_leader_is_not_a_leader_change() {
         });
     }
     assert_eq!(
-        changes.found.changes,
+        changes.leadership.changes,
         [LeaderChange { time_ns: 3, previous: NodeId::new(1), leader: NodeId::new(2) }]
     );
 }
@@ -464,7 +464,7 @@ fn reelection_between_samples_is_detected() {
             pid: None,
         });
     }
-    assert_eq!(changes.found.leader_at(5, &NodeId::all(2)), Some(NodeId::new(1)));
+    assert_eq!(changes.leadership.leader_at(5, &NodeId::all(2)), Some(NodeId::new(1)));
 }
 
 #[test]

@@ -115,7 +115,7 @@ pub(super) fn not_tested(entries: &[CoverageEntry]) -> Vec<String> {
             Requirement::Effect(name) if phrases.iter().any(|phrase| is_kind_of(phrase, name)) => continue,
             Requirement::Fault(fault) => fault.to_string(),
             Requirement::Failover { .. }
-                if entry.need == RequirementScope::Optional && !entry.advice.is_empty() =>
+                if entry.scope == RequirementScope::Optional && !entry.advice.is_empty() =>
             {
                 format!("{}, because {}", entry.requirement, entry.advice)
             }

@@ -8,7 +8,7 @@ use ordalia_history::verdict::{TestVerdict, Verdict};
 use ordalia_history::{Operation, Operations, Outcome, Value};
 
 /// Histories with fewer updates are assumed to be handwritten examples, and need no observation.
-const MANY_UPDATES: usize = 10;
+const MIN_UPDATES: usize = 10;
 
 /// The read-only operation types.
 const READS: [&str; 2] = ["read", "get"];
@@ -18,14 +18,14 @@ const READS: [&str; 2] = ["read", "get"];
 const BLIND_UPDATES: [&str; 4] = ["write", "put", "append", "transfer"];
 
 /// Downgrades a valid verdict to unknown if many updates were attempted but none was observed to take effect.
-/// The first `invented` operations represent initial values and do not count as evidence.
+/// The first `synthetic_count` operations represent initial values and do not count as evidence.
 pub fn require_observation(
     operations: Operations<'_>,
-    invented: usize,
+    synthetic_count: usize,
     mut verdict: TestVerdict,
 ) -> TestVerdict {
     if verdict.valid == Verdict::Valid
-        && let Some(why) = unobserved(operations, invented)
+        && let Some(why) = unobserved(operations, synthetic_count)
     {
         for (name, mut judgement) in std::mem::take(&mut verdict.checkers) {
             judgement.unknown("nothing-observed", why.clone());
@@ -35,17 +35,17 @@ pub fn require_observation(
     verdict
 }
 
-fn unobserved(operations: Operations<'_>, invented: usize) -> Option<String> {
-    let mut seen = ObservationTracker::default();
-    let observation =
-        operations.find(&mut |at, operation| at >= invented && operation.is_client() && seen.add(operation));
+fn unobserved(operations: Operations<'_>, synthetic_count: usize) -> Option<String> {
+    let mut tracker = ObservationTracker::default();
+    let observation = operations
+        .find(&mut |at, operation| at >= synthetic_count && operation.is_client() && tracker.add(operation));
     // If no update succeeded, any result could be an initial value, so only a change in the results is an observation.
-    let is_observed = observation.is_some() || seen.committed == 0 && seen.results_vary;
-    if is_observed || seen.updates < MANY_UPDATES {
+    let is_observed = observation.is_some() || tracker.committed == 0 && tracker.results_vary;
+    if is_observed || tracker.updates < MIN_UPDATES {
         return None;
     }
-    let committed = count(seen.committed);
-    let updates = many(seen.updates, "update");
+    let committed = count(tracker.committed);
+    let updates = many(tracker.updates, "update");
     Some(format!(
         "nothing was observed: {committed} of {updates} succeeded, and no read saw the effect of any \
          of them"

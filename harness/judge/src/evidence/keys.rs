@@ -7,13 +7,13 @@ use ordalia_history::verdict::{Judgement, is_read_step, message, rows_read};
 use ordalia_history::{FaultWindow, Operation, Outcome, Value};
 
 /// The minimum number of rejected writes for a key to be considered starved. Fewer could all fail by chance.
-pub(super) const ENOUGH_WRITES: usize = 5;
+pub(super) const MIN_REJECTED_WRITES: usize = 5;
 /// The minimum number of keys that must lack evidence to affect the verdict.
-const ENOUGH_KEYS: usize = 3;
+const MIN_AFFECTED_KEYS: usize = 3;
 
 /// Returns true if too many keys lack evidence for the run to pass.
 pub(super) fn are_most_keys(without_evidence: usize, with_evidence: usize) -> bool {
-    without_evidence >= ENOUGH_KEYS && without_evidence > with_evidence
+    without_evidence >= MIN_AFFECTED_KEYS && without_evidence > with_evidence
 }
 
 /// Identifies which keyed operations write, and which observe a write.
@@ -34,7 +34,7 @@ struct KeyState {
     /// The history index at which the first successful write completed.
     committed: Option<u64>,
     is_read_later: bool,
-    is_seen: bool,
+    is_observed: bool,
 }
 
 impl KeyState {
@@ -53,18 +53,18 @@ impl KeyState {
 
     fn read(&mut self, operation: &Operation, shows_write: bool) {
         self.is_read_later |= self.committed.is_some_and(|at| at < operation.invoke_index);
-        self.is_seen |= shows_write;
+        self.is_observed |= shows_write;
     }
 
     /// Whether the key rejected many writes and accepted none, while other keys accepted some.
     fn is_starved(&self) -> bool {
-        self.committed.is_none() && self.rejected >= ENOUGH_WRITES && self.others_committed
+        self.committed.is_none() && self.rejected >= MIN_REJECTED_WRITES && self.others_committed
     }
 }
 
 /// Tracks the writes and reads of each key.
 pub(crate) struct KeyEvidence {
-    accesses: AccessRules,
+    rules: AccessRules,
     faults: Vec<FaultWindow>,
     keys: HashMap<Value, KeyState>,
     /// The number of write operations committed so far.
@@ -72,8 +72,8 @@ pub(crate) struct KeyEvidence {
 }
 
 impl KeyEvidence {
-    pub fn new(accesses: AccessRules, faults: Vec<FaultWindow>) -> Self {
-        Self { accesses, faults, keys: HashMap::default(), commits: 0 }
+    pub fn new(rules: AccessRules, faults: Vec<FaultWindow>) -> Self {
+        Self { rules, faults, keys: HashMap::default(), commits: 0 }
     }
 
     /// Adds a client operation. Operations must be added in invocation order.
@@ -88,33 +88,33 @@ impl KeyEvidence {
 
     /// Adds a transaction, and returns whether it contains a write.
     fn add_transaction(&mut self, operation: &Operation) -> bool {
-        let mut own: Vec<&Value> = Vec::new();
+        let mut written_keys: Vec<&Value> = Vec::new();
         for step in operation.steps() {
             let name = &step[1];
-            if !is_read_step(step) && !own.contains(&name) {
-                own.push(name);
+            if !is_read_step(step) && !written_keys.contains(&name) {
+                written_keys.push(name);
                 update(&mut self.keys, name, |key| {
-                    key.write(operation, self.commits, || is_calm(operation, &self.faults))
+                    key.write(operation, self.commits, || is_fault_free(operation, &self.faults))
                 });
             } else if operation.outcome == Outcome::Ok {
-                for (name, value) in rows_read(step).filter(|(name, _)| !own.contains(name)) {
+                for (name, value) in rows_read(step).filter(|(name, _)| !written_keys.contains(name)) {
                     let is_blank = value.is_null() || value.as_array().is_some_and(Vec::is_empty);
                     update(&mut self.keys, name, |key| key.read(operation, !is_blank));
                 }
             }
         }
-        !own.is_empty()
+        !written_keys.is_empty()
     }
 
     /// Adds a single-key operation, and returns whether it is a write.
     fn add_single(&mut self, operation: &Operation, name: &Value) -> bool {
         let is_ok = operation.outcome == Outcome::Ok;
-        let shows_write = is_ok && (self.accesses.shows_write)(operation);
-        let writes = self.accesses.writes.contains(&operation.f.as_str());
+        let shows_write = is_ok && (self.rules.shows_write)(operation);
+        let writes = self.rules.writes.contains(&operation.f.as_str());
         update(&mut self.keys, name, |key| {
             if writes {
                 key.write(operation, self.commits, || {
-                    !operation.received_response() && is_calm(operation, &self.faults)
+                    !operation.received_response() && is_fault_free(operation, &self.faults)
                 });
             }
             if shows_write || is_ok && operation.f == "read" {
@@ -138,13 +138,13 @@ impl KeyEvidence {
             );
             judgement.unknown("keys-not-written", why);
         }
-        let unseen = self.names(|key| key.is_read_later && !key.is_seen);
-        let seen = self.count(|key| key.is_seen);
-        if are_most_keys(unseen.len(), seen) {
-            let count = unseen.len();
-            let names = values(unseen);
+        let unobserved = self.names(|key| key.is_read_later && !key.is_observed);
+        let observed = self.count(|key| key.is_observed);
+        if are_most_keys(unobserved.len(), observed) {
+            let count = unobserved.len();
+            let names = values(unobserved);
             let why = message!(
-                "later reads observed the committed writes on {seen} keys, but never on these {count}: \
+                "later reads observed the committed writes on {observed} keys, but never on these {count}: \
                  {}",
                 names
             );
@@ -173,7 +173,7 @@ pub(super) fn update<T: Default>(keys: &mut HashMap<Value, T>, name: &Value, cha
 }
 
 /// Whether no fault was active during the operation.
-pub(super) fn is_calm(operation: &Operation, faults: &[FaultWindow]) -> bool {
+pub(super) fn is_fault_free(operation: &Operation, faults: &[FaultWindow]) -> bool {
     !faults
         .iter()
         .any(|fault| fault.overlaps(operation.invoked_ns, operation.completed_ns.unwrap_or(u64::MAX)))

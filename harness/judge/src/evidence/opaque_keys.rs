@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use foldhash::{HashMap, HashSet};
 
-use crate::evidence::keys::{ENOUGH_WRITES, are_most_keys, is_calm};
+use crate::evidence::keys::{MIN_REJECTED_WRITES, are_most_keys, is_fault_free};
 use ordalia_history::verdict::wording::values;
 use ordalia_history::verdict::{HistoryView, Judgement, OperationSource, message};
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Value};
@@ -15,7 +15,7 @@ use ordalia_history::{FaultEffect, FaultWindow, Operation, Value};
 /// The outcomes of one operation type on one key.
 #[derive(Default)]
 struct Attempts {
-    is_answered: bool,
+    has_response: bool,
     /// The number of operations that received no response while no fault was active.
     rejected: usize,
 }
@@ -35,8 +35,8 @@ pub fn judge_opaque_keys(
             continue;
         }
         let attempts = by_kind.entry(&operation.f).or_default().entry(key).or_default();
-        attempts.is_answered |= operation.received_response();
-        attempts.rejected += usize::from(!operation.received_response() && is_calm(operation, &faults));
+        attempts.has_response |= operation.received_response();
+        attempts.rejected += usize::from(!operation.received_response() && is_fault_free(operation, &faults));
     }
     for (f, keys) in &by_kind {
         judge_kind(f, keys, judgement);
@@ -45,10 +45,10 @@ pub fn judge_opaque_keys(
 }
 
 fn judge_kind(f: &str, keys: &HashMap<&Value, Attempts>, judgement: &mut Judgement) {
-    let working = keys.values().filter(|attempts| attempts.is_answered).count();
+    let working = keys.values().filter(|attempts| attempts.has_response).count();
     let mut starved = Vec::new();
     for (key, attempts) in keys {
-        if !attempts.is_answered && attempts.rejected >= ENOUGH_WRITES {
+        if !attempts.has_response && attempts.rejected >= MIN_REJECTED_WRITES {
             starved.push(*key);
         }
     }
@@ -78,13 +78,13 @@ fn judge_revisits(operations: &[Operation], faults: &[FaultWindow], judgement: &
             None => {}
         }
     }
-    let forgotten = Vec::from_iter(before.difference(&after).copied());
-    let count = forgotten.len();
+    let unvisited = Vec::from_iter(before.difference(&after).copied());
+    let count = unvisited.len();
     if are_most_keys(count, before.len() - count) {
         let why = message!(
             "{count} keys served no operation after the last kill, so their data may be lost; the \
              workload's final operations must read them: {}",
-            values(sorted(forgotten))
+            values(sorted(unvisited))
         );
         judgement.unknown("keys-not-revisited", why);
     }

@@ -6,11 +6,11 @@ use ordalia_history::verdict::{Judgement, is_read_step as is_read};
 use ordalia_history::{OpError, Operation, Outcome, Value};
 
 /// A shape that never commits is reported if, at the other transactions' commit rate, this many commits were expected.
-const ENOUGH_EXPECTED_COMMITS: u64 = 10;
+const MIN_EXPECTED_COMMITS: u64 = 10;
 
 /// The corresponding threshold for a shape that stops committing. It is higher, because contention causes streaks of
 /// aborts.
-const ENOUGH_EXPECTED_LATE_COMMITS: u64 = 40;
+const MIN_EXPECTED_LATE_COMMITS: u64 = 40;
 
 /// A commit has stalled if its latency exceeds the mean by this factor.
 const STALL_FACTOR: u64 = 10;
@@ -79,27 +79,27 @@ impl ShapeEvidence {
             return;
         }
         self.note_commit(operation);
-        for (since, (_, has_shape)) in self.shapes.iter_mut().zip(SHAPES) {
+        for (shape_tally, (_, has_shape)) in self.shapes.iter_mut().zip(SHAPES) {
             let is_shaped = operation.input.as_array().is_some_and(|steps| has_shape(steps));
             if is_shaped && operation.outcome == Outcome::Ok {
-                let invoked = since.earlier.invoked + since.shaped.invoked + 1;
-                let earlier = Tally { invoked, committed: since.earlier.committed + 1 };
-                *since = ShapeTally { earlier, ..ShapeTally::default() };
+                let invoked = shape_tally.earlier.invoked + shape_tally.shaped.invoked + 1;
+                let earlier = Tally { invoked, committed: shape_tally.earlier.committed + 1 };
+                *shape_tally = ShapeTally { earlier, ..ShapeTally::default() };
                 continue;
             }
-            let has_committed = since.earlier.committed > 0;
+            let has_committed = shape_tally.earlier.committed > 0;
             // While one commit waits for a slow disk, a serializable store may abort everything that conflicts with it.
             if has_committed && operation.invoked_ns < self.stalled_until_ns {
                 continue;
             }
             if !is_shaped {
-                since.is_serving = operation.received_response();
-            } else if has_committed && !since.is_serving && !operation.received_response() {
+                shape_tally.is_serving = operation.received_response();
+            } else if has_committed && !shape_tally.is_serving && !operation.received_response() {
                 // The load phase may end during an outage. Final reads that commit afterwards must not count against
                 // this shape.
                 continue;
             }
-            let tally = if is_shaped { &mut since.shaped } else { &mut since.others };
+            let tally = if is_shaped { &mut shape_tally.shaped } else { &mut shape_tally.others };
             tally.invoked += 1;
             tally.committed += u64::from(operation.outcome == Outcome::Ok);
         }
@@ -125,12 +125,12 @@ impl ShapeEvidence {
             // Under contention, a shape may commit far less often than the others, so use the lower of the two rates.
             let like_others = others.expected_of(shaped.invoked).unwrap_or(0);
             let expected = like_others.min(earlier.expected_of(shaped.invoked).unwrap_or(u64::MAX));
-            let (enough, last) = if earlier.committed > 0 {
-                (ENOUGH_EXPECTED_LATE_COMMITS, "last ")
+            let (threshold, last) = if earlier.committed > 0 {
+                (MIN_EXPECTED_LATE_COMMITS, "last ")
             } else {
-                (ENOUGH_EXPECTED_COMMITS, "")
+                (MIN_EXPECTED_COMMITS, "")
             };
-            if expected >= enough {
+            if expected >= threshold {
                 let tried = count(shaped.invoked);
                 let committed = count(others.committed);
                 let why = format!(

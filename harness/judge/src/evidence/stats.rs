@@ -79,7 +79,7 @@ impl Stats {
 
     /// Removes the requirements from a `stats` judgement, so that they can be added to the run's coverage.
     pub(crate) fn take_requirements(judgement: &mut Judgement) -> Vec<CoverageEntry> {
-        judgement.take::<StatsRequirements>().map(|stated| stated.requirements).unwrap_or_default()
+        judgement.take::<StatsRequirements>().map(|details| details.requirements).unwrap_or_default()
     }
 
     /// Requires the given operation types to occur.
@@ -158,7 +158,7 @@ impl Checker for Stats {
 
 /// Evidence that a stateful system actually stores its writes.
 struct WriteEvidence {
-    accesses: AccessRules,
+    rules: AccessRules,
     counts: WriteCounts,
     keys: KeyEvidence,
     shapes: ShapeEvidence,
@@ -166,11 +166,11 @@ struct WriteEvidence {
 }
 
 impl WriteEvidence {
-    fn new(accesses: AccessRules, source: &dyn OperationSource) -> Self {
+    fn new(rules: AccessRules, source: &dyn OperationSource) -> Self {
         Self {
-            accesses,
+            rules,
             counts: WriteCounts::default(),
-            keys: KeyEvidence::new(accesses, source.faults()),
+            keys: KeyEvidence::new(rules, source.faults()),
             shapes: ShapeEvidence::default(),
             late: LateWriteEvidence::default(),
         }
@@ -178,11 +178,11 @@ impl WriteEvidence {
 
     /// Adds a client operation. Operations must be added in invocation order.
     fn add(&mut self, operation: &Operation) {
-        let writes = self.accesses.writes.contains(&operation_kind(&operation.f, &operation.input));
+        let writes = self.rules.writes.contains(&operation_kind(&operation.f, &operation.input));
         let is_ok = operation.outcome == Outcome::Ok;
         self.counts.invoked += u64::from(writes);
         self.counts.committed += u64::from(writes && is_ok);
-        self.counts.seen_by += u64::from(is_ok && (self.accesses.shows_write)(operation));
+        self.counts.seen_by += u64::from(is_ok && (self.rules.shows_write)(operation));
         self.keys.add(operation);
         self.shapes.add(operation);
         self.late.add(operation);
@@ -233,7 +233,8 @@ impl WriteEvidence {
 
 impl Stats {
     fn judge_source(&self, source: &dyn OperationSource) -> Judgement {
-        let expected = |kind| (Name::from(kind), OutcomeCounts { is_required: true, ..OutcomeCounts::default() });
+        let expected =
+            |kind| (Name::from(kind), OutcomeCounts { is_required: true, ..OutcomeCounts::default() });
         let mut by_kind: BTreeMap<Name, OutcomeCounts> = self.expected.iter().map(expected).collect();
         let mut total = OutcomeCounts::default();
         let mut evidence = self
@@ -326,7 +327,7 @@ mod tests {
         let history = History::new(vec![event(0, EventType::Invoke), event(1, EventType::Ok)]).unwrap();
         let judged = |stats: Stats| stats.check(&history, &Budget::default());
         assert_eq!(judged(Stats::default()).valid, Verdict::Unknown);
-        let spared = judged(Stats::default().exempting(["lead"]));
-        assert_eq!(spared.valid, Verdict::Valid);
+        let exempted = judged(Stats::default().exempting(["lead"]));
+        assert_eq!(exempted.valid, Verdict::Valid);
     }
 }

@@ -18,16 +18,16 @@ const OTHER_SUBJECTS: [&str; 7] = ["queue", "buffer", "pool", "backlog", "channe
 
 /// Downgrades findings about failing operation types to unknown if the system reports that it is full.
 pub(super) fn excuse_full_store(info: &RunInfo, schedule: &Schedule, liveness: &mut Judgement) {
-    let Some(probed) = &info.probe else { return };
+    let Some(probe) = &info.probe else { return };
     // After an injected `ENOSPC`, the system must detect that space is available again.
     if schedule.faults.iter().any(|timed| timed.fault.effects().contains(&FaultEffect::DisturbsDisk)) {
         return;
     }
     let is_rejected_as_full = |kind: &str| {
-        let mut errors = probed.nodes.iter().filter_map(|node| node.attempts.get(kind)?.last_error.as_ref());
+        let mut errors = probe.nodes.iter().filter_map(|node| node.attempts.get(kind)?.last_error.as_ref());
         errors.any(means_full)
     };
-    if !probed.failing_kinds().any(is_rejected_as_full) {
+    if !probe.failing_kinds().any(is_rejected_as_full) {
         return;
     }
 

@@ -73,12 +73,12 @@ impl ClientErrors {
 /// Reports failed assertions as violations. If no operation of that type ever passed, the assertion itself may be
 /// wrong, so the verdict is unknown instead.
 fn judge_assertions(history: &dyn OperationSource, judgement: &mut Judgement) {
-    let mut answered: BTreeSet<Name> = BTreeSet::new();
+    let mut responded: BTreeSet<Name> = BTreeSet::new();
     // The first failure and the number of failures, per operation type.
     let mut failures: BTreeMap<Name, (Operation, usize)> = BTreeMap::new();
     history.each_of_clients(&mut |op| {
         if op.received_response() {
-            answered.insert(op.f.clone());
+            responded.insert(op.f.clone());
         } else if op.has_error(CLIENT_ASSERTION) {
             let (_, count) = failures.entry(op.f.clone()).or_insert_with(|| (op.clone(), 0));
             *count += 1;
@@ -90,7 +90,7 @@ fn judge_assertions(history: &dyn OperationSource, judgement: &mut Judgement) {
         let times = many(count, "time");
         let failure =
             message!("{}{} failed a client assertion: {why}", key_prefix(first.key.as_ref()), wrong(&first));
-        if answered.contains(&f) {
+        if responded.contains(&f) {
             judgement.broken(CLIENT_ASSERTION, message!("{}; this happened {times}", failure));
         } else {
             judgement.unknown(
@@ -109,19 +109,19 @@ fn judge_assertions(history: &dyn OperationSource, judgement: &mut Judgement) {
 fn judge_exceptions(history: &dyn OperationSource, concurrency: u64, judgement: &mut Judgement) {
     let faults = history.faults();
     // The invocation time of the last operation that received a response, per client and node.
-    let mut last_answers = HashMap::new();
+    let mut last_responses = HashMap::new();
     let mut first = None;
     let mut count = 0;
     history.each_of_clients(&mut |op| {
         let Process::Client(process) = op.process else { return };
         let connection = (process % concurrency.max(1), op.node.clone());
         if op.received_response() {
-            last_answers.insert(connection, op.invoked_ns);
+            last_responses.insert(connection, op.invoked_ns);
         } else if op.has_error(CLIENT_EXCEPTION)
-            && let Some(&answered_ns) = last_answers.get(&connection)
+            && let Some(&responded_ns) = last_responses.get(&connection)
             && !faults
                 .iter()
-                .any(|fault| fault.overlaps(answered_ns, op.completed_ns.unwrap_or(op.invoked_ns)))
+                .any(|fault| fault.overlaps(responded_ns, op.completed_ns.unwrap_or(op.invoked_ns)))
         {
             first.get_or_insert_with(|| op.clone());
             count += 1;

@@ -59,11 +59,11 @@ pub fn judge_directory(
         evidence.extend(files);
     }
     // A run whose nodes never came up has no samples.
-    let mut changes = LeaderTracker::new(&info);
+    let mut tracker = LeaderTracker::new(&info);
     if directory.status().exists() {
         let mut judge = (!info.reported.is_empty()).then(|| StatusJudge::new(&info, history.faults()));
         let read = each_json_line(&directory.status(), "the status of a node", |sample| {
-            changes.add(&sample);
+            tracker.add(&sample);
             if let Some(judge) = &mut judge {
                 judge.add(sample);
             }
@@ -77,7 +77,8 @@ pub fn judge_directory(
 
     // The capture only explains violations, so a corrupt capture must not prevent a verdict. The report mentions it.
     let read_capture = || Capture::read(directory).ok().flatten();
-    let verdict = conclude(&run, history.in_memory(), &changes.found, criteria, judgements, &read_capture);
+    let verdict =
+        conclude(&run, history.in_memory(), &tracker.leadership, criteria, judgements, &read_capture);
     let claim = judge_claim(criteria, &verdict, history.in_memory(), budget);
     let verdict = verdict.with_claim(claim);
     history.confirm_passes()?;
@@ -100,16 +101,16 @@ pub fn find_shortfall(
     let faults = read_fault_records(&directory.faults())?;
     let history = StoredHistory::open(&directory.history())?;
     let run = StreamedRun { info, schedule, faults: &faults, history: &history, is_torn: false };
-    let mut changes = LeaderTracker::new(info);
-    each_json_line(&directory.status(), "the status of a node", |sample| changes.add(&sample))?;
+    let mut tracker = LeaderTracker::new(info);
+    each_json_line(&directory.status(), "the status of a node", |sample| tracker.add(&sample))?;
 
     let mut operations = Vec::new();
     if let Some(stats) = criteria.checkers.iter().find(|checker| checker.name() == Stats::NAME) {
         let (mut judgement, _) = check(stats.as_ref(), &history, &Budget::default());
         operations = Stats::take_requirements(&mut judgement);
     }
-    let coverage = coverage::measure(&run, &changes.found, criteria, &BTreeMap::new(), operations);
-    Ok(coverage::shortfall(&run, &changes.found, &coverage))
+    let coverage = coverage::measure(&run, &tracker.leadership, criteria, &BTreeMap::new(), operations);
+    Ok(coverage::shortfall(&run, &tracker.leadership, &coverage))
 }
 
 /// Reads the records of a test that is still in its load phase, and returns a liveness violation if the cluster failed
@@ -175,7 +176,7 @@ mod tests {
     use ordalia_store::record::{ConfinedPath, write_history};
 
     /// Stores a history with a write to `a` during a fault, a read of `b`, a node event, and an incomplete read of `a`.
-    fn stored(directory: &tempfile::TempDir, most_loaded: usize) -> StoredHistory {
+    fn stored(directory: &tempfile::TempDir, max_loaded: usize) -> StoredHistory {
         let fault = |phase| json!({"process": "nemesis", "type": "info", "f": "kill", "value": {"fault": 0, "phase": phase}});
         let lines = [
             json!({"process": 0, "type": "invoke", "f": "write", "key": "a", "value": 1}),
@@ -193,7 +194,7 @@ mod tests {
         };
         let file = ConfinedPath::new(directory.path()).join("history.jsonl");
         write_history(&file, &Vec::from_iter((0..).zip(lines).map(event))).unwrap();
-        StoredHistory::open_with_limit(&file, most_loaded).unwrap()
+        StoredHistory::open_with_limit(&file, max_loaded).unwrap()
     }
 
     #[test]
@@ -216,7 +217,7 @@ mod tests {
     #[derive(Default)]
     struct RecordingChecker {
         is_online: bool,
-        told: Vec<String>,
+        received: Vec<String>,
     }
 
     impl Checker for RecordingChecker {
@@ -235,11 +236,11 @@ mod tests {
 
     impl OnlineChecker for RecordingChecker {
         fn invoked(&mut self, operation: &Operation) {
-            self.told.push(format!("+{}", operation.invoke_index));
+            self.received.push(format!("+{}", operation.invoke_index));
         }
 
         fn completed(&mut self, operation: &Operation) {
-            self.told.push(format!("-{}", operation.invoke_index));
+            self.received.push(format!("-{}", operation.invoke_index));
         }
 
         fn status(&mut self) -> OnlineCheckerStatus {
@@ -249,7 +250,7 @@ mod tests {
         fn finish(self: Box<Self>, reread: &HistoryReloader<'_>) -> (Judgement, Vec<EvidenceFile>) {
             let mut judgement = Judgement::new(Verdict::Valid);
             let events = reread(&[Some("a".into())]).unwrap().events;
-            judgement.detail("told", self.told.join(" "));
+            judgement.detail("told", self.received.join(" "));
             judgement.detail("reread", Vec::from_iter(events.iter().map(|event| event.index)));
             (judgement, Vec::new())
         }

@@ -53,7 +53,7 @@ pub(super) fn judge_faults(info: &RunInfo, schedule: &Schedule, records: &[Fault
     judgement.detail("scheduled", schedule.faults.len());
     judgement.detail(
         "effective",
-        crate::coverage::effects_shown(records).values().filter(|shown| **shown).count(),
+        crate::coverage::recorded_effects(records).values().filter(|shown| **shown).count(),
     );
     judgement
 }

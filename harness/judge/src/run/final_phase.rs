@@ -25,11 +25,11 @@ pub(super) struct FinalPhase {
     /// Whether to treat every operation as a read, because the workload's operations are opaque.
     are_all_reads: bool,
     /// The time of the first invocation.
-    pub asked_ns: Option<u64>,
+    pub first_invoked_ns: Option<u64>,
     /// The time of the first response.
-    pub answered_ns: Option<u64>,
+    pub first_response_ns: Option<u64>,
     /// The latest operation, or `None` once any operation has received a response.
-    pub last_unanswered: Option<Operation>,
+    pub last_without_response: Option<Operation>,
     /// The last attempt and the number of attempts for each read, by its keys. `None` once an attempt has succeeded.
     reads: HashMap<Vec<Value>, Option<Box<(Operation, usize)>>>,
 }
@@ -46,14 +46,15 @@ impl FinalPhase {
         if !operation.is_client() || self.start_ns.is_none_or(|start_ns| operation.invoked_ns < start_ns) {
             return;
         }
-        self.asked_ns.get_or_insert(operation.invoked_ns);
+        self.first_invoked_ns.get_or_insert(operation.invoked_ns);
         if operation.received_response()
             && let Some(completed_ns) = operation.completed_ns
         {
-            self.answered_ns =
-                Some(self.answered_ns.map_or(completed_ns, |first_ns| first_ns.min(completed_ns)));
+            self.first_response_ns =
+                Some(self.first_response_ns.map_or(completed_ns, |first_ns| first_ns.min(completed_ns)));
         }
-        self.last_unanswered = if self.answered_ns.is_none() { Some(operation.clone()) } else { None };
+        self.last_without_response =
+            if self.first_response_ns.is_none() { Some(operation.clone()) } else { None };
         if let Some(keys) =
             objects_shown(&operation.f, operation.key.as_ref(), &operation.input, self.are_all_reads)
         {

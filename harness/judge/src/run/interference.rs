@@ -28,7 +28,7 @@ pub(super) fn judge_engine(info: &RunInfo) -> Option<Judgement> {
 
 /// Downgrades every violation to an unknown finding that describes the interference, which could have made a node exit,
 /// hang or lose a write. A run without violations keeps its verdict.
-pub(super) fn doubt_violations(info: &RunInfo, verdict: &mut TestVerdict) {
+pub(super) fn downgrade_violations(info: &RunInfo, verdict: &mut TestVerdict) {
     let cross_check = info.determinism.as_ref().and_then(|engine| engine.cross_check.as_ref());
     let doubt = match (info.interference.first_key_value(), cross_check) {
         (Some((name, why)), _) => message!("; the harness may have caused this on {}: {why}", node(name)),
@@ -56,7 +56,7 @@ mod tests {
     fn after_interference(judgement: Judgement) -> TestVerdict {
         let interference = [("n1".to_owned(), "a call has failed".to_owned())].into();
         let mut verdict = TestVerdict::compose([("set".to_owned(), judgement)].into());
-        doubt_violations(&RunInfo { interference, ..RunInfo::default() }, &mut verdict);
+        downgrade_violations(&RunInfo { interference, ..RunInfo::default() }, &mut verdict);
         verdict
     }
 

@@ -40,7 +40,7 @@ pub(super) fn judge_liveness(
     judgement.detail("settled_ms", heal.took_ms);
     judge_heal(heal, limit_ms, &mut judgement);
     if heal.problems.is_empty() {
-        judge_answers(info, limit_ms, final_phase, &mut judgement);
+        judge_responses(info, limit_ms, final_phase, &mut judgement);
         if judgement.valid == Verdict::Valid {
             judge_unreadable(info, final_phase, history, &mut judgement);
         }
@@ -49,13 +49,13 @@ pub(super) fn judge_liveness(
         }
         judge_convergence(info, &mut judgement);
     }
-    if let Some(probed) = &info.probe {
-        judge_probe(probed, info.followers_served, history, &mut judgement);
+    if let Some(probe) = &info.probe {
+        judge_probe(probe, info.followers_served, history, &mut judgement);
     }
 
     // If the client may be at fault, missing responses prove nothing. Settling late does not depend on the
     // client.
-    if heal.problems.is_empty() && may_be_mistake_of_client(info, final_phase) {
+    if heal.problems.is_empty() && may_be_client_error(info, final_phase) {
         let missing = judgement.findings.iter_mut().filter(|finding| finding.kind != SETTLED_LATE);
         for finding in missing {
             finding.valid = Verdict::Unknown;
@@ -68,10 +68,10 @@ pub(super) fn judge_liveness(
 
 /// Whether responses are missing because a custom client reported errors for custom operations. Any exception
 /// in the client becomes such an error, so only a timeout implicates the nodes.
-fn may_be_mistake_of_client(info: &RunInfo, final_phase: &FinalPhase) -> bool {
+fn may_be_client_error(info: &RunInfo, final_phase: &FinalPhase) -> bool {
     let is_final_reported =
-        final_phase.last_unanswered.as_ref().is_some_and(|last| !last.has_error("timeout"));
-    let attempts = info.probe.iter().flat_map(|probed| &probed.nodes).flat_map(|node| node.attempts.values());
+        final_phase.last_without_response.as_ref().is_some_and(|last| !last.has_error("timeout"));
+    let attempts = info.probe.iter().flat_map(|probe| &probe.nodes).flat_map(|node| node.attempts.values());
     let mut errors =
         attempts.filter(|attempts| attempts.ok == 0).filter_map(|attempts| attempts.last_error.as_ref());
     let client_errors = [ErrorCode::Crash.name(), CLIENT_ASSERTION, CLIENT_EXCEPTION];
@@ -113,14 +113,14 @@ fn judge_final_reads(final_phase: &FinalPhase, judgement: &mut Judgement) {
 }
 
 /// Checks that operations in the fault-free final phase received timely responses.
-fn judge_answers(info: &RunInfo, limit_ms: u64, final_phase: &FinalPhase, judgement: &mut Judgement) {
+fn judge_responses(info: &RunInfo, limit_ms: u64, final_phase: &FinalPhase, judgement: &mut Judgement) {
     let Some(phase) = info.phases.iter().find(|phase| phase.name == Phase::FINAL) else {
         return judgement.unknown("ended-early", "the run ended before its final phase");
     };
     // Measure from the first invocation, because a workload may wait before it starts.
-    let Some(asked_ns) = final_phase.asked_ns else { return };
+    let Some(first_invoked_ns) = final_phase.first_invoked_ns else { return };
     let limit_ns = limit_ms.saturating_mul(1_000_000);
-    let took_ns = final_phase.answered_ns.map(|at_ns| at_ns.saturating_sub(asked_ns));
+    let took_ns = final_phase.first_response_ns.map(|at_ns| at_ns.saturating_sub(first_invoked_ns));
     judgement.detail("first_response_ms", took_ns.map(|ns| ns / 1_000_000));
     let waited_ns = phase.end_ns.saturating_sub(phase.start_ns);
     let waited_ms = waited_ns / 1_000_000;
@@ -139,13 +139,13 @@ fn judge_answers(info: &RunInfo, limit_ms: u64, final_phase: &FinalPhase, judgem
             judgement.unknown("too-short", format!("{why}; the limit is {limit_ms} ms"));
         }
         None => {
-            let last = if info.simulated { None } else { final_phase.last_unanswered.as_ref() };
-            judgement.broken("no-response", not_answered(waited_ms, last));
+            let last = if info.simulated { None } else { final_phase.last_without_response.as_ref() };
+            judgement.broken("no-response", describe_no_response(waited_ms, last));
         }
     }
 }
 
-fn not_answered(waited_ms: u64, last: Option<&Operation>) -> Message {
+fn describe_no_response(waited_ms: u64, last: Option<&Operation>) -> Message {
     let mut why = message!(
         "with all nodes up and no fault active, no operation received a response for {waited_ms} ms"
     );

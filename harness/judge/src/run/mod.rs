@@ -70,12 +70,12 @@ pub fn judge(
     for checker in &criteria.checkers {
         judgements.insert(checker.name().to_owned(), checker.check(history, budget));
     }
-    let mut changes = LeaderTracker::new(info);
+    let mut tracker = LeaderTracker::new(info);
     for sample in status {
-        changes.add(sample);
+        tracker.add(sample);
     }
     let run = StreamedRun { info, schedule, faults, history, is_torn };
-    conclude(&run, Some(history), &changes.found, criteria, judgements, &|| None)
+    conclude(&run, Some(history), &tracker.leadership, criteria, judgements, &|| None)
 }
 
 /// Combines the checker judgements with the run-level judgements and coverage. `loaded_history` is the
@@ -186,7 +186,7 @@ fn judge_properties(
         add_finding(Finding { property: LIVENESS.to_owned(), ..finding }, &mut verdict);
     }
     early_end::account_for_early_end(run.info, checkers, &mut verdict);
-    interference::doubt_violations(run.info, &mut verdict);
+    interference::downgrade_violations(run.info, &mut verdict);
     mark_expected(run.info, &mut verdict);
     verdict
 }

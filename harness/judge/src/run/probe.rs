@@ -37,34 +37,34 @@ impl Details for FailingOperationTypes {}
 
 /// Adds the probe's findings and [`FailingOperationTypes`] to a judgement.
 pub(super) fn judge_probe(
-    probed: &LivenessProbeResults,
+    probe: &LivenessProbeResults,
     followers_served: bool,
     history: &dyn OperationSource,
     judgement: &mut Judgement,
 ) {
-    let failing: Vec<&str> = probed.failing_kinds().collect();
+    let failing: Vec<&str> = probe.failing_kinds().collect();
     let (mut proven, untried): (Vec<&str>, Vec<&str>) =
-        failing.iter().partition(|kind| probed.attempts_of(kind).always_failed());
+        failing.iter().partition(|kind| probe.attempts_of(kind).always_failed());
     // If even simple transactions fail, a finding about multi-key transactions adds nothing.
     if proven.contains(&WRITING_TXN) {
         proven.retain(|kind| *kind != MULTI_KEY_TXN);
     }
     for kind in proven {
-        judge_kind(kind, probed, history, judgement);
+        judge_kind(kind, probe, history, judgement);
     }
 
     // Report nodes with the same problem together.
     let mut groups: BTreeMap<ServiceGap<'_>, Vec<&NodeLivenessResults>> = BTreeMap::new();
-    for node in &probed.nodes {
-        if let Some(mut shortfall) = ServiceGap::new(node, probed, &failing, history) {
+    for node in &probe.nodes {
+        if let Some(mut gap) = ServiceGap::new(node, probe, &failing, history) {
             // Even if followers serve, a node may reject some operation types by design, for example when its disk is
             // full.
-            shortfall.may_be_follower &= !followers_served || shortfall.kind.is_some();
-            groups.entry(shortfall).or_default().push(node);
+            gap.may_be_follower &= !followers_served || gap.kind.is_some();
+            groups.entry(gap).or_default().push(node);
         }
     }
-    for (shortfall, nodes) in groups {
-        shortfall.report(&nodes, probed, history, judgement);
+    for (gap, nodes) in groups {
+        gap.report(&nodes, probe, history, judgement);
     }
     // Some types are invoked only after another succeeds, so report them only if nothing else failed.
     if !untried.is_empty() && judgement.valid == Verdict::Valid {
@@ -79,17 +79,17 @@ pub(super) fn judge_probe(
         judgement
             .set(&FailingOperationTypes { failing_kinds: failing.into_iter().map(str::to_owned).collect() });
     }
-    judgement.detail("probe_ns", probed.took_ns);
+    judgement.detail("probe_ns", probe.took_ns);
 }
 
 /// Judges an operation type that always failed in the probe.
 fn judge_kind(
     kind: &str,
-    probed: &LivenessProbeResults,
+    probe: &LivenessProbeResults,
     history: &dyn OperationSource,
     judgement: &mut Judgement,
 ) {
-    let tried = failures(&probed.attempts_of(kind), probed);
+    let tried = failures(&probe.attempts_of(kind), probe);
     let is_of_kind = |operation: &Operation| probe_kind(&operation.f, &operation.input) == kind;
     match last_success(history, is_of_kind) {
         Some(last) => judgement.broken(
@@ -123,17 +123,17 @@ impl<'a> ServiceGap<'a> {
     /// `failing` lists the operation types that no node serves. These are not blamed on individual nodes.
     fn new(
         node: &NodeLivenessResults,
-        probed: &'a LivenessProbeResults,
+        probe: &'a LivenessProbeResults,
         failing: &[&str],
         history: &dyn OperationSource,
     ) -> Option<Self> {
-        let kind = if probed.followers_refuse {
+        let kind = if probe.followers_refuse {
             // A follower may refuse every request, but it must reply.
             if node.replied() {
                 return None;
             }
             None
-        } else if probed.kinds.is_empty() {
+        } else if probe.kinds.is_empty() {
             // If no operation types are listed, any success is enough.
             if node.total().ok > 0 {
                 return None;
@@ -141,7 +141,7 @@ impl<'a> ServiceGap<'a> {
             None
         } else {
             // Report the unserved type that failed most often, unless the node serves nothing at all.
-            let others = probed.kinds.iter().map(String::as_str).filter(|kind| !failing.contains(kind));
+            let others = probe.kinds.iter().map(String::as_str).filter(|kind| !failing.contains(kind));
             let lacking = others.filter(|kind| !node.served(kind));
             let most_tried = lacking.max_by_key(|kind| attempts(node, Some(kind)).failed())?;
             (node.total().ok > 0).then_some(most_tried)
@@ -154,16 +154,16 @@ impl<'a> ServiceGap<'a> {
     fn report(
         &self,
         nodes: &[&NodeLivenessResults],
-        probed: &LivenessProbeResults,
+        probe: &LivenessProbeResults,
         history: &dyn OperationSource,
         judgement: &mut Judgement,
     ) {
         let Some(first) = nodes.first() else { return };
         let what = self.kind.map_or("operation".to_owned(), |kind| format!("{kind} operation"));
-        let names = listed(nodes.iter().map(|probed_node| node(&probed_node.name)));
+        let names = listed(nodes.iter().map(|results| node(&results.name)));
         let example =
             if nodes.len() > 1 { message!("at {}, ", node(&first.name)) } else { Message::default() };
-        let tried = failures(&attempts(first, self.kind), probed);
+        let tried = failures(&attempts(first, self.kind), probe);
         let mut text = message!(
             "{} served no {what} at the end of the run, after all faults were healed: {}{}",
             names,
@@ -203,12 +203,12 @@ fn sent_to(node: &NodeLivenessResults, kind: Option<&str>) -> impl Fn(&Operation
 }
 
 /// Describes failed attempts, as in `31 attempts in 30.0 s failed (timeout: …)`.
-fn failures(attempts: &LivenessProbeOutcomes, probed: &LivenessProbeResults) -> Message {
+fn failures(attempts: &LivenessProbeOutcomes, probe: &LivenessProbeResults) -> Message {
     let error =
         attempts.last_error.as_ref().map(|error| shorten(&one_line(&error.to_string()), ERROR_LENGTH));
     let count = many(attempts.failed(), "attempt");
     let error = error.map(|text| format!(" ({text})")).unwrap_or_default();
-    message!("{count} in {} failed{error}", span(probed.took_ns))
+    message!("{count} in {} failed{error}", span(probe.took_ns))
 }
 
 /// Describes the last successful client operation that satisfies `is_chosen`, and the first failure after it. Returns

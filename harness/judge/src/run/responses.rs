@@ -29,15 +29,17 @@ impl MalformedResponses {
         let first = self.first.as_ref()?;
         let mut judgement = Judgement::new(Verdict::Valid);
         judgement.detail("malformed_count", self.count);
-        match first_without_doubt(history) {
+        match first_attributable(history) {
             Some(op) => {
-                let mut fitted = 0_u64;
-                history.each(&mut |other| fitted += u64::from(other.f == op.f && other.received_response()));
+                let mut well_formed = 0_u64;
+                history.each(&mut |other| {
+                    well_formed += u64::from(other.f == op.f && other.received_response())
+                });
                 let malformed = many(self.count, "malformed response");
                 let f = &op.f;
                 let counts = format!(
                     "the run had {malformed}, and {} to {f} operations",
-                    many(fitted, "well-formed response")
+                    many(well_formed, "well-formed response")
                 );
                 judgement.broken(MALFORMED_RESPONSE, message!("{}; {counts}", describe(&op)));
             }
@@ -54,11 +56,11 @@ impl MalformedResponses {
 }
 
 /// Returns the first malformed response attributable to the system.
-fn first_without_doubt(history: &dyn OperationSource) -> Option<Operation> {
-    let matched = matched_answers(history);
+fn first_attributable(history: &dyn OperationSource) -> Option<Operation> {
+    let parsed = parsed_responses(history);
     let mut first = None;
     history.each(&mut |op| {
-        let is_proven = || matched.doubt(&op.f, op.key.as_ref(), op.invoked_ns).is_none();
+        let is_proven = || parsed.doubt(&op.f, op.key.as_ref(), op.invoked_ns).is_none();
         if first.is_none() && op.has_error(MALFORMED_RESPONSE) && is_proven() {
             first = Some(op.clone());
         }
@@ -67,15 +69,15 @@ fn first_without_doubt(history: &dyn OperationSource) -> Option<Operation> {
 }
 
 /// Collects the response formats that the clients parsed successfully.
-fn matched_answers(history: &dyn OperationSource) -> ParsedResponses {
-    let mut matched = ParsedResponses::default();
+fn parsed_responses(history: &dyn OperationSource) -> ParsedResponses {
+    let mut parsed = ParsedResponses::default();
     history.each_of_clients(&mut |op| {
         if op.received_response() {
             let result = if op.outcome == Outcome::Ok { &op.output } else { &Value::Null };
-            matched.note(&op.f, op.key.as_ref(), result, op.completed_ns.unwrap_or(u64::MAX));
+            parsed.note(&op.f, op.key.as_ref(), result, op.completed_ns.unwrap_or(u64::MAX));
         }
     });
-    matched
+    parsed
 }
 
 fn describe(op: &Operation) -> Message {

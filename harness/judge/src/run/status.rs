@@ -91,17 +91,17 @@ struct LeadershipClaim {
 struct NodeState {
     /// The time of the node's last sample. Samples are timestamped at the end of a polling round, so the
     /// response was produced between the previous sample and this one.
-    sampled: u64,
+    sampled_ns: u64,
     /// The earliest possible time of the node's last response.
-    answered: u64,
+    responded_ns: u64,
     /// The number of faults that had started by the last sample.
     faults: usize,
     /// The process that sent the last response.
     pid: Option<i32>,
     /// The latest end time of any fault that may have killed the node's process.
-    ends_until: Option<u64>,
+    killed_until: Option<u64>,
     /// The latest end time of any fault that may have changed the node's data.
-    changes_until: Option<u64>,
+    data_changed_until: Option<u64>,
     /// The latest end time of any fault that paused the node.
     paused_until: Option<u64>,
     may_have_lost_data: bool,
@@ -141,75 +141,77 @@ impl<'a> StatusJudge<'a> {
     /// Judges the next sample.
     pub(super) fn add(&mut self, sample: StatusSample) {
         let StatusSample { time, node, status, pid } = sample;
-        let mut seen = self.nodes.remove(&node).unwrap_or_default();
-        self.note_faults(node, &mut seen, time);
+        let mut node_state = self.nodes.remove(&node).unwrap_or_default();
+        self.note_faults(node, &mut node_state, time);
 
         // A node that is unresponsive but not paused may be restarting outside the harness's control.
-        let is_absent = status.is_none() && seen.paused_until.is_none_or(|end| end < seen.sampled);
-        if is_absent || self.may_have_restarted(node, &seen, pid, time) {
+        let is_absent =
+            status.is_none() && node_state.paused_until.is_none_or(|end| end < node_state.sampled_ns);
+        if is_absent || self.may_have_restarted(node, &node_state, pid, time) {
             // A new process may report lower values, so forget what the old one reported.
-            seen.term = None;
-            seen.commit_index = None;
+            node_state.term = None;
+            node_state.commit_index = None;
             let highest_term = self.highest_terms.get(self.info.replica_set_of(node)).copied().unwrap_or(0);
-            seen.forgotten_term = seen.may_have_lost_data.then_some(highest_term);
+            node_state.forgotten_term = node_state.may_have_lost_data.then_some(highest_term);
         }
 
         // The term must not decrease, and each term has at most one leader.
         let is_leader = status.as_ref().is_some_and(Status::is_leader);
-        seen.has_led |= is_leader;
-        if seen.may_have_lost_data {
-            seen.durable_term = None;
+        node_state.has_led |= is_leader;
+        if node_state.may_have_lost_data {
+            node_state.durable_term = None;
         }
         if let Some(term) = status.as_ref().and_then(|status| status.term) {
-            self.add_term(node, &mut seen, Reading { value: term, time });
-            if let Some(claim) = seen.claim.take() {
+            self.add_term(node, &mut node_state, Reading { value: term, time });
+            if let Some(claim) = node_state.claim.take() {
                 let is_repeated = is_leader && term == claim.term;
                 let has_risen = claim.follows_lower_term || term > claim.term;
                 self.add_claim(node, claim, has_risen && !is_repeated);
             }
-            if is_leader && Some(term) > seen.forgotten_term {
-                let follows_lower_term = seen.last_term.is_some_and(|last| last < term);
-                seen.claim = Some(LeadershipClaim { term, time, follows_lower_term });
+            if is_leader && Some(term) > node_state.forgotten_term {
+                let follows_lower_term = node_state.last_term.is_some_and(|last| last < term);
+                node_state.claim = Some(LeadershipClaim { term, time, follows_lower_term });
             }
-            seen.last_term = Some(term);
+            node_state.last_term = Some(term);
         }
 
         // A process's commit index must not decrease.
-        let has_answered = status.is_some();
+        let has_responded = status.is_some();
         if let Some(value) = status.and_then(|status| status.fields.get(Status::COMMIT_INDEX)?.as_u64()) {
             self.commit_indexes += 1;
-            self.require_rise(
+            self.require_monotonic(
                 "commit-index-fell",
                 "commit index",
                 node,
-                seen.commit_index,
+                node_state.commit_index,
                 Reading { value, time },
             );
-            seen.commit_index = Some(Reading { value, time });
+            node_state.commit_index = Some(Reading { value, time });
         }
 
-        if has_answered {
-            seen.answered = seen.sampled;
-            seen.pid = pid;
+        if has_responded {
+            node_state.responded_ns = node_state.sampled_ns;
+            node_state.pid = pid;
         }
-        seen.sampled = time;
-        self.nodes.insert(node, seen);
+        node_state.sampled_ns = time;
+        self.nodes.insert(node, node_state);
     }
 
-    fn add_term(&mut self, node: NodeId, seen: &mut NodeState, now: Reading) {
+    fn add_term(&mut self, node: NodeId, node_state: &mut NodeState, now: Reading) {
         self.terms += 1;
         let highest_term = self.highest_terms.entry(self.info.replica_set_of(node)).or_default();
         *highest_term = now.value.max(*highest_term);
-        seen.has_term = true;
+        node_state.has_term = true;
         // A node may report term 0 until it has loaded its state from disk.
-        let before = if now.value > 0 { seen.term.or(seen.durable_term) } else { seen.term };
-        self.require_rise("term-fell", "term", node, before, now);
-        let since = seen.term.filter(|term| term.value == now.value).unwrap_or(now);
+        let before =
+            if now.value > 0 { node_state.term.or(node_state.durable_term) } else { node_state.term };
+        self.require_monotonic("term-fell", "term", node, before, now);
+        let since = node_state.term.filter(|term| term.value == now.value).unwrap_or(now);
         // The node sent this response after the previous sample.
-        if seen.sampled.saturating_sub(since.time) >= DURABLE_AFTER_NS {
-            seen.durable_term = Some(since);
+        if node_state.sampled_ns.saturating_sub(since.time) >= DURABLE_AFTER_NS {
+            node_state.durable_term = Some(since);
         }
-        seen.term = if now.value > 0 { Some(since) } else { None };
+        node_state.term = if now.value > 0 { Some(since) } else { None };
     }
 
     fn add_claim(&mut self, node: NodeId, claim: LeadershipClaim, may_be_torn: bool) {
@@ -223,7 +225,8 @@ impl<'a> StatusJudge<'a> {
     /// Judges claims with no subsequent response, and records the first doubtful claim that contradicts
     /// another.
     fn finish_claims(&mut self) {
-        let mut open = Vec::from_iter(self.nodes.iter().filter_map(|(id, seen)| Some((*id, seen.claim?))));
+        let mut open =
+            Vec::from_iter(self.nodes.iter().filter_map(|(id, node_state)| Some((*id, node_state.claim?))));
         open.sort_by_key(|(_, claim)| claim.time);
         for (id, claim) in open {
             self.add_claim(id, claim, claim.follows_lower_term);
@@ -271,7 +274,14 @@ impl<'a> StatusJudge<'a> {
     }
 
     /// Reports a violation of the given `kind` if a node's term or commit index decreased. `what` names the value.
-    fn require_rise(&mut self, kind: &str, what: &str, id: NodeId, before: Option<Reading>, now: Reading) {
+    fn require_monotonic(
+        &mut self,
+        kind: &str,
+        what: &str,
+        id: NodeId,
+        before: Option<Reading>,
+        now: Reading,
+    ) {
         if let Some(Reading { value, time }) = before.filter(|before| before.value > now.value) {
             let name = node(&id.to_string());
             let lower = now.value;
@@ -295,29 +305,37 @@ impl<'a> StatusJudge<'a> {
     }
 
     /// Whether a node may have restarted since its last response. Exits are recorded before the restart.
-    fn may_have_restarted(&self, node: NodeId, seen: &NodeState, pid: Option<i32>, now_ns: u64) -> bool {
+    fn may_have_restarted(
+        &self,
+        node: NodeId,
+        node_state: &NodeState,
+        pid: Option<i32>,
+        now_ns: u64,
+    ) -> bool {
         let mut exits = self.info.deaths.iter().chain(&self.info.restarts);
         // A rolling restart is long, but each node runs undisturbed for most of it, so trust an unchanged PID.
-        let is_same_process = pid.is_some() && pid == seen.pid;
-        let ends_until = if is_same_process { None } else { seen.ends_until };
-        ends_until.max(seen.changes_until).is_some_and(|end| end >= seen.answered)
-            || exits
-                .any(|exit| (seen.answered..=now_ns).contains(&exit.time) && exit.node == node.to_string())
+        let is_same_process = pid.is_some() && pid == node_state.pid;
+        let killed_until = if is_same_process { None } else { node_state.killed_until };
+        killed_until.max(node_state.data_changed_until).is_some_and(|end| end >= node_state.responded_ns)
+            || exits.any(|exit| {
+                (node_state.responded_ns..=now_ns).contains(&exit.time) && exit.node == node.to_string()
+            })
     }
 
     /// Applies the faults that have started since the node's last sample.
-    fn note_faults(&self, node: NodeId, seen: &mut NodeState, now_ns: u64) {
-        for fault in self.faults[seen.faults..].iter().take_while(|fault| fault.start_ns <= now_ns) {
-            seen.faults += 1;
-            if hits(fault, node) {
+    fn note_faults(&self, node: NodeId, node_state: &mut NodeState, now_ns: u64) {
+        for fault in self.faults[node_state.faults..].iter().take_while(|fault| fault.start_ns <= now_ns) {
+            node_state.faults += 1;
+            if may_affect(fault, node) {
                 let end = |effect| fault.has(effect).then(|| fault.end_ns.unwrap_or(u64::MAX));
-                seen.ends_until = seen.ends_until.max(end(FaultEffect::EndsProcess));
-                seen.paused_until = seen.paused_until.max(end(FaultEffect::Pauses));
+                node_state.killed_until = node_state.killed_until.max(end(FaultEffect::EndsProcess));
+                node_state.paused_until = node_state.paused_until.max(end(FaultEffect::Pauses));
                 let loses_data_until = MAY_LOSE_DATA.into_iter().find_map(end);
                 // Nodes involved in a membership change may be reinitialized at any time until the run ends.
                 let changes_members = fault.has(FaultEffect::ChangesMembers).then_some(u64::MAX);
-                seen.changes_until = seen.changes_until.max(loses_data_until).max(changes_members);
-                seen.may_have_lost_data |= loses_data_until.is_some();
+                node_state.data_changed_until =
+                    node_state.data_changed_until.max(loses_data_until).max(changes_members);
+                node_state.may_have_lost_data |= loses_data_until.is_some();
             }
         }
     }
@@ -336,7 +354,7 @@ impl<'a> StatusJudge<'a> {
         }
         let needs_term = self.info.reported.contains(&ReportedStatusField::Term) && self.terms > 0;
         if let Some((node, _)) =
-            self.nodes.iter().find(|(_, seen)| needs_term && seen.has_led && !seen.has_term)
+            self.nodes.iter().find(|(_, node_state)| needs_term && node_state.has_led && !node_state.has_term)
         {
             let why = format!("{node} was the leader but never reported a term, so its term was not checked");
             self.judgement.unknown("not-reported", why);
@@ -373,16 +391,16 @@ impl<'a> StatusJudge<'a> {
             }
         }
         self.judgement.detail("states_compared", compared);
-        let mut gaps = StatusCheckCaveats::default();
+        let mut caveats = StatusCheckCaveats::default();
         if compared > 0 {
-            gaps.state_left_out = self.left_out();
+            caveats.state_left_out = self.left_out();
         } else if first_states.is_empty() {
-            gaps.states_not_compared = Some("no node reported a state hash".to_owned());
+            caveats.states_not_compared = Some("no node reported a state hash".to_owned());
         } else {
-            gaps.states_not_compared =
+            caveats.states_not_compared =
                 Some("no two nodes reported a state hash at the same index".to_owned());
         }
-        self.judgement.set(&gaps);
+        self.judgement.set(&caveats);
     }
 
     /// Explains why a node's state could not be compared with any other, if there is such a node.
@@ -403,7 +421,7 @@ impl<'a> StatusJudge<'a> {
 }
 
 /// Returns whether a fault may affect a node. A membership change also restarts nodes that it does not name.
-fn hits(fault: &FaultWindow, node: NodeId) -> bool {
+fn may_affect(fault: &FaultWindow, node: NodeId) -> bool {
     fault.nodes.is_empty()
         || fault.has(FaultEffect::ChangesMembers)
         || fault.nodes.contains(&node.to_string())

@@ -33,8 +33,8 @@ pub(super) fn judge_unreadable(
     if info.workload == Programs::WORKLOAD || !info.damaged.is_empty() || still_arriving(info).is_some() {
         return;
     }
-    let Some(asked_ns) = final_phase.asked_ns else { return };
-    let deadline_ns = asked_ns.saturating_add(info.liveness_ms().saturating_mul(1_000_000));
+    let Some(first_invoked_ns) = final_phase.first_invoked_ns else { return };
+    let deadline_ns = first_invoked_ns.saturating_add(info.liveness_ms().saturating_mul(1_000_000));
     let is_overdue = |last: &Operation| {
         last.completed_ns >= Some(deadline_ns) && NODE_ERRORS.iter().any(|code| last.has_error(code.name()))
     };

@@ -41,15 +41,15 @@ pub fn judge_claim(
     // Check the weakest claims first: they are the fastest, and violating one also violates the stronger ones.
     let mut judged: Vec<(&ClaimInfo, Verdict)> = Vec::new();
     for weaker in criteria.weaker.iter().rev() {
-        let implies_violated = judged
-            .iter()
-            .any(|(other, found)| *found == Verdict::Invalid && weaker.implies.contains(&other.name));
-        let found = if implies_violated {
+        let implies_violated = judged.iter().any(|(other, claim_verdict)| {
+            *claim_verdict == Verdict::Invalid && weaker.implies.contains(&other.name)
+        });
+        let claim_verdict = if implies_violated {
             Verdict::Invalid
         } else {
             listed_verdict(weaker, &failed).unwrap_or_else(|| check(weaker, history, &budget))
         };
-        judged.insert(0, (weaker, found.max(evidence)));
+        judged.insert(0, (weaker, claim_verdict.max(evidence)));
     }
     claim.weaker = Some(summarize(&judged));
     Some(claim)
@@ -80,9 +80,9 @@ fn check(claim: &ClaimInfo, history: Option<&History>, budget: &Budget) -> Verdi
 fn summarize(judged: &[(&ClaimInfo, Verdict)]) -> WeakerClaimVerdicts {
     let mut claims = WeakerClaimVerdicts::default();
     for (claim, verdict) in judged {
-        let is_implied = judged
-            .iter()
-            .any(|(other, found)| *found == Verdict::Valid && other.implies.contains(&claim.name));
+        let is_implied = judged.iter().any(|(other, claim_verdict)| {
+            *claim_verdict == Verdict::Valid && other.implies.contains(&claim.name)
+        });
         if is_implied {
             continue;
         }

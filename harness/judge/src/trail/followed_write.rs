@@ -43,7 +43,7 @@ impl FollowedWrite {
         history: &dyn OperationSource,
         info: &RunInfo,
     ) -> Option<Self> {
-        let (cited_write, datum) = choose(finding, cited)?;
+        let (cited_write, key_value) = choose(finding, cited)?;
         let wrong = cited.iter().find(|operation| Some(operation.invoke_index) == finding.facts.wrong);
         let missed_ns = wrong.map(|wrong| wrong.invoked_ns).or(finding.time_ns()).unwrap_or(u64::MAX);
         let mut write = cited_write.cloned();
@@ -53,7 +53,7 @@ impl FollowedWrite {
         let mut others = VecDeque::new();
         history.each_of_clients(&mut |operation| {
             let data = written(operation);
-            if data.contains(&datum) {
+            if data.contains(&key_value) {
                 write.get_or_insert_with(|| operation.clone());
                 return;
             }
@@ -61,7 +61,7 @@ impl FollowedWrite {
                 return;
             }
             let is_later = write.as_ref().is_some_and(|write| operation.invoke_index > write.invoke_index);
-            if is_later && returns(operation, datum) {
+            if is_later && returns(operation, key_value) {
                 last_read = Some(operation.clone());
             } else if let Some(other) = data.last().filter(|_| !is_later || others.len() < CONTROLS) {
                 others.push_back((other.value.clone(), operation.invoked_ns));
@@ -76,10 +76,10 @@ impl FollowedWrite {
         let controls = others.iter().filter_map(|(value, invoked_ns)| Some((needle(value)?, *invoked_ns)));
         Some(Self {
             controls: controls.filter(|(needle, _)| needle.is_distinctive()).collect(),
-            needle: needle(datum.value)?,
-            value: datum.value.clone(),
+            needle: needle(key_value.value)?,
+            value: key_value.value.clone(),
             is_missed: wrong
-                .is_none_or(|wrong| wrong.invoke_index != write.invoke_index && !returns(wrong, datum)),
+                .is_none_or(|wrong| wrong.invoke_index != write.invoke_index && !returns(wrong, key_value)),
             write,
             last_read,
         })
@@ -110,8 +110,8 @@ fn needle_of(write: &Operation, value: &Value, info: &RunInfo) -> Option<Needle>
 pub(super) fn sample_values(history: &dyn OperationSource, info: &RunInfo) -> Vec<Needle> {
     let mut sample = VecDeque::new();
     history.each_of_clients(&mut |operation| {
-        if let Some(datum) = written(operation).last().filter(|_| operation.outcome == Outcome::Ok) {
-            sample.extend(needle_of(operation, datum.value, info).filter(Needle::is_distinctive));
+        if let Some(key_value) = written(operation).last().filter(|_| operation.outcome == Outcome::Ok) {
+            sample.extend(needle_of(operation, key_value.value, info).filter(Needle::is_distinctive));
             if sample.len() > CONTROLS {
                 sample.remove(CONTROLS / 2);
             }
@@ -123,34 +123,37 @@ pub(super) fn sample_values(history: &dyn OperationSource, info: &RunInfo) -> Ve
 /// Returns the value to trace, and its write if the finding cites it. This is the expected value if there is one.
 /// Otherwise, it comes from the latest cited operation other than the offending one, whose effect is either missing or
 /// unexpected.
-fn choose<'a>(finding: &'a Finding, cited: &[&'a Operation]) -> Option<(Option<&'a Operation>, KeyValue<'a>)> {
+fn choose<'a>(
+    finding: &'a Finding,
+    cited: &[&'a Operation],
+) -> Option<(Option<&'a Operation>, KeyValue<'a>)> {
     // If a duplicated write was rejected the second time, the offending operation is the write itself.
     let is_wrong = |operation: &&&Operation| Some(operation.invoke_index) == finding.facts.wrong;
     if let Some(wrong) =
         cited.iter().find(is_wrong).filter(|_| finding.kind == LinearizabilityFailure::DUPLICATED_WRITE)
-        && let Some(datum) = written(wrong).last()
+        && let Some(key_value) = written(wrong).last()
     {
-        return Some((Some(wrong), *datum));
+        return Some((Some(wrong), *key_value));
     }
 
-    let is_expected = |datum: &KeyValue<'_>| {
-        finding.facts.expected.contains(datum.value)
-            && finding.facts.key.as_ref().is_none_or(|key| datum.key == Some(key))
+    let is_expected = |key_value: &KeyValue<'_>| {
+        finding.facts.expected.contains(key_value.value)
+            && finding.facts.key.as_ref().is_none_or(|key| key_value.key == Some(key))
     };
     for write in cited {
-        if let Some(datum) = written(write).into_iter().find(is_expected) {
-            return Some((Some(write), datum));
+        if let Some(key_value) = written(write).into_iter().find(is_expected) {
+            return Some((Some(write), key_value));
         }
     }
 
     if cited.iter().any(|operation| operation.f == "txn") {
-        return choose_in_transactions(finding, cited).map(|(write, datum)| (Some(write), datum));
+        return choose_in_transactions(finding, cited).map(|(write, key_value)| (Some(write), key_value));
     }
 
     let others = cited.iter().filter(|operation| !is_wrong(operation));
     let operation = others.max_by_key(|operation| operation.invoke_index).or(cited.first())?;
-    if let Some(datum) = written(operation).last() {
-        return Some((Some(operation), *datum));
+    if let Some(key_value) = written(operation).last() {
+        return Some((Some(operation), *key_value));
     }
     is_scalar(&operation.output)
         .then_some((None, KeyValue { key: operation.key.as_ref(), value: &operation.output }))
@@ -166,18 +169,18 @@ fn choose_in_transactions<'a>(
     let mut missed = None;
     let mut returned = None;
     for &write in cited {
-        for datum in written(write) {
+        for key_value in written(write) {
             for reader in cited.iter().filter(|reader| reader.invoke_index != write.invoke_index) {
-                let reads_key = |step: &Value| is_read_step(step) && Some(&step[1]) == datum.key;
-                if returns(reader, datum) {
+                let reads_key = |step: &Value| is_read_step(step) && Some(&step[1]) == key_value.key;
+                if returns(reader, key_value) {
                     if Some(reader.invoke_index) == finding.facts.wrong {
-                        returned.get_or_insert((write, datum));
+                        returned.get_or_insert((write, key_value));
                     }
                 } else if steps(reader, &reader.output).iter().any(reads_key) {
                     if write.completed_ns.is_some_and(|completed_ns| completed_ns < reader.invoked_ns) {
-                        return Some((write, datum));
+                        return Some((write, key_value));
                     }
-                    missed.get_or_insert((write, datum));
+                    missed.get_or_insert((write, key_value));
                 }
             }
         }
@@ -211,13 +214,15 @@ fn written(operation: &Operation) -> Vec<KeyValue<'_>> {
 }
 
 /// Returns whether an operation read the value.
-fn returns(operation: &Operation, datum: KeyValue<'_>) -> bool {
+fn returns(operation: &Operation, key_value: KeyValue<'_>) -> bool {
     let contains = |result: &Value| {
-        result == datum.value || result.as_array().is_some_and(|all| all.contains(datum.value))
+        result == key_value.value || result.as_array().is_some_and(|all| all.contains(key_value.value))
     };
     if operation.f == "txn" {
         let mut steps = steps(operation, &operation.output).iter();
-        return steps.any(|step| is_read_step(step) && Some(&step[1]) == datum.key && contains(&step[2]));
+        return steps.any(|step| is_read_step(step) && Some(&step[1]) == key_value.key && contains(&step[2]));
     }
-    operation.key.as_ref() == datum.key && operation.output != operation.input && contains(&operation.output)
+    operation.key.as_ref() == key_value.key
+        && operation.output != operation.input
+        && contains(&operation.output)
 }

@@ -29,7 +29,7 @@ const CONTROL_SPAN_NS: u64 = 2_000_000_000;
 #[derive(Clone, Debug)]
 pub struct Trail {
     /// The write being traced, and the last read that returned its value.
-    pub subject: FollowedWrite,
+    pub followed: FollowedWrite,
     /// What happened to the value inside the system, in chronological order.
     pub steps: Vec<TrailStep>,
     /// How reliably the value can be traced in the traffic between nodes.
@@ -151,23 +151,23 @@ impl Trail {
         info: &RunInfo,
         capture: Option<&Capture>,
     ) -> Option<Self> {
-        let subject = FollowedWrite::new(finding, cited, history, info)?;
+        let followed = FollowedWrite::new(finding, cited, history, info)?;
         let Some(capture) = capture else {
             let unknown = Visibility::NotCaptured;
-            return Some(Self { subject, steps: Vec::new(), traffic: unknown, files: unknown });
+            return Some(Self { followed, steps: Vec::new(), traffic: unknown, files: unknown });
         };
 
         let on_capture_clock = |ns: u64| capture.load_start_ns.saturating_add(ns);
         let end_ns = finding.time_ns().unwrap_or(u64::MAX);
-        let last_copy_ns = match subject.write.completed_ns {
-            Some(completed_ns) if !subject.needle.is_distinctive() => completed_ns,
+        let last_copy_ns = match followed.write.completed_ns {
+            Some(completed_ns) if !followed.needle.is_distinctive() => completed_ns,
             _ => end_ns,
         };
         let query = Query {
             capture,
-            needle: &subject.needle,
-            controls: &subject.controls,
-            start_ns: on_capture_clock(subject.write.invoked_ns),
+            needle: &followed.needle,
+            controls: &followed.controls,
+            start_ns: on_capture_clock(followed.write.invoked_ns),
             last_copy_ns: on_capture_clock(last_copy_ns),
             end_ns: on_capture_clock(end_ns),
         };
@@ -175,12 +175,12 @@ impl Trail {
         let (file_steps, files) = files::follow(&query);
         steps.extend(file_steps);
         steps.sort_by_key(|step| step.time_ns);
-        Some(Self { subject, steps, traffic, files })
+        Some(Self { followed, steps, traffic, files })
     }
 
     /// Returns the nodes that are known to have received the value by `time_ns`.
     pub fn holders(&self, time_ns: u64) -> BTreeSet<NodeId> {
-        let mut holders = BTreeSet::from_iter(self.subject.node());
+        let mut holders = BTreeSet::from_iter(self.followed.node());
         for step in self.steps.iter().filter(|step| step.time_ns <= time_ns) {
             holders.insert(step.node);
             if let TrailEvent::Sent { to, arrived_ns: Some(arrived_ns) } = step.event

@@ -133,15 +133,15 @@ const SYNC: FileOperation = FileOperation::Sync { has_failed: false };
 
 #[test]
 fn only_the_first_delivery_on_a_link_is_a_step() {
-    let scene =
+    let scenario =
         Scenario::default().send(102, [1, 2], VALUE).send(103, [1, 3], "7000018").send(104, [1, 2], VALUE);
-    assert_eq!(scene.events(), [TrailEvent::Sent { to: NodeId::new(2), arrived_ns: Some(102) }]);
+    assert_eq!(scenario.events(), [TrailEvent::Sent { to: NodeId::new(2), arrived_ns: Some(102) }]);
 }
 
 #[test]
 fn a_value_that_is_split_between_packets_is_found() {
-    let scene = Scenario::default().send(102, [1, 2], "put 7000").send(103, [1, 2], "017\n");
-    assert_eq!(scene.trail().holders(900).len(), 2);
+    let scenario = Scenario::default().send(102, [1, 2], "put 7000").send(103, [1, 2], "017\n");
+    assert_eq!(scenario.trail().holders(900).len(), 2);
 }
 
 #[test]
@@ -159,38 +159,39 @@ fn trail_is_incomplete_if_only_forwarded_requests_are_visible() {
 
 #[test]
 fn a_gap_after_the_write_makes_the_trail_incomplete() {
-    let mut scene = Scenario::default().send(102, [1, 2], VALUE);
-    scene.capture.traffic.note_gap(105);
-    assert_eq!(scene.trail().traffic, Visibility::Overflowed);
+    let mut scenario = Scenario::default().send(102, [1, 2], VALUE);
+    scenario.capture.traffic.note_gap(105);
+    assert_eq!(scenario.trail().traffic, Visibility::Overflowed);
 }
 
 #[test]
 fn a_short_value_is_followed_only_during_its_write() {
-    let scene = Scenario { write: operation("write", "n1", 100, json!(3)), ..Scenario::default() };
-    let trail = scene.send(102, [1, 2], "add 3").send(200, [1, 3], "term 3").trail();
+    let scenario = Scenario { write: operation("write", "n1", 100, json!(3)), ..Scenario::default() };
+    let trail = scenario.send(102, [1, 2], "add 3").send(200, [1, 3], "term 3").trail();
     assert_eq!((trail.steps.len(), trail.traffic), (1, Visibility::Ambiguous));
 }
 
 #[test]
 fn write_step_records_the_next_sync() {
-    let scene =
+    let scenario =
         Scenario::default().file(101, 1, SYNC).store(102, 1, RECORD).file(300, 1, SYNC).file(400, 1, SYNC);
-    assert_eq!(scene.events(), [written(Some(300))]);
+    assert_eq!(scenario.events(), [written(Some(300))]);
 }
 
 #[test]
 fn sync_after_a_power_loss_does_not_save_the_value() {
-    let scene = Scenario::default().store(102, 1, RECORD).discard(200, 1, [RECORD, ""]).file(300, 1, SYNC);
+    let scenario = Scenario::default().store(102, 1, RECORD).discard(200, 1, [RECORD, ""]).file(300, 1, SYNC);
     assert_eq!(
-        scene.events(),
+        scenario.events(),
         [written(None), TrailEvent::Discarded { path: "wal".to_owned(), is_entry: false }]
     );
 }
 
 #[test]
 fn discarding_adjacent_bytes_does_not_discard_the_value() {
-    let scene = Scenario::default().store(102, 1, RECORD).discard(200, 1, ["put 7000017 put 7000018", RECORD]);
-    assert_eq!(scene.events(), [written(None)]);
+    let scenario =
+        Scenario::default().store(102, 1, RECORD).discard(200, 1, ["put 7000017 put 7000018", RECORD]);
+    assert_eq!(scenario.events(), [written(None)]);
 }
 
 #[test]
@@ -203,15 +204,16 @@ fn truncation_is_a_step_only_if_it_removes_the_value() {
 
 #[test]
 fn cited_read_is_traced_back_to_its_write() {
-    let scene = Scenario::default();
+    let scenario = Scenario::default();
     let seen = operation("read", "n3", 500, json!(7_000_017));
     let history = History {
         events: Vec::new(),
-        operations: vec![scene.write.clone(), seen.clone(), scene.read.clone()],
+        operations: vec![scenario.write.clone(), seen.clone(), scenario.read.clone()],
     };
     let trail =
-        Trail::new(&scene.finding(), &[&seen, &scene.read], &history, &RunInfo::default(), None).unwrap();
-    assert_eq!((trail.subject.write, trail.subject.last_read), (scene.write, Some(seen)));
+        Trail::new(&scenario.finding(), &[&seen, &scenario.read], &history, &RunInfo::default(), None)
+            .unwrap();
+    assert_eq!((trail.followed.write, trail.followed.last_read), (scenario.write, Some(seen)));
 }
 
 #[test]
@@ -221,7 +223,7 @@ fn transaction_trail_follows_the_missed_value() {
     let history = History { events: Vec::new(), operations: vec![write.clone(), read.clone()] };
     let finding = Finding::violation("isolation", "G-single", "");
     let trail = Trail::new(&finding, &[&write, &read], &history, &RunInfo::default(), None).unwrap();
-    assert_eq!(trail.subject.value, json!(1));
+    assert_eq!(trail.followed.value, json!(1));
 }
 
 #[test]
@@ -233,7 +235,8 @@ fn files_are_unused_if_they_are_only_synced() {
 fn duplicated_write_trail_follows_the_rejected_request() {
     let read =
         Operation { outcome: Outcome::Fail, ..operation("cas", "n2", 900, json!([7_000_017, 7_000_018])) };
-    let subject =
-        Scenario { kind: LinearizabilityFailure::DUPLICATED_WRITE, read, ..Scenario::default() }.trail().subject;
-    assert_eq!((subject.value, subject.is_missed), (json!(7_000_018), false));
+    let followed = Scenario { kind: LinearizabilityFailure::DUPLICATED_WRITE, read, ..Scenario::default() }
+        .trail()
+        .followed;
+    assert_eq!((followed.value, followed.is_missed), (json!(7_000_018), false));
 }

@@ -31,7 +31,8 @@ impl Explanation<'_> {
             first..count_until(end_ns.saturating_add(AFTERMATH_NS)).min(first + MAX_MESSAGES)
         });
         let shown = BTreeSet::from_iter(of_write.chain(of_finding));
-        let needle = self.trail().map(|trail| &trail.subject.needle).filter(|needle| needle.is_distinctive());
+        let needle =
+            self.trail().map(|trail| &trail.followed.needle).filter(|needle| needle.is_distinctive());
         html! {
             @if !transfers.is_empty() {
                 h3 { "Messages at the time" }

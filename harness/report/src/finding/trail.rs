@@ -93,8 +93,8 @@ impl Explanation<'_> {
         lines.extend(self.log_lines(trail));
         lines.sort_by_key(|line| line.time_ns);
 
-        let key = trail.subject.write.key.as_ref().map(|key| format!(" of {}", format::value(key)));
-        let value = format!("{}{}", format::value(&trail.subject.value), key.unwrap_or_default());
+        let key = trail.followed.write.key.as_ref().map(|key| format!(" of {}", format::value(key)));
+        let value = format!("{}{}", format::value(&trail.followed.value), key.unwrap_or_default());
         Some(TrailSummary { value: format::shorten(&value, 80), lines, notes: self.notes(trail) })
     }
 
@@ -102,11 +102,11 @@ impl Explanation<'_> {
     pub fn damage(&self) -> Option<(u64, u64)> {
         let trail = self.trail()?;
         let lost_ns = trail.steps.iter().rfind(|step| is_loss(&step.event)).map(|step| step.time_ns);
-        Some((trail.subject.write.invoked_ns, lost_ns.unwrap_or(0).max(trail.subject.completed_ns())))
+        Some((trail.followed.write.invoked_ns, lost_ns.unwrap_or(0).max(trail.followed.completed_ns())))
     }
 
     fn client_lines(&self, trail: &Trail) -> Vec<TrailLine> {
-        let write = &trail.subject.write;
+        let write = &trail.followed.write;
         let actor = |operation: &Operation| self.loaded.names().actor(operation);
         let node = write.node.as_deref().unwrap_or("the system");
         let outcome = match write.outcome {
@@ -121,7 +121,7 @@ impl Explanation<'_> {
             ),
             TrailLine::new(end(write), outcome),
         ];
-        if let Some(read) = &trail.subject.last_read {
+        if let Some(read) = &trail.followed.last_read {
             lines.push(TrailLine::new(end(read), format!("{} was the last to read it", actor(read))));
         }
         let last = self.failing().or(self.core.last().copied());
@@ -164,7 +164,7 @@ impl Explanation<'_> {
     /// The suspects, and then the first faults that were active during the write or at the node that missed it, or that ended a
     /// process with the value.
     fn fault_lines(&self, trail: &Trail) -> Vec<TrailLine> {
-        let write = &trail.subject.write;
+        let write = &trail.followed.write;
         let is_related = |fault: &&FaultWindow| {
             let hits = |node: &str| fault.nodes.iter().any(|hit| hit == node);
             let hits_holder = trail.holders(fault.start_ns).iter().any(|node| hits(&node.to_string()));
@@ -196,7 +196,7 @@ impl Explanation<'_> {
 
     /// The first and the last new leader between the write and the finding.
     fn leader_lines(&self, trail: &Trail) -> Vec<TrailLine> {
-        let span = trail.subject.write.invoked_ns..=self.end_ns;
+        let span = trail.followed.write.invoked_ns..=self.end_ns;
         let mut changes = self.leader_changes();
         changes.retain(|(time_ns, _)| span.contains(time_ns));
         if changes.len() > 2 {
@@ -204,7 +204,7 @@ impl Explanation<'_> {
         }
         let line = |(time_ns, node): (u64, NodeId)| {
             // A leader may well lack a value that is not yet acknowledged.
-            let is_due = trail.traffic == Visibility::Complete && time_ns >= trail.subject.completed_ns();
+            let is_due = trail.traffic == Visibility::Complete && time_ns >= trail.followed.completed_ns();
             let lacks_value = is_due && !trail.holders(time_ns).contains(&node);
             let lack = if lacks_value { ", without having received the value" } else { "" };
             TrailLine::new(time_ns, format!("{node} was seen to be the new leader{lack}"))
@@ -214,14 +214,14 @@ impl Explanation<'_> {
 
     /// The first log line of each node that mentions the value.
     fn log_lines(&self, trail: &Trail) -> Vec<TrailLine> {
-        let needle = &trail.subject.needle;
+        let needle = &trail.followed.needle;
         if !needle.is_distinctive() {
             return Vec::new();
         }
         let logs = Logs::new(self.loaded);
         let first_mention = |node: NodeId| {
             let (time_ns, line) =
-                logs.find(node, trail.subject.write.invoked_ns, |line| needle.find(line).is_some())?;
+                logs.find(node, trail.followed.write.invoked_ns, |line| needle.find(line).is_some())?;
             Some(TrailLine::new(time_ns, format!("by this time, {node} had logged: {}", harmless(&line))))
         };
         let mentions = self.loaded.nodes().into_iter().filter_map(first_mention);
@@ -318,7 +318,7 @@ fn describe(
                 Some((synced_ns, lost_ns)) if lost_ns < synced_ns => {
                     "and did not sync it before the power loss".to_owned()
                 }
-                _ => describe_sync(step.time_ns, *synced_ns, &trail.subject.write),
+                _ => describe_sync(step.time_ns, *synced_ns, &trail.followed.write),
             };
             format!("{node} wrote it to {} at offset {}, {sync}", file(path), format::count(*offset))
         }

@@ -205,7 +205,7 @@ pub fn print_sections(
 /// Lists what a test must demonstrate.
 fn requirements(entries: &[CoverageEntry]) -> Section {
     let mut lines = Vec::new();
-    for entry in entries.iter().filter(|entry| entry.need == RequirementScope::Run) {
+    for entry in entries.iter().filter(|entry| entry.scope == RequirementScope::Run) {
         match entry.needed {
             0 | 1 => lines.push(entry.requirement.to_string()),
             needed => lines.push(format!("at least {needed} {}", entry.requirement)),

@@ -8,7 +8,7 @@ use super::*;
 const LEADER: Targets = Targets::Role(Role::Leader);
 
 /// A run with a failover time of 1 s and a liveness limit of 30 s.
-fn timed(faults: Vec<TimedFault>, writes: &[(u64, u16)]) -> Run {
+fn with_failover_time(faults: Vec<TimedFault>, writes: &[(u64, u16)]) -> Run {
     let mut run = Run::new(faults, writes).with_failover();
     run.info.plan.failover_time = Some(FailoverExpectation::After(Duration::from_secs(1)));
     run.info.plan.liveness = Some(Duration::from_secs(30));
@@ -18,12 +18,15 @@ fn timed(faults: Vec<TimedFault>, writes: &[(u64, u16)]) -> Run {
 /// A run in which the leader is killed at 10 s, and n2 rejects writes until the leader restarts.
 fn stuck(for_s: u64) -> Run {
     let failed_writes = Vec::from_iter((10..10 + for_s).map(|second| (second, 2)));
-    Run { failed_writes, ..timed(vec![kill(10, for_s, LEADER)], &[(1, 1)]) }
+    Run { failed_writes, ..with_failover_time(vec![kill(10, for_s, LEADER)], &[(1, 1)]) }
 }
 
 /// A run in which n2 takes over from a killed leader.
 fn failing_over(after_s: u64) -> Run {
-    Run { changes_s: vec![10 + after_s], ..timed(vec![kill(10, 20, LEADER)], &[(1, 1), (11 + after_s, 2)]) }
+    Run {
+        changes_s: vec![10 + after_s],
+        ..with_failover_time(vec![kill(10, 20, LEADER)], &[(1, 1), (11 + after_s, 2)])
+    }
 }
 
 fn outcomes(run: &Run) -> Vec<FailoverOutcome> {
@@ -82,21 +85,27 @@ fn miss_is_not_a_violation_if_writes_still_succeed() {
 
 #[test]
 fn no_failover_is_due_while_a_second_node_is_down() {
-    assert_eq!(outcomes(&timed(vec![kill(9, 40, node(2)), kill(10, 31, LEADER)], &[(1, 1)])), []);
+    assert_eq!(
+        outcomes(&with_failover_time(vec![kill(9, 40, node(2)), kill(10, 31, LEADER)], &[(1, 1)])),
+        []
+    );
 }
 
 #[test]
 fn failover_after_a_kill_is_not_attributed_to_an_earlier_pause() {
     let pause = TimedFault::new(5_000, 5_200, Pause::new(LEADER));
     let crash = TimedFault::new(10_400, 9_000, Kill { targets: LEADER });
-    let run = Run { changes_s: vec![11], ..timed(vec![pause, crash], &[(1, 1), (12, 2)]) };
+    let run = Run { changes_s: vec![11], ..with_failover_time(vec![pause, crash], &[(1, 1), (12, 2)]) };
     assert_eq!(run.unmet(), ["a failover after a partition or pause"]);
 }
 
 #[test]
 fn failover_during_two_faults_is_attributed_to_the_later_one() {
     let pause = TimedFault::new(5_000, 9_000, Pause::new(LEADER));
-    let run = Run { changes_s: vec![11], ..timed(vec![pause, kill(10, 9, LEADER)], &[(1, 1), (12, 2)]) };
+    let run = Run {
+        changes_s: vec![11],
+        ..with_failover_time(vec![pause, kill(10, 9, LEADER)], &[(1, 1), (12, 2)])
+    };
     assert_eq!(run.unmet(), ["a failover after a partition or pause"]);
 }
 
@@ -110,7 +119,7 @@ fn miss_is_not_a_violation_in_a_two_node_cluster() {
 #[test]
 fn misses_in_passing_runs_count_against_the_batch() {
     let faults = vec![kill(10, 5, LEADER), kill(30, 20, LEADER)];
-    let recovering = Run { changes_s: vec![31], ..timed(faults, &[(1, 1), (32, 2)]) };
+    let recovering = Run { changes_s: vec![31], ..with_failover_time(faults, &[(1, 1), (32, 2)]) };
     assert!(recovering.unmet().is_empty());
     assert_eq!(batch(&[(1, failing_over(1)), (2, recovering)]), Verdict::Unknown);
 }
@@ -118,21 +127,24 @@ fn misses_in_passing_runs_count_against_the_batch() {
 #[test]
 fn an_election_that_waits_for_the_old_leader_is_a_miss() {
     let crash = TimedFault::new(10_000, 4_500, Kill { targets: LEADER });
-    let run = Run { changes_s: vec![15], ..timed(vec![crash], &[(1, 1), (16, 2)]) };
+    let run = Run { changes_s: vec![15], ..with_failover_time(vec![crash], &[(1, 1), (16, 2)]) };
     assert_eq!(outcomes(&run), [Missed]);
 }
 
 #[test]
 fn write_during_the_fault_confirms_a_failover_observed_late() {
     let crash = TimedFault::new(10_000, 4_500, Kill { targets: LEADER });
-    let run = Run { changes_s: vec![15], ..timed(vec![crash], &[(1, 1), (14, 2), (16, 2)]) };
+    let run = Run { changes_s: vec![15], ..with_failover_time(vec![crash], &[(1, 1), (14, 2), (16, 2)]) };
     assert_eq!(outcomes(&run), [Completed]);
 }
 
 #[test]
 fn crash_failover_is_listed_as_untested_if_kills_are_too_short() {
     let pause = TimedFault::new(10_000, 9_000, Pause::new(LEADER));
-    let run = Run { changes_s: vec![11], ..timed(vec![pause, kill(30, 1, node(3))], &[(1, 1), (12, 2)]) };
+    let run = Run {
+        changes_s: vec![11],
+        ..with_failover_time(vec![pause, kill(30, 1, node(3))], &[(1, 1), (12, 2)])
+    };
     assert!(run.unmet().is_empty());
     assert!(run.coverage().not_tested().contains(&"a failover after a crash".to_owned()));
 }
@@ -140,7 +152,7 @@ fn crash_failover_is_listed_as_untested_if_kills_are_too_short() {
 #[test]
 fn earlier_failover_does_not_excuse_a_miss() {
     let faults = vec![kill(10, 5, LEADER), kill(30, 5, node(2))];
-    let run = Run { changes_s: vec![11], ..timed(faults, &[(1, 1), (12, 2)]) };
+    let run = Run { changes_s: vec![11], ..with_failover_time(faults, &[(1, 1), (12, 2)]) };
     assert_eq!(run.unmet(), ["the failovers that were due"]);
 }
 
@@ -156,7 +168,7 @@ fn leaderless_miss(later: &[u16]) -> Run {
             writes.extend([(start_s, number % 3 + 1), (start_s + 4, number % 3 + 1)]);
         }
     }
-    let mut run = Run { failed_writes: vec![(44, 2)], ..timed(faults, &writes) };
+    let mut run = Run { failed_writes: vec![(44, 2)], ..with_failover_time(faults, &writes) };
     run.info.has_leader = false;
     run
 }
@@ -179,8 +191,9 @@ fn shortfall_retests_every_node_if_the_leader_is_unknown() {
 #[test]
 fn misses_with_different_causes_add_up() {
     let pause = |at_s: u64| TimedFault::new(at_s * 1_000, 9_000, Pause::new(LEADER));
-    let silent = timed(vec![pause(10)], &[(1, 1)]);
-    let silent_failover = Run { changes_s: vec![11], ..timed(vec![pause(10)], &[(1, 1), (12, 2)]) };
+    let silent = with_failover_time(vec![pause(10)], &[(1, 1)]);
+    let silent_failover =
+        Run { changes_s: vec![11], ..with_failover_time(vec![pause(10)], &[(1, 1), (12, 2)]) };
     let runs = [(50, failing_over(1)), (50, silent_failover), (1, stuck(5)), (1, silent)];
     assert_eq!([batch(&runs[..3]), batch(&runs)], [Verdict::Valid, Verdict::Unknown]);
 }

@@ -15,7 +15,7 @@ use ordalia_history::verdict::{Judgement, WRITING_TXN, is_read_step, message, op
 use ordalia_history::{Operation, Outcome, Value};
 
 /// The minimum number of consecutive missed writes that replication lag cannot explain.
-const ENOUGH_MISSED: usize = 10;
+const MIN_MISSED_WRITES: usize = 10;
 
 /// A read or write of one key by an operation.
 struct Access<'a> {
@@ -50,7 +50,9 @@ fn each_access<'a>(operation: &'a Operation, mut visit: impl FnMut(AccessKind, A
         _ if operation.outcome == Outcome::Fail => {}
         ("txn", _) => each_access_of_transaction(operation, visit),
         ("write", Some(key)) => visit(AccessKind::Write, Access { operation, key, value: &operation.input }),
-        ("cas", Some(key)) => visit(AccessKind::Replace, Access { operation, key, value: &operation.input[1] }),
+        ("cas", Some(key)) => {
+            visit(AccessKind::Replace, Access { operation, key, value: &operation.input[1] })
+        }
         ("delete", Some(key)) => visit(AccessKind::Delete, Access { operation, key, value: &Value::Null }),
         ("read", Some(key)) if operation.outcome == Outcome::Ok => {
             // Some reads return a version or a guarantee after the value.
@@ -64,27 +66,27 @@ fn each_access<'a>(operation: &'a Operation, mut visit: impl FnMut(AccessKind, A
 /// Visits a transaction's external reads, followed by its last write to each key.
 fn each_access_of_transaction<'a>(operation: &'a Operation, mut visit: impl FnMut(AccessKind, Access<'a>)) {
     let is_ok = operation.outcome == Outcome::Ok;
-    let mut own = Vec::<Access<'a>>::new();
+    let mut own_writes = Vec::<Access<'a>>::new();
     for step in operation.steps() {
         if !is_read_step(step) {
             let access = Access { operation, key: &step[1], value: &step[2] };
-            own.retain(|write| write.key != access.key);
-            own.push(access);
+            own_writes.retain(|write| write.key != access.key);
+            own_writes.push(access);
         } else if is_ok {
             for (key, value) in rows_read(step) {
-                if own.iter().all(|write| write.key != key) {
+                if own_writes.iter().all(|write| write.key != key) {
                     visit(AccessKind::Read, Access { operation, key, value });
                 }
             }
         }
     }
-    for write in own {
+    for write in own_writes {
         visit(AccessKind::Write, write);
     }
 }
 
 /// Returns the values that a read observed: the elements of a list, or otherwise the result itself.
-fn shown(result: &Value) -> &[Value] {
+fn observed_values(result: &Value) -> &[Value] {
     result.as_array().map_or(std::slice::from_ref(result), Vec::as_slice)
 }
 
@@ -106,7 +108,7 @@ impl<'a> Accesses<'a> {
     fn new(operations: &'a [Operation]) -> Self {
         let mut accesses = Self::default();
         for operation in operations {
-            each_access(operation, |mode, access| match mode {
+            each_access(operation, |kind, access| match kind {
                 AccessKind::Read => accesses.reads.push(access),
                 AccessKind::Write => accesses.writes.push(access),
                 AccessKind::Replace => accesses.replacements.push(access),
@@ -149,23 +151,23 @@ type Replica<'a> = (&'a Value, Option<&'a str>);
 
 /// An index of which writes the reads observed.
 struct Observations<'a> {
-    seen: HashSet<(&'a Value, &'a Value)>,
+    observed: HashSet<(&'a Value, &'a Value)>,
     /// The reads of each replica, as `(invocation index, latest completion index of the update that was observed)`.
     reads: HashMap<Replica<'a>, Vec<(u64, u64)>>,
 }
 
 impl<'a> Observations<'a> {
-    /// Builds the index from the reads whose operations satisfy `counts`.
-    fn new(accesses: &Accesses<'a>, counts: fn(&Operation) -> bool) -> Self {
+    /// Builds the index from the reads whose operations satisfy `is_included`.
+    fn new(accesses: &Accesses<'a>, is_included: fn(&Operation) -> bool) -> Self {
         let mut ends = HashMap::default();
         for write in accesses.writes.iter().chain(&accesses.replacements) {
             let end = ends.entry((write.key, write.value)).or_insert(0);
             *end = write.end().max(*end);
         }
-        let mut observations = Self { seen: HashSet::default(), reads: HashMap::default() };
-        for read in accesses.reads.iter().filter(|read| counts(read.operation)) {
+        let mut observations = Self { observed: HashSet::default(), reads: HashMap::default() };
+        for read in accesses.reads.iter().filter(|read| is_included(read.operation)) {
             let Access { operation, key, value } = read;
-            observations.seen.extend(shown(value).iter().map(|element| (*key, element)));
+            observations.observed.extend(observed_values(value).iter().map(|element| (*key, element)));
             // A list matches no single write, so it gets index 0. That is safe, because later appends cannot hide an
             // element.
             let written = ends.get(&(*key, *value)).copied().unwrap_or(0).max(accesses.deleted(read));
@@ -179,7 +181,7 @@ impl<'a> Observations<'a> {
     }
 
     fn shows(&self, write: &Access<'a>) -> bool {
-        self.seen.contains(&(write.key, write.value))
+        self.observed.contains(&(write.key, write.value))
     }
 
     /// Returns whether the next read of the key, on the node that acknowledged the write, returned an older state.
@@ -195,7 +197,7 @@ impl<'a> Observations<'a> {
     fn missed_tail<'w>(&self, writes: &[&'w Access<'a>]) -> Option<(&'w Operation, usize)> {
         let tail = writes.iter().rev().take_while(|write| !self.shows(write));
         let missed: Vec<_> = tail.filter(|write| self.missed(write)).collect();
-        if missed.len() < ENOUGH_MISSED {
+        if missed.len() < MIN_MISSED_WRITES {
             return None;
         }
         missed.last().map(|first| (first.operation, missed.len()))
@@ -236,7 +238,7 @@ fn judge_late_writes(operations: &[Operation], judgement: &mut Judgement) {
     cases.extend(
         read_only
             .as_ref()
-            .map(|seen| (message!("no read-only transaction observed any write"), seen, all_writes)),
+            .map(|observed| (message!("no read-only transaction observed any write"), observed, all_writes)),
     );
     let tail = cases
         .into_iter()
@@ -288,11 +290,11 @@ mod tests {
                 });
             }
         }
-        let findings = in_passes(operations).findings;
+        let findings = judge_streaming(operations).findings;
         findings.into_iter().map(|finding| (finding.kind, finding.facts.nodes)).collect()
     }
 
-    fn in_passes(operations: Vec<Operation>) -> Judgement {
+    fn judge_streaming(operations: Vec<Operation>) -> Judgement {
         let mut evidence = LateWriteEvidence::default();
         let mut judgement = Judgement::new(Verdict::Valid);
         for one in &operations {
@@ -349,10 +351,10 @@ mod tests {
         let mut unknown = 0;
         for seed in 0..150 {
             let operations = random_history(seed);
-            let mut of_all = Judgement::new(Verdict::Valid);
-            judge_late_writes(&operations, &mut of_all);
-            assert_eq!(in_passes(operations), of_all, "seed {seed}");
-            unknown += usize::from(of_all.valid == Verdict::Unknown);
+            let mut expected = Judgement::new(Verdict::Valid);
+            judge_late_writes(&operations, &mut expected);
+            assert_eq!(judge_streaming(operations), expected, "seed {seed}");
+            unknown += usize::from(expected.valid == Verdict::Unknown);
         }
         assert!((40..120).contains(&unknown), "{unknown}");
     }
@@ -393,7 +395,7 @@ mod tests {
                 invoke_index: 2 * at,
                 complete_index: Some(2 * at + 1),
             };
-            in_passes(first.into_iter().chain(later).zip(0..).map(operation).collect()).valid
+            judge_streaming(first.into_iter().chain(later).zip(0..).map(operation).collect()).valid
         };
         assert_eq!(verdict(["write", "delete", "read"]), Verdict::Valid);
         assert_eq!(verdict(["delete", "write", "read"]), Verdict::Unknown);

@@ -9,7 +9,9 @@ use std::collections::BTreeMap;
 
 use foldhash::{HashMap, HashSet};
 
-use super::{Access, ENOUGH_MISSED, AccessKind, each_access, is_read_only, judge_late_writes, shown};
+use super::{
+    Access, AccessKind, MIN_MISSED_WRITES, each_access, is_read_only, judge_late_writes, observed_values,
+};
 use crate::evidence::keys::update;
 use ordalia_history::verdict::{Judgement, OperationSource};
 use ordalia_history::{Name, Operation, Outcome, Value};
@@ -32,18 +34,18 @@ struct Sequence {
 
 impl Sequence {
     fn push(&mut self, write: &Operation) -> Position {
-        let place = Position { invoke_index: write.invoke_index, ok_before: self.ok };
+        let position = Position { invoke_index: write.invoke_index, ok_before: self.ok };
         self.ok += u64::from(write.outcome == Outcome::Ok);
-        self.tail.get_or_insert(place);
-        place
+        self.tail.get_or_insert(position);
+        position
     }
 
-    fn mark_shown(&mut self, place: Position) {
-        self.tail = self.tail.max(Some(place));
+    fn mark_observed(&mut self, position: Position) {
+        self.tail = self.tail.max(Some(position));
     }
 
     fn has_long_tail(&self) -> bool {
-        self.tail.is_some_and(|tail| self.ok - tail.ok_before >= ENOUGH_MISSED as u64)
+        self.tail.is_some_and(|tail| self.ok - tail.ok_before >= MIN_MISSED_WRITES as u64)
     }
 
     fn has_begun_tail(&self, operation: &Operation) -> bool {
@@ -83,7 +85,7 @@ pub(crate) struct LateWriteEvidence {
 impl LateWriteEvidence {
     /// Adds a client operation. Operations must be added in invocation order.
     pub fn add(&mut self, operation: &Operation) {
-        each_access(operation, |mode, access| match mode {
+        each_access(operation, |kind, access| match kind {
             AccessKind::Read => self.read(&access),
             AccessKind::Write => self.write(&access),
             AccessKind::Replace | AccessKind::Delete => {}
@@ -110,20 +112,21 @@ impl LateWriteEvidence {
 
     fn read(&mut self, read: &Access<'_>) {
         let Some(key) = self.keys.get_mut(read.key) else { return };
-        let Some(last) = key.last.as_ref().filter(|last| shown(read.value).contains(&last.value)) else {
+        let Some(last) = key.last.as_ref().filter(|last| observed_values(read.value).contains(&last.value))
+        else {
             return;
         };
-        self.all.mark_shown(last.among_all);
-        if let Some(place) = last.among_overwrites {
-            self.overwrites.mark_shown(place);
+        self.all.mark_observed(last.among_all);
+        if let Some(position) = last.among_overwrites {
+            self.overwrites.mark_observed(position);
         }
-        if let Some((name, place)) = &last.at_node
+        if let Some((name, position)) = &last.at_node
             && let Some(writes) = self.by_node.get_mut(name)
         {
-            writes.mark_shown(*place);
+            writes.mark_observed(*position);
         }
         if is_read_only(read.operation) {
-            self.for_read_only.mark_shown(last.among_all);
+            self.for_read_only.mark_observed(last.among_all);
             key.last = None;
         }
     }
@@ -161,8 +164,8 @@ impl LateWriteEvidence {
                 .chain(at_node)
                 .any(|writes| writes.has_begun_tail(operation))
             {
-                each_access(operation, |mode, access| {
-                    if mode == AccessKind::Write {
+                each_access(operation, |kind, access| {
+                    if kind == AccessKind::Write {
                         keys.insert(access.key.clone());
                     }
                 });

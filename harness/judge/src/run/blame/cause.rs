@@ -43,21 +43,21 @@ pub(super) enum Cause {
 }
 
 /// The causes that can apply to an individual operation. Later entries win ties.
-const OF_OPERATIONS: [Cause; 3] = [Cause::ClientEnded, Cause::ShortTimeout, Cause::Stall];
+const OPERATION_CAUSES: [Cause; 3] = [Cause::ClientEnded, Cause::ShortTimeout, Cause::Stall];
 
 /// A set of client operations that received no response.
 #[derive(Default)]
 pub(super) struct MissingResponses {
     pub count: usize,
     pub timed_out: usize,
-    /// How many operations each cause in [`OF_OPERATIONS`] explains.
-    explained: [usize; OF_OPERATIONS.len()],
+    /// How many operations each cause in [`OPERATION_CAUSES`] explains.
+    explained: [usize; OPERATION_CAUSES.len()],
 }
 
 impl MissingResponses {
     /// Returns the most common cause, provided that most of the operations are explained.
     pub fn main_cause(&self) -> Option<Cause> {
-        let (cause, _) = OF_OPERATIONS.into_iter().zip(self.explained).max_by_key(|(_, count)| *count)?;
+        let (cause, _) = OPERATION_CAUSES.into_iter().zip(self.explained).max_by_key(|(_, count)| *count)?;
         (2 * self.explained.iter().sum::<usize>() > self.count).then_some(cause)
     }
 }
@@ -67,33 +67,33 @@ pub(super) struct CauseEvidence<'a> {
     info: &'a RunInfo,
     history: &'a dyn OperationSource,
     schedule: &'a Schedule,
-    answered_kinds: OnceCell<BTreeSet<Name>>,
+    kinds_with_responses: OnceCell<BTreeSet<Name>>,
 }
 
 impl<'a> CauseEvidence<'a> {
     pub fn new(info: &'a RunInfo, schedule: &'a Schedule, history: &'a dyn OperationSource) -> Self {
-        Self { info, schedule, history, answered_kinds: OnceCell::new() }
+        Self { info, schedule, history, kinds_with_responses: OnceCell::new() }
     }
 
     /// Returns the operations since `from_ns` that received no response, restricted to the finding's nodes
     /// and operation types if it specifies any.
-    pub fn unanswered(&self, facts: &FindingEvidence, from_ns: u64) -> MissingResponses {
+    pub fn missing_responses(&self, facts: &FindingEvidence, from_ns: u64) -> MissingResponses {
         let kinds = self.kinds(|op| !op.received_response() && facts.operations.contains(&op.invoke_index));
         let is_at_node = |op: &Operation| facts.nodes.iter().any(|node| op.node.as_deref() == Some(node));
-        let mut unanswered = MissingResponses::default();
+        let mut missing_responses = MissingResponses::default();
         self.history.each_of_clients(&mut |op| {
             let is_relevant =
                 (facts.nodes.is_empty() || is_at_node(op)) && (kinds.is_empty() || kinds.contains(&op.f));
             if is_relevant && !op.received_response() && op.invoked_ns >= from_ns {
                 let cause = self.explain(op);
-                unanswered.count += 1;
-                unanswered.timed_out += usize::from(self.timed_out(op));
-                for (count, known) in unanswered.explained.iter_mut().zip(OF_OPERATIONS) {
+                missing_responses.count += 1;
+                missing_responses.timed_out += usize::from(self.timed_out(op));
+                for (count, known) in missing_responses.explained.iter_mut().zip(OPERATION_CAUSES) {
                     *count += usize::from(cause == Some(known));
                 }
             }
         });
-        unanswered
+        missing_responses
     }
 
     /// Returns the types of the client operations that satisfy `is_chosen`.
@@ -108,7 +108,7 @@ impl<'a> CauseEvidence<'a> {
     }
 
     fn has_response(&self, f: &str) -> bool {
-        self.answered_kinds.get_or_init(|| self.kinds(Operation::received_response)).contains(f)
+        self.kinds_with_responses.get_or_init(|| self.kinds(Operation::received_response)).contains(f)
     }
 
     /// The end of the last phase, in nanoseconds since the start of the load.
@@ -130,7 +130,7 @@ impl<'a> CauseEvidence<'a> {
     }
 
     /// Returns whether the controller was stalled for a significant fraction of `window`.
-    pub fn stalled_much(&self, window: Interval) -> bool {
+    pub fn is_significantly_stalled(&self, window: Interval) -> bool {
         let stalled_ns = self.info.stalled_ns(window);
         stalled_ns > 0
             && stalled_ns.saturating_mul(STALL_REACH) >= window.end_ns.saturating_sub(window.start_ns)
@@ -138,8 +138,9 @@ impl<'a> CauseEvidence<'a> {
 
     /// Returns whether the controller was stalled for much of the liveness probe, which runs after the history ends.
     pub fn stalled_in_probe(&self) -> bool {
-        self.probe()
-            .is_some_and(|probe| self.info.stalled_ns(probe) >= LONG_STALL_NS && self.stalled_much(probe))
+        self.probe().is_some_and(|probe| {
+            self.info.stalled_ns(probe) >= LONG_STALL_NS && self.is_significantly_stalled(probe)
+        })
     }
 
     fn probe(&self) -> Option<Interval> {
@@ -167,9 +168,9 @@ impl<'a> CauseEvidence<'a> {
     pub fn explain_heal(&self, is_late: bool) -> Option<Cause> {
         let phase = self.info.phases.iter().find(|phase| phase.name == "heal")?;
         let window = Interval { start_ns: phase.start_ns, end_ns: phase.end_ns };
-        let own_ms = self.info.heal.as_ref()?.took_ms.saturating_sub(self.info.stalled_ns(window) / MS);
-        let was_in_time = is_late && own_ms <= self.info.liveness_ms();
-        if was_in_time || self.stalled_much(window) {
+        let unstalled_ms = self.info.heal.as_ref()?.took_ms.saturating_sub(self.info.stalled_ns(window) / MS);
+        let was_in_time = is_late && unstalled_ms <= self.info.liveness_ms();
+        if was_in_time || self.is_significantly_stalled(window) {
             return Some(Cause::Stall);
         }
         if !self.info.survivors.is_empty() {
@@ -209,13 +210,13 @@ impl<'a> CauseEvidence<'a> {
             return None;
         }
         let end_ns = op.completed_ns?;
-        if self.stalled_much(Interval { start_ns: op.invoked_ns, end_ns }) {
+        if self.is_significantly_stalled(Interval { start_ns: op.invoked_ns, end_ns }) {
             return Some(Cause::Stall);
         }
         let at_node = || self.info.retries.iter().filter(|retry| op.node.as_deref() == Some(&retry.node));
         let retry = at_node().find(|retry| op.f == retry.f)?;
-        let is_slow =
-            self.is_late_answer(retry) || at_node().any(|retry| retry.early && self.is_late_answer(retry));
+        let is_slow = self.is_late_response(retry)
+            || at_node().any(|retry| retry.early && self.is_late_response(retry));
         // Timed-out requests pile up in a slow server, so the retry may also time out. The only evidence that
         // the timeout was ever long enough is an earlier response, either to this request type or to another
         // that now times out as well.
@@ -227,12 +228,12 @@ impl<'a> CauseEvidence<'a> {
     /// Whether `nodes` is non-empty and every node responded late to a retry.
     pub fn are_slow(&self, nodes: &[String]) -> bool {
         let is_slow = |node: &String| {
-            self.info.retries.iter().any(|retry| retry.node == *node && self.is_late_answer(retry))
+            self.info.retries.iter().any(|retry| retry.node == *node && self.is_late_response(retry))
         };
         !nodes.is_empty() && nodes.iter().all(is_slow)
     }
 
-    fn is_late_answer(&self, retry: &Retry) -> bool {
+    fn is_late_response(&self, retry: &Retry) -> bool {
         retry.answered && retry.waited_ms >= self.info.client_timeout_ms()
     }
 
@@ -303,7 +304,8 @@ impl<'a> CauseEvidence<'a> {
     fn describe_timeout(&self) -> Message {
         let timeout = span(self.timeout_ns());
         let retries = self.info.retries.iter();
-        match retries.clone().filter(|retry| self.is_late_answer(retry)).max_by_key(|retry| retry.waited_ms) {
+        match retries.clone().filter(|retry| self.is_late_response(retry)).max_by_key(|retry| retry.waited_ms)
+        {
             Some(Retry { node: name, f, waited_ms, .. }) => message!(
                 "{} took {} to respond to a {f}, but clients time out after {}; raise --client-timeout",
                 node(name),

@@ -53,7 +53,9 @@ pub(super) fn withdraw_explained(
         let basis = |finding: &Finding| match (name.as_str(), finding.kind.as_str()) {
             (LIVENESS, NOT_SETTLED | SETTLED_LATE) | ("run", NETWORK_NOT_HEALED) => Some(Basis::Heal),
             (LIVENESS | "recovery", _) => Some(Basis::Responses { from_ns: load_end_ns }),
-            (Stats::NAME | "availability" | REQUIRED_AVAILABILITY, _) => Some(Basis::Responses { from_ns: 0 }),
+            (Stats::NAME | "availability" | REQUIRED_AVAILABILITY, _) => {
+                Some(Basis::Responses { from_ns: 0 })
+            }
             _ if checker?.is_about_time(finding) => Some(Basis::Deadline),
             _ if has_not_recovered && checker?.relies_on_recovery(finding) => Some(Basis::Recovery),
             _ => None,
@@ -135,23 +137,27 @@ fn explain(finding: &Finding, basis: Basis, evidence: &CauseEvidence<'_>) -> (Op
         Basis::Responses { from_ns } => {
             let window = window(finding, from_ns, evidence);
             let is_in_probe = finding.property == LIVENESS && evidence.stalled_in_probe();
-            if is_in_probe || evidence.stalled_much(window) {
+            if is_in_probe || evidence.is_significantly_stalled(window) {
                 return (Some(Cause::Stall), false);
             }
-            let unanswered = evidence.unanswered(&finding.facts, window.start_ns);
-            let cause = unanswered
+            let missing_responses = evidence.missing_responses(&finding.facts, window.start_ns);
+            let cause = missing_responses
                 .main_cause()
-                .or_else(|| explain_by_retries(finding, &unanswered, evidence))
+                .or_else(|| explain_by_retries(finding, &missing_responses, evidence))
                 .or(evidence.lasting_fault());
-            (cause, cause.is_none() && 2 * unanswered.timed_out > unanswered.count)
+            (cause, cause.is_none() && 2 * missing_responses.timed_out > missing_responses.count)
         }
     }
 }
 
 /// Attributes a finding to slow nodes based on the retries. The probe's requests are not in the history, so nothing
 /// else can explain its findings.
-fn explain_by_retries(finding: &Finding, unanswered: &MissingResponses, evidence: &CauseEvidence<'_>) -> Option<Cause> {
-    let has_no_proof = finding.valid == Verdict::Unknown || unanswered.count == 0;
+fn explain_by_retries(
+    finding: &Finding,
+    missing_responses: &MissingResponses,
+    evidence: &CauseEvidence<'_>,
+) -> Option<Cause> {
+    let has_no_proof = finding.valid == Verdict::Unknown || missing_responses.count == 0;
     (has_no_proof && evidence.are_slow(&finding.facts.nodes)).then_some(Cause::ShortTimeout)
 }
 

@@ -23,19 +23,19 @@ fn fault(effect: FaultEffect, second: u64) -> FaultWindow {
     FaultWindow { fault: 0, kind, effects: vec![effect], label, nodes, start_ns, end_ns }
 }
 
-fn judged(info: &RunInfo, faults: &[FaultWindow], lines: &[Sample]) -> Judgement {
-    judged_with_pids(info, faults, lines, |_| None)
+fn judged(info: &RunInfo, faults: &[FaultWindow], samples: &[Sample]) -> Judgement {
+    judged_with_pids(info, faults, samples, |_| None)
 }
 
 /// Like `judged`, but `pid` returns the process ID for each second.
 fn judged_with_pids(
     info: &RunInfo,
     faults: &[FaultWindow],
-    lines: &[Sample],
+    samples: &[Sample],
     pid: fn(u64) -> Option<i32>,
 ) -> Judgement {
     let mut judge = StatusJudge::new(info, faults.to_vec());
-    for &(second, node, status) in lines {
+    for &(second, node, status) in samples {
         let status = status.map(|(role, term, index)| {
             Status { term: Some(term), ..Status::new(role) }.with(Status::COMMIT_INDEX, index)
         });
@@ -44,8 +44,8 @@ fn judged_with_pids(
     judge.finish()
 }
 
-fn kinds(faults: &[FaultWindow], lines: &[Sample]) -> String {
-    judged(&reporting(&[ReportedStatusField::Term, ReportedStatusField::CommitIndex]), faults, lines)
+fn kinds(faults: &[FaultWindow], samples: &[Sample]) -> String {
+    judged(&reporting(&[ReportedStatusField::Term, ReportedStatusField::CommitIndex]), faults, samples)
         .kinds()
         .join(" ")
 }
@@ -71,23 +71,23 @@ fn two_leaders_in_one_term_are_a_violation_even_at_different_times() {
 }
 
 /// Judges a run in which n2 is the leader in term 3, while n1 reports these roles and terms.
-fn beside_the_leader_of_term_3(answers: &[(&'static str, u64)]) -> Judgement {
-    let mut lines = Vec::new();
-    for (second, &(role, term)) in (1..).zip(answers) {
-        lines.push((second, 1, Some((role, term, 0))));
-        lines.push((second, 2, Some(("leader", 3, 0))));
+fn with_n2_leading_term_3(responses: &[(&'static str, u64)]) -> Judgement {
+    let mut samples = Vec::new();
+    for (second, &(role, term)) in (1..).zip(responses) {
+        samples.push((second, 1, Some((role, term, 0))));
+        samples.push((second, 2, Some(("leader", 3, 0))));
     }
-    judged(&reporting(&[]), &[], &lines)
+    judged(&reporting(&[]), &[], &samples)
 }
 
 #[test]
 fn single_response_during_a_term_change_may_be_torn() {
     let old_role = [("leader", 2), ("leader", 3), ("follower", 3)];
     let old_term = [("follower", 3), ("leader", 3), ("leader", 4)];
-    for answers in [&old_role[..], &old_role[..2], &old_term[..]] {
-        let judgement = beside_the_leader_of_term_3(answers);
-        assert_eq!(judgement.valid, Verdict::Valid, "{answers:?}");
-        assert!(has_detail(&judgement, "doubtful_leader"), "{answers:?}");
+    for responses in [&old_role[..], &old_role[..2], &old_term[..]] {
+        let judgement = with_n2_leading_term_3(responses);
+        assert_eq!(judgement.valid, Verdict::Valid, "{responses:?}");
+        assert!(has_detail(&judgement, "doubtful_leader"), "{responses:?}");
     }
 }
 
@@ -95,14 +95,14 @@ fn single_response_during_a_term_change_may_be_torn() {
 fn second_leader_is_reported_if_its_claim_repeats_or_its_term_is_stable() {
     let repeated = [("follower", 2), ("leader", 3), ("leader", 3), ("follower", 4)];
     let steady = [("follower", 3), ("leader", 3), ("follower", 3)];
-    for answers in [&repeated[..], &steady[..]] {
-        assert_eq!(beside_the_leader_of_term_3(answers).kinds(), ["two-leaders"], "{answers:?}");
+    for responses in [&repeated[..], &steady[..]] {
+        assert_eq!(with_n2_leading_term_3(responses).kinds(), ["two-leaders"], "{responses:?}");
     }
 }
 
 #[test]
 fn normal_leader_change_adds_no_caveat() {
-    let judgement = beside_the_leader_of_term_3(&[("leader", 2), ("leader", 2), ("follower", 3)]);
+    let judgement = with_n2_leading_term_3(&[("leader", 2), ("leader", 2), ("follower", 3)]);
     assert!(!has_detail(&judgement, "doubtful_leader"));
 }
 
@@ -117,17 +117,17 @@ fn term_and_commit_index_must_not_decrease_without_a_restart() {
 #[test]
 fn restart_may_lose_the_commit_index_and_a_recent_term() {
     let kill = |second| [fault(FaultEffect::EndsProcess, second)];
-    let lines = follower(&[(2, 5), (2, 5), (2, 5), (3, 5), (2, 0)]);
-    assert_eq!(kinds(&kill(4), &lines), "");
-    assert_eq!(kinds(&kill(3), &lines), "", "the answer of the fourth sample may be from before the kill");
-    assert_eq!(kinds(&kill(2), &lines), "term-fell commit-index-fell");
+    let samples = follower(&[(2, 5), (2, 5), (2, 5), (3, 5), (2, 0)]);
+    assert_eq!(kinds(&kill(4), &samples), "");
+    assert_eq!(kinds(&kill(3), &samples), "", "the answer of the fourth sample may be from before the kill");
+    assert_eq!(kinds(&kill(2), &samples), "term-fell commit-index-fell");
     assert_eq!(
-        kinds(&[], &[lines[3], (5, 1, None), (6, 1, Some(("follower", 2, 0)))]),
+        kinds(&[], &[samples[3], (5, 1, None), (6, 1, Some(("follower", 2, 0)))]),
         "",
         "somebody else has restarted it"
     );
     let restarts = vec![NodeDeath { node: "n1".to_owned(), time: 4 * SECOND + 1, ..NodeDeath::default() }];
-    assert_eq!(judged(&RunInfo { restarts, ..RunInfo::default() }, &[], &lines).valid, Verdict::Valid);
+    assert_eq!(judged(&RunInfo { restarts, ..RunInfo::default() }, &[], &samples).valid, Verdict::Valid);
 }
 
 #[test]
@@ -144,11 +144,11 @@ fn rolling_restart_excuses_a_decrease_only_when_the_pid_changes() {
 
 #[test]
 fn durable_term_must_survive_a_restart_unless_data_may_be_lost() {
-    let lines = follower(&[(3, 5), (3, 5), (3, 5), (3, 5), (0, 0), (1, 0)]);
-    assert_eq!(kinds(&[fault(FaultEffect::EndsProcess, 4)], &lines[..5]), "");
-    assert_eq!(kinds(&[fault(FaultEffect::EndsProcess, 4)], &lines), "term-fell");
+    let samples = follower(&[(3, 5), (3, 5), (3, 5), (3, 5), (0, 0), (1, 0)]);
+    assert_eq!(kinds(&[fault(FaultEffect::EndsProcess, 4)], &samples[..5]), "");
+    assert_eq!(kinds(&[fault(FaultEffect::EndsProcess, 4)], &samples), "term-fell");
     for effect in &MAY_LOSE_DATA {
-        assert_eq!(kinds(&[fault(*effect, 4)], &lines), "");
+        assert_eq!(kinds(&[fault(*effect, 4)], &samples), "");
     }
 }
 
@@ -157,11 +157,11 @@ fn data_loss_fault_does_not_excuse_later_violations() {
     let custom = [fault(FaultEffect::Custom, 1)];
     assert_eq!(kinds(&custom, &follower(&[(2, 5), (1, 0), (2, 5), (2, 6), (2, 4)])), "commit-index-fell");
     let leads = |second, node, term| (second, node, Some(("leader", term, 0)));
-    let mut lines = follower(&[(2, 0); 4]);
-    lines.insert(0, leads(1, 2, 2));
-    assert_eq!(kinds(&custom, &[&lines[..], &[leads(5, 1, 2)]].concat()), "");
+    let mut samples = follower(&[(2, 0); 4]);
+    samples.insert(0, leads(1, 2, 2));
+    assert_eq!(kinds(&custom, &[&samples[..], &[leads(5, 1, 2)]].concat()), "");
     let both = [leads(5, 2, 3), leads(6, 1, 3), leads(7, 2, 3), leads(8, 1, 3)];
-    assert_eq!(kinds(&custom, &[&lines[..], &both].concat()), "two-leaders");
+    assert_eq!(kinds(&custom, &[&samples[..], &both].concat()), "two-leaders");
 }
 
 #[test]
@@ -177,12 +177,12 @@ fn leader_without_a_term_is_unknown() {
 
 #[test]
 fn pauses_and_unrelated_exits_do_not_excuse_a_decrease() {
-    let lines = [(1, 1, Some(("follower", 2, 5))), (2, 1, None), (3, 1, Some(("follower", 2, 4)))];
-    assert_eq!(kinds(&[fault(FaultEffect::Pauses, 1)], &lines), "commit-index-fell");
+    let samples = [(1, 1, Some(("follower", 2, 5))), (2, 1, None), (3, 1, Some(("follower", 2, 4)))];
+    assert_eq!(kinds(&[fault(FaultEffect::Pauses, 1)], &samples), "commit-index-fell");
     let restarts = vec![NodeDeath { node: "n1".to_owned(), time: 4 * SECOND + 1, ..NodeDeath::default() }];
-    let lines = follower(&[(3, 5), (3, 4), (3, 5), (3, 5), (1, 0)]);
+    let samples = follower(&[(3, 5), (3, 4), (3, 5), (3, 5), (1, 0)]);
     assert_eq!(
-        judged(&RunInfo { restarts, ..RunInfo::default() }, &[], &lines).kinds(),
+        judged(&RunInfo { restarts, ..RunInfo::default() }, &[], &samples).kinds(),
         ["commit-index-fell", "term-fell"]
     );
 }

@@ -17,7 +17,7 @@ use ordalia_node::NodeId;
 use serde::Deserialize;
 
 use crate::Trail;
-use crate::coverage::{NO_FAILOVER, effects_shown};
+use crate::coverage::{NO_FAILOVER, recorded_effects};
 
 /// How long after a fault ends a node is still considered to be recovering from it.
 const RECOVERY_NS: u64 = 1_000_000_000;
@@ -89,16 +89,17 @@ impl<'a> SuspectFaults<'a> {
         }
         let candidates = self.candidates(finding);
         if cited.is_empty() {
-            return Vec::from_iter(of_failed_node(&candidates, finding));
+            return Vec::from_iter(suspect_for_failed_node(&candidates, finding));
         }
         let wrong =
             cited.iter().copied().find(|operation| Some(operation.invoke_index) == finding.facts.wrong);
-        let of_data = trail.map(|trail| {
-            trail_analysis::TrailAnalysis { faults: *self, candidates: &candidates, finding, wrong, trail }.suspects()
+        let from_trail = trail.map(|trail| {
+            trail_analysis::TrailAnalysis { faults: *self, candidates: &candidates, finding, wrong, trail }
+                .suspects()
         });
-        match of_data {
+        match from_trail {
             Some(suspects) if !suspects.is_empty() => suspects,
-            _ => Vec::from_iter(self.of_stalled_operation(&candidates, cited)),
+            _ => Vec::from_iter(self.suspect_for_stalled_operation(&candidates, cited)),
         }
     }
 
@@ -110,10 +111,10 @@ impl<'a> SuspectFaults<'a> {
     /// Removes the faults that had no effect. A fault that was never healed or has no records is kept, as its effect is
     /// unknown.
     pub fn with_effect(&self, mut faults: Vec<&'a FaultWindow>) -> Vec<&'a FaultWindow> {
-        let shown = effects_shown(self.records);
+        let effects = recorded_effects(self.records);
         faults.retain(|fault| {
             let is_unknown = || !self.records_of(fault).any(|record| record.phase == FaultPhase::Healed);
-            shown.get(&fault.fault).copied().unwrap_or_else(is_unknown)
+            effects.get(&fault.fault).copied().unwrap_or_else(is_unknown)
         });
         faults
     }
@@ -157,7 +158,7 @@ impl<'a> SuspectFaults<'a> {
     }
 
     /// Returns the fault that was active for most of a cited operation, if there is exactly one such fault.
-    fn of_stalled_operation(
+    fn suspect_for_stalled_operation(
         &self,
         candidates: &[&'a FaultWindow],
         cited: &[&Operation],
@@ -180,7 +181,7 @@ impl<'a> SuspectFaults<'a> {
 }
 
 /// Returns the latest process or disk fault on a node that failed during the fault or just after it.
-fn of_failed_node<'a>(candidates: &[&'a FaultWindow], finding: &Finding) -> Option<Suspect<'a>> {
+fn suspect_for_failed_node<'a>(candidates: &[&'a FaultWindow], finding: &Finding) -> Option<Suspect<'a>> {
     let time_ns = finding.time_ns()?;
     let fault = candidates.iter().rfind(|fault| {
         let disturbs_state = fault.has(FaultEffect::EndsProcess) || fault.has(FaultEffect::DisturbsDisk);

@@ -72,8 +72,8 @@ impl Faults {
             .collect()
     }
 
-    fn suspects_in(&self, scene: &Scenario) -> Vec<(u64, FaultEvidence)> {
-        self.suspects(&scene.finding(), &[&scene.write, &scene.read], Some(&scene.trail()))
+    fn suspects_in(&self, scenario: &Scenario) -> Vec<(u64, FaultEvidence)> {
+        self.suspects(&scenario.finding(), &[&scenario.write, &scenario.read], Some(&scenario.trail()))
     }
 }
 
@@ -91,48 +91,49 @@ fn timing_alone_does_not_make_a_fault_suspect() {
 
 #[test]
 fn power_loss_that_discarded_the_value_is_preferred_to_a_larger_one() {
-    let scene = Scenario::default().store(102, 1, VALUE).discard(510, 1, [VALUE, ""]);
+    let scenario = Scenario::default().store(102, 1, VALUE).discard(510, 1, [VALUE, ""]);
     let faults =
         Faults::default().power_loss(200..300, &["n2", "n3"], 9_000).power_loss(500..600, &["n1"], 7);
-    assert_eq!(faults.suspects_in(&scene), [(1, FaultEvidence::DiscardedValue)]);
+    assert_eq!(faults.suspects_in(&scenario), [(1, FaultEvidence::DiscardedValue)]);
 }
 
 #[test]
 fn discarded_copy_is_ignored_if_a_majority_stored_the_value() {
-    let scene = Scenario::default().store(102, 1, VALUE).store(103, 2, VALUE).store(104, 3, VALUE).discard(
-        510,
-        1,
-        [VALUE, ""],
-    );
-    assert_eq!(Faults::default().power_loss(500..600, &["n1"], 7).suspects_in(&scene), []);
+    let scenario = Scenario::default()
+        .store(102, 1, VALUE)
+        .store(103, 2, VALUE)
+        .store(104, 3, VALUE)
+        .discard(510, 1, [VALUE, ""]);
+    assert_eq!(Faults::default().power_loss(500..600, &["n1"], 7).suspects_in(&scenario), []);
 }
 
 #[test]
 fn discarded_copy_is_ignored_if_the_node_synced_another() {
     let synced =
         Scenario::default().store(102, 1, VALUE).file(103, 1, FileOperation::Sync { has_failed: false });
-    let scene = synced.in_other_file().store(104, 1, VALUE).discard(510, 1, [VALUE, ""]);
-    assert_eq!(Faults::default().power_loss(500..600, &["n1"], 7).suspects_in(&scene), []);
+    let scenario = synced.in_other_file().store(104, 1, VALUE).discard(510, 1, [VALUE, ""]);
+    assert_eq!(Faults::default().power_loss(500..600, &["n1"], 7).suspects_in(&scenario), []);
 }
 
 #[test]
 fn a_sync_after_the_restart_does_not_excuse_a_power_loss() {
     let suspects = |synced_ns| {
-        let scene = Scenario::default().store(102, 1, VALUE).file(
+        let scenario = Scenario::default().store(102, 1, VALUE).file(
             synced_ns,
             1,
             FileOperation::Sync { has_failed: false },
         );
-        Faults::default().power_loss(500..600, ALL, 7).suspects_in(&scene)
+        Faults::default().power_loss(500..600, ALL, 7).suspects_in(&scenario)
     };
     assert_eq!([suspects(590), suspects(103)], [vec![(0, FaultEvidence::DiscardedData)], vec![]]);
 }
 
 #[test]
 fn disk_fault_that_failed_the_sync_is_suspected() {
-    let scene = Scenario::default().store(102, 1, VALUE).file(103, 1, FileOperation::Sync { has_failed: true });
+    let scenario =
+        Scenario::default().store(102, 1, VALUE).file(103, 1, FileOperation::Sync { has_failed: true });
     let faults = Faults::default().add(50..150, &[FaultEffect::DisturbsDisk], &["n1"], Default::default());
-    assert_eq!(faults.suspects_in(&scene), [(0, FaultEvidence::FailedToStoreValue)]);
+    assert_eq!(faults.suspects_in(&scenario), [(0, FaultEvidence::FailedToStoreValue)]);
 }
 
 #[test]
@@ -158,39 +159,43 @@ fn a_kill_is_suspected_only_if_no_other_node_had_the_value() {
 
 #[test]
 fn stale_read_is_attributed_to_the_fault_that_isolated_the_reader() {
-    let scene = Scenario { kind: LinearizabilityFailure::STALE_READ, ..with_visible_traffic() };
+    let scenario = Scenario { kind: LinearizabilityFailure::STALE_READ, ..with_visible_traffic() };
     let faults = Faults::default().isolate(40..800, 3).isolate(50..950, 2).kill(800..850, &["n2"]);
-    assert_eq!(faults.suspects_in(&scene), [(1, FaultEvidence::IsolatedReader)]);
-    assert_eq!(faults.suspects_in(&scene.send(102, [1, 2], VALUE)), []);
+    assert_eq!(faults.suspects_in(&scenario), [(1, FaultEvidence::IsolatedReader)]);
+    assert_eq!(faults.suspects_in(&scenario.send(102, [1, 2], VALUE)), []);
 }
 
 #[test]
 fn stale_read_is_attributed_to_a_delay_only_if_it_is_long_enough() {
     let read = operation("read", "n2", 5_000_000, Value::Null);
-    let scene = Scenario { kind: LinearizabilityFailure::STALE_READ, read, ..with_visible_traffic() };
+    let scenario = Scenario { kind: LinearizabilityFailure::STALE_READ, read, ..with_visible_traffic() };
     let suspects = |delay_ms| {
         let links = vec![Link { from: NodeId::new(1), to: NodeId::new(2) }];
         let delay = json!(Injection::Links { links, change: LinkChange::Delay { delay_ms, jitter_ms: 0 } });
         Faults::default()
             .add(0..u64::MAX, &[FaultEffect::DelaysMessages], &[], [delay, Value::Null])
-            .suspects_in(&scene)
+            .suspects_in(&scenario)
     };
     assert_eq!([suspects(6), suspects(4)], [vec![(0, FaultEvidence::IsolatedReader)], vec![]]);
 }
 
 #[test]
 fn a_stale_read_is_attributed_to_the_power_loss_that_discarded_the_newer_value() {
-    let scene =
-        Scenario { kind: LinearizabilityFailure::STALE_READ, ..Scenario::default() }.discard(510, 1, [VALUE, ""]);
+    let scenario = Scenario { kind: LinearizabilityFailure::STALE_READ, ..Scenario::default() }.discard(
+        510,
+        1,
+        [VALUE, ""],
+    );
     let faults = Faults::default().power_loss(500..600, ALL, 7);
-    assert_eq!(faults.suspects_in(&scene), [(0, FaultEvidence::DiscardedValue)]);
+    assert_eq!(faults.suspects_in(&scenario), [(0, FaultEvidence::DiscardedValue)]);
 }
 
 #[test]
 fn fault_before_the_last_successful_read_is_not_suspected() {
-    let scene = Scenario { between: vec![operation("read", "n2", 400, json!(7_000_017))], ..Scenario::default() };
+    let scenario =
+        Scenario { between: vec![operation("read", "n2", 400, json!(7_000_017))], ..Scenario::default() };
     let faults = Faults::default().kill(200..300, ALL).kill(500..600, ALL);
-    assert_eq!(faults.suspects_in(&scene), [(1, FaultEvidence::FollowedLastRead)]);
+    assert_eq!(faults.suspects_in(&scenario), [(1, FaultEvidence::FollowedLastRead)]);
 }
 
 #[test]
@@ -223,16 +228,16 @@ fn crash_is_attributed_to_a_recent_fault_on_the_same_node() {
 fn pause_is_suspected_only_if_it_stalled_an_operation() {
     let faults = Faults::default().add(50..5 * STALL_NS, &[FaultEffect::Pauses], &["n1"], Default::default());
     let suspects = |completed_ns| {
-        let mut scene =
+        let mut scenario =
             Scenario { read: operation("read", "n2", 9 * STALL_NS, Value::Null), ..Scenario::default() };
-        scene.write.completed_ns = Some(completed_ns);
-        faults.suspects_in(&scene)
+        scenario.write.completed_ns = Some(completed_ns);
+        faults.suspects_in(&scenario)
     };
     assert_eq!([suspects(5 * STALL_NS), suspects(110)], [vec![(0, FaultEvidence::StalledOperation)], vec![]]);
 }
 
 #[test]
 fn initial_startup_failure_has_no_suspects() {
-    let scene = Scenario { kind: Finding::FIRST_START, ..with_visible_traffic() };
-    assert_eq!(Faults::default().isolate(50..400, 1).suspects_in(&scene), []);
+    let scenario = Scenario { kind: Finding::FIRST_START, ..with_visible_traffic() };
+    assert_eq!(Faults::default().isolate(50..400, 1).suspects_in(&scenario), []);
 }

@@ -28,7 +28,7 @@ impl<'a> TrailAnalysis<'a, '_> {
     pub(super) fn suspects(&self) -> Vec<Suspect<'a>> {
         let suspect =
             |evidence, fault: Option<&'a FaultWindow>| fault.map(|fault| Suspect { fault, evidence });
-        if !self.trail.subject.is_missed {
+        if !self.trail.followed.is_missed {
             return Vec::new();
         }
         let is_stale = self.finding.kind == LinearizabilityFailure::STALE_READ;
@@ -61,15 +61,15 @@ impl<'a> TrailAnalysis<'a, '_> {
 
     /// Returns the candidates that had not yet ended when the value was last known to exist.
     fn since_last_seen(&self) -> impl Iterator<Item = &'a FaultWindow> + '_ {
-        let subject = &self.trail.subject;
-        let seen_ns = subject.last_read.as_ref().unwrap_or(&subject.write).invoked_ns;
+        let followed = &self.trail.followed;
+        let seen_ns = followed.last_read.as_ref().unwrap_or(&followed.write).invoked_ns;
         self.candidates.iter().copied().filter(move |fault| fault.overlaps(seen_ns, u64::MAX))
     }
 
-    /// Returns the disk fault or power loss that was active at the last step matching `is_meant`. Returns `None` if a
+    /// Returns the disk fault or power loss that was active at the last step matching `matches_step`. Returns `None` if a
     /// majority stored the value anyway, or if the node had a durable copy besides the discarded one.
-    fn at_step(&self, is_meant: impl Fn(&TrailEvent) -> bool) -> Option<&'a FaultWindow> {
-        let step = self.trail.steps.iter().rfind(|step| is_meant(&step.event))?;
+    fn at_step(&self, matches_step: impl Fn(&TrailEvent) -> bool) -> Option<&'a FaultWindow> {
+        let step = self.trail.steps.iter().rfind(|step| matches_step(&step.event))?;
         let mut keepers = self.trail.keepers();
         keepers.remove(&step.node);
         let was_spare =
@@ -117,11 +117,11 @@ impl<'a> TrailAnalysis<'a, '_> {
 
     /// Returns a partition that kept an acknowledged value from at least half of the nodes.
     fn confining_value(&self) -> Option<&'a FaultWindow> {
-        let subject = &self.trail.subject;
-        let completed_ns = subject.completed_ns();
+        let followed = &self.trail.followed;
+        let completed_ns = followed.completed_ns();
         // Without a full traffic capture, the value may have been replicated as soon as the partition healed.
         let since_ns =
-            if self.trail.traffic == Visibility::Complete { subject.write.invoked_ns } else { completed_ns };
+            if self.trail.traffic == Visibility::Complete { followed.write.invoked_ns } else { completed_ns };
         let mut partitions =
             self.candidates.iter().copied().filter(|fault| fault.has(FaultEffect::CutsLinks));
         let confining = partitions.find(|fault| {
@@ -131,7 +131,7 @@ impl<'a> TrailAnalysis<'a, '_> {
                 .retain(|node| !holders.contains(node) && self.separates(fault, &holders, &[*node].into()));
             fault.overlaps(since_ns, completed_ns) && 2 * outside.len() >= usize::from(self.faults.nodes)
         });
-        confining.filter(|_| subject.write.outcome == Outcome::Ok)
+        confining.filter(|_| followed.write.outcome == Outcome::Ok)
     }
 
     /// Returns the fault that isolated the reader's node when the write completed, if the value had not reached that
@@ -139,23 +139,23 @@ impl<'a> TrailAnalysis<'a, '_> {
     fn isolating_reader(&self) -> Option<&'a FaultWindow> {
         let read = self.wrong?;
         let reader = node_of(read)?;
-        let subject = &self.trail.subject;
-        let writer = subject.node().filter(|writer| *writer != reader)?;
-        let completed_ns = subject.completed_ns();
+        let followed = &self.trail.followed;
+        let writer = followed.node().filter(|writer| *writer != reader)?;
+        let completed_ns = followed.completed_ns();
         let has_arrived = self.trail.holders(read.invoked_ns).contains(&reader);
         self.candidates.iter().copied().find(|fault| {
             let hits_reader = self.faults.affects(fault, reader)
                 || self.separates(fault, &[writer].into(), &[reader].into());
             let is_recent = fault.overlaps(read.invoked_ns.saturating_sub(CATCH_UP_NS), u64::MAX);
             let blocks = fault.has(FaultEffect::KeepsDown)
-                || self.holds_messages(fault, read.invoked_ns.saturating_sub(subject.write.invoked_ns));
-            let is_kept_away = match self.trail.traffic {
+                || self.holds_messages(fault, read.invoked_ns.saturating_sub(followed.write.invoked_ns));
+            let is_isolated = match self.trail.traffic {
                 // A paused node's kernel still receives the bytes.
                 _ if fault.has(FaultEffect::Pauses) => is_recent,
                 Visibility::Complete => blocks && !has_arrived,
                 _ => blocks && !has_arrived && is_recent,
             };
-            hits_reader && is_kept_away && fault.overlaps(completed_ns, completed_ns)
+            hits_reader && is_isolated && fault.overlaps(completed_ns, completed_ns)
         })
     }
 
@@ -172,7 +172,7 @@ impl<'a> TrailAnalysis<'a, '_> {
             _ => !self.is_majority(self.trail.holders(u64::MAX).len()),
         };
         let fault = self.since_last_seen().find(|fault| {
-            let is_later = fault.start_ns >= self.trail.subject.write.invoked_ns
+            let is_later = fault.start_ns >= self.trail.followed.write.invoked_ns
                 || fault.has(FaultEffect::InterruptsStep);
             fault.has(FaultEffect::EndsProcess)
                 && is_later
@@ -197,7 +197,7 @@ impl<'a> TrailAnalysis<'a, '_> {
 
     /// Returns the only fault since the value was last read, if it is a kill or a partition.
     fn following_last_read(&self) -> Option<&'a FaultWindow> {
-        self.trail.subject.last_read.as_ref()?;
+        self.trail.followed.last_read.as_ref()?;
         only(self.since_last_seen())
             .filter(|fault| fault.has(FaultEffect::EndsProcess) || fault.has(FaultEffect::CutsLinks))
     }
