@@ -46,7 +46,8 @@ impl Exposure {
             let kind = operation_kind(&operation.f, &operation.input);
             responses_ns.entry(kind.to_owned()).or_default().push(time_ns);
             if operation.outcome == Outcome::Ok && !only_reads(&operation.f, &operation.input) {
-                exposure.written_bytes += written_bytes(&operation.f, &operation.input);
+                let bytes = written_bytes(&operation.f, &operation.input);
+                exposure.written_bytes = exposure.written_bytes.saturating_add(bytes);
             }
         });
 

@@ -19,9 +19,9 @@ pub fn violation_size(judgement: &Judgement) -> u64 {
     if judgement.valid != Verdict::Invalid {
         return 0;
     }
-    let mut size = 0;
+    let mut size = 0_u64;
     for finding in judgement.findings.iter().filter(|finding| finding.valid == Verdict::Invalid) {
-        size += 1 + finding.omitted as u64;
+        size = size.saturating_add(1).saturating_add(finding.omitted as u64);
     }
     if let Some(LossCount { lost_count }) = judgement.get() {
         size = size.max(lost_count);
