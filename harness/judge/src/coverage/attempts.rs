@@ -180,6 +180,7 @@ pub(super) fn unresolved_misses<'a>(
     info: &RunInfo,
     attempts: &'a [FailoverAttempt],
 ) -> Vec<&'a FailoverAttempt> {
+    assert!(attempts.is_sorted_by_key(|attempt| attempt.start_ns), "attempts are in chronological order");
     let tallies = FailoverTallies::for_run(attempts);
     let mut unresolved = Vec::new();
     for (requirement, tally) in &tallies.0 {

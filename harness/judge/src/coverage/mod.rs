@@ -153,6 +153,13 @@ impl RunVerdict {
         coverage.is_thin = may_be_thin && is_poolable && judgement.valid == Verdict::Unknown;
         judgement.set(&coverage);
         verdict.add(COVERAGE, judgement);
+
+        if verdict.valid == Verdict::Valid {
+            assert!(coverage.unmet().next().is_none(), "a valid run meets all its requirements");
+            let is_valid = |judgement: &Judgement| judgement.valid == Verdict::Valid;
+            assert!(verdict.checkers.values().all(is_valid), "a valid run has only valid judgements");
+        }
+        assert!(!coverage.is_thin || verdict.valid == Verdict::Unknown, "a thin run is unknown");
         Self { verdict, coverage }
     }
 

@@ -196,9 +196,17 @@ impl CoveragePool {
         }
 
         let evidence = if unmet.is_empty() { Verdict::Valid } else { Verdict::Unknown };
+        let verdict = self.worst.map_or(evidence, |worst| worst.max(evidence));
         let entries = Vec::from_iter(self.entries.values().cloned());
+        if verdict == Verdict::Valid {
+            assert!(self.runs > 0, "a valid batch contains a run");
+            assert!(
+                entries.iter().all(|entry| entry.scope == RequirementScope::Optional || entry.is_met()),
+                "a valid batch meets all its requirements"
+            );
+        }
         BatchVerdict {
-            verdict: self.worst.map_or(evidence, |worst| worst.max(evidence)),
+            verdict,
             thin: self.thin,
             thin_by_requirement: self.thin_by_requirement.clone(),
             tested: wording::tested(&entries, None, self.failovers.misses()),

@@ -232,6 +232,7 @@ impl CoverageEntry {
 
     /// Records that the run tried and failed to meet the requirement, and appends `how` to the advice.
     pub(super) fn fail(&mut self, how: &str) {
+        assert!(!self.is_met(), "only an unmet requirement can have failed");
         self.has_failed = true;
         self.advice = if self.advice.is_empty() { how.to_owned() } else { format!("{}; {how}", self.advice) };
     }

@@ -269,6 +269,7 @@ impl Stats {
         for entry in requirements.iter().filter(|entry| !entry.advice.is_empty()) {
             judgement.unknown(TOO_FEW, entry.explain());
         }
+        assert_ne!(judgement.valid, Verdict::Invalid, "a lack of evidence is never a violation");
         judgement.set(&StatsRequirements { requirements });
         judgement.detail("count", source.operation_count());
         judgement.detail("total", total);

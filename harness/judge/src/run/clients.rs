@@ -47,7 +47,7 @@ impl ClientErrors {
             self.has_any = true;
             // The text is `TYPE: MESSAGE`.
             let text = error_text(op);
-            let mut name = text.split(':').next().unwrap_or_default();
+            let mut name = text.split_once(':').map_or(text.as_str(), |(name, _)| name);
             if self.by_type.len() >= MAX_TYPES && !self.by_type.contains_key(name) {
                 name = "others";
             }
@@ -113,7 +113,7 @@ fn judge_exceptions(history: &dyn OperationSource, concurrency: u64, judgement: 
     let mut first = None;
     let mut count = 0;
     history.each_of_clients(&mut |op| {
-        let Process::Client(process) = op.process else { return };
+        let Process::Client(process) = op.process else { unreachable!("only client operations are visited") };
         let connection = (process % concurrency.max(1), op.node.clone());
         if op.received_response() {
             last_responses.insert(connection, op.invoked_ns);
@@ -131,7 +131,7 @@ fn judge_exceptions(history: &dyn OperationSource, concurrency: u64, judgement: 
     if count <= MAX_UNEXPLAINED {
         return;
     }
-    let Some(first) = first else { return };
+    let first = first.expect("the first unexplained exception is kept");
     let exceptions = many(count, "exception");
     let why = error_text(&first);
     judgement.unknown(

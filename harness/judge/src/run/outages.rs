@@ -145,7 +145,11 @@ fn unserved_writes(
     });
     let is_outage =
         !has_broken_client && count >= MIN_ATTEMPTS && period_ns.end - period_ns.start >= limit_ns;
-    is_outage.then_some(UnservedWrites { period_ns, count, last: last? })
+    is_outage.then(|| UnservedWrites {
+        period_ns,
+        count,
+        last: last.expect("an outage includes a failed write"),
+    })
 }
 
 #[cfg(test)]

@@ -158,7 +158,7 @@ impl<'a> ServiceGap<'a> {
         history: &dyn OperationSource,
         judgement: &mut Judgement,
     ) {
-        let Some(first) = nodes.first() else { return };
+        let first = nodes.first().expect("a group contains at least one node");
         let what = self.kind.map_or("operation".to_owned(), |kind| format!("{kind} operation"));
         let names = listed(nodes.iter().map(|results| node(&results.name)));
         let example =

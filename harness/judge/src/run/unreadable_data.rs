@@ -48,9 +48,9 @@ pub(super) fn judge_unreadable(
     let Some((_, (last, attempts))) = overdue.iter().min_by_key(|(_, (last, _))| last.invoke_index) else {
         return;
     };
-    let error = last.error.as_ref().map(|error| shorten(&one_line(&error.to_string()), ERROR_LENGTH));
+    let error = last.error.as_ref().expect("an overdue read failed with a node's error");
+    let error = shorten(&one_line(&error.to_string()), ERROR_LENGTH);
     let attempts = many(*attempts, "attempt");
-    let error = error.unwrap_or_default();
     let why = message!(
         "{}acknowledged data stayed unreadable after all faults were healed, although other final reads \
          succeeded: {attempts} failed, and the last was the {} ({error})",

@@ -59,6 +59,8 @@ impl Needle {
                 encodings.push(finder(once.as_bytes()));
             }
         }
+        assert!(!text.is_empty(), "an empty pattern would match everywhere");
+        debug_assert!(encodings.iter().all(|encoding| encoding.needle().len() <= Self::MAX_BYTES));
         Some(Self { text: finder(text), encodings })
     }
 

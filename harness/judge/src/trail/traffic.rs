@@ -24,7 +24,7 @@ pub(super) fn follow(query: &Query<'_>) -> (Vec<TrailStep>, Visibility) {
     // Keep the end of each flow's previous transfer, because the value may be split across two packets.
     let mut tails = BTreeMap::<_, &[u8]>::new();
     for transfer in transfers.clone().filter(is_in_span) {
-        let (Some(from), Some(to)) = (transfer.from, transfer.to) else { continue };
+        let (from, to) = transfer.from.zip(transfer.to).expect("the transfers are between nodes");
         let bytes = transfer.payload.as_slice();
         let tail = &bytes[bytes.len().saturating_sub(Needle::MAX_BYTES)..];
         let previous = tails.insert(transfer.flow(), tail).unwrap_or_default();

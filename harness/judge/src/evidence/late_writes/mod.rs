@@ -200,7 +200,8 @@ impl<'a> Observations<'a> {
         if missed.len() < MIN_MISSED_WRITES {
             return None;
         }
-        missed.last().map(|first| (first.operation, missed.len()))
+        let first = missed.last().expect("the minimum number of missed writes is positive");
+        Some((first.operation, missed.len()))
     }
 }
 

@@ -120,9 +120,8 @@ impl LateWriteEvidence {
         if let Some(position) = last.among_overwrites {
             self.overwrites.mark_observed(position);
         }
-        if let Some((name, position)) = &last.at_node
-            && let Some(writes) = self.by_node.get_mut(name)
-        {
+        if let Some((name, position)) = &last.at_node {
+            let writes = self.by_node.get_mut(name).expect("a write is added to its node's sequence");
             writes.mark_observed(*position);
         }
         if is_read_only(read.operation) {
@@ -134,6 +133,7 @@ impl LateWriteEvidence {
     /// Makes the verdict unknown if, after some point, no read observed the writes acknowledged by the cluster or by
     /// one node. `source` must contain the operations that were added.
     pub fn judge(&self, source: &dyn OperationSource, judgement: &mut Judgement) {
+        assert_eq!(self.all.ok, self.for_read_only.ok, "both sequences contain every write");
         if !self.cluster_sequences().into_iter().chain(self.by_node.values()).any(Sequence::has_long_tail) {
             return;
         }

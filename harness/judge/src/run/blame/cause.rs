@@ -57,7 +57,11 @@ pub(super) struct MissingResponses {
 impl MissingResponses {
     /// Returns the most common cause, provided that most of the operations are explained.
     pub fn main_cause(&self) -> Option<Cause> {
-        let (cause, _) = OPERATION_CAUSES.into_iter().zip(self.explained).max_by_key(|(_, count)| *count)?;
+        let (cause, _) = OPERATION_CAUSES
+            .into_iter()
+            .zip(self.explained)
+            .max_by_key(|(_, count)| *count)
+            .expect("there is at least one cause");
         (2 * self.explained.iter().sum::<usize>() > self.count).then_some(cause)
     }
 }
@@ -209,7 +213,7 @@ impl<'a> CauseEvidence<'a> {
         if !self.timed_out(op) {
             return None;
         }
-        let end_ns = op.completed_ns?;
+        let end_ns = op.completed_ns.expect("an operation that timed out has completed");
         if self.is_significantly_stalled(Interval { start_ns: op.invoked_ns, end_ns }) {
             return Some(Cause::Stall);
         }

@@ -62,7 +62,8 @@ pub(super) fn withdraw_explained(
         };
         review(name, judgement, &evidence, basis);
     }
-    verdict.valid = verdict.checkers.values().map(|judgement| judgement.valid).max().unwrap_or(verdict.valid);
+    let worst = verdict.checkers.values().map(|judgement| judgement.valid).max();
+    verdict.valid = worst.expect("every run has built-in judgements");
 }
 
 /// Withdraws findings about missing data if the final reads were skipped, or stopped while data was still arriving.
