@@ -5,8 +5,8 @@
 
 use ordalia_history::verdict::Verdict;
 
-use crate::gate::concern::{GateIssue, GateReport};
-use crate::gate::words::{Words, short};
+use crate::gate::issue::{GateIssue, GateReport};
+use crate::gate::issue_text::{Words, short};
 
 /// Returns one annotation per concern: an error for a regression, or a warning for an unknown result.
 pub fn annotations(report: &GateReport) -> Vec<String> {

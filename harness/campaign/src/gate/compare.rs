@@ -9,7 +9,7 @@ use ordalia_store::record::RunInfo;
 use crate::gate::baseline::{Baseline, CellBaseline};
 use crate::gate::cell_runs::{CellRuns, controller_delay_us};
 use crate::gate::change::{Change, Decision, Reference, Sample};
-use crate::gate::concern::{CellChanges, GateIssue, GateReport};
+use crate::gate::issue::{CellChanges, GateIssue, GateReport};
 use crate::gate::known::{KnownFinding, violation_size};
 use crate::gate::metric::Metric;
 use crate::gate::strength::{TestStrength, has_become_rare};

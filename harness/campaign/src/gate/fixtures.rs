@@ -6,7 +6,7 @@ use ordalia_history::verdict::Verdict;
 use ordalia_judge::{Coverage, CoverageEntry, Requirement, RequirementScope};
 
 use crate::gate::baseline::{Baseline, VERSION};
-use crate::gate::concern::{CellChanges, GateIssue};
+use crate::gate::issue::{CellChanges, GateIssue};
 use crate::{
     CampaignOutcome, CampaignStopReason, Cell, CheckerVerdict, Finding, FirstOccurrence, Job, JobResult,
     Plan, PlanRecord, Run, Summary,

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use ordalia_history::verdict::Verdict;
 
-use crate::gate::concern::{GateIssue, GateReport};
-use crate::gate::words::Words;
+use crate::gate::issue::{GateIssue, GateReport};
+use crate::gate::issue_text::Words;
 use crate::junit::TestCase;
 
 /// Returns a test case for each cell: passed, or failed with all of its concerns. A cell without a run is skipped.

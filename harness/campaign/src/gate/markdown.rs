@@ -5,8 +5,8 @@ use std::fmt::Write;
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
 
-use crate::gate::concern::{CellChanges, GateIssue, GateReport};
-use crate::gate::words::{Words, short};
+use crate::gate::issue::{CellChanges, GateIssue, GateReport};
+use crate::gate::issue_text::{Words, short};
 
 /// The number of concerns with details.
 const MAX_DETAILED: usize = 10;

@@ -19,24 +19,24 @@ mod baseline;
 mod cell_runs;
 mod change;
 mod compare;
-mod concern;
 mod declarations;
 #[cfg(test)]
 mod fixtures;
+mod issue;
+mod issue_text;
 pub mod junit;
 mod known;
 pub mod markdown;
 mod metric;
 pub mod order;
 mod strength;
-mod words;
 
 pub use baseline::{Baseline, BaselineError, CellBaseline, VERSION};
 pub use cell_runs::CellRuns;
 pub use change::{Change, Decision, ValuesBySeed};
 pub use compare::compare;
-pub use concern::{CellChanges, GateIssue, GateReport};
 pub use declarations::Declarations;
+pub use issue::{CellChanges, GateIssue, GateReport};
 pub use known::KnownFinding;
 pub use metric::Metric;
 pub use strength::TestStrength;

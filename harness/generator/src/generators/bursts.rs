@@ -76,9 +76,9 @@ impl<G: Generator> Generator for InBursts<G> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::pace::stagger;
     use super::super::source::repeat;
     use super::super::testing::{op, play};
+    use super::super::timing::stagger;
     use super::*;
 
     #[test]

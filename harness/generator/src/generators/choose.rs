@@ -204,9 +204,9 @@ impl Generator for FlipFlop {
 
 #[cfg(test)]
 mod tests {
-    use super::super::pace::{delay, stagger};
     use super::super::source::{ops, repeat};
     use super::super::testing::{op, play, play_for, values};
+    use super::super::timing::{delay, stagger};
     use super::*;
 
     fn boxed(generator: impl Generator + 'static) -> Box<dyn Generator> {

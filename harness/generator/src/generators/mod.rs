@@ -19,7 +19,6 @@ mod choose;
 mod closures;
 mod final_phase;
 mod keys;
-mod pace;
 mod per_client;
 mod rotation;
 mod sequence;
@@ -27,14 +26,15 @@ mod source;
 #[cfg(test)]
 mod testing;
 mod threads;
+mod timing;
 
 pub use bursts::in_bursts;
 pub use change::{filter, map, until_ok};
 pub use choose::{any, flip_flop, mix};
 pub use final_phase::final_phase;
 pub use keys::{concurrent_keys, sequential_keys};
-pub use pace::{delay, idle, sleep, stagger, time_limit};
 pub use per_client::{ClientGenerator, per_client};
 pub use sequence::{chain, cycle, limit, phases, synchronize, then};
 pub use source::{once, ops, repeat};
 pub use threads::{each_thread, on_threads, reserve};
+pub use timing::{delay, idle, sleep, stagger, time_limit};

@@ -138,9 +138,9 @@ impl<G: Generator, F: FnMut() -> G + Send> Generator for Cycle<G, F> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::pace::sleep;
     use super::super::source::{once, ops, repeat};
     use super::super::testing::{Step, op, play, values};
+    use super::super::timing::sleep;
     use super::*;
 
     fn times(steps: &[Step]) -> Vec<u64> {

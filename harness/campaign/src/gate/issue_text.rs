@@ -5,7 +5,7 @@ use ordalia_history::verdict::{self, Verdict};
 
 use crate::gate::change::{Change, Decision};
 use crate::gate::compare::MIN_RUNS;
-use crate::gate::concern::GateIssue;
+use crate::gate::issue::GateIssue;
 use crate::{Finding, FirstOccurrence};
 
 /// The text of a concern.
