@@ -54,7 +54,7 @@ pub trait JobSource {
 }
 
 /// A job with its outcome, or with the payload of its panic.
-type Finished<S> = (<S as JobSource>::Job, thread::Result<<S as JobSource>::Outcome>);
+type FinishedJob<S> = (<S as JobSource>::Job, thread::Result<<S as JobSource>::Outcome>);
 
 /// Runs a source's jobs, at most `threads` at a time, and returns once every started job has finished.
 ///
@@ -70,7 +70,7 @@ pub fn run<S: JobSource>(
 ) -> Result<(), S::Error> {
     let threads = threads.max(1);
     let (job_sender, job_receiver) = mpsc::channel::<S::Job>();
-    let (finished_sender, finished_receiver) = mpsc::channel::<Finished<S>>();
+    let (finished_sender, finished_receiver) = mpsc::channel::<FinishedJob<S>>();
     let job_receiver = Mutex::new(job_receiver);
 
     let work = || {
@@ -100,7 +100,7 @@ fn dispatch<S: JobSource>(
     source: &mut S,
     threads: usize,
     jobs: &Sender<S::Job>,
-    finished: &Receiver<Finished<S>>,
+    finished: &Receiver<FinishedJob<S>>,
 ) -> Result<(), S::Error> {
     let mut running = 0;
     let mut first_error = None;
@@ -182,11 +182,11 @@ impl<J: Send, T: Send, E: Send + From<PoolError>> JobSource for IteratorSource<'
 ///
 /// # Errors
 /// Fails if the job panics.
-pub fn catch_panic<T>(job: impl FnOnce() -> T) -> Result<T, Panicked> {
+pub fn catch_panic<T>(job: impl FnOnce() -> T) -> Result<T, CaughtPanic> {
     let message = |panic: Box<dyn Any + Send>| {
         let formatted = panic.downcast_ref::<String>().map(String::as_str);
         let literal = panic.downcast_ref::<&str>().copied();
-        Panicked { message: formatted.or(literal).unwrap_or("no message").to_owned() }
+        CaughtPanic { message: formatted.or(literal).unwrap_or("no message").to_owned() }
     };
     catch_unwind(AssertUnwindSafe(job)).map_err(message)
 }
@@ -194,7 +194,7 @@ pub fn catch_panic<T>(job: impl FnOnce() -> T) -> Result<T, Panicked> {
 /// A panic caught by [`catch_panic`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the harness panicked: {message}")]
-pub struct Panicked {
+pub struct CaughtPanic {
     /// The panic's payload, or a placeholder if the payload is not a string.
     pub message: String,
 }

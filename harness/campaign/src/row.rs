@@ -15,10 +15,10 @@ use crate::{CampaignOutcome, CheckerVerdict, Job, JobResult, Plan};
 use ordalia_store::metrics::Metrics;
 
 /// Reads one metric of a run, if it is known.
-type Take = fn(&Metrics) -> Option<f64>;
+type MetricGetter = fn(&Metrics) -> Option<f64>;
 
 /// The metrics in the summary, with their names.
-pub(super) const METRICS: [(&str, Take); 11] = [
+pub(super) const METRICS: [(&str, MetricGetter); 11] = [
     ("ok_per_s", |f| Some(f.ok_per_s)),
     ("p50_us", |f| f.latency.as_ref().map(|latency| latency.invocation.p50_us)),
     ("p99_us", |f| f.latency.as_ref().map(|latency| latency.invocation.p99_us)),

@@ -170,13 +170,13 @@ mod tests {
     type Script = fn(usize) -> Vec<&'static str>;
 
     #[derive(Clone)]
-    struct Scripted {
+    struct ScriptedChecker {
         is_eventual: bool,
         script: Script,
         checks: Arc<AtomicUsize>,
     }
 
-    impl Checker for Scripted {
+    impl Checker for ScriptedChecker {
         fn name(&self) -> &str {
             "scripted"
         }
@@ -201,8 +201,8 @@ mod tests {
     /// Returns the outcome of the wait, its number of rounds, and the length of the final phase.
     fn wait(eventual: Script, safety: Script) -> (EventualWait, usize, Duration) {
         let checks = Arc::<AtomicUsize>::default();
-        let eventual = Scripted { is_eventual: true, script: eventual, checks: Arc::clone(&checks) };
-        let safety = Scripted { is_eventual: false, script: safety, checks: Arc::default() };
+        let eventual = ScriptedChecker { is_eventual: true, script: eventual, checks: Arc::clone(&checks) };
+        let safety = ScriptedChecker { is_eventual: false, script: safety, checks: Arc::default() };
         let mut engine = FakeEngine::new();
         engine.info.plan.liveness = Some(LIVENESS);
         let info = engine.run_with(move || vec![Box::new(eventual.clone()), Box::new(safety.clone())]).info;

@@ -18,7 +18,7 @@ const NODES: u16 = 3;
 const SECOND_NS: u64 = 1_000_000_000;
 
 /// Reads one key again and again, and once more at the end.
-struct Reads {
+struct ReadWorkload {
     checkers: Box<dyn Fn() -> Vec<Box<dyn Checker>> + Send + Sync>,
     reads_twice: bool,
 }
@@ -27,7 +27,7 @@ fn read() -> Op {
     Op { f: "read", key: Some("x".into()), value: Value::Null }
 }
 
-impl Workload for Reads {
+impl Workload for ReadWorkload {
     fn load(&self) -> Box<dyn Generator> {
         Box::new(generators::repeat(read()))
     }
@@ -118,7 +118,7 @@ impl FakeEngine {
         checkers: impl Fn() -> Vec<Box<dyn Checker>> + Send + Sync + 'static,
     ) -> Self {
         let workload =
-            Box::leak(Box::new(Reads { checkers: Box::new(checkers), reads_twice: self.reads_twice }));
+            Box::leak(Box::new(ReadWorkload { checkers: Box::new(checkers), reads_twice: self.reads_twice }));
         let driver =
             Driver::new(&mut self, workload, &Schedule::empty(NODES), NodeGroup::all_electing(NODES), None);
         let Ok(()) = driver.run_simulated();

@@ -15,7 +15,7 @@ pub(crate) struct Span {
 
 /// The position of a label.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Placed {
+pub(crate) struct LabelPosition {
     /// The row of the label, from 0 at the top.
     pub row: usize,
     /// Left end of the text.
@@ -28,7 +28,7 @@ pub(crate) struct Placed {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Rows {
     /// One label for each span, in the same order.
-    pub placed: Vec<Placed>,
+    pub placed: Vec<LabelPosition>,
     /// The number of rows.
     pub count: usize,
 }
@@ -85,7 +85,7 @@ fn place(spans: &[Span], edge: f64, size: f64, text: impl Fn(&Span) -> String) -
             Some(taken) => *taken = end,
             None => ends.push(end),
         }
-        placed.push(Placed { row, text_left, text });
+        placed.push(LabelPosition { row, text_left, text });
     }
     Rows { placed, count: ends.len() }
 }

@@ -4,10 +4,10 @@ use ordalia_checker::properties::PossiblyLostValues;
 use ordalia_history::verdict::{CheckedClaim, WeakerClaimVerdicts};
 
 use crate::format;
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 
 /// The name and the promise of the claim, if the plan of the run has chosen one.
-pub(crate) fn chosen(loaded: &Loaded) -> Option<String> {
+pub(crate) fn chosen(loaded: &LoadedRun) -> Option<String> {
     let is_chosen = loaded.info.as_ref()?.plan.claim.is_some();
     if !is_chosen {
         return None;
@@ -27,7 +27,7 @@ pub(crate) fn chosen(loaded: &Loaded) -> Option<String> {
 }
 
 /// The claim of the run, if this checker is one of those that judge it.
-pub(crate) fn for_checker<'a>(loaded: &'a Loaded, checker: &str) -> Option<&'a CheckedClaim> {
+pub(crate) fn for_checker<'a>(loaded: &'a LoadedRun, checker: &str) -> Option<&'a CheckedClaim> {
     let claim = loaded.verdict.as_ref()?.claim.as_ref()?;
     claim.checkers.iter().any(|name| name == checker).then_some(claim)
 }

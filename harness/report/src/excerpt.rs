@@ -7,7 +7,7 @@ use ordalia_history::verdict::{
     KeyVisualization, LinearizabilityVisualization, OperationSource, TestVerdict, Verdict,
 };
 
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::{format, violation};
 
 /// The maximum number of failing keys rendered for a long history.
@@ -70,7 +70,7 @@ fn renumber(key: &mut KeyVisualization, positions: &[usize]) {
 }
 
 /// Returns the linearizability page's title, which indicates whether it shows only an excerpt.
-pub(crate) fn title(loaded: &Loaded) -> String {
+pub(crate) fn title(loaded: &LoadedRun) -> String {
     let title = loaded.title();
     let Some(excerpt) = &loaded.excerpt else { return title };
     let total = format::many(loaded.history.operation_count(), "operation");

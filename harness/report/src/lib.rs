@@ -62,7 +62,7 @@ pub use finding::{FindingSummary, TrailLine, TrailSummary};
 pub use isolation::isolation_page;
 use linearization::LINEARIZATION;
 pub use linearization::LinearizationPage;
-use load::Loaded;
+use load::LoadedRun;
 use ordalia_store::record::RunDirectory;
 pub use page::HistoryReport;
 pub use plots::Plot;
@@ -77,7 +77,7 @@ impl Reporter<'_> {
     /// # Errors
     /// Fails if the report cannot be written or a plot cannot be rendered.
     pub fn render(&self, run: &RunDirectory) -> Result<PathBuf, ReportError> {
-        self.render_loaded(run, Loaded::read(run))
+        self.render_loaded(run, LoadedRun::read(run))
     }
 
     /// [Renders](Self::render) the report of a stored run and returns its [summary](Self::summary). The run
@@ -86,14 +86,14 @@ impl Reporter<'_> {
     /// # Errors
     /// Fails if the report cannot be written or a plot cannot be rendered.
     pub fn render_with_summary(&self, run: &RunDirectory) -> Result<String, ReportError> {
-        let loaded = Loaded::read(run);
+        let loaded = LoadedRun::read(run);
         let summary = summary::text(&loaded, self, &run.report().join("index.html"));
         self.render_loaded(run, loaded).map(|_| summary)
     }
 
-    fn render_loaded(&self, run: &RunDirectory, mut loaded: Loaded) -> Result<PathBuf, ReportError> {
+    fn render_loaded(&self, run: &RunDirectory, mut loaded: LoadedRun) -> Result<PathBuf, ReportError> {
         let plots = plots::all(&loaded)?;
-        let sections = section::Shown::all(&loaded, self.sections)?;
+        let sections = section::VisibleSection::all(&loaded, self.sections)?;
         let directory = run.report();
         directory
             .create_dir_all()
@@ -138,9 +138,9 @@ impl Reporter<'_> {
     /// # Errors
     /// Fails if a plot cannot be rendered.
     pub fn plots(&self, run: &RunDirectory) -> Result<Vec<Plot>, ReportError> {
-        let loaded = Loaded::read(run);
+        let loaded = LoadedRun::read(run);
         let mut plots = plots::all(&loaded)?;
-        for section in section::Shown::all(&loaded, self.sections)? {
+        for section in section::VisibleSection::all(&loaded, self.sections)? {
             plots.extend(section.drawn.plots);
         }
         Ok(plots)
@@ -153,14 +153,14 @@ impl Reporter<'_> {
         run: &RunDirectory,
         verdict: ordalia_history::verdict::TestVerdict,
     ) -> Option<FindingSummary> {
-        let loaded = Loaded { verdict: Some(verdict), ..Loaded::read(run) };
+        let loaded = LoadedRun { verdict: Some(verdict), ..LoadedRun::read(run) };
         Some(FindingSummary::new(&finding::Explanation::new(&loaded)?, self))
     }
 
     /// Returns the plain-text summary printed after a run: the verdict and its reasons, operations by
     /// outcome, latency, recovery, the finding and the report path. The text ends with a newline.
     pub fn summary(&self, run: &RunDirectory) -> String {
-        summary::text(&Loaded::read(run), self, &run.report().join("index.html"))
+        summary::text(&LoadedRun::read(run), self, &run.report().join("index.html"))
     }
 }
 

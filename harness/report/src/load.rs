@@ -22,7 +22,7 @@ use crate::status;
 
 /// The data of a run.
 #[derive(Debug, Default)]
-pub(crate) struct Loaded {
+pub(crate) struct LoadedRun {
     /// The run's directory.
     pub root: ConfinedPath,
     /// The settings, if they could be read.
@@ -71,7 +71,7 @@ pub(crate) struct Loaded {
     pub missing: Vec<String>,
 }
 
-impl Loaded {
+impl LoadedRun {
     /// The title of the run's pages: its target and its workload.
     pub(crate) fn title(&self) -> String {
         match &self.info {

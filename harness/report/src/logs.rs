@@ -9,7 +9,7 @@ use ordalia_node::NodeId;
 use ordalia_store::record::{LogSizeSample, last_lines, read_json_lines};
 
 use crate::format;
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 
 /// The longest line that is shown, in characters.
 const LONGEST_LINE: usize = 400;
@@ -18,13 +18,13 @@ const MAX_SEARCHED_BYTES: u64 = 4 << 20;
 
 /// The logs of a real run.
 pub(crate) struct Logs<'a> {
-    loaded: &'a Loaded,
+    loaded: &'a LoadedRun,
     marks: Vec<LogSizeSample>,
 }
 
 impl<'a> Logs<'a> {
     /// Reads the recorded lengths of the logs. Without them, lines have no times.
-    pub fn new(loaded: &'a Loaded) -> Self {
+    pub fn new(loaded: &'a LoadedRun) -> Self {
         let marks = read_json_lines(&loaded.root.join(LogSizeSample::FILE), "the length of a log");
         Self { loaded, marks: marks.unwrap_or_default() }
     }

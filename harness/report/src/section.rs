@@ -5,7 +5,7 @@ use ordalia_history::verdict::TestVerdict;
 use ordalia_history::{FaultWindow, Operation};
 use ordalia_store::record::ConfinedPath;
 
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::{Plot, ReportError};
 
 /// A page section, rendered before the general plots if the run has data for it.
@@ -24,7 +24,7 @@ pub struct Section {
 pub struct Run<'a> {
     /// The run's directory, for files that only this section reads.
     pub directory: &'a ConfinedPath,
-    loaded: &'a Loaded,
+    loaded: &'a LoadedRun,
     /// The faults with their times, in order of their start.
     pub faults: &'a [FaultWindow],
     /// The verdict, if the run was judged.
@@ -58,14 +58,14 @@ pub struct RenderedSection {
 }
 
 /// A section for which the run has data.
-pub(crate) struct Shown {
+pub(crate) struct VisibleSection {
     section: Section,
     pub drawn: RenderedSection,
 }
 
-impl Shown {
+impl VisibleSection {
     /// Draws the sections for which the run has data, in their order.
-    pub(crate) fn all(loaded: &Loaded, sections: &[Section]) -> Result<Vec<Self>, ReportError> {
+    pub(crate) fn all(loaded: &LoadedRun, sections: &[Section]) -> Result<Vec<Self>, ReportError> {
         let run = Run {
             directory: &loaded.root,
             loaded,

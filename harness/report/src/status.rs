@@ -20,17 +20,17 @@ pub(crate) fn changes(path: &ConfinedPath) -> Result<Vec<StatusSample>, RecordEr
 }
 
 /// A sample with its position in the file.
-type Numbered = (usize, StatusSample);
+type NumberedSample = (usize, StatusSample);
 
 #[derive(Default)]
 struct Changes {
     count: usize,
     /// The samples that show a change, without the other fields of their status.
-    kept: Vec<Numbered>,
+    kept: Vec<NumberedSample>,
     /// The last sample of each node.
-    last: BTreeMap<NodeId, Numbered>,
+    last: BTreeMap<NodeId, NumberedSample>,
     /// The last response from each node that has since gone silent.
-    last_answers: BTreeMap<NodeId, Numbered>,
+    last_answers: BTreeMap<NodeId, NumberedSample>,
 }
 
 impl Changes {

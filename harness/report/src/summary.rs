@@ -14,11 +14,11 @@ use ordalia_store::record::{ConfinedPath, DeterministicRunInfo, RunInfo, UNOPTIM
 
 use crate::finding::Explanation;
 use crate::format::{self, one_line};
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::quantiles::Basis;
 
 /// Formats the summary of a run as plain text.
-pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &ConfinedPath) -> String {
+pub(crate) fn text(loaded: &LoadedRun, reporter: &crate::Reporter<'_>, report: &ConfinedPath) -> String {
     let mut lines = Vec::new();
     let explanation = Explanation::new(loaded);
     lines.push(format!("verdict     {}", one_line(&headline(loaded, explanation.as_ref()))));
@@ -88,7 +88,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
 }
 
 /// The verdict, with what held or what was violated.
-fn headline(loaded: &Loaded, explanation: Option<&Explanation<'_>>) -> String {
+fn headline(loaded: &LoadedRun, explanation: Option<&Explanation<'_>>) -> String {
     match (&loaded.verdict, explanation) {
         (None, _) => "none: the run was not judged".to_owned(),
         // An invariant has only this kind of finding.
@@ -104,7 +104,7 @@ fn headline(loaded: &Loaded, explanation: Option<&Explanation<'_>>) -> String {
 }
 
 /// The properties of a valid run, and its evidence: `linearizable, 10,142 operations, 3 failovers`.
-pub(crate) fn what_held(loaded: &Loaded, verdict: &TestVerdict) -> String {
+pub(crate) fn what_held(loaded: &LoadedRun, verdict: &TestVerdict) -> String {
     let mut parts = Vec::from_iter(verdict.claim.as_ref().map(|claim| claim.name.clone()));
     let [_, general @ ..] = ordalia_checker::CHECKERS;
     for name in verdict.checkers.keys() {
@@ -126,7 +126,7 @@ pub(crate) fn what_held(loaded: &Loaded, verdict: &TestVerdict) -> String {
 }
 
 /// Adds the results that the main finding does not cover, the worst first.
-fn other_reasons(loaded: &Loaded, explanation: Option<&Explanation<'_>>, lines: &mut Vec<String>) {
+fn other_reasons(loaded: &LoadedRun, explanation: Option<&Explanation<'_>>, lines: &mut Vec<String>) {
     let Some(verdict) = &loaded.verdict else { return };
     let mut printed = BTreeSet::new();
     let mut label = if explanation.is_some() { "also        " } else { "  " };
@@ -250,7 +250,7 @@ fn checker_notes(verdict: &TestVerdict) -> Vec<String> {
 }
 
 /// The numbers of messages, if the harness has seen each of them.
-fn messages(loaded: &Loaded) -> Option<String> {
+fn messages(loaded: &LoadedRun) -> Option<String> {
     let traffic = loaded.info.as_ref()?.traffic?;
     let [nodes, services, clients] =
         [traffic.between_nodes, traffic.with_services, traffic.with_clients].map(format::count);
@@ -258,7 +258,7 @@ fn messages(loaded: &Loaded) -> Option<String> {
 }
 
 /// The most common error. If few operations succeed, it usually says why.
-fn commonest_error(loaded: &Loaded) -> Option<String> {
+fn commonest_error(loaded: &LoadedRun) -> Option<String> {
     let (error, count) = loaded.statistics.error_texts.iter().max_by_key(|(_, count)| **count)?;
     Some(format!(
         "  errors    most common ({}): {}",
@@ -275,7 +275,7 @@ pub(crate) fn by_severity(verdict: &TestVerdict) -> Vec<(&String, &Judgement)> {
 }
 
 /// A line of quantiles, if there are latencies.
-fn latency(loaded: &Loaded, basis: Basis, title: &str, lines: &mut Vec<String>) {
+fn latency(loaded: &LoadedRun, basis: Basis, title: &str, lines: &mut Vec<String>) {
     if let Some(found) = loaded.statistics.clients.latency(basis) {
         let [p50, p99, max] = [found.p50, found.p99, found.max].map(format::duration);
         let note = match basis {
@@ -299,7 +299,7 @@ fn commits(verdict: &TestVerdict) -> Option<String> {
 }
 
 /// After how many faults the system recovered, and the slowest recovery. A fault that had no effect is not counted.
-fn recovery(loaded: &Loaded) -> Option<String> {
+fn recovery(loaded: &LoadedRun) -> Option<String> {
     let without_effect = loaded.faults.iter().filter(|record| record.effective == Some(false));
     let mut without_effect = BTreeSet::from_iter(without_effect.map(|record| record.fault));
     // A skipped fault has no duration.
@@ -374,7 +374,7 @@ pub(crate) fn recoveries(verdict: &TestVerdict) -> Vec<Recovery> {
 }
 
 /// The level that was demanded of transactions, and the strongest ones that hold.
-fn isolation(loaded: &Loaded) -> Option<String> {
+fn isolation(loaded: &LoadedRun) -> Option<String> {
     let verdict = loaded.verdict.as_ref()?;
     let IsolationDetails { level, .. } = verdict.get(IsolationChecker::NAME)?;
     let ConsistencyLevelVerdicts { strongest, .. } = verdict.get(IsolationChecker::NAME)?;

@@ -5,7 +5,7 @@ use ordalia_history::verdict::details::{FirstNonlinearizablePoint, KeyCounts};
 use ordalia_history::verdict::{Judgement, Verdict};
 use serde_json::Value;
 
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 
 /// The name of the linearizability checker.
 pub(crate) const CHECKER: &str = "linearizable";
@@ -33,7 +33,7 @@ pub(crate) struct Violation<'a> {
 
 impl<'a> Violation<'a> {
     /// Reads the violation from the verdict; `None` if the history is linearizable or undecided.
-    pub(crate) fn new(loaded: &'a Loaded) -> Option<Self> {
+    pub(crate) fn new(loaded: &'a LoadedRun) -> Option<Self> {
         let judgement = loaded.verdict.as_ref()?.checkers.get(CHECKER)?;
         if judgement.valid != Verdict::Invalid {
             return None;

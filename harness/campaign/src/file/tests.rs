@@ -8,9 +8,9 @@ use crate::{Cell, FailFast, Plan, PlanCatalog};
 use ordalia_store::plan::{Engine, PlanError, TestPlan, unknown};
 
 /// A catalog with two targets.
-struct Fake;
+struct FakeCatalog;
 
-impl PlanCatalog for Fake {
+impl PlanCatalog for FakeCatalog {
     fn defaults(&self, plan: &TestPlan) -> TestPlan {
         let workload = if plan.target == "kv" { "register" } else { "rounds" };
         TestPlan { workload: Some(workload.to_owned()), ..TestPlan::default() }
@@ -45,7 +45,7 @@ impl PlanCatalog for Fake {
 }
 
 fn plan(text: &str) -> Plan {
-    parse_plan(text, Path::new("nightly.toml"), &Fake).unwrap()
+    parse_plan(text, Path::new("nightly.toml"), &FakeCatalog).unwrap()
 }
 
 fn cell_names(plan: &Plan) -> Vec<&str> {
@@ -130,7 +130,7 @@ fn the_checksum_depends_only_on_the_tests() {
 fn names_and_the_portable_checksum_do_not_depend_on_the_working_directory() {
     let text = "[matrix]\ntarget = [\"store.toml\", \"../other.toml\"]\nseeds = 1";
     let read = |file: &str| {
-        let plan = parse_plan(text, Path::new(file), &Fake).unwrap();
+        let plan = parse_plan(text, Path::new(file), &FakeCatalog).unwrap();
         (cell_names(&plan).join(", "), plan.portable_checksum(Path::new(file)))
     };
     for file in ["ci/gate.toml", "./ci/gate.toml", "./gate.toml", "/home/a b/gate.toml"] {
@@ -160,7 +160,7 @@ fn a_cell_reads_back_as_written() {
 
 /// Checks that the file is refused at this line, and that the error has all of these words.
 fn refused(text: &str, line: usize, words: &[&str]) {
-    let error = parse_plan(text, Path::new("x.toml"), &Fake).unwrap_err().to_string();
+    let error = parse_plan(text, Path::new("x.toml"), &FakeCatalog).unwrap_err().to_string();
     assert!(error.starts_with(&format!("x.toml:{line}: ")), "{error}");
     for word in words {
         assert!(error.contains(word), "expected {word:?} in: {error}");
@@ -271,6 +271,6 @@ fn the_tables_of_schedulers_are_checked_and_change_no_test() {
 #[test]
 fn an_unknown_expected_checker_is_an_error_at_its_line() {
     let text = "[matrix]\ntarget = 'kv'\nseeds = 1\nexpect = 'invalid'\nexpect-checker = 'linearisable'";
-    let error = parse_plan(text, Path::new("nightly.toml"), &Fake).unwrap_err().to_string();
+    let error = parse_plan(text, Path::new("nightly.toml"), &FakeCatalog).unwrap_err().to_string();
     assert!(error.starts_with("nightly.toml:5:") && error.contains("linearizable"), "{error}");
 }

@@ -6,7 +6,7 @@
 use ordalia_history::verdict::Verdict;
 
 use crate::gate::issue::{GateIssue, GateReport};
-use crate::gate::issue_text::{Words, short};
+use crate::gate::issue_text::{IssueText, short};
 
 /// Returns one annotation per concern: an error for a regression, or a warning for an unknown result.
 pub fn annotations(report: &GateReport) -> Vec<String> {
@@ -14,7 +14,7 @@ pub fn annotations(report: &GateReport) -> Vec<String> {
 }
 
 fn annotation(issue: &GateIssue) -> String {
-    let words = Words::new(issue);
+    let words = IssueText::new(issue);
     let level = if issue.verdict() == Verdict::Invalid { "error" } else { "warning" };
     let reproduce = words.reproduce.map(|command| format!("\nto reproduce: {command}")).unwrap_or_default();
     let message = format!("{}: {}{reproduce}", issue.cell(), short(&words.why, 1000));

@@ -144,7 +144,7 @@ fn update_command(path: &Path) -> Command {
 
 /// The parts of an outdated baseline that the user supplied, and that an update therefore keeps.
 #[derive(Deserialize)]
-struct Outdated {
+struct OutdatedBaseline {
     campaign: String,
     cells: BTreeMap<String, OutdatedCell>,
 }
@@ -164,7 +164,7 @@ struct OutdatedFinding {
 
 /// Only the version of a baseline. It is read first, because other versions have other fields.
 #[derive(Deserialize)]
-struct Versioned {
+struct VersionHeader {
     version: u32,
 }
 
@@ -177,7 +177,7 @@ impl Baseline {
         if matches!(path.try_exists(), Ok(false)) {
             return Err(BaselineError::Missing(path.to_owned()));
         }
-        let Versioned { version: found } =
+        let VersionHeader { version: found } =
             read_json(&ConfinedPath::new(path), "a baseline with a version field")?;
         if found != VERSION {
             return Err(BaselineError::Version { path: path.to_owned(), found });
@@ -196,7 +196,7 @@ impl Baseline {
     /// Reads only the campaign's path and the accepted findings from a baseline of another version. Returns `None` if the file
     /// does not have them.
     pub fn read_outdated(path: &Path) -> Option<Self> {
-        let outdated: Outdated = read_json(&ConfinedPath::new(path), "a baseline").ok()?;
+        let outdated: OutdatedBaseline = read_json(&ConfinedPath::new(path), "a baseline").ok()?;
         let mut baseline = Self { campaign: outdated.campaign, ..Self::default() };
         for (name, cell) in outdated.cells {
             let known = &mut baseline.cells.entry(name).or_default().known;

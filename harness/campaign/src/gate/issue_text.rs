@@ -9,7 +9,7 @@ use crate::gate::issue::GateIssue;
 use crate::{Finding, FirstOccurrence};
 
 /// The text of a concern.
-pub(crate) struct Words {
+pub(crate) struct IssueText {
     /// What is wrong, in a few words.
     pub title: String,
     /// The details, in a sentence.
@@ -18,7 +18,7 @@ pub(crate) struct Words {
     pub reproduce: Option<String>,
 }
 
-impl Words {
+impl IssueText {
     pub(crate) fn new(issue: &GateIssue) -> Self {
         match issue {
             GateIssue::NewFinding { finding, kind, runs, .. } => {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ordalia_history::verdict::Verdict;
 
 use crate::gate::issue::{GateIssue, GateReport};
-use crate::gate::issue_text::Words;
+use crate::gate::issue_text::IssueText;
 use crate::junit::TestCase;
 
 /// Returns a test case for each cell: passed, or failed with all of its concerns. A cell without a run is skipped.
@@ -24,7 +24,7 @@ pub fn test_cases(report: &GateReport) -> Vec<TestCase> {
         let is_not_run = |issue: &&GateIssue| matches!(issue, GateIssue::NotRun { .. });
         case.is_skipped = !concerns.is_empty() && concerns.iter().all(is_not_run);
         for issue in concerns {
-            let words = Words::new(issue);
+            let words = IssueText::new(issue);
             let mut details = words.why;
             if let Some(command) = words.reproduce {
                 details += &format!("\nto reproduce: {command}");

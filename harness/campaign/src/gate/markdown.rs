@@ -6,7 +6,7 @@ use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
 
 use crate::gate::issue::{CellChanges, GateIssue, GateReport};
-use crate::gate::issue_text::{Words, short};
+use crate::gate::issue_text::{IssueText, short};
 
 /// The number of concerns with details.
 const MAX_DETAILED: usize = 10;
@@ -100,7 +100,7 @@ pub(crate) fn headline(report: &GateReport) -> String {
 
 /// Adds one concern: what failed, where, and how to reproduce it.
 fn section(text: &mut String, issue: &GateIssue) {
-    let words = Words::new(issue);
+    let words = IssueText::new(issue);
     let _ = writeln!(text, "**{}** in `{}`", plain(&words.title), plain(issue.cell()));
     let _ = writeln!(text, "\n> {}\n", plain(&short(&words.why, MAX_REASON)));
     if let Some(reproduce) = words.reproduce {

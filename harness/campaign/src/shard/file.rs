@@ -81,9 +81,9 @@ pub(super) fn encode(
 }
 
 /// The content of a file whose checksum is right, without its last line.
-pub(super) struct Intact<'a>(&'a [u8]);
+pub(super) struct VerifiedContent<'a>(&'a [u8]);
 
-impl<'a> Intact<'a> {
+impl<'a> VerifiedContent<'a> {
     pub(crate) fn check(content: &'a [u8]) -> Result<Self, String> {
         let last = content.trim_ascii_end().iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
         let (lines, trailer) = content.split_at(last);

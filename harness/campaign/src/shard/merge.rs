@@ -10,7 +10,7 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::shard::file::Intact;
+use crate::shard::file::VerifiedContent;
 use crate::shard::outdated::outdated_attempts;
 use crate::shard::{FORMAT, Header, SETTINGS, Settings, Shard, ShardError, ShardSet, checksum, ranges};
 
@@ -100,7 +100,7 @@ pub struct Shards {
 
 /// The member of the settings that every format has.
 #[derive(Deserialize)]
-struct Versioned {
+struct FormatHeader {
     format: u32,
 }
 
@@ -186,8 +186,8 @@ impl Shards {
                 let address = set.address_of(&name);
                 match self.read(set, &name, &belongs) {
                     Ok((header, tests)) => results.push((Attempt { set: set.clone(), header }, tests)),
-                    Err(Unusable::Damaged(why)) => merged.gaps.push(MissingResults::Damaged { address, why }),
-                    Err(Unusable::Foreign(build, shards)) => {
+                    Err(UnusableResult::Damaged(why)) => merged.gaps.push(MissingResults::Damaged { address, why }),
+                    Err(UnusableResult::Foreign(build, shards)) => {
                         return Err(self.mixed(address, &build, shards, None));
                     }
                 }
@@ -213,13 +213,13 @@ impl Shards {
         set: &ShardSet,
         name: &str,
         belongs: impl Fn(Shard, &T) -> bool,
-    ) -> Result<(Header<X>, Vec<T>), Unusable> {
+    ) -> Result<(Header<X>, Vec<T>), UnusableResult> {
         let content = set.get(name).map_err(|error| error.to_string())?;
-        let intact = Intact::check(&content)?;
+        let intact = VerifiedContent::check(&content)?;
         // The result of another command has other totals, and must not be taken for a damaged one.
         let Header { settings, build, shard, .. } = intact.header::<IgnoredAny>()?;
         if (&settings, &build, shard.count()) != (&self.checksum, &self.common.build, self.common.shards) {
-            return Err(Unusable::Foreign(build, shard.count()));
+            return Err(UnusableResult::Foreign(build, shard.count()));
         }
         let tests: Vec<T> = intact.tests()?;
         match tests.iter().position(|test| !belongs(shard, test)) {
@@ -229,13 +229,13 @@ impl Shards {
     }
 }
 
-enum Unusable {
+enum UnusableResult {
     Damaged(String),
     /// With the build and the number of shards of the result.
     Foreign(String, u32),
 }
 
-impl From<String> for Unusable {
+impl From<String> for UnusableResult {
     fn from(why: String) -> Self {
         Self::Damaged(why)
     }
@@ -270,7 +270,7 @@ fn first_difference(first: &[u8], other: &[u8]) -> Option<String> {
 /// Parses and checks the settings, apart from their tests.
 fn common_settings(set: &ShardSet, content: &[u8]) -> Result<Settings<IgnoredAny>, ShardError> {
     let wrong = |why| Err(ShardError::Settings { address: set.address_of(SETTINGS), why });
-    let Versioned { format } = parse(set, content)?;
+    let FormatHeader { format } = parse(set, content)?;
     if format != FORMAT {
         return wrong(format!(
             "expected format {FORMAT}, found {format}; merge with the same build that the workers used"

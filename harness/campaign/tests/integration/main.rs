@@ -49,7 +49,7 @@ fn record(plan: &Plan, server: &str) -> PlanRecord {
 
 /// An executor that only records its jobs. `interrupt_at` is the job at which it is interrupted.
 #[derive(Default)]
-struct Fake {
+struct FakeExecutor {
     executed: Mutex<Vec<Job>>,
     abandoned: Mutex<Vec<String>>,
     interrupt_at: Option<Job>,
@@ -58,7 +58,7 @@ struct Fake {
     invalid: Option<(usize, u64)>,
 }
 
-impl JobExecutor for Fake {
+impl JobExecutor for FakeExecutor {
     fn execute(&self, cell: &Cell, job: Job, recording: &(dyn Fn(&str) + Sync)) -> JobOutcome {
         recording(&format!("t.w/{}-{}", cell.name, job.seed));
         assert_ne!(self.panics_at, Some(job.seed), "asked for");
@@ -94,7 +94,7 @@ impl JobExecutor for Fake {
     }
 }
 
-impl CampaignObserver for Fake {
+impl CampaignObserver for FakeExecutor {
     fn begun(&self, _: &Cell, _: Job) {}
     fn done(&self, _: &Cell, _: Job, _: &JobResult) {}
     fn interrupted(&self, _: &Cell, _: Job) {}
@@ -104,7 +104,7 @@ fn limits(jobs: usize, fail_fast: FailFast) -> Limits {
     Limits { jobs, real_jobs: 1, fail_fast, deadline: None, reserve: Duration::ZERO }
 }
 
-fn run_campaign(fake: &Fake, plan: &Plan, journal: &Path, limits: Limits) -> CampaignOutcome {
+fn run_campaign(fake: &FakeExecutor, plan: &Plan, journal: &Path, limits: Limits) -> CampaignOutcome {
     let (journal, past) = open_journal(&ConfinedPath::new(journal), &Fingerprint::default()).unwrap();
     let stop = || fake.stop.load(Ordering::Relaxed);
     let work = CampaignRunner { plan, executor: fake, watcher: fake, stop: &stop };
@@ -127,7 +127,7 @@ fn lines(journal: &Path, kind: &str) -> BTreeMap<(String, u64), u32> {
 #[test]
 fn each_job_runs_once_and_simulated_jobs_come_first() {
     let directory = tempfile::tempdir().unwrap();
-    let fake = Fake::default();
+    let fake = FakeExecutor::default();
     let plan = plan();
     let journal = directory.path().join("j");
     let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Never));
@@ -143,14 +143,14 @@ fn a_campaign_is_resumed_without_repeating_or_losing_a_job() {
     let directory = tempfile::tempdir().unwrap();
     let plan = plan();
     let whole = directory.path().join("whole");
-    run_campaign(&Fake::default(), &plan, &whole, limits(3, FailFast::Never));
+    run_campaign(&FakeExecutor::default(), &plan, &whole, limits(3, FailFast::Never));
     let text = std::fs::read(&whole).unwrap();
     // The process dies at many positions in the journal.
     for cut in (0..text.len()).step_by(397).chain([1, text.len() - 1, text.len()]) {
         let journal = directory.path().join("cut");
         std::fs::write(&journal, &text[..cut]).unwrap();
         let (_, before) = open_journal(&ConfinedPath::new(&journal), &Fingerprint::default()).unwrap();
-        let fake = Fake::default();
+        let fake = FakeExecutor::default();
         let worked = run_campaign(&fake, &plan, &journal, limits(2, FailFast::Never));
         assert_eq!((worked.ended, worked.done.len()), (CampaignStopReason::All, 24), "cut at {cut}");
         assert_eq!(fake.executed.lock().unwrap().len(), 24 - before.done.len(), "cut at {cut}");
@@ -166,13 +166,13 @@ fn an_interrupted_job_is_run_again() {
     let directory = tempfile::tempdir().unwrap();
     let plan = plan();
     let journal = directory.path().join("j");
-    let fake = Fake { interrupt_at: Some(Job { cell: 2, seed: 4 }), ..Fake::default() };
+    let fake = FakeExecutor { interrupt_at: Some(Job { cell: 2, seed: 4 }), ..FakeExecutor::default() };
     let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Never));
     assert_eq!((&worked.ended, worked.done.len()), (&CampaignStopReason::Interrupted, 9));
     let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
     assert!(summary.interrupted && !summary.finished);
     assert_eq!(summary.verdict, Verdict::Unknown);
-    let fake = Fake::default();
+    let fake = FakeExecutor::default();
     let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Never));
     assert_eq!((worked.ended, worked.done.len()), (CampaignStopReason::All, 24));
     assert_eq!(fake.executed.lock().unwrap()[0], Job { cell: 2, seed: 4 });
@@ -183,7 +183,7 @@ fn an_interrupted_job_is_run_again() {
 #[should_panic(expected = "asked for")]
 fn a_panic_ends_the_campaign_without_a_verdict() {
     let directory = tempfile::tempdir().unwrap();
-    let fake = Fake { panics_at: Some(7), ..Fake::default() };
+    let fake = FakeExecutor { panics_at: Some(7), ..FakeExecutor::default() };
     run_campaign(&fake, &plan(), &directory.path().join("j"), limits(2, FailFast::Never));
 }
 
@@ -192,7 +192,7 @@ fn a_campaign_stops_early_and_has_the_worst_verdict() {
     let directory = tempfile::tempdir().unwrap();
     let plan = plan();
     let journal = directory.path().join("j");
-    let fake = Fake { invalid: Some((1, 3)), ..Fake::default() };
+    let fake = FakeExecutor { invalid: Some((1, 3)), ..FakeExecutor::default() };
     let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Invalid));
     assert_eq!(worked.done.len(), 7);
     let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
@@ -211,7 +211,7 @@ fn a_cell_ends_at_its_first_invalid_run_and_the_others_go_on() {
     let directory = tempfile::tempdir().unwrap();
     let plan = plan();
     let journal = directory.path().join("j");
-    let fake = Fake { invalid: Some((1, 3)), ..Fake::default() };
+    let fake = FakeExecutor { invalid: Some((1, 3)), ..FakeExecutor::default() };
     // The second time it is resumed, and nothing is left.
     for _ in 0..2 {
         let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Cell));
@@ -251,7 +251,7 @@ fn summary_with(expectation: Expectation) -> Summary {
     let directory = tempfile::tempdir().unwrap();
     let mut plan = plan();
     plan.cells[1].expect = Some(expectation);
-    let fake = Fake { invalid: Some((1, 3)), ..Fake::default() };
+    let fake = FakeExecutor { invalid: Some((1, 3)), ..FakeExecutor::default() };
     let worked = run_campaign(&fake, &plan, &directory.path().join("j"), limits(1, FailFast::Invalid));
     Summary::new(&plan, &record(&plan, "x"), &worked)
 }
@@ -276,8 +276,8 @@ fn the_violation_of_another_checker_is_not_the_expected_one() {
 }
 
 /// Stops a campaign after the job with this seed of its first cell has begun.
-fn interrupted_at(seed: u64) -> Fake {
-    Fake { interrupt_at: Some(Job { cell: 0, seed }), ..Fake::default() }
+fn interrupted_at(seed: u64) -> FakeExecutor {
+    FakeExecutor { interrupt_at: Some(Job { cell: 0, seed }), ..FakeExecutor::default() }
 }
 
 #[test]

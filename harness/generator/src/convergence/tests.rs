@@ -16,9 +16,9 @@ const OVERTAKEN_PATIENCE: Duration = Duration::from_secs(3);
 const LATEST: &str = "latest";
 
 /// A workload whose reads return the amount of data that they lack.
-struct Missing;
+struct BacklogWorkload;
 
-impl Workload for Missing {
+impl Workload for BacklogWorkload {
     fn load(&self) -> Box<dyn Generator> {
         unreachable!("there is no load")
     }
@@ -40,7 +40,7 @@ impl Workload for Missing {
 }
 
 /// A read that was sent.
-struct Sent {
+struct SentRead {
     time_ns: u64,
     node: u16,
     key: u64,
@@ -59,14 +59,14 @@ const SETUP: Setup =
     Setup { keys: 40, nodes: 3, threads: 3, followers_refuse: false, agreement: ReplicaAgreement::Ignored };
 
 /// Runs the reads one at a time. Each takes a millisecond.
-fn play(setup: &Setup, mut respond: impl FnMut(&Sent) -> Completion) -> (FinalReadResults, Vec<Sent>) {
+fn play(setup: &Setup, mut respond: impl FnMut(&SentRead) -> Completion) -> (FinalReadResults, Vec<SentRead>) {
     let reads = (0..setup.keys).map(|key| Op { f: "read", key: Some(key.into()), value: Value::Null });
     let groups = [NodeGroup {
         followers_refuse: setup.followers_refuse,
         ..NodeGroup::all_electing(setup.nodes).remove(0)
     }];
     let reads =
-        ConvergenceReads::new(&Missing, reads.collect(), &groups, |_| true, setup.threads, PATIENCE).unwrap();
+        ConvergenceReads::new(&BacklogWorkload, reads.collect(), &groups, |_| true, setup.threads, PATIENCE).unwrap();
     let reads = reads.with_agreement(setup.agreement).with_overtaken_patience(OVERTAKEN_PATIENCE);
     let mut interpreter = Interpreter::new(setup.threads);
     interpreter.begin_final_reads(reads, 0);
@@ -77,7 +77,7 @@ fn play(setup: &Setup, mut respond: impl FnMut(&Sent) -> Completion) -> (FinalRe
             InterpreterAction::Invoke(invocation) => {
                 let Invocation { thread, process, op, node, .. } = *invocation;
                 let key = op.key.unwrap().as_u64().unwrap();
-                let sent = Sent { time_ns, node: node.unwrap().number(), key, process };
+                let sent = SentRead { time_ns, node: node.unwrap().number(), key, process };
                 time_ns += MILLISECOND;
                 interpreter.complete(time_ns, thread, respond(&sent));
                 log.push(sent);
@@ -101,7 +101,7 @@ fn per_node(results: &FinalReadResults, count: fn(&NodeFinalReads) -> u64) -> Ve
     results.nodes.iter().map(count).collect()
 }
 
-fn end_ns(log: &[Sent]) -> u64 {
+fn end_ns(log: &[SentRead]) -> u64 {
     log.last().unwrap().time_ns
 }
 
@@ -172,7 +172,7 @@ fn reads_that_always_fail_at_one_node_stay_unread() {
 
 #[test]
 fn only_declared_followers_may_refuse() {
-    let respond = |sent: &Sent| if sent.node == 2 { lacks(false) } else { fails("temporarily-unavailable") };
+    let respond = |sent: &SentRead| if sent.node == 2 { lacks(false) } else { fails("temporarily-unavailable") };
     let (results, log) = play(&Setup { followers_refuse: true, ..SETUP }, respond);
     assert_eq!(per_node(&results, |node| node.refused), [40, 0, 40]);
     assert_eq!(per_node(&results, |node| node.unread), [0; 3]);
@@ -193,7 +193,7 @@ fn a_new_leader_gets_the_reads_that_were_behind_at_the_old_one() {
 fn replicas_diverge_only_if_they_differ_until_the_end() {
     let divergence = |until_ns: u64| {
         let respond =
-            |sent: &Sent| Completion::ok((sent.node == 2 && sent.key == 7 && sent.time_ns < until_ns).into());
+            |sent: &SentRead| Completion::ok((sent.node == 2 && sent.key == 7 && sent.time_ns < until_ns).into());
         play(&Setup { agreement: ReplicaAgreement::Required, ..SETUP }, respond).0.divergence
     };
     assert_eq!(divergence(5 * SECOND), None);
@@ -226,7 +226,7 @@ fn a_result_that_only_drifts_away_is_not_awaited() {
 }
 
 /// The whole seconds that the reads take if key 0 is lost. `others` gives the results of the other reads.
-fn seconds_until_lost(others: fn(&Sent) -> Completion) -> u64 {
+fn seconds_until_lost(others: fn(&SentRead) -> Completion) -> u64 {
     let (_, log) = play(&SETUP, |sent| if sent.key == 0 { lacks(1_u64) } else { others(sent) });
     log.last().unwrap().time_ns / SECOND
 }
@@ -247,7 +247,7 @@ fn a_system_that_lacks_its_latest_write_gets_the_full_wait() {
 
 #[test]
 fn a_system_that_has_delivered_data_late_gets_the_full_wait() {
-    let is_late = |sent: &Sent| if sent.key == 1 && sent.time_ns < SECOND { lacks(1_u64) } else { latest() };
+    let is_late = |sent: &SentRead| if sent.key == 1 && sent.time_ns < SECOND { lacks(1_u64) } else { latest() };
     assert!(seconds_until_lost(is_late) > PATIENCE / SECOND);
 }
 
@@ -257,7 +257,7 @@ fn missing_data_is_announced_once_while_the_reads_wait_for_it() {
     let groups = NodeGroup::all_electing(1);
     let mut interpreter = Interpreter::new(1);
     interpreter.begin_final_reads(
-        ConvergenceReads::new(&Missing, vec![read], &groups, |_| true, 1, PATIENCE).unwrap(),
+        ConvergenceReads::new(&BacklogWorkload, vec![read], &groups, |_| true, 1, PATIENCE).unwrap(),
         0,
     );
     assert!(matches!(interpreter.poll(0), InterpreterAction::Invoke(_)));

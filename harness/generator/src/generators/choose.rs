@@ -64,12 +64,12 @@ impl Children {
 
 /// The combined result of several children that have no operation now.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Waiting {
+pub(crate) struct WaitState {
     pending: bool,
     until: Option<u64>,
 }
 
-impl Waiting {
+impl WaitState {
     /// Adds the result of a child, and returns it if it is an operation.
     pub(crate) fn add(&mut self, next: NextOp) -> Option<NextOp> {
         match next {
@@ -163,7 +163,7 @@ struct Any {
 impl Generator for Any {
     fn next(&mut self, context: &Context<'_>) -> NextOp {
         let count = self.children.len();
-        let mut waiting = Waiting::default();
+        let mut waiting = WaitState::default();
         for child in (self.turn..count).chain(0..self.turn) {
             if let Some(op) = waiting.add(self.children.next_of(child, context)) {
                 self.turn = (child + 1) % count;

@@ -22,15 +22,15 @@ pub(super) fn around<G: Generator, F: FnMut(&mut G, &Context<'_>) -> NextOp + Se
     inner: G,
     next: F,
 ) -> impl Generator {
-    Around { inner, next }
+    NextWrapper { inner, next }
 }
 
-struct Around<G, F> {
+struct NextWrapper<G, F> {
     inner: G,
     next: F,
 }
 
-impl<G: Generator, F: FnMut(&mut G, &Context<'_>) -> NextOp + Send> Generator for Around<G, F> {
+impl<G: Generator, F: FnMut(&mut G, &Context<'_>) -> NextOp + Send> Generator for NextWrapper<G, F> {
     fn next(&mut self, context: &Context<'_>) -> NextOp {
         (self.next)(&mut self.inner, context)
     }

@@ -38,7 +38,7 @@ pub fn final_phase(workload: &dyn Workload, invoked: u64, limit_ns: u64) -> impl
         was_answered: false,
         refused_rounds: 0,
         was_refused: false,
-        reads: Reads { are_all_reads: workload.retries_final_operations(), ..Reads::default() },
+        reads: FinalReads { are_all_reads: workload.retries_final_operations(), ..FinalReads::default() },
     }
 }
 
@@ -55,12 +55,12 @@ struct FinalPhase<'w> {
     refused_rounds: u32,
     /// Whether the last operation that completed was refused by its node, or did not reach it.
     was_refused: bool,
-    reads: Reads,
+    reads: FinalReads,
 }
 
 /// The final reads, by the keys that they ask for.
 #[derive(Default)]
-struct Reads {
+struct FinalReads {
     /// Whether every final operation is treated as a read.
     are_all_reads: bool,
     open: BTreeMap<Thread, (Vec<Value>, Op)>,
@@ -71,7 +71,7 @@ struct Reads {
     is_refused: bool,
 }
 
-impl Reads {
+impl FinalReads {
     fn invoke(&mut self, op: &Op, thread: Thread) {
         if let Some(keys) = objects_shown(op.f, op.key.as_ref(), &op.value, self.are_all_reads) {
             self.open.insert(thread, (keys, op.clone()));
@@ -176,9 +176,9 @@ mod tests {
     const SECOND: u64 = 1_000_000_000;
 
     /// A workload with this number of final operations.
-    struct Finals(u64);
+    struct FinalOpsWorkload(u64);
 
-    impl Workload for Finals {
+    impl Workload for FinalOpsWorkload {
         fn load(&self) -> Box<dyn Generator> {
             Box::new(ops([]))
         }
@@ -197,7 +197,7 @@ mod tests {
     }
 
     /// The operations of two threads with this latency, where only the nth operation is answered.
-    fn played(workload: &Finals, limit_ns: u64, latency_ns: u64, answered: usize) -> Vec<Step> {
+    fn played(workload: &FinalOpsWorkload, limit_ns: u64, latency_ns: u64, answered: usize) -> Vec<Step> {
         let outcome = |ended: usize, op: &Op| match ended + 1 == answered {
             true => Completion::ok(op.value.clone()),
             false => Completion::info(Value::Null, OpError::new("timeout")),
@@ -207,20 +207,20 @@ mod tests {
 
     #[test]
     fn after_an_answer_there_is_no_other_round() {
-        assert_eq!(values(&played(&Finals(3), 10 * SECOND, SECOND, 2)), [7, 8, 9]);
+        assert_eq!(values(&played(&FinalOpsWorkload(3), 10 * SECOND, SECOND, 2)), [7, 8, 9]);
         assert!(
-            played(&Finals(0), 10 * SECOND, SECOND, 1).is_empty(),
+            played(&FinalOpsWorkload(0), 10 * SECOND, SECOND, 1).is_empty(),
             "without final operations there is no repetition"
         );
     }
 
     #[test]
     fn without_an_answer_rounds_are_repeated_until_the_limit() {
-        assert_eq!(values(&played(&Finals(3), 0, SECOND, 99)), [7, 8, 9]);
-        let steps = played(&Finals(3), 5 * SECOND, SECOND, 99);
+        assert_eq!(values(&played(&FinalOpsWorkload(3), 0, SECOND, 99)), [7, 8, 9]);
+        let steps = played(&FinalOpsWorkload(3), 5 * SECOND, SECOND, 99);
         assert_eq!(values(&steps), [7, 8, 9, 7, 8, 9, 7, 8, 9]);
         assert_eq!(steps.last().map(|step| step.time), Some(5 * SECOND));
-        assert_eq!(values(&played(&Finals(3), 5 * SECOND, SECOND, 5)), [7, 8, 9, 7, 8, 9]);
+        assert_eq!(values(&played(&FinalOpsWorkload(3), 5 * SECOND, SECOND, 5)), [7, 8, 9, 7, 8, 9]);
     }
 
     #[test]
@@ -228,7 +228,7 @@ mod tests {
         let refuse = |_: usize, _: &Op| {
             Completion::info(Value::Null, OpError::new(ErrorCode::TemporarilyUnavailable.name()))
         };
-        let steps = play_with(final_phase(&Finals(1), 7, 7 * SECOND), 2, 999, SECOND / 1000, refuse);
+        let steps = play_with(final_phase(&FinalOpsWorkload(1), 7, 7 * SECOND), 2, 999, SECOND / 1000, refuse);
         let is_pause = |pair: &[Step]| pair[1].time - pair[0].time >= ROUND_INTERVAL_NS;
         let pauses = Vec::from_iter(steps.windows(2).map(is_pause));
         let cycle = [vec![true; MAX_REPETITIONS as usize], vec![false; MAX_REDIRECTIONS as usize]].concat();
@@ -239,7 +239,7 @@ mod tests {
     fn a_read_that_failed_is_repeated_a_few_times() {
         let played = |failures: usize, error: &'static str| {
             let read = |key: u64| Op { f: "read", key: Some(key.into()), value: key.into() };
-            let workload = Finals(0);
+            let workload = FinalOpsWorkload(0);
             let round = Box::new(ops([read(0), read(1)]));
             let invoked = 0;
             let limit_ns = 10 * SECOND;
@@ -256,7 +256,7 @@ mod tests {
                 was_answered,
                 refused_rounds: 0,
                 was_refused: false,
-                reads: Reads::default(),
+                reads: FinalReads::default(),
             };
             let outcome = |ended: usize, op: &Op| match op.value == 0 || ended > failures {
                 true => Completion::ok(op.value.clone()),
@@ -273,7 +273,7 @@ mod tests {
 
     #[test]
     fn there_is_a_pause_between_rounds() {
-        let steps = played(&Finals(1), 5 * SECOND, 10, 99);
+        let steps = played(&FinalOpsWorkload(1), 5 * SECOND, 10, 99);
         assert_eq!(steps.len(), 10, "one every half second");
     }
 }

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use ordalia_history::{Event, EventType, Value};
 
-use super::choose::Waiting;
+use super::choose::WaitState;
 use super::threads::{Members, next_within, update_within};
 use crate::{Context, Generator, NextOp};
 
@@ -108,7 +108,7 @@ where
     fn next(&mut self, context: &Context<'_>) -> NextOp {
         self.form(context.threads);
         let count = self.groups.len();
-        let mut waiting = Waiting::default();
+        let mut waiting = WaitState::default();
         for group in (self.turn..count).chain(0..self.turn) {
             if let Some(op) = waiting.add(self.next_of(group, context)) {
                 self.last = Some(group);

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 
 use ordalia_history::Event;
 
-use super::choose::{Children, Waiting};
+use super::choose::{Children, WaitState};
 use crate::{Context, Generator, NextOp, Thread};
 
 /// The threads of a child, in ascending order.
@@ -52,14 +52,14 @@ pub(crate) fn update_within(context: &Context<'_>, members: &[Thread], update: i
 }
 
 /// Children with their threads.
-struct Divided {
+struct ThreadGroups {
     children: Children,
     members: Vec<Members>,
     /// The child that is called first, so that they take turns.
     turn: usize,
 }
 
-impl Divided {
+impl ThreadGroups {
     fn new(parts: Vec<(Members, Box<dyn Generator>)>) -> Self {
         let (members, children) = parts.into_iter().unzip();
         Self { children: Children::new(children), members, turn: 0 }
@@ -67,7 +67,7 @@ impl Divided {
 
     fn next(&mut self, context: &Context<'_>) -> NextOp {
         let count = self.children.len();
-        let mut waiting = Waiting::default();
+        let mut waiting = WaitState::default();
         for child in (self.turn..count).chain(0..self.turn) {
             if self.children.is_done(child) || self.members[child].is_empty() {
                 continue;
@@ -91,12 +91,12 @@ impl Divided {
 }
 
 /// Divides the threads at the first call, when their number is known.
-struct Lazy<F> {
+struct LazyThreadGroups<F> {
     plan: Option<F>,
-    divided: Option<Divided>,
+    divided: Option<ThreadGroups>,
 }
 
-impl<F> Lazy<F>
+impl<F> LazyThreadGroups<F>
 where
     F: FnOnce(usize) -> Vec<(Members, Box<dyn Generator>)> + Send,
 {
@@ -105,13 +105,13 @@ where
     }
 }
 
-impl<F> Generator for Lazy<F>
+impl<F> Generator for LazyThreadGroups<F>
 where
     F: FnOnce(usize) -> Vec<(Members, Box<dyn Generator>)> + Send,
 {
     fn next(&mut self, context: &Context<'_>) -> NextOp {
         if let Some(plan) = self.plan.take() {
-            self.divided = Some(Divided::new(plan(context.threads)));
+            self.divided = Some(ThreadGroups::new(plan(context.threads)));
         }
         self.divided.as_mut().map_or(NextOp::Done, |divided| divided.next(context))
     }
@@ -126,7 +126,7 @@ where
 /// Reserves the given number of threads for each generator, in order, and assigns the remaining threads to
 /// `rest`. A generator with no threads is skipped. Finishes when all are exhausted.
 pub fn reserve(parts: Vec<(usize, Box<dyn Generator>)>, rest: impl Generator + 'static) -> impl Generator {
-    Lazy::new(move |threads| {
+    LazyThreadGroups::new(move |threads| {
         let mut first = 0;
         let mut divided: Vec<(Members, Box<dyn Generator>)> = Vec::new();
         for (count, generator) in parts {
@@ -144,7 +144,7 @@ pub fn on_threads<F>(choose: F, inner: impl Generator + 'static) -> impl Generat
 where
     F: Fn(Thread) -> bool + Send,
 {
-    Lazy::new(move |threads| {
+    LazyThreadGroups::new(move |threads| {
         let members = (0..threads).filter(|thread| choose(*thread)).collect();
         vec![(members, Box::new(inner) as Box<dyn Generator>)]
     })
@@ -156,7 +156,7 @@ where
     G: Generator + 'static,
     F: FnMut(Thread) -> G + Send,
 {
-    Lazy::new(move |threads| {
+    LazyThreadGroups::new(move |threads| {
         (0..threads).map(|thread| (vec![thread], Box::new(make(thread)) as Box<dyn Generator>)).collect()
     })
 }

@@ -11,9 +11,9 @@ const SECOND: u64 = 1_000_000_000;
 const LIMIT: u64 = 10 * SECOND;
 
 /// One operation a minute: a setup, and then reads and writes of new numbers, up to this number.
-struct Slow(u64);
+struct SlowWorkload(u64);
 
-impl Workload for Slow {
+impl Workload for SlowWorkload {
     fn load(&self) -> Box<dyn Generator> {
         let f = |number| if number == 0 { "setup" } else { ["read", "write"][number as usize % 2] };
         let ops = (0..self.0).map(move |number| Op { f: f(number), key: None, value: number.into() });
@@ -36,7 +36,7 @@ impl Workload for Slow {
 /// Runs three operations of the load with one thread, and then the probe of three nodes. `error` gives the error of an
 /// operation at a node. Returns the results, and the values of the probe's operations.
 fn probe(
-    workload: &Slow,
+    workload: &SlowWorkload,
     followers_refuse: bool,
     latency_ns: u64,
     error: impl Fn(u16, &str) -> Option<&'static str>,
@@ -77,7 +77,7 @@ fn confirmed(probed: &LivenessProbeResults) -> Vec<bool> {
 
 #[test]
 fn the_load_continues_without_its_pauses_until_each_node_has_served_each_kind() {
-    let (probed, values) = probe(&Slow(99), false, 1_000, |_, _| None);
+    let (probed, values) = probe(&SlowWorkload(99), false, 1_000, |_, _| None);
     assert_eq!(Vec::from_iter(&probed.kinds), ["read", "write"]);
     assert_eq!((confirmed(&probed), values), (vec![true; 3], (3..9).map(Value::from).collect()));
     assert!(probed.took_ns < SECOND);
@@ -85,12 +85,12 @@ fn the_load_continues_without_its_pauses_until_each_node_has_served_each_kind() 
 
 #[test]
 fn a_load_that_ends_begins_again() {
-    assert_eq!(confirmed(&probe(&Slow(3), false, 1_000, |_, _| None).0), [true; 3]);
+    assert_eq!(confirmed(&probe(&SlowWorkload(3), false, 1_000, |_, _| None).0), [true; 3]);
 }
 
 #[test]
 fn a_slow_cluster_gets_more_time_while_it_makes_progress() {
-    let (probed, _) = probe(&Slow(99), false, 4 * SECOND, |_, _| None);
+    let (probed, _) = probe(&SlowWorkload(99), false, 4 * SECOND, |_, _| None);
     assert!(confirmed(&probed) == [true; 3] && probed.took_ns > 2 * LIMIT, "{probed:?}");
 }
 
@@ -98,7 +98,7 @@ fn a_slow_cluster_gets_more_time_while_it_makes_progress() {
 fn a_node_that_hangs_is_asked_until_the_limit_and_hides_no_other() {
     for followers_refuse in [false, true] {
         let hangs = |node, _: &str| (node == 1).then_some("timeout");
-        let (probed, _) = probe(&Slow(999), followers_refuse, SECOND, hangs);
+        let (probed, _) = probe(&SlowWorkload(999), followers_refuse, SECOND, hangs);
         assert_eq!(confirmed(&probed), [false, true, true]);
         assert!(probed.nodes[0].total().always_failed() && !probed.nodes[0].replied());
         assert!((LIMIT..2 * LIMIT).contains(&probed.took_ns), "{probed:?}");
@@ -108,20 +108,20 @@ fn a_node_that_hangs_is_asked_until_the_limit_and_hides_no_other() {
 #[test]
 fn followers_may_refuse_only_if_that_is_declared() {
     let refuses = |node, f: &str| (node != 2 && f == "write").then_some("temporarily-unavailable");
-    assert_eq!(confirmed(&probe(&Slow(9_999), false, 1_000, refuses).0), [false, true, false]);
-    assert_eq!(confirmed(&probe(&Slow(9_999), true, 1_000, refuses).0), [true; 3]);
+    assert_eq!(confirmed(&probe(&SlowWorkload(9_999), false, 1_000, refuses).0), [false, true, false]);
+    assert_eq!(confirmed(&probe(&SlowWorkload(9_999), true, 1_000, refuses).0), [true; 3]);
     let (read_only, values) =
-        probe(&Slow(9_999), true, 1_000, |_, f| (f == "write").then_some("txn-conflict"));
+        probe(&SlowWorkload(9_999), true, 1_000, |_, f| (f == "write").then_some("txn-conflict"));
     assert_eq!(Vec::from_iter(read_only.failing_kinds()), ["write"]);
     assert!(values.len() < 1_000, "refusals are not repeated at full speed");
 }
 
 /// A load that has a read only when it is asked for the thousandth time, whatever its clock says.
-struct FromProgram {
+struct ProgramLoad {
     asked: u64,
 }
 
-impl Generator for FromProgram {
+impl Generator for ProgramLoad {
     fn next(&mut self, context: &Context<'_>) -> NextOp {
         self.asked += 1;
         if self.asked < 1_000 {
@@ -135,9 +135,9 @@ impl Generator for FromProgram {
 
 #[test]
 fn the_probe_waits_for_a_load_that_waits_for_its_program() {
-    let workload = Slow(0);
+    let workload = SlowWorkload(0);
     let kinds = BTreeMap::from([("read", InvokedKind { f: "read", thread: 0 })]);
-    let load = SuspendedLoad { generator: Box::new(FromProgram { asked: 0 }), time_ns: 0, kinds };
+    let load = SuspendedLoad { generator: Box::new(ProgramLoad { asked: 0 }), time_ns: 0, kinds };
     let probe = LivenessProbe::new(&workload, load, &NodeGroup::all_electing(3), |_| true, LIMIT).unwrap();
     let mut interpreter = Interpreter::new(1);
     let mut now = 0;

@@ -12,7 +12,7 @@ use ordalia_store::metrics::comparison::{ComparedRun, Comparison};
 use ordalia_store::record::{ConfinedPath, RunDirectory};
 
 use crate::ReportError;
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::plots::comparison::{Picture, SideRun, ink, pictures, window_width_ns};
 
 /// The plots of further seeds would only make the page slow.
@@ -51,7 +51,7 @@ fn render_seed(
     let mut faults = Vec::new();
     for run in compared {
         let Some((_, directory)) = runs.iter().find(|(key, _)| *key == (run.side, seed)) else { continue };
-        let loaded = Loaded::read(directory);
+        let loaded = LoadedRun::read(directory);
         let name = comparison.sides.get(run.side).map(|side| side.name.clone()).unwrap_or_default();
         side_runs.push(SideRun::new(name, ink(run.side), &loaded.history, load_ns(run), width_ns));
         if faults.is_empty() {

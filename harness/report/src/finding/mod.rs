@@ -25,7 +25,7 @@ use ordalia_node::NodeId;
 pub use story::FindingSummary;
 pub use trail::{TrailLine, TrailSummary};
 
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::{Reporter, claim, format, violation};
 
 /// The maximum number of operations shown.
@@ -35,7 +35,7 @@ const MAX_CHARACTERS: usize = 480;
 
 /// The main finding of a run, with the operations that it cites.
 pub(crate) struct Explanation<'a> {
-    loaded: &'a Loaded,
+    loaded: &'a LoadedRun,
     pub checker: &'a str,
     judgement: &'a Judgement,
     pub finding: &'a Finding,
@@ -54,7 +54,7 @@ fn end(operation: &Operation) -> u64 {
 
 /// Returns the operations that a finding cites. If a linearizability violation has no simple explanation, the
 /// minimal history's operations are included too.
-fn core<'a>(loaded: &'a Loaded, finding: &Finding) -> Vec<&'a Operation> {
+fn core<'a>(loaded: &'a LoadedRun, finding: &Finding) -> Vec<&'a Operation> {
     let cited = finding.facts.wrong.iter().chain(&finding.facts.operations);
     let is_unexplained = finding.kind == LinearizabilityFailure::UNEXPLAINED;
     let keys = loaded.visualization.iter().flat_map(|shown| &shown.keys);
@@ -78,7 +78,7 @@ fn core<'a>(loaded: &'a Loaded, finding: &Finding) -> Vec<&'a Operation> {
 
 impl<'a> Explanation<'a> {
     /// `None` unless the run is invalid. What clients saw is preferred to what was found inside the nodes.
-    pub fn new(loaded: &'a Loaded) -> Option<Self> {
+    pub fn new(loaded: &'a LoadedRun) -> Option<Self> {
         let inside = |name: &str| {
             let found = loaded.info.as_ref()?.findings.iter().find(|finding| finding.property == name)?;
             Some(found.time_ns().unwrap_or(u64::MAX))
@@ -210,7 +210,7 @@ impl<'a> Explanation<'a> {
 
     /// What became of the value that the finding is about, if there is one.
     fn trail(&self) -> Option<&'a Trail> {
-        let Loaded { history, info, capture, trail, .. } = self.loaded;
+        let LoadedRun { history, info, capture, trail, .. } = self.loaded;
         trail
             .get_or_init(|| {
                 Trail::new(self.finding, &self.cited(), history, info.as_ref()?, capture.as_ref())

@@ -48,7 +48,7 @@ impl Script {
     }
 
     /// The run of five clients, judged by one checker.
-    fn judged(self, checker: Box<dyn Checker>) -> Loaded {
+    fn judged(self, checker: Box<dyn Checker>) -> LoadedRun {
         let history = History::new(self.0).unwrap();
         let mut info = RunInfo::default();
         info.plan.set("concurrency", "5").unwrap();
@@ -56,12 +56,12 @@ impl Script {
         let run =
             RecordedRun { info: &info, schedule: &schedule, faults: &[], history: &history, is_torn: false };
         let verdict = Some(judge(&run, &[], &vec![checker].into(), &Budget::default()).into_judgements());
-        Loaded { verdict, info: Some(info), ..Loaded::default() }.with_history(history.into())
+        LoadedRun { verdict, info: Some(info), ..LoadedRun::default() }.with_history(history.into())
     }
 }
 
 /// A run with a violation for each of several checkers, with this key and these two values.
-fn violations(key: &str, [a, b]: [&str; 2]) -> Vec<Loaded> {
+fn violations(key: &str, [a, b]: [&str; 2]) -> Vec<LoadedRun> {
     let key = Some(key);
     let nil = || Value::Null;
     let start = || Script::default().kill(0, "kill n1");
@@ -84,7 +84,7 @@ fn violations(key: &str, [a, b]: [&str; 2]) -> Vec<Loaded> {
 }
 
 /// All that is shown of a finding: its data, its story, and the operations and times of its picture.
-fn shown(loaded: &Loaded) -> String {
+fn shown(loaded: &LoadedRun) -> String {
     let found = Explanation::new(loaded).unwrap();
     let operations: Vec<u64> = found.core.iter().map(|one| one.invoke_index).collect();
     let picture = (
@@ -185,11 +185,11 @@ fn the_violation_in_a_long_history_is_shown_without_loading_it() {
     for examined in [events, of_key] {
         let (_, files) = checker().check_with_evidence(&History::new(examined).unwrap(), &Budget::default());
         let visualization = serde_json::from_slice(files[0].content.as_ref().unwrap()).unwrap();
-        let long = Loaded {
+        let long = LoadedRun {
             verdict: short.verdict.clone(),
             info: short.info.clone(),
             visualization,
-            ..Loaded::default()
+            ..LoadedRun::default()
         };
         let long = long.with_history(StoredHistory::open_with_limit(&file, 0).unwrap());
 

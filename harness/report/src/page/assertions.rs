@@ -3,16 +3,16 @@
 use maud::{Markup, html};
 use ordalia_node::{Assertion, Assertions};
 
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::markup::scrolling;
 
 /// What the nodes asserted; `None` if they asserted nothing.
-pub(super) fn recorded(loaded: &Loaded) -> Option<&Assertions> {
+pub(super) fn recorded(loaded: &LoadedRun) -> Option<&Assertions> {
     loaded.info.as_ref().map(|info| &info.assertions).filter(|assertions| !assertions.is_empty())
 }
 
 /// The section with every assertion; nothing if there is none.
-pub(super) fn section(loaded: &Loaded) -> Markup {
+pub(super) fn section(loaded: &LoadedRun) -> Markup {
     let Some(assertions) = recorded(loaded) else { return Markup::default() };
     let table = html! {
         table.narrow {

@@ -7,7 +7,7 @@ use ordalia_history::FaultWindow;
 use ordalia_store::record::{FaultRecord, HealInfo};
 use serde_json::Value;
 
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::markup::{or_dash, scrolling};
 use crate::summary::{Recovery, recoveries};
 use crate::{format, palette};
@@ -16,7 +16,7 @@ use crate::{format, palette};
 const MAX_ROWS: usize = 500;
 
 /// A row for each fault. Of a long run, only the first faults and those with a problem are listed.
-pub(super) fn section(loaded: &Loaded) -> Markup {
+pub(super) fn section(loaded: &LoadedRun) -> Markup {
     let recoveries = loaded.verdict.as_ref().map(recoveries).unwrap_or_default();
     let listed = listed(loaded);
     let table = html! {
@@ -50,7 +50,7 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
     }
 }
 
-fn listed(loaded: &Loaded) -> Vec<&FaultWindow> {
+fn listed(loaded: &LoadedRun) -> Vec<&FaultWindow> {
     let problems =
         loaded.faults.iter().filter(|record| record.effective == Some(false) || record.error.is_some());
     let problems: BTreeSet<u64> = problems.map(|record| record.fault).collect();
@@ -75,7 +75,7 @@ fn healing(heal: &HealInfo) -> Markup {
 }
 
 /// The table row of one fault.
-fn row(window: &FaultWindow, loaded: &Loaded, recoveries: &[Recovery]) -> Markup {
+fn row(window: &FaultWindow, loaded: &LoadedRun, recoveries: &[Recovery]) -> Markup {
     let records: Vec<&FaultRecord> = loaded.faults.iter().filter(|r| r.fault == window.fault).collect();
     let recovery = recoveries.iter().find(|recovery| recovery.fault == window.fault);
     let recovery = recovery.map(|recovery| recovery.recovery_ns.map_or("never".to_owned(), format::length));

@@ -7,7 +7,7 @@ use ordalia_history::verdict::{History, TestVerdict};
 
 use super::{LATENCY_PLOT, VIOLATION_PLOT, faults, statistics, verdict, violation};
 use crate::finding::Explanation;
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::markup::{STYLE, document};
 use crate::names::Names;
 use crate::{FindingSummary, Plot, ReportError, Reporter, format, isolation, palette, plots};
@@ -37,7 +37,7 @@ impl HistoryReport<'_> {
     /// Fails if a plot cannot be rendered.
     pub fn render(self, reporter: &Reporter<'_>) -> Result<String, ReportError> {
         let loaded =
-            Loaded { verdict: Some(self.verdict), lacks_times: self.lacks_times, ..Loaded::default() }
+            LoadedRun { verdict: Some(self.verdict), lacks_times: self.lacks_times, ..LoadedRun::default() }
                 .with_history(self.history.into());
         let plots = plots::all(&loaded)?;
         let finding = Explanation::new(&loaded);
@@ -66,7 +66,7 @@ impl HistoryReport<'_> {
     }
 }
 
-fn sections(loaded: &Loaded, finding: Option<&Explanation<'_>>, plots: &[Plot]) -> Markup {
+fn sections(loaded: &LoadedRun, finding: Option<&Explanation<'_>>, plots: &[Plot]) -> Markup {
     let find = |file: &str| plots.iter().find(|plot| plot.file == file);
     let isolation = loaded.verdict.as_ref().and_then(|verdict| verdict.checkers.get(IsolationChecker::NAME));
     html! {

@@ -6,11 +6,11 @@ use maud::{Markup, html};
 use ordalia_store::record::LinkTotals;
 
 use crate::format;
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::markup::scrolling;
 
 /// A matrix of senders and receivers. A darker colour means more bytes.
-pub(super) fn section(loaded: &Loaded) -> Markup {
+pub(super) fn section(loaded: &LoadedRun) -> Markup {
     html! {
         section #links {
             h2 { "Links" }

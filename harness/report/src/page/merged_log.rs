@@ -7,7 +7,7 @@ use ordalia_store::record::TraceEventKind;
 
 use crate::finding::Explanation;
 use crate::format::{self, one_line};
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::markup::scrolling;
 
 /// The file with all lines, beside the page.
@@ -28,7 +28,7 @@ pub(crate) struct Line {
 }
 
 /// All lines; none if the run was not deterministic.
-pub(crate) fn lines(loaded: &Loaded) -> Vec<Line> {
+pub(crate) fn lines(loaded: &LoadedRun) -> Vec<Line> {
     if loaded.info.as_ref().is_none_or(|info| info.determinism.is_none()) {
         return Vec::new();
     }

@@ -2,11 +2,11 @@
 
 use maud::{Markup, html};
 
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::markup::scrolling;
 
 /// A table of the metrics; nothing if there are none.
-pub(super) fn section(loaded: &Loaded) -> Markup {
+pub(super) fn section(loaded: &LoadedRun) -> Markup {
     let metrics = loaded.verdict.as_ref().map_or(&[][..], |verdict| &verdict.metrics);
     let table = html! {
         table {

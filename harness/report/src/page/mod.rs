@@ -20,10 +20,10 @@ use ordalia_checker::transactions::IsolationChecker;
 use ordalia_store::record::UNOPTIMISED_NOTE;
 
 use crate::finding::{self, Explanation};
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::markup::{SCRIPT, STYLE, document};
 use crate::plots::Plot;
-use crate::section::Shown;
+use crate::section::VisibleSection;
 use crate::{format, palette};
 
 /// The file of the plot that is shown under the finding.
@@ -37,10 +37,10 @@ const LEADERS_PLOT: &str = "leaders.svg";
 
 /// Renders the whole page.
 pub(crate) fn render(
-    loaded: &Loaded,
+    loaded: &LoadedRun,
     reporter: &crate::Reporter<'_>,
     plots: &[Plot],
-    sections: &[Shown],
+    sections: &[VisibleSection],
 ) -> Markup {
     let find = |file: &str| plots.iter().find(|plot| plot.file == file);
     let title = loaded.title();
@@ -92,7 +92,7 @@ pub(crate) fn render(
 }
 
 /// The heading of the page: the title and, if the settings of the run are known, a line with the main ones.
-fn header(loaded: &Loaded, title: &str) -> Markup {
+fn header(loaded: &LoadedRun, title: &str) -> Markup {
     // If the target has more options than this, those with a numeric value are left out.
     const MAX_OPTIONS: usize = 3;
     html! {
@@ -115,7 +115,7 @@ fn header(loaded: &Loaded, title: &str) -> Markup {
 }
 
 /// Links to the sections of this page.
-fn contents(loaded: &Loaded, has_finding: bool, sections: &[Shown]) -> Markup {
+fn contents(loaded: &LoadedRun, has_finding: bool, sections: &[VisibleSection]) -> Markup {
     let violated = crate::violation::Violation::new(loaded).is_some();
     html! {
         nav {
@@ -139,7 +139,7 @@ fn contents(loaded: &Loaded, has_finding: bool, sections: &[Shown]) -> Markup {
 }
 
 /// The version of the harness, and the meaning of times.
-fn footer(loaded: &Loaded) -> Markup {
+fn footer(loaded: &LoadedRun) -> Markup {
     html! {
         footer {
             @if let Some(info) = &loaded.info {

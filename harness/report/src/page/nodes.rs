@@ -5,7 +5,7 @@ use ordalia_node::{NodeId, Status};
 use ordalia_store::record::NodeDeath;
 
 use crate::format;
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::logs::Logs;
 use crate::markup::{or_dash, scrolling};
 use crate::plots::Plot;
@@ -18,7 +18,7 @@ const LOG_LINES: usize = 12;
 const MAX_TERMS: usize = 30;
 
 /// Leaders and terms over time, with a warning if two nodes led in one term.
-pub(super) fn leaders_section(loaded: &Loaded, plot: Option<&Plot>) -> Markup {
+pub(super) fn leaders_section(loaded: &LoadedRun, plot: Option<&Plot>) -> Markup {
     let outages = outages(&loaded.faults, loaded.end_ns);
     let nodes = loaded.nodes();
     let leaderships: Vec<Leadership> =
@@ -42,12 +42,12 @@ pub(super) fn leaders_section(loaded: &Loaded, plot: Option<&Plot>) -> Markup {
 }
 
 /// The spans in which a node was the leader.
-fn leaderships_of(node: NodeId, loaded: &Loaded, outages: &[Outage]) -> Vec<Leadership> {
+fn leaderships_of(node: NodeId, loaded: &LoadedRun, outages: &[Outage]) -> Vec<Leadership> {
     leaderships(node, &segments(node, &loaded.status, outages, loaded.end_ns))
 }
 
 /// A row for each node.
-pub(super) fn section(loaded: &Loaded) -> Markup {
+pub(super) fn section(loaded: &LoadedRun) -> Markup {
     let outages = outages(&loaded.faults, loaded.end_ns);
     let nodes = loaded.nodes();
     let table = html! {
@@ -92,7 +92,7 @@ fn restarts(deaths: &[NodeDeath]) -> Markup {
 }
 
 /// The table row of one node.
-fn row(node: NodeId, loaded: &Loaded, outages: &[Outage]) -> Markup {
+fn row(node: NodeId, loaded: &LoadedRun, outages: &[Outage]) -> Markup {
     let last = loaded.status.iter().rev().find(|sample| sample.node == node);
     let status = loaded.status.iter().rev().filter(|s| s.node == node).find_map(|s| s.status.as_ref());
     let silent = last.is_some_and(|sample| sample.status.is_none());

@@ -5,11 +5,11 @@ use ordalia_store::plan::span;
 use ordalia_store::record::RunInfo;
 
 use crate::format;
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::markup::scrolling;
 
 /// The section with the command, the settings and the phases.
-pub(super) fn section(loaded: &Loaded) -> Markup {
+pub(super) fn section(loaded: &LoadedRun) -> Markup {
     html! {
         section #settings {
             h2 { "Settings" }

@@ -6,13 +6,13 @@ use maud::{Markup, html};
 use ordalia_history::Name;
 
 use crate::format;
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::markup::scrolling;
 use crate::quantiles::{Basis, Quantiles};
 use crate::statistics::Tally;
 
 /// The section with both tables.
-pub(super) fn section(loaded: &Loaded) -> Markup {
+pub(super) fn section(loaded: &LoadedRun) -> Markup {
     let tallies = &loaded.statistics.by_name;
     html! {
         section #operations {

@@ -8,13 +8,13 @@ use ordalia_history::verdict::{AvailabilityChecker, Judgement, Verdict};
 use super::details;
 use crate::finding::Explanation;
 use crate::format;
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::markup::appearance;
 use crate::quantiles::Basis;
 use crate::summary::{by_severity, recoveries, what_held};
 
 /// The verdict as a word.
-pub(super) fn word(loaded: &Loaded) -> String {
+pub(super) fn word(loaded: &LoadedRun) -> String {
     match &loaded.verdict {
         Some(verdict) => verdict.valid.to_string(),
         None => "not judged".to_owned(),
@@ -28,7 +28,7 @@ fn pill(verdict: Verdict) -> Markup {
 }
 
 /// The verdict in large letters, with the finding, or else with its first reason and the most important numbers.
-pub(super) fn banner(loaded: &Loaded, finding: Option<crate::FindingSummary>) -> Markup {
+pub(super) fn banner(loaded: &LoadedRun, finding: Option<crate::FindingSummary>) -> Markup {
     let (class, sign) =
         loaded.verdict.as_ref().map_or(("unjudged", "–"), |verdict| appearance(verdict.valid));
     html! {
@@ -68,7 +68,7 @@ pub(super) fn banner(loaded: &Loaded, finding: Option<crate::FindingSummary>) ->
 }
 
 /// What the run has tested, beside what it has not.
-fn tested(loaded: &Loaded) -> Markup {
+fn tested(loaded: &LoadedRun) -> Markup {
     let Some(coverage) = loaded.verdict.as_ref().and_then(ordalia_judge::Coverage::from_verdict) else {
         return html! {};
     };
@@ -91,18 +91,18 @@ fn tested(loaded: &Loaded) -> Markup {
 }
 
 /// The flags with which `check` has found that the history would be valid.
-fn hints(loaded: &Loaded) -> impl Iterator<Item = String> {
+fn hints(loaded: &LoadedRun) -> impl Iterator<Item = String> {
     let judgements = loaded.verdict.iter().flat_map(|verdict| verdict.checkers.values());
     judgements.filter_map(Judgement::get::<ImportHints>).flat_map(|found| found.hints)
 }
 
 /// Why the run ended early, unless a finding ended it: then nothing is missing.
-fn ended_early(loaded: &Loaded) -> Option<&String> {
+fn ended_early(loaded: &LoadedRun) -> Option<&String> {
     loaded.info.as_ref().filter(|info| !info.simulated || info.findings.is_empty())?.ended_early.as_ref()
 }
 
 /// The first reason of the worst judgement, or a sentence if there is no reason.
-fn first_reason(loaded: &Loaded) -> String {
+fn first_reason(loaded: &LoadedRun) -> String {
     let Some(verdict) = &loaded.verdict else {
         return "The run has not been checked yet. This page shows what has been recorded so far.".to_owned();
     };
@@ -121,7 +121,7 @@ fn first_reason(loaded: &Loaded) -> String {
 const MAX_OWN_METRICS: usize = 4;
 
 /// The key numbers of the run, which are shown under the verdict.
-fn metrics(loaded: &Loaded) -> Markup {
+fn metrics(loaded: &LoadedRun) -> Markup {
     let counts = loaded.statistics.clients.counts;
     let latency =
         if loaded.lacks_times { None } else { loaded.statistics.clients.latency(Basis::Invocation) };
@@ -150,7 +150,7 @@ fn metric(value: &str, name: &str) -> Markup {
 
 /// The longest time without an ok operation, from the availability checker. If there is none above the checker's
 /// minimum, the text is `<` and that minimum.
-fn longest_gap(loaded: &Loaded) -> Option<String> {
+fn longest_gap(loaded: &LoadedRun) -> Option<String> {
     let gaps: AvailabilityGapSummary = loaded.verdict.as_ref()?.get(AvailabilityChecker::NAME)?;
     match gaps.longest_gap_ns {
         0 => Some(format!("< {}", format::duration(gaps.min_gap_ns))),
@@ -159,7 +159,7 @@ fn longest_gap(loaded: &Loaded) -> Option<String> {
 }
 
 /// Every checker's judgement with its reasons, the worst first.
-pub(super) fn section(loaded: &Loaded, shown: Option<&Explanation<'_>>) -> Markup {
+pub(super) fn section(loaded: &LoadedRun, shown: Option<&Explanation<'_>>) -> Markup {
     let held = held_invariants(loaded);
     html! {
         section #why {
@@ -193,7 +193,7 @@ pub(super) fn section(loaded: &Loaded, shown: Option<&Explanation<'_>>) -> Marku
 }
 
 /// The invariants that were not violated. There can be dozens, and they have no details.
-fn held_invariants(loaded: &Loaded) -> Vec<&str> {
+fn held_invariants(loaded: &LoadedRun) -> Vec<&str> {
     let Some((info, verdict)) = loaded.info.as_ref().zip(loaded.verdict.as_ref()) else { return Vec::new() };
     let has_held =
         |name: &&str| verdict.checkers.get(*name).is_some_and(|judgement| judgement.valid == Verdict::Valid);
@@ -201,7 +201,7 @@ fn held_invariants(loaded: &Loaded) -> Vec<&str> {
 }
 
 /// The part of the page for one checker's judgement.
-fn article(loaded: &Loaded, name: &str, judgement: &Judgement, shown: Option<&Explanation<'_>>) -> Markup {
+fn article(loaded: &LoadedRun, name: &str, judgement: &Judgement, shown: Option<&Explanation<'_>>) -> Markup {
     let reasons = shown.map_or_else(|| judgement.reasons(), |shown| shown.other_reasons(judgement));
     let own = shown.filter(|shown| shown.checker == name);
     let (class, _) = appearance(judgement.valid);

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use ordalia_history::Operation;
 
 use crate::format;
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::markup::{scrolling, time_cells};
 use crate::violation::Violation;
 
@@ -12,7 +12,7 @@ use crate::violation::Violation;
 const LISTED: usize = 12;
 
 /// The section, if the history is not linearizable.
-pub(super) fn section(loaded: &Loaded) -> Markup {
+pub(super) fn section(loaded: &LoadedRun) -> Markup {
     let Some(violation) = Violation::new(loaded) else { return html! {} };
     html! {
         section #violation {
@@ -53,7 +53,7 @@ fn fact(name: &str, text: &Markup) -> Markup {
 }
 
 /// An operation with its process, node, events and times.
-fn describe(loaded: &Loaded, operation: &Operation) -> Markup {
+fn describe(loaded: &LoadedRun, operation: &Operation) -> Markup {
     html! {
         strong.bad { (format::operation(operation)) }
         " by " (loaded.names().actor(operation))
@@ -82,7 +82,7 @@ fn others(violation: &Violation<'_>) -> Option<String> {
 }
 
 /// The end of the longest linearization, as a table.
-fn order(loaded: &Loaded, violation: &Violation<'_>) -> Markup {
+fn order(loaded: &LoadedRun, violation: &Violation<'_>) -> Markup {
     let from = violation.order.len().saturating_sub(LISTED);
     let table = html! {
         table {

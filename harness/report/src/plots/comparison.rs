@@ -4,7 +4,7 @@ use ordalia_history::FaultWindow;
 use ordalia_history::verdict::OperationSource;
 use plotters::prelude::*;
 
-use super::frame::{Axis, Chart, Drawn, Frame, LegendSymbol, legend};
+use super::frame::{Axis, Chart, DrawResult, Frame, LegendSymbol, legend};
 use super::latency_over_time::broken_line;
 use super::raw_latency::{LogSpan, logarithm, span};
 use crate::palette::{self, ThemeColour};
@@ -107,7 +107,7 @@ fn latency(
     (title, metric): Metric,
 ) -> Result<Picture, ReportError> {
     let frame = Frame::new(0, end_ns, LATENCY_HEIGHT, faults);
-    let lines: Vec<(ThemeColour, Broken)> = side_runs
+    let lines: Vec<(ThemeColour, LinePoints)> = side_runs
         .iter()
         .map(|side_run| {
             let point = |(at, window): (usize, &Option<Quantiles>)| {
@@ -124,7 +124,7 @@ fn latency(
 }
 
 /// The points of a line, in order; `None` for a window without a value.
-type Broken = Vec<Option<(f64, f64)>>;
+type LinePoints = Vec<Option<(f64, f64)>>;
 
 fn rates(side_runs: &[SideRun], faults: &[FaultWindow], end_ns: u64) -> Result<Picture, ReportError> {
     let of = |side_run: &SideRun| -> Vec<(f64, f64)> {
@@ -135,7 +135,7 @@ fn rates(side_runs: &[SideRun], faults: &[FaultWindow], end_ns: u64) -> Result<P
     let top = lines.iter().flat_map(|(_, points)| points).map(|point| point.1).fold(1.0, f64::max) * 1.05;
     let frame = Frame::new(0, end_ns, THROUGHPUT_HEIGHT, faults);
     let y = Axis::round(0.0, top, 4.0, |rate| format!("{}/s", format::count(rate.round().max(0.0) as u64)));
-    let draw = |chart: &mut Chart<'_>| -> Drawn {
+    let draw = |chart: &mut Chart<'_>| -> DrawResult {
         for (ink, points) in &lines {
             chart.draw_series(LineSeries::new(points.iter().copied(), ink.rgb().stroke_width(2)))?;
         }

@@ -3,7 +3,7 @@
 use ordalia_history::verdict::MetricUnit;
 use plotters::prelude::*;
 
-use super::frame::{Axis, Chart, Drawn, Frame, SMALL};
+use super::frame::{Axis, Chart, DrawResult, Frame, SMALL};
 use crate::ReportError;
 use crate::palette::{self, ThemeColour};
 
@@ -85,7 +85,7 @@ pub(crate) fn render(all_series: &[Series], x: &Scale, unit: MetricUnit) -> Resu
     Ok(palette::with_variables(&svg))
 }
 
-fn line(chart: &mut Chart<'_>, series: &Series, x: &Scale, y: &Scale) -> Drawn {
+fn line(chart: &mut Chart<'_>, series: &Series, x: &Scale, y: &Scale) -> DrawResult {
     let ink = series.ink.rgb();
     let positions: Vec<(f64, f64)> =
         series.points.iter().map(|point| (x.position(point.x), y.position(point.y))).collect();

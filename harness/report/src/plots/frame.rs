@@ -35,7 +35,7 @@ pub const SMALL: f64 = 11.0;
 /// A chart with both axes from [`Axis`].
 pub(super) type Chart<'a> = ChartContext<'a, SVGBackend<'a>, Cartesian2d<Axis, Axis>>;
 /// The result of drawing with plotters.
-pub(super) type Drawn = Result<(), DrawingAreaErrorKind<std::io::Error>>;
+pub(super) type DrawResult = Result<(), DrawingAreaErrorKind<std::io::Error>>;
 
 /// A linear axis with given ticks. A logarithmic scale is a linear axis over logarithms.
 #[derive(Clone)]
@@ -205,7 +205,7 @@ impl Frame {
     }
 
     /// Draws the axes and what `draw` adds with plotters; returns the SVG elements without the root element.
-    fn chart(&self, y: Axis, draw: impl FnOnce(&mut Chart<'_>) -> Drawn) -> Result<String, String> {
+    fn chart(&self, y: Axis, draw: impl FnOnce(&mut Chart<'_>) -> DrawResult) -> Result<String, String> {
         let mut text = String::new();
         let size = (WIDTH as u32, (self.bottom() + BOTTOM) as u32);
         let drawn = {
@@ -223,8 +223,8 @@ impl Frame {
         &self,
         root: &DrawingArea<SVGBackend<'a>, Shift>,
         y: Axis,
-        draw: impl FnOnce(&mut Chart<'a>) -> Drawn,
-    ) -> Drawn {
+        draw: impl FnOnce(&mut Chart<'a>) -> DrawResult,
+    ) -> DrawResult {
         let mut chart = ChartBuilder::on(root)
             .margin_top(self.top() as i32)
             .margin_right((WIDTH - RIGHT) as i32)
@@ -262,7 +262,7 @@ impl Frame {
         &self,
         plot: &'static str,
         y: Axis,
-        draw: impl FnOnce(&mut Chart<'_>) -> Drawn,
+        draw: impl FnOnce(&mut Chart<'_>) -> DrawResult,
         above: &Markup,
     ) -> Result<String, ReportError> {
         let chart = self.chart(y, draw).map_err(|message| ReportError::Plot { plot, message })?;

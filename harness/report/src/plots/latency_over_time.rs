@@ -2,10 +2,10 @@
 
 use plotters::prelude::*;
 
-use super::frame::{Chart, Drawn, Frame, LegendSymbol, legend};
+use super::frame::{Chart, DrawResult, Frame, LegendSymbol, legend};
 use super::plot::Plot;
 use super::raw_latency::{logarithm, span};
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::palette::{self, ThemeColour};
 use crate::quantiles::{Basis, Quantiles, extremes, window_ns};
 use crate::{ReportError, format};
@@ -24,7 +24,7 @@ const LINES: [Line; 4] = [
 ];
 
 /// The plot, if there are latencies of this basis.
-pub(super) fn render(loaded: &Loaded, basis: Basis) -> Result<Option<Plot>, ReportError> {
+pub(super) fn render(loaded: &LoadedRun, basis: Basis) -> Result<Option<Plot>, ReportError> {
     let windows = loaded.statistics.windows[basis as usize].quantiles();
     let Some(y) = span(extremes(&windows)) else { return Ok(None) };
     let width = window_ns(loaded.end_ns);
@@ -51,7 +51,7 @@ pub(super) fn render(loaded: &Loaded, basis: Basis) -> Result<Option<Plot>, Repo
 }
 
 /// The lines, with a gap for each empty window.
-fn lines(chart: &mut Chart<'_>, windows: &[Option<Quantiles>], width: u64) -> Drawn {
+fn lines(chart: &mut Chart<'_>, windows: &[Option<Quantiles>], width: u64) -> DrawResult {
     for (_, ink, metric) in LINES {
         let point = |(at, window): (usize, &Option<Quantiles>)| {
             let middle = (at as f64 + 0.5) * width as f64;
@@ -68,7 +68,7 @@ pub(super) fn broken_line(
     chart: &mut Chart<'_>,
     colour: ThemeColour,
     points: &[Option<(f64, f64)>],
-) -> Drawn {
+) -> DrawResult {
     for run in points.split(Option::is_none).filter(|run| !run.is_empty()) {
         let run: Vec<(f64, f64)> = run.iter().copied().flatten().collect();
         if let [alone] = run[..] {

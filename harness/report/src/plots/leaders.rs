@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use super::frame::{Axis, Frame, LEFT, LegendSymbol, SMALL, px, with_legend};
 use super::plot::Plot;
 use crate::bands::text_width;
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::palette::{self, ThemeColour};
 use crate::terms::{Segment, State, outages, segments};
 use crate::{ReportError, format};
@@ -17,7 +17,7 @@ const ROW: f64 = 30.0;
 const MAX_BARS: u64 = 2_000;
 
 /// The plot, if there are status samples or outages.
-pub(super) fn render(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
+pub(super) fn render(loaded: &LoadedRun) -> Result<Option<Plot>, ReportError> {
     let nodes = loaded.nodes();
     let outages = outages(&loaded.faults, loaded.end_ns);
     if nodes.is_empty() || (loaded.status.is_empty() && outages.is_empty()) {

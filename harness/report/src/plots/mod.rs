@@ -15,11 +15,11 @@ pub use plot::Plot;
 
 use crate::ReportError;
 use crate::finding::{Explanation, timeline};
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::quantiles::Basis;
 
 /// All plots for which the run has data, in the order of the page.
-pub(crate) fn all(loaded: &Loaded) -> Result<Vec<Plot>, ReportError> {
+pub(crate) fn all(loaded: &LoadedRun) -> Result<Vec<Plot>, ReportError> {
     let finding = Explanation::new(loaded);
     if loaded.lacks_times {
         return Ok(finding.iter().map(timeline::render).collect());

@@ -6,7 +6,7 @@ use ordalia_history::Outcome;
 use super::frame::{Axis, Frame, LegendSymbol, RIGHT, cross, legend, px, triangle};
 use super::plot::Plot;
 use crate::finding::Explanation;
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::palette::{self, ThemeColour};
 use crate::quantiles::{Basis, Sample, sample};
 use crate::scatter::{Dot, OUTCOMES, thin};
@@ -20,7 +20,7 @@ const HEIGHT: f64 = 340.0;
 
 /// The plot, if any operation completed. It marks the finding, if that has a time.
 pub(super) fn render(
-    loaded: &Loaded,
+    loaded: &LoadedRun,
     finding: Option<&Explanation<'_>>,
 ) -> Result<Option<Plot>, ReportError> {
     let statistics = &loaded.statistics;
@@ -237,10 +237,10 @@ mod tests {
         };
         let history = History { events: Vec::new(), operations: (0..200_000).map(operation).collect() };
         let end_ns = 20_100_000_000;
-        let loaded = Loaded {
+        let loaded = LoadedRun {
             statistics: Statistics::from_history(&history, end_ns, Some(20)),
             end_ns,
-            ..Loaded::default()
+            ..LoadedRun::default()
         };
         let plot = render(&loaded, None).unwrap().unwrap();
         assert!(plot.stand_alone().len() < 1_000_000, "{}", plot.stand_alone().len());

@@ -5,9 +5,9 @@ use ordalia_history::verdict::AvailabilityChecker;
 use ordalia_history::verdict::AvailabilityGapSummary;
 use plotters::prelude::*;
 
-use super::frame::{Axis, Chart, Drawn, Frame, LegendSymbol, legend, px};
+use super::frame::{Axis, Chart, DrawResult, Frame, LegendSymbol, legend, px};
 use super::plot::Plot;
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::palette::{self, ThemeColour};
 use crate::quantiles::window_ns;
 use crate::throughput::Rates;
@@ -26,7 +26,7 @@ const LINES: [Line; 3] = [
 ];
 
 /// The plot, if there are operations.
-pub(super) fn render(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
+pub(super) fn render(loaded: &LoadedRun) -> Result<Option<Plot>, ReportError> {
     if !loaded.statistics.has_requests() {
         return Ok(None);
     }
@@ -62,7 +62,7 @@ pub(super) fn render(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
 }
 
 /// An area under the line of ok operations, and a line for each outcome.
-fn lines(chart: &mut Chart<'_>, rates: &[Rates]) -> Drawn {
+fn lines(chart: &mut Chart<'_>, rates: &[Rates]) -> DrawResult {
     let ok = rates.iter().map(|rates| (rates.at_ns, rates.ok));
     chart.draw_series(AreaSeries::new(ok, 0.0, palette::OK.rgb().mix(0.16)))?;
     for (ink, rate) in LINES {
@@ -73,7 +73,7 @@ fn lines(chart: &mut Chart<'_>, rates: &[Rates]) -> Drawn {
 }
 
 /// The times without an ok operation, from the availability checker, in nanoseconds.
-fn gaps(loaded: &Loaded) -> Vec<(u64, u64)> {
+fn gaps(loaded: &LoadedRun) -> Vec<(u64, u64)> {
     let found = loaded
         .verdict
         .as_ref()

@@ -13,7 +13,7 @@ use super::states::{Condition, Span, node_states};
 use super::window::Focus;
 use crate::format;
 use crate::linearization::Fault;
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::texts::Texts;
 
 /// Everything that the script draws. Times are nanoseconds since the start of the load; -1 means none; events, arrows
@@ -117,7 +117,7 @@ impl Data {
     pub(super) fn new(
         diagram: &Diagram,
         clocks: &Clocks,
-        loaded: &Loaded,
+        loaded: &LoadedRun,
         focus: &Focus,
         shown: Range<usize>,
     ) -> Self {
@@ -168,7 +168,7 @@ pub(super) fn extent(diagram: &Diagram, shown: &Range<usize>) -> (i64, i64) {
 }
 
 /// Whether a call of the trace is this operation of the history: same client thread and same time.
-fn is_call(call: &Call, loaded: &Loaded, operation: usize) -> bool {
+fn is_call(call: &Call, loaded: &LoadedRun, operation: usize) -> bool {
     let Some(operation) = loaded.depicted().get(operation) else { return false };
     let threads = loaded.info.as_ref().map_or(u64::MAX, |info| info.concurrency().max(1) as u64);
     let Process::Client(process) = operation.process else { return false };
@@ -176,7 +176,7 @@ fn is_call(call: &Call, loaded: &Loaded, operation: usize) -> bool {
 }
 
 /// The faults that were active between `start` and `end`.
-fn faults(loaded: &Loaded, start: i64, end: i64) -> Vec<Fault> {
+fn faults(loaded: &LoadedRun, start: i64, end: i64) -> Vec<Fault> {
     let time = |ns: u64| i64::try_from(ns).unwrap_or(i64::MAX);
     let is_shown = |fault: &Fault| time(fault.start) <= end && fault.end.is_none_or(|at| time(at) >= start);
     loaded.windows.iter().map(Fault::new).filter(is_shown).collect()

@@ -23,7 +23,7 @@ use page::SHIVIZ;
 use window::{cut, focus};
 
 use crate::format::many;
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::packing::packed;
 use crate::page::merged_log;
 use crate::{ReportError, write};
@@ -45,7 +45,7 @@ const MAX_FOR_SHIVIZ: usize = 3_000;
 /// cannot be read is noted in `loaded.missing`.
 pub(crate) fn render_run(
     run: &RunDirectory,
-    loaded: &mut Loaded,
+    loaded: &mut LoadedRun,
     reporter: &crate::Reporter<'_>,
 ) -> Result<bool, ReportError> {
     let path = run.trace();
@@ -76,7 +76,7 @@ pub(crate) fn render_run(
 }
 
 /// The page, and the file for ShiViz.
-fn render(loaded: &Loaded, reporter: &crate::Reporter<'_>, diagram: &Diagram) -> (String, String) {
+fn render(loaded: &LoadedRun, reporter: &crate::Reporter<'_>, diagram: &Diagram) -> (String, String) {
     let clocks = Clocks::new(diagram.lanes.count(), &diagram.steps);
     let focus = focus(loaded);
     let times: Vec<i64> = diagram.events.iter().map(|event| event.at).collect();

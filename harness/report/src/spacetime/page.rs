@@ -11,7 +11,7 @@ use super::shiviz;
 use super::window::Focus;
 use crate::finding::{Explanation, FindingSummary};
 use crate::format::{self, many};
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 use crate::markup::{appearance, document};
 use crate::palette;
 
@@ -37,7 +37,7 @@ const SCRIPT: &str = concat!(
 
 /// The whole page. `packed` is what the script draws.
 pub(super) fn render(
-    loaded: &Loaded,
+    loaded: &LoadedRun,
     reporter: &crate::Reporter<'_>,
     diagram: &Diagram,
     focus: &Focus,
@@ -58,7 +58,7 @@ pub(super) fn render(
 }
 
 /// The heading, with the first reason of the verdict.
-fn header(loaded: &Loaded, reporter: &crate::Reporter<'_>, diagram: &Diagram, title: &str) -> Markup {
+fn header(loaded: &LoadedRun, reporter: &crate::Reporter<'_>, diagram: &Diagram, title: &str) -> Markup {
     let valid = loaded.verdict.as_ref().map(|verdict| verdict.valid);
     let (word, sign) = appearance(valid.unwrap_or(Verdict::Unknown));
     let reason = loaded.verdict.as_ref().and_then(|verdict| {

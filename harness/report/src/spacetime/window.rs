@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use ordalia_history::verdict::Verdict;
 
-use crate::load::Loaded;
+use crate::load::LoadedRun;
 
 /// The part that the page shows first.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,7 +29,7 @@ const CALM_NS: i64 = 400_000_000;
 /// The write whose value was missed, or else the operations that contradict each other. Otherwise the last seconds
 /// before a node exited unexpectedly or before an invalid run ended. Of a valid run: its first fault, or the start of
 /// the load.
-pub(super) fn focus(loaded: &Loaded) -> Focus {
+pub(super) fn focus(loaded: &LoadedRun) -> Focus {
     damage(loaded)
         .or_else(|| linearizability(loaded))
         .or_else(|| death(loaded))
@@ -43,7 +43,7 @@ fn time(ns: u64) -> i64 {
 }
 
 /// The write of a value that was missed much later, for example by a final read.
-fn damage(loaded: &Loaded) -> Option<Focus> {
+fn damage(loaded: &LoadedRun) -> Option<Focus> {
     let finding = crate::finding::Explanation::new(loaded)?;
     let (start_ns, end_ns) =
         finding.damage().filter(|(_, end_ns)| time(finding.end_ns) - time(*end_ns) > CALM_NS)?;
@@ -58,7 +58,7 @@ fn damage(loaded: &Loaded) -> Option<Focus> {
     })
 }
 
-fn linearizability(loaded: &Loaded) -> Option<Focus> {
+fn linearizability(loaded: &LoadedRun) -> Option<Focus> {
     let visualization = loaded.visualization.as_ref()?;
     let failing = visualization.keys.iter().filter(|key| key.stuck.is_some());
     let key = failing.min_by_key(|key| {
@@ -78,7 +78,7 @@ fn linearizability(loaded: &Loaded) -> Option<Focus> {
     Some(Focus { start, end: time(end), what, is_failure: true, stuck: key.stuck, setter })
 }
 
-fn finding(loaded: &Loaded) -> Option<Focus> {
+fn finding(loaded: &LoadedRun) -> Option<Focus> {
     let finding = crate::finding::Explanation::new(loaded).filter(|finding| finding.is_timed)?;
     let focus = before(time(finding.end_ns), format!("the violation of {}", finding.checker));
     Some(if finding.start_ns < finding.end_ns {
@@ -88,13 +88,13 @@ fn finding(loaded: &Loaded) -> Option<Focus> {
     })
 }
 
-fn death(loaded: &Loaded) -> Option<Focus> {
+fn death(loaded: &LoadedRun) -> Option<Focus> {
     let death = loaded.info.as_ref()?.deaths.first()?;
     Some(before(time(death.time), format!("the unexpected exit of {}", death.node)))
 }
 
 /// The end of a run that failed in another way: for example, the cluster did not recover.
-fn end(loaded: &Loaded) -> Option<Focus> {
+fn end(loaded: &LoadedRun) -> Option<Focus> {
     let verdict = loaded.verdict.as_ref()?;
     let failed = verdict.valid == Verdict::Invalid;
     let heal = loaded.info.as_ref().and_then(|info| info.phases.iter().find(|phase| phase.name == "heal"));
@@ -104,7 +104,7 @@ fn end(loaded: &Loaded) -> Option<Focus> {
     })
 }
 
-fn calm(loaded: &Loaded) -> Focus {
+fn calm(loaded: &LoadedRun) -> Focus {
     let fault = loaded.windows.first();
     let start = fault.map_or(0, |fault| time(fault.start_ns).saturating_sub(CALM_NS / 4));
     let what =
