@@ -126,10 +126,10 @@ mod tests {
     }
 
     /// The cells of the jobs of each of three shards.
-    fn cells(division: &ShardAllocation) -> [Vec<usize>; 3] {
+    fn cells(allocation: &ShardAllocation) -> [Vec<usize>; 3] {
         ["1/3", "2/3", "3/3"].map(|shard| {
             let own =
-                plan().jobs_in_order().into_iter().filter(|job| division.has(shard.parse().unwrap(), *job));
+                plan().jobs_in_order().into_iter().filter(|job| allocation.has(shard.parse().unwrap(), *job));
             let mut cells = Vec::from_iter(own.map(|job| job.cell));
             cells.sort_unstable();
             cells
@@ -138,12 +138,12 @@ mod tests {
 
     #[test]
     fn shards_share_each_cell_but_a_gate_keeps_real_cells_whole() {
-        let division = ShardAllocation::for_campaign(&plan());
-        assert_eq!(cells(&division), [vec![0, 0, 2, 3, 3], vec![0, 1, 2, 3, 3], vec![0, 1, 3, 3, 3]]);
+        let allocation = ShardAllocation::for_campaign(&plan());
+        assert_eq!(cells(&allocation), [vec![0, 0, 2, 3, 3], vec![0, 1, 2, 3, 3], vec![0, 1, 3, 3, 3]]);
         let for_gate = cells(&ShardAllocation::for_gate(&plan()));
         assert_eq!(for_gate, [vec![0, 0, 0, 0, 1, 3, 3], vec![1, 2, 2, 3, 3], vec![3, 3, 3]]);
         for foreign in [Job { cell: 0, seed: 4 }, Job { cell: 4, seed: 0 }] {
-            assert!(!division.has(Shard::WHOLE, foreign));
+            assert!(!allocation.has(Shard::WHOLE, foreign));
         }
     }
 

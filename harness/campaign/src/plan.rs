@@ -97,11 +97,11 @@ impl Plan {
 
     /// Returns a copy in which each open-ended range is replaced by the seeds that ran, or by its first seed
     /// if none did.
-    pub fn closed(&self, worked: &CampaignOutcome) -> Self {
+    pub fn closed(&self, outcome: &CampaignOutcome) -> Self {
         let mut closed = self.clone();
         for (position, cell) in closed.cells.iter_mut().enumerate() {
             if let Some(first) = cell.plan.seeds.open_start() {
-                let done = worked.done.keys().filter(|job| job.cell == position).map(|job| job.seed);
+                let done = outcome.done.keys().filter(|job| job.cell == position).map(|job| job.seed);
                 cell.plan.seeds = done.chain([first]).collect();
             }
         }

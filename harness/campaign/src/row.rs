@@ -79,12 +79,12 @@ fn null_as_nan<'de, D: Deserializer<'de>>(deserializer: D) -> Result<[f64; METRI
 
 impl JobSummary {
     /// Returns the rows for all finished jobs, sorted by cell and seed.
-    pub fn all(plan: &Plan, worked: &CampaignOutcome, round: u8) -> Vec<Self> {
+    pub fn all(plan: &Plan, outcome: &CampaignOutcome, round: u8) -> Vec<Self> {
         let is_listed = plan.lists_runs();
-        let mut rows = Vec::with_capacity(worked.done.len());
+        let mut rows = Vec::with_capacity(outcome.done.len());
         let mut findings = BTreeSet::new();
         let mut pools = BTreeMap::<usize, CoveragePool>::new();
-        for (job, result) in &worked.done {
+        for (job, result) in &outcome.done {
             let known = findings.len();
             findings.extend(result.not_valid.iter().map(|found| (job.cell, &found.checker, found.verdict)));
             // The summary quotes only the first run with a finding. Unless that is a simulated violation, another attempt at
@@ -182,9 +182,9 @@ pub struct UnreachedCoveragePoints(BTreeMap<String, Vec<String>>);
 
 impl UnreachedCoveragePoints {
     /// Collects the coverage points that no finished job reached.
-    pub fn new(plan: &Plan, worked: &CampaignOutcome) -> Self {
+    pub fn new(plan: &Plan, outcome: &CampaignOutcome) -> Self {
         let mut merged = Self::default();
-        for (job, result) in &worked.done {
+        for (job, result) in &outcome.done {
             if let Some((cell, points)) = plan.cell(*job).zip(result.not_reached.as_ref()) {
                 merged.add(&cell.plan.target, points);
             }
@@ -256,11 +256,11 @@ mod tests {
                 JobResult { verdict: Verdict::Invalid, not_valid: vec![found], metrics, ..failed },
             )
         };
-        let worked = CampaignOutcome {
+        let outcome = CampaignOutcome {
             done: [(1, "a"), (2, "a"), (3, "b")].map(invalid).into(),
             ended: CampaignStopReason::All,
         };
-        let text = serde_json::to_string(&JobSummary::all(&plan, &worked, 0)).unwrap();
+        let text = serde_json::to_string(&JobSummary::all(&plan, &outcome, 0)).unwrap();
         for needless in ["why 2", "again 2", "kind 2", "details"] {
             assert!(!text.contains(needless), "{text}");
         }

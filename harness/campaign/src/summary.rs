@@ -182,14 +182,14 @@ pub struct Run {
 
 impl Summary {
     /// Summarizes the results of a plan.
-    pub fn new(plan: &Plan, record: &PlanRecord, worked: &CampaignOutcome) -> Self {
-        let plan = &plan.closed(worked);
-        let rows = JobSummary::all(plan, worked, 0);
-        let not_reached = UnreachedCoveragePoints::new(plan, worked);
+    pub fn new(plan: &Plan, record: &PlanRecord, outcome: &CampaignOutcome) -> Self {
+        let plan = &plan.closed(outcome);
+        let rows = JobSummary::all(plan, outcome, 0);
+        let not_reached = UnreachedCoveragePoints::new(plan, outcome);
         Self::from_results(
             plan,
             record,
-            Results { rows, not_reached, ended: worked.ended.clone(), gaps: Vec::new() },
+            Results { rows, not_reached, ended: outcome.ended.clone(), gaps: Vec::new() },
         )
     }
 

@@ -89,14 +89,14 @@ pub struct CampaignRunner<'a> {
     /// Runs one job.
     pub executor: &'a dyn JobExecutor,
     /// Receives the progress.
-    pub watcher: &'a dyn CampaignObserver,
+    pub observer: &'a dyn CampaignObserver,
     /// Returns true to stop the campaign gracefully.
     pub stop: &'a (dyn Fn() -> bool + Sync),
 }
 
 /// The jobs of a campaign, as a source for the pool.
 struct Queue<'a> {
-    work: &'a CampaignRunner<'a>,
+    runner: &'a CampaignRunner<'a>,
     limits: Limits,
     /// The threads of the jobs also write to the journal, when their runs get a directory.
     journal: &'a Mutex<Journal>,
@@ -126,21 +126,21 @@ impl CampaignRunner<'_> {
         &self,
         jobs: &[Job],
         journal: Journal,
-        past: &JournalState,
+        journal_state: &JournalState,
         limits: Limits,
     ) -> Result<CampaignOutcome, CampaignError> {
         let mut journal = journal;
-        self.mark_abandoned(&mut journal, past)?;
+        self.mark_abandoned(&mut journal, journal_state)?;
         let journal = Mutex::new(journal);
 
-        let done_before = self.done_before(past);
+        let done_before = self.done_before(journal_state);
         let mut waiting = Vec::from_iter(jobs.iter().filter_map(|job| self.first_undone(*job, &done_before)));
         waiting.sort_by_key(|job| !self.cell(*job).plan.is_simulated());
         let left: Vec<&Cell> = waiting.iter().map(|job| self.cell(*job)).collect();
-        self.watcher.starts(jobs.len(), &left, limits);
+        self.observer.starts(jobs.len(), &left, limits);
 
         let mut queue = Queue {
-            work: self,
+            runner: self,
             limits,
             journal: &journal,
             waiting: waiting.into(),
@@ -190,8 +190,12 @@ impl CampaignRunner<'_> {
     }
 
     /// Marks the jobs that were running when an earlier process died.
-    fn mark_abandoned(&self, journal: &mut Journal, past: &JournalState) -> Result<(), CampaignError> {
-        for ((cell, seed), directory) in &past.begun {
+    fn mark_abandoned(
+        &self,
+        journal: &mut Journal,
+        journal_state: &JournalState,
+    ) -> Result<(), CampaignError> {
+        for ((cell, seed), directory) in &journal_state.begun {
             if let Some(directory) = directory {
                 let marked = self.executor.abandon(directory);
                 marked.map_err(|why| CampaignError::Mark {
@@ -207,12 +211,12 @@ impl CampaignRunner<'_> {
     }
 
     /// The results of earlier processes, by the jobs of this plan.
-    fn done_before(&self, past: &JournalState) -> BTreeMap<Job, JobResult> {
+    fn done_before(&self, journal_state: &JournalState) -> BTreeMap<Job, JobResult> {
         let mut done = BTreeMap::new();
         for (at, cell) in self.plan.cells.iter().enumerate() {
             for range in cell.plan.seeds.ranges() {
                 let keys = (cell.name.clone(), range.start)..(cell.name.clone(), range.end);
-                for ((_, seed), result) in past.done.range(keys) {
+                for ((_, seed), result) in journal_state.done.range(keys) {
                     done.insert(Job { cell: at, seed: *seed }, result.clone());
                 }
             }
@@ -232,30 +236,30 @@ impl JobSource for Queue<'_> {
 
     fn next_job(&mut self) -> Result<Option<Job>, CampaignError> {
         let Some(&job) = self.waiting.front() else { return Ok(None) };
-        let cell = self.work.cell(job);
+        let cell = self.runner.cell(job);
         if self.ended.is_some() || cell.plan.is_simulated() != self.is_simulating {
             return Ok(None);
         }
-        if (self.work.stop)() {
+        if (self.runner.stop)() {
             self.ended = Some(CampaignStopReason::Interrupted);
             return Ok(None);
         }
         // The time for simulated tests ends earlier than that for real tests, which may still begin.
         if self.limits.is_over(self.is_simulating) {
             self.is_out_of_time = true;
-            self.waiting.retain(|job| self.work.cell(*job).plan.is_simulated() != self.is_simulating);
+            self.waiting.retain(|job| self.runner.cell(*job).plan.is_simulated() != self.is_simulating);
             return Ok(None);
         }
 
         self.waiting.pop_front();
         self.continue_open_range(job);
         add_line(self.journal, &JournalEntry::Begun { cell: cell.name.clone(), seed: job.seed })?;
-        self.work.watcher.begun(cell, job);
+        self.runner.observer.begun(cell, job);
         Ok(Some(job))
     }
 
     fn finish(&mut self, job: Job, outcome: JobOutcome) -> Result<(), CampaignError> {
-        let cell = self.work.cell(job);
+        let cell = self.runner.cell(job);
         let name = cell.name.clone();
         match outcome {
             JobOutcome::Done(result) => {
@@ -263,17 +267,17 @@ impl JobSource for Queue<'_> {
                     self.journal,
                     &JournalEntry::Done { cell: name, seed: job.seed, result: result.clone() },
                 )?;
-                self.work.watcher.done(cell, job, &result);
+                self.runner.observer.done(cell, job, &result);
                 self.add_result(job, *result);
             }
             JobOutcome::DiskFull(full) => {
                 // The journal lists the job as begun, so the next process abandons its run and repeats it.
-                self.work.watcher.interrupted(cell, job);
+                self.runner.observer.interrupted(cell, job);
                 return Err(CampaignError::DiskFull(full));
             }
             JobOutcome::Interrupted(directory) => {
                 add_line(self.journal, &JournalEntry::Abandoned { cell: name, seed: job.seed, directory })?;
-                self.work.watcher.interrupted(cell, job);
+                self.runner.observer.interrupted(cell, job);
                 self.ended = Some(CampaignStopReason::Interrupted);
             }
         }
@@ -284,22 +288,23 @@ impl JobSource for Queue<'_> {
 impl Queue<'_> {
     /// Queues the next seed of a range without an end, after the other jobs of this phase, so that closed ranges finish first.
     fn continue_open_range(&mut self, begun: Job) {
-        if self.work.cell(begun).plan.seeds.open_start().is_none() || self.done.len() as u64 >= Plan::MAX_JOBS
+        if self.runner.cell(begun).plan.seeds.open_start().is_none()
+            || self.done.len() as u64 >= Plan::MAX_JOBS
         {
             return;
         }
         let next = Job { seed: begun.seed.saturating_add(1), ..begun };
-        if let Some(next) = self.work.first_undone(next, &self.done) {
+        if let Some(next) = self.runner.first_undone(next, &self.done) {
             let position = self
                 .waiting
-                .partition_point(|job| self.work.cell(*job).plan.is_simulated() == self.is_simulating);
+                .partition_point(|job| self.runner.cell(*job).plan.is_simulated() == self.is_simulating);
             self.waiting.insert(position, next);
         }
     }
 
     /// Keeps the result of a job, and ends its cell or the campaign if the result calls for that.
     fn add_result(&mut self, job: Job, result: JobResult) {
-        let cell = self.work.cell(job);
+        let cell = self.runner.cell(job);
         let is_detected = cell.is_detected_by(&result.not_valid);
         match cell.expected_violation() {
             // A rate needs all seeds. Without a rate, the first violation is enough.
@@ -325,14 +330,14 @@ impl Queue<'_> {
         let before = self.waiting.len();
         self.waiting.retain(|job| job.cell != last.cell || job.seed < last.seed);
         let skipped = (before - self.waiting.len()) as u64;
-        self.work.watcher.skipped(self.work.cell(last), skipped);
+        self.runner.observer.skipped(self.runner.cell(last), skipped);
         skipped
     }
 
     fn conclude(self, jobs: &[Job]) -> CampaignOutcome {
         let ended = match self.ended {
             // A range without an end is finished when its budget is.
-            Some(ended) if self.work.plan.open_cell().is_some() => ended,
+            Some(ended) if self.runner.plan.open_cell().is_some() => ended,
             _ if jobs.iter().all(|job| self.done.contains_key(job)) => CampaignStopReason::All,
             Some(ended) => ended,
             None if self.is_out_of_time => CampaignStopReason::OutOfTime,

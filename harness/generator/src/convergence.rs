@@ -372,7 +372,7 @@ impl<'w> ConvergenceReads<'w> {
     }
 
     fn divergence(&self) -> Option<ReplicaDivergence> {
-        let mut found: Option<ReplicaDivergence> = None;
+        let mut divergence: Option<ReplicaDivergence> = None;
         for (read, slots) in self.reads.iter().zip(self.slots.chunks(self.copies)) {
             let mut by_state: BTreeMap<u64, Vec<String>> = BTreeMap::new();
             for slot in slots {
@@ -384,11 +384,11 @@ impl<'w> ConvergenceReads<'w> {
             }
             let mut groups = Vec::from_iter(by_state.into_values());
             groups.sort_by(|first, second| first.len().cmp(&second.len()).then(first.cmp(second)));
-            found
+            divergence
                 .get_or_insert_with(|| ReplicaDivergence { reads: 0, example: describe(read), groups })
                 .reads += 1;
         }
-        found
+        divergence
     }
 }
 

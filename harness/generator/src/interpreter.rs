@@ -109,7 +109,7 @@ pub struct Interpreter<'g> {
     /// The generator of the current phase.
     source: Option<Source<'g>>,
     /// Reads that come before the operations of the source.
-    aim: Option<StaleReadProbes>,
+    stale_read_probes: Option<StaleReadProbes>,
     /// The keys that were read. `None` unless [`Interpreter::track_reads`] was called.
     reads: Option<FinalReadRound>,
     /// True if the phase invokes no more operations. Its generator still gets the completions.
@@ -117,7 +117,7 @@ pub struct Interpreter<'g> {
     /// The kinds of operation that the phase has invoked.
     kinds: BTreeMap<&'static str, InvokedKind>,
     /// Whether any operation in this phase received a response.
-    was_answered: bool,
+    has_response: bool,
     /// The start of the phase on the driver's clock. The times of the generator count from here.
     phase_start: u64,
     burst: Burst,
@@ -133,11 +133,11 @@ impl<'g> Interpreter<'g> {
             threads: (0..threads).map(state).collect(),
             free: (0..threads).collect(),
             source: None,
-            aim: None,
+            stale_read_probes: None,
             reads: None,
             is_over: true,
             kinds: BTreeMap::new(),
-            was_answered: false,
+            has_response: false,
             phase_start: 0,
             burst: Burst::default(),
             skipped_ns: 0,
@@ -185,8 +185,8 @@ impl<'g> Interpreter<'g> {
         self.burst = Burst::default();
         self.skipped_ns = 0;
         self.is_over = false;
-        self.was_answered = false;
-        self.aim = None;
+        self.has_response = false;
+        self.stale_read_probes = None;
         self.kinds.clear();
     }
 
@@ -198,13 +198,13 @@ impl<'g> Interpreter<'g> {
 
     /// Adds targeted reads to the current phase.
     pub fn add_targeted_reads(&mut self, reads: StaleReadProbes) {
-        self.aim = Some(reads);
+        self.stale_read_probes = Some(reads);
     }
 
     /// Returns the current phase's targeted reads, if any. The driver notifies them of every request and
     /// acknowledged write.
     pub fn targeted_reads(&mut self) -> Option<&mut StaleReadProbes> {
-        self.aim.as_mut()
+        self.stale_read_probes.as_mut()
     }
 
     /// Starts tracking which keys are read. Tracking continues across phases.
@@ -234,7 +234,7 @@ impl<'g> Interpreter<'g> {
 
     /// Returns true if the last phase invoked operations but received no responses.
     pub fn got_no_response(&self) -> bool {
-        !self.kinds.is_empty() && !self.was_answered
+        !self.kinds.is_empty() && !self.has_response
     }
 
     /// Ends the phase: stops invoking operations and lets in-flight ones complete.
@@ -260,8 +260,8 @@ impl<'g> Interpreter<'g> {
 
         // Targeted reads take priority over generated operations. They use the last free thread, because many
         // generators prefer the first.
-        if let Some(aim) = &mut self.aim
-            && let Some((read, node)) = aim.take(last_free)
+        if let Some(stale_read_probes) = &mut self.stale_read_probes
+            && let Some((read, node)) = stale_read_probes.take(last_free)
         {
             let mut invocation = self.open(read, last_free, time);
             invocation.node = Some(node);
@@ -336,13 +336,13 @@ impl<'g> Interpreter<'g> {
         self.free.insert(position, thread);
 
         // Report the completion to everything that tracks the phase, and finally to the generator.
-        if let Some(aim) = &mut self.aim {
-            aim.note_end(thread);
+        if let Some(stale_read_probes) = &mut self.stale_read_probes {
+            stale_read_probes.note_end(thread);
         }
         if let Some(reads) = &mut self.reads {
             reads.note(&op, kind);
         }
-        self.was_answered |= event.is_response();
+        self.has_response |= event.is_response();
         if let Some(Source::Probe(probe)) = &mut self.source {
             probe.count(now_ns.saturating_sub(self.phase_start), thread, &event);
         }

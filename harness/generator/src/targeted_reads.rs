@@ -156,51 +156,51 @@ mod tests {
     const READER: Thread = 9;
 
     /// The numbers of the nodes that are asked after a write at n1 under this leader. The last of them does not answer.
-    fn asked(aim: &mut StaleReadProbes, leader: Option<u16>) -> Vec<usize> {
-        aim.note_request(WRITER, NodeId::new(1));
-        aim.note_write(WRITER, &Op { f: "read", key: None, value: Value::Null }, leader.map(NodeId::new));
-        aim.note_end(WRITER);
-        std::iter::from_fn(|| aim.take(READER)).map(|(_, node)| node.index() + 1).collect()
+    fn asked(probes: &mut StaleReadProbes, leader: Option<u16>) -> Vec<usize> {
+        probes.note_request(WRITER, NodeId::new(1));
+        probes.note_write(WRITER, &Op { f: "read", key: None, value: Value::Null }, leader.map(NodeId::new));
+        probes.note_end(WRITER);
+        std::iter::from_fn(|| probes.take(READER)).map(|(_, node)| node.index() + 1).collect()
     }
 
     #[test]
     fn the_first_writes_under_a_new_leader_are_read_from_the_old_one_first() {
-        let mut aim = StaleReadProbes::new(NodeId::all(3), Some(NodeId::new(3)));
-        assert!(asked(&mut aim, Some(3)).is_empty() && asked(&mut aim, None).is_empty());
+        let mut probes = StaleReadProbes::new(NodeId::all(3), Some(NodeId::new(3)));
+        assert!(asked(&mut probes, Some(3)).is_empty() && asked(&mut probes, None).is_empty());
         for _ in 0..WRITES {
-            assert_eq!(asked(&mut aim, Some(2)), [3, 1, 2]);
+            assert_eq!(asked(&mut probes, Some(2)), [3, 1, 2]);
         }
-        assert!(asked(&mut aim, Some(2)).is_empty());
-        assert_eq!(asked(&mut aim, Some(1)), [2, 1, 3]);
+        assert!(asked(&mut probes, Some(2)).is_empty());
+        assert_eq!(asked(&mut probes, Some(1)), [2, 1, 3]);
     }
 
     #[test]
     fn a_node_whose_request_was_overtaken_gets_one_read_at_a_time() {
-        let mut aim = StaleReadProbes::new(NodeId::all(3), None);
-        aim.note_request(1, NodeId::new(1));
-        aim.note_request(2, NodeId::new(3));
-        assert_eq!(asked(&mut aim, None), [3]);
-        assert!(asked(&mut aim, None).is_empty());
-        aim.note_end(READER);
-        assert_eq!(asked(&mut aim, None), [3]);
-        aim.note_end(READER);
-        aim.note_end(2);
-        assert!(asked(&mut aim, None).is_empty());
+        let mut probes = StaleReadProbes::new(NodeId::all(3), None);
+        probes.note_request(1, NodeId::new(1));
+        probes.note_request(2, NodeId::new(3));
+        assert_eq!(asked(&mut probes, None), [3]);
+        assert!(asked(&mut probes, None).is_empty());
+        probes.note_end(READER);
+        assert_eq!(asked(&mut probes, None), [3]);
+        probes.note_end(READER);
+        probes.note_end(2);
+        assert!(asked(&mut probes, None).is_empty());
     }
 
     #[test]
     fn an_audit_reads_what_its_node_has_not_been_asked_for() {
-        let mut aim = StaleReadProbes::new(NodeId::all(3), None).with_audits();
+        let mut probes = StaleReadProbes::new(NodeId::all(3), None).with_audits();
         let mut write_and_audit = |key: u64, leader: u16| {
-            aim.note_request(WRITER, NodeId::new(1));
-            aim.note_write(WRITER, &Op { f: "read", key: Some(key.into()), value: Value::Null }, None);
-            aim.note_end(WRITER);
-            aim.audit(Some(NodeId::new(leader)));
+            probes.note_request(WRITER, NodeId::new(1));
+            probes.note_write(WRITER, &Op { f: "read", key: Some(key.into()), value: Value::Null }, None);
+            probes.note_end(WRITER);
+            probes.audit(Some(NodeId::new(leader)));
             let mut keys = Vec::new();
-            while let Some((read, node)) = aim.take(READER) {
+            while let Some((read, node)) = probes.take(READER) {
                 assert_eq!(node, NodeId::new(leader));
                 keys.extend(read.key.and_then(|key| key.as_u64()));
-                aim.note_end(READER);
+                probes.note_end(READER);
             }
             keys
         };
@@ -211,9 +211,9 @@ mod tests {
 
     #[test]
     fn a_later_request_is_not_overtaken() {
-        let mut aim = StaleReadProbes::new(NodeId::all(3), None);
-        aim.note_request(WRITER, NodeId::new(1));
-        aim.note_request(1, NodeId::new(2));
-        assert!(asked(&mut aim, None).is_empty());
+        let mut probes = StaleReadProbes::new(NodeId::all(3), None);
+        probes.note_request(WRITER, NodeId::new(1));
+        probes.note_request(1, NodeId::new(2));
+        assert!(asked(&mut probes, None).is_empty());
     }
 }

@@ -161,8 +161,8 @@ impl Completion {
 /// Why there is no valid reply, and whether the operation certainly had no effect.
 fn reason(reply: Reply) -> (bool, OpError) {
     match reply {
-        Reply::Response(answer) => {
-            (false, OpError::with_text(Completion::UNEXPECTED_RESPONSE, answer.to_string()))
+        Reply::Response(response) => {
+            (false, OpError::with_text(Completion::UNEXPECTED_RESPONSE, response.to_string()))
         }
         Reply::Refused(ErrorReply { code, text }) => (code.is_definite(), refusal_error(code, text)),
         Reply::NotSent(error) => (true, error),

@@ -28,7 +28,7 @@ pub(crate) struct LabelPosition {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Rows {
     /// One label for each span, in the same order.
-    pub placed: Vec<LabelPosition>,
+    pub positions: Vec<LabelPosition>,
     /// The number of rows.
     pub count: usize,
 }
@@ -64,8 +64,8 @@ pub(crate) fn stagger(spans: &[Span], edge: f64, size: f64) -> Rows {
         return short;
     }
     let mut bare = place(spans, edge, size, |_| String::new());
-    for placed in &mut bare.placed {
-        placed.row = placed.row.min(MAX_ROWS - 1);
+    for position in &mut bare.positions {
+        position.row = position.row.min(MAX_ROWS - 1);
     }
     bare.count = bare.count.min(MAX_ROWS);
     bare
@@ -74,7 +74,7 @@ pub(crate) fn stagger(spans: &[Span], edge: f64, size: f64) -> Rows {
 /// Places the labels by first fit.
 fn place(spans: &[Span], edge: f64, size: f64, text: impl Fn(&Span) -> String) -> Rows {
     let mut ends: Vec<f64> = Vec::new();
-    let mut placed = Vec::with_capacity(spans.len());
+    let mut positions = Vec::with_capacity(spans.len());
     for span in spans {
         let text = text(span);
         let width = text_width(&text, size);
@@ -85,9 +85,9 @@ fn place(spans: &[Span], edge: f64, size: f64, text: impl Fn(&Span) -> String) -
             Some(taken) => *taken = end,
             None => ends.push(end),
         }
-        placed.push(LabelPosition { row, text_left, text });
+        positions.push(LabelPosition { row, text_left, text });
     }
-    Rows { placed, count: ends.len() }
+    Rows { positions, count: ends.len() }
 }
 
 #[cfg(test)]
@@ -104,8 +104,8 @@ mod tests {
             (0..40).map(|at| span(f64::from(at) * 25.0, f64::from(at) * 25.0 + 40.0, "kill n2")).collect();
         let rows = stagger(&spans, 1000.0, 11.0);
         assert!(rows.count <= MAX_ROWS);
-        for (a, first) in rows.placed.iter().enumerate() {
-            for second in &rows.placed[a + 1..] {
+        for (a, first) in rows.positions.iter().enumerate() {
+            for second in &rows.positions[a + 1..] {
                 let apart = first.text_left + text_width(&first.text, 11.0) <= second.text_left;
                 assert!(first.row != second.row || apart, "{first:?} {second:?}");
             }
@@ -115,7 +115,7 @@ mod tests {
     #[test]
     fn a_label_at_the_edge_moves_to_the_left() {
         let rows = stagger(&[span(990.0, 1000.0, "partition halves")], 1000.0, 11.0);
-        assert!(rows.placed[0].text_left + text_width("partition halves", 11.0) <= 1000.0);
+        assert!(rows.positions[0].text_left + text_width("partition halves", 11.0) <= 1000.0);
     }
 
     #[test]
@@ -126,8 +126,8 @@ mod tests {
                 .collect()
         };
         let short = stagger(&close(90, 10.0), 1000.0, 11.0);
-        assert!(short.count <= MAX_ROWS && short.placed.iter().all(|placed| placed.text == "#1"));
+        assert!(short.count <= MAX_ROWS && short.positions.iter().all(|position| position.text == "#1"));
         let bare = stagger(&close(900, 1.0), 1000.0, 11.0);
-        assert!(bare.count <= MAX_ROWS && bare.placed.iter().all(|placed| placed.text.is_empty()));
+        assert!(bare.count <= MAX_ROWS && bare.positions.iter().all(|position| position.text.is_empty()));
     }
 }

@@ -104,7 +104,7 @@ impl Reporter<'_> {
         {
             pcapng::write(&directory.join(pcapng::FILE), capture, &loaded.nodes())?;
         }
-        for plot in plots.iter().chain(sections.iter().flat_map(|section| &section.drawn.plots)) {
+        for plot in plots.iter().chain(sections.iter().flat_map(|section| &section.rendered.plots)) {
             write(&directory.join(plot.file), &plot.stand_alone())?;
         }
         if let Some(visualization) = &loaded.visualization {
@@ -141,7 +141,7 @@ impl Reporter<'_> {
         let loaded = LoadedRun::read(run);
         let mut plots = plots::all(&loaded)?;
         for section in section::VisibleSection::all(&loaded, self.sections)? {
-            plots.extend(section.drawn.plots);
+            plots.extend(section.rendered.plots);
         }
         Ok(plots)
     }

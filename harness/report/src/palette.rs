@@ -91,14 +91,14 @@ pub(crate) fn style(rules: &str) -> String {
 /// A plot with its colours replaced by variables. Only whole attributes match, and quotes in text are
 /// escaped, so text is never touched.
 pub(crate) fn with_variables(svg: &str) -> String {
-    ALL.iter().fold(svg.to_owned(), |svg, ink| {
-        svg.replace(&format!("\"{}\"", ink.hex()), &format!("\"{}\"", ink.variable()))
+    ALL.iter().fold(svg.to_owned(), |svg, colour| {
+        svg.replace(&format!("\"{}\"", colour.hex()), &format!("\"{}\"", colour.variable()))
     })
 }
 
 /// Returns a fault's colour, determined by whichever of its effects comes first in this list.
 pub(crate) fn fault(fault: &FaultWindow) -> ThemeColour {
-    const INKS: [(FaultEffect, ThemeColour); 11] = [
+    const FAULT_COLOURS: [(FaultEffect, ThemeColour); 11] = [
         (FaultEffect::ChangesMembers, OTHER),
         (FaultEffect::ChangesVersion, OTHER),
         (FaultEffect::DisturbsDisk, OTHER),
@@ -111,7 +111,7 @@ pub(crate) fn fault(fault: &FaultWindow) -> ThemeColour {
         (FaultEffect::DelaysMessages, DELAY),
         (FaultEffect::ReordersMessages, LOSS),
     ];
-    INKS.into_iter().find(|(effect, _)| fault.has(*effect)).map_or(OTHER, |(_, ink)| ink)
+    FAULT_COLOURS.into_iter().find(|(effect, _)| fault.has(*effect)).map_or(OTHER, |(_, colour)| colour)
 }
 
 /// The colour of an operation: fixed for common names, else by its `position` among the names.
@@ -130,7 +130,7 @@ mod tests {
 
     #[test]
     fn the_light_colours_are_distinct() {
-        let light: std::collections::BTreeSet<u32> = ALL.iter().map(|ink| ink.light).collect();
+        let light: std::collections::BTreeSet<u32> = ALL.iter().map(|colour| colour.light).collect();
         assert_eq!(light.len(), ALL.len());
     }
 

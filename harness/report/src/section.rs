@@ -60,7 +60,7 @@ pub struct RenderedSection {
 /// A section for which the run has data.
 pub(crate) struct VisibleSection {
     section: Section,
-    pub drawn: RenderedSection,
+    pub rendered: RenderedSection,
 }
 
 impl VisibleSection {
@@ -74,8 +74,8 @@ impl VisibleSection {
             end_ns: loaded.end_ns,
         };
         let draw = |section: &Section| {
-            let drawn = (section.draw)(&run).transpose()?;
-            Some(drawn.map(|drawn| Self { section: *section, drawn }))
+            let rendered = (section.draw)(&run).transpose()?;
+            Some(rendered.map(|rendered| Self { section: *section, rendered }))
         };
         sections.iter().filter_map(draw).collect()
     }
@@ -90,7 +90,7 @@ impl VisibleSection {
         html! {
             section id=(self.section.id) {
                 h2 { (self.section.heading) }
-                (self.drawn.body)
+                (self.rendered.body)
             }
         }
     }

@@ -30,7 +30,7 @@ struct Changes {
     /// The last sample of each node.
     last: BTreeMap<NodeId, NumberedSample>,
     /// The last response from each node that has since gone silent.
-    last_answers: BTreeMap<NodeId, NumberedSample>,
+    last_responses: BTreeMap<NodeId, NumberedSample>,
 }
 
 impl Changes {
@@ -44,16 +44,16 @@ impl Changes {
             self.kept.push((self.count, StatusSample { time: sample.time, node, status, pid: None }));
         }
         if sample.status.is_some() {
-            self.last_answers.remove(&node);
-        } else if let Some(answer) = before.filter(|(_, before)| before.status.is_some()) {
-            self.last_answers.insert(node, answer);
+            self.last_responses.remove(&node);
+        } else if let Some(response) = before.filter(|(_, before)| before.status.is_some()) {
+            self.last_responses.insert(node, response);
         }
         self.last.insert(node, (self.count, sample));
         self.count += 1;
     }
 
     fn finish(mut self) -> Vec<StatusSample> {
-        self.kept.extend(self.last_answers.into_values().chain(self.last.into_values()));
+        self.kept.extend(self.last_responses.into_values().chain(self.last.into_values()));
         // The sort is stable, so a whole sample comes after its short form.
         self.kept.sort_by_key(|(at, _)| *at);
         self.kept.into_iter().map(|(_, sample)| sample).collect()
@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn changes_are_kept_and_the_last_answer_keeps_its_fields() {
+    fn changes_are_kept_and_the_last_response_keeps_its_fields() {
         let terms = [Some(1), Some(1), None, None, Some(1), Some(2), Some(2), Some(2), None, None, None];
         let mut changes = Changes::default();
         for (time, term) in (0..).zip(terms) {

@@ -92,10 +92,10 @@ fn headline(loaded: &LoadedRun, explanation: Option<&Explanation<'_>>) -> String
     match (&loaded.verdict, explanation) {
         (None, _) => "none: the run was not judged".to_owned(),
         // An invariant has only this kind of finding.
-        (_, Some(told)) if told.finding.kind == verdict::Finding::GENERIC_KIND => {
-            format!("INVALID: violation of {}", told.checker)
+        (_, Some(explanation)) if explanation.finding.kind == verdict::Finding::GENERIC_KIND => {
+            format!("INVALID: violation of {}", explanation.checker)
         }
-        (_, Some(told)) => format!("INVALID: {} ({})", told.finding.kind, told.checker),
+        (_, Some(explanation)) => format!("INVALID: {} ({})", explanation.finding.kind, explanation.checker),
         (Some(verdict), _) if verdict.valid == verdict::Verdict::Valid => {
             format!("VALID: {}", what_held(loaded, verdict))
         }
@@ -228,11 +228,11 @@ fn fault_limits(verdict: &TestVerdict) -> Vec<String> {
 }
 
 fn not_compared(verdict: &TestVerdict) -> Option<String> {
-    let gaps: StatusCheckCaveats = verdict.get(STATUS)?;
+    let caveats: StatusCheckCaveats = verdict.get(STATUS)?;
     [
-        (gaps.states_not_compared, "replica states were not compared"),
-        (gaps.state_left_out, "not all replicas were compared"),
-        (gaps.doubtful_leader, "one status report was ignored"),
+        (caveats.states_not_compared, "replica states were not compared"),
+        (caveats.state_left_out, "not all replicas were compared"),
+        (caveats.doubtful_leader, "one status report was ignored"),
     ]
     .into_iter()
     .find_map(|(why, what)| Some(format!("note        {what}: {}", one_line(&why?))))

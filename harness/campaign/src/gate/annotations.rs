@@ -8,17 +8,17 @@ use ordalia_history::verdict::Verdict;
 use crate::gate::issue::{GateIssue, GateReport};
 use crate::gate::issue_text::{IssueText, short};
 
-/// Returns one annotation per concern: an error for a regression, or a warning for an unknown result.
+/// Returns one annotation per issue: an error for a regression, or a warning for an unknown result.
 pub fn annotations(report: &GateReport) -> Vec<String> {
-    report.concerns.iter().map(annotation).collect()
+    report.issues.iter().map(annotation).collect()
 }
 
 fn annotation(issue: &GateIssue) -> String {
-    let words = IssueText::new(issue);
+    let text = IssueText::new(issue);
     let level = if issue.verdict() == Verdict::Invalid { "error" } else { "warning" };
-    let reproduce = words.reproduce.map(|command| format!("\nto reproduce: {command}")).unwrap_or_default();
-    let message = format!("{}: {}{reproduce}", issue.cell(), short(&words.why, 1000));
-    format!("::{level} title={}::{}", property(&words.title), data(&message))
+    let reproduce = text.reproduce.map(|command| format!("\nto reproduce: {command}")).unwrap_or_default();
+    let message = format!("{}: {}{reproduce}", issue.cell(), short(&text.why, 1000));
+    format!("::{level} title={}::{}", property(&text.title), data(&message))
 }
 
 fn data(text: &str) -> String {
@@ -36,9 +36,9 @@ mod tests {
 
     #[test]
     fn a_violation_is_an_error_on_one_line() {
-        let mut found = GateReport::default();
-        found.concerns.push(new_violation("sim raft-kv", "linearizable", "key k: 50 %\nstale"));
-        let lines = annotations(&found);
+        let mut report = GateReport::default();
+        report.issues.push(new_violation("sim raft-kv", "linearizable", "key k: 50 %\nstale"));
+        let lines = annotations(&report);
         assert_eq!(
             lines,
             [concat!(

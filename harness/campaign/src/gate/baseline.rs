@@ -265,24 +265,29 @@ impl Baseline {
 impl CellBaseline {
     /// Builds a cell's baseline from its runs. `reason` returns the
     /// justification for accepting a violation. Violations without one are omitted, and are treated as new.
-    pub fn new(ran: &CellRuns<'_>, reason: impl Fn(&Finding) -> Option<String>) -> Self {
+    pub fn new(cell_runs: &CellRuns<'_>, reason: impl Fn(&Finding) -> Option<String>) -> Self {
         let mut cell = Self {
-            ran: ran.count(),
-            failed: ran.failed(),
-            controller_delay_us: ran.runs.values().flatten().filter_map(|run| controller_delay_us(run)).min(),
-            strength: TestStrength::new(ran),
+            ran: cell_runs.count(),
+            failed: cell_runs.failed(),
+            controller_delay_us: cell_runs
+                .runs
+                .values()
+                .flatten()
+                .filter_map(|run| controller_delay_us(run))
+                .min(),
+            strength: TestStrength::new(cell_runs),
             ..Self::default()
         };
-        for finding in ran.violations() {
+        for finding in cell_runs.violations() {
             let Some(reason) = reason(&finding) else { continue };
-            cell.known.push(KnownFinding::new(ran, &finding, reason));
+            cell.known.push(KnownFinding::new(cell_runs, &finding, reason));
         }
-        for run in ran.runs.values().flatten().filter(|run| run.verdict == Verdict::Invalid) {
+        for run in cell_runs.runs.values().flatten().filter(|run| run.verdict == Verdict::Invalid) {
             let undecided = run.not_valid.iter().filter(|checked| checked.verdict == Verdict::Unknown);
             cell.undecided_by_violations.extend(undecided.map(|checked| checked.checker.clone()));
         }
         for metric in Metric::ALL {
-            let values = ran.values(|run| metric.measure(run));
+            let values = cell_runs.values(|run| metric.measure(run));
             if !values.is_empty() {
                 cell.metrics.insert(metric, values);
             }
@@ -292,11 +297,13 @@ impl CellBaseline {
 
     /// Returns the reason for accepting a violation in new runs. Returns `None` if the violation is not
     /// known, has a new kind, or appears to have become more frequent or larger.
-    pub fn reason(&self, ran: &CellRuns<'_>, finding: &Finding) -> Option<&str> {
+    pub fn reason(&self, cell_runs: &CellRuns<'_>, finding: &Finding) -> Option<&str> {
         let known = self.find(&finding.checker)?;
-        let is_worse =
-            known.changes(ran, finding).iter().any(|(_, change)| change.decision >= Decision::Suspected);
-        (known.new_kind(ran, finding).is_none() && !is_worse).then_some(known.reason.as_str())
+        let is_worse = known
+            .changes(cell_runs, finding)
+            .iter()
+            .any(|(_, change)| change.decision >= Decision::Suspected);
+        (known.new_kind(cell_runs, finding).is_none() && !is_worse).then_some(known.reason.as_str())
     }
 
     /// Returns the known violation for a checker.

@@ -45,16 +45,16 @@ pub fn compare(
         // A cell without a baseline has no known findings and no metrics to compare.
         let nothing = CellBaseline::default();
         let baseline = baseline.cells.get(all.name()).unwrap_or(&nothing);
-        let ran = &all.without_stalled();
-        let measured = &ran.filter(|run| !is_overloaded(run, baseline));
+        let cell_runs = &all.without_stalled();
+        let measured = &cell_runs.filter(|run| !is_overloaded(run, baseline));
         let mut comparison = Comparison {
             all,
-            ran,
+            cell_runs,
             measured,
             baseline,
             is_same_machine,
             report: &mut report,
-            concerns: Vec::new(),
+            issues: Vec::new(),
             changes: Vec::new(),
         };
         comparison.run();
@@ -71,10 +71,10 @@ pub fn compare(
     // One regression decides the gate, so the open questions need no answer.
     if report.verdict() == Verdict::Invalid {
         report.reruns.clear();
-        report.concerns.retain(|concern| !concern.needs_more_runs());
+        report.issues.retain(|issue| !issue.needs_more_runs());
     }
-    report.concerns.extend(summary.gaps.iter().cloned().map(GateIssue::Gap));
-    report.concerns.sort_by_key(|concern| std::cmp::Reverse(concern.verdict()));
+    report.issues.extend(summary.gaps.iter().cloned().map(GateIssue::Gap));
+    report.issues.sort_by_key(|issue| std::cmp::Reverse(issue.verdict()));
     report
 }
 
@@ -89,13 +89,13 @@ struct Comparison<'a> {
     /// Every run of the cell.
     all: &'a CellRuns<'a>,
     /// The runs whose verdicts describe the system.
-    ran: &'a CellRuns<'a>,
+    cell_runs: &'a CellRuns<'a>,
     /// The runs whose metrics describe the system.
     measured: &'a CellRuns<'a>,
     baseline: &'a CellBaseline,
     is_same_machine: bool,
     report: &'a mut GateReport,
-    concerns: Vec<GateIssue>,
+    issues: Vec<GateIssue>,
     changes: Vec<(String, Change)>,
 }
 
@@ -106,7 +106,7 @@ impl Comparison<'_> {
 
     fn run(&mut self) {
         if self.all.runs.is_empty() {
-            return self.concerns.push(GateIssue::NotRun { cell: self.cell() });
+            return self.issues.push(GateIssue::NotRun { cell: self.cell() });
         }
         if self.all.cell.cell.plan.is_deterministic() {
             let note = "runs in virtual time, so slowdowns in pure computation are not detected";
@@ -115,7 +115,7 @@ impl Comparison<'_> {
 
         // A run that ends at a new violation has bad metrics, and leaves other checkers undecided.
         self.compare_violations();
-        if self.concerns.iter().any(|concern| matches!(concern, GateIssue::NewFinding { .. })) {
+        if self.issues.iter().any(|issue| matches!(issue, GateIssue::NewFinding { .. })) {
             return;
         }
         self.check_unknown_verdicts();
@@ -136,13 +136,13 @@ impl Comparison<'_> {
         // A round has every seed, because repeating only the suspicious ones would bias the means.
         if self.needs_another_round() {
             self.report.reruns.extend(self.all.cell.cell.plan.seeds.iter().map(|seed| (cell.clone(), seed)));
-            for concern in &mut self.concerns {
-                if let GateIssue::Worse { is_cut_short, .. } = concern {
+            for issue in &mut self.issues {
+                if let GateIssue::Worse { is_cut_short, .. } = issue {
                     *is_cut_short = true;
                 }
             }
         }
-        self.report.concerns.extend(self.concerns);
+        self.report.issues.extend(self.issues);
         if self.all.runs.is_empty() {
             return;
         }
@@ -160,16 +160,16 @@ impl Comparison<'_> {
             return false;
         }
         // A cell that can no longer pass is continued only if it may still turn out to have regressed.
-        if self.concerns.iter().any(|concern| matches!(concern, GateIssue::NewFinding { .. })) {
+        if self.issues.iter().any(|issue| matches!(issue, GateIssue::NewFinding { .. })) {
             return self.changes.iter().any(|(_, change)| change.decision == Decision::Suspected);
         }
-        self.concerns.iter().any(GateIssue::needs_more_runs)
+        self.issues.iter().any(GateIssue::needs_more_runs)
     }
 
     /// Reports a finding that the baseline does not accept.
     fn add_finding(&mut self, finding: Finding, kind: Option<String>) {
         let target = self.all.cell.cell.plan.target.clone();
-        self.concerns.push(GateIssue::NewFinding {
+        self.issues.push(GateIssue::NewFinding {
             cell: self.cell(),
             target,
             finding,
@@ -181,9 +181,9 @@ impl Comparison<'_> {
     /// Records a comparison. `score` is higher for a worse run.
     fn add_change(&mut self, name: String, change: Change, score: impl Fn(&JobResult) -> f64) {
         if change.decision != Decision::Passed {
-            let runs = self.ran.runs[&change.worst_seed].iter();
+            let runs = self.cell_runs.runs[&change.worst_seed].iter();
             let worst = runs.max_by(|a, b| score(a).total_cmp(&score(b))).expect("the worst seed has a run");
-            self.concerns.push(GateIssue::Worse {
+            self.issues.push(GateIssue::Worse {
                 cell: self.cell(),
                 name: name.clone(),
                 change,
@@ -197,17 +197,17 @@ impl Comparison<'_> {
 
     /// Reports new violations, and accepted ones that have become more frequent or larger.
     fn compare_violations(&mut self) {
-        for finding in self.ran.violations() {
+        for finding in self.cell_runs.violations() {
             let Some(known) = self.baseline.find(&finding.checker) else {
                 self.add_finding(finding, None);
                 continue;
             };
-            if let Some(kind) = known.new_kind(self.ran, &finding) {
-                let of_kind = self.ran.finding(&known.checker, Verdict::Invalid, Some(&kind));
+            if let Some(kind) = known.new_kind(self.cell_runs, &finding) {
+                let of_kind = self.cell_runs.finding(&known.checker, Verdict::Invalid, Some(&kind));
                 self.add_finding(of_kind.expect("a run has this kind"), Some(kind));
                 continue;
             }
-            for (name, change) in known.changes(self.ran, &finding) {
+            for (name, change) in known.changes(self.cell_runs, &finding) {
                 self.add_change(name, change, |run| violation_size(run, &known.checker));
             }
             self.report.known.push(self.describe_known(&finding, known));
@@ -216,12 +216,12 @@ impl Comparison<'_> {
 
     /// Describes an accepted violation in one line, including its kinds that no longer occur.
     fn describe_known(&self, finding: &Finding, known: &KnownFinding) -> String {
-        let now = Proportion::new(finding.count, self.ran.count());
+        let now = Proportion::new(finding.count, self.cell_runs.count());
         let before = known.frequency();
-        let cell = self.ran.name();
+        let cell = self.cell_runs.name();
         let KnownFinding { checker, reason, .. } = known;
         let mut line = format!("{checker} is invalid in {now} runs of {cell} (baseline: {before}): {reason}");
-        let kinds_now = self.ran.kinds(finding);
+        let kinds_now = self.cell_runs.kinds(finding);
         for kind in known.kinds.keys().filter(|kind| !kinds_now.contains(*kind)) {
             line += &format!("; {kind} no longer occurs in any run");
         }
@@ -230,17 +230,17 @@ impl Comparison<'_> {
 
     /// Reports an accepted violation that no run has now.
     fn check_recurrence(&mut self, known: &KnownFinding) {
-        if self.ran.finding(&known.checker, Verdict::Invalid, None).is_some() {
+        if self.cell_runs.finding(&known.checker, Verdict::Invalid, None).is_some() {
             return;
         }
         let cell = self.cell();
-        let runs = self.ran.count();
+        let runs = self.cell_runs.count();
         let before = known.frequency();
         // Any change to the program changes all random choices in virtual time, so only native seeds keep their findings.
-        let has_reliable_seed = !self.ran.has_virtual_time() && known.has_reliable_seed();
+        let has_reliable_seed = !self.cell_runs.has_virtual_time() && known.has_reliable_seed();
         if has_reliable_seed || has_become_rare(before, Proportion::new(0, runs)) {
             let KnownFinding { checker, reason, .. } = known.clone();
-            self.concerns.push(GateIssue::MissingFinding { cell, checker, reason, runs });
+            self.issues.push(GateIssue::MissingFinding { cell, checker, reason, runs });
         } else {
             self.report.notes.push(format!(
                 "the {} finding in {cell} occurred in {before} runs before and in none of {runs} now, \
@@ -253,7 +253,7 @@ impl Comparison<'_> {
     /// Reports the first unknown verdict that neither other runs nor an accepted violation can excuse.
     fn check_unknown_verdicts(&mut self) {
         let baseline = self.baseline;
-        let unknown = self.ran.filter(|run| unexcused(run, baseline).is_some());
+        let unknown = self.cell_runs.filter(|run| unexcused(run, baseline).is_some());
         let first = unknown.runs.values().flatten().find_map(|run| unexcused(run, baseline));
         if let Some(finding) =
             first.and_then(|checked| unknown.finding(&checked.checker, Verdict::Unknown, None))
@@ -269,7 +269,7 @@ impl Comparison<'_> {
         let spoiled = self.all.count() - runs;
         let seeds = Proportion::new(self.measured.runs.len() as u64, self.all.cell.cell.plan.seeds.len());
         if seeds.complement().count() > 0 || (runs < MIN_RUNS && !self.all.has_virtual_time()) {
-            self.concerns.push(GateIssue::TooFewRuns { cell, seeds, runs, spoiled });
+            self.issues.push(GateIssue::TooFewRuns { cell, seeds, runs, spoiled });
             return false;
         }
         if spoiled > 0 {
@@ -284,15 +284,15 @@ impl Comparison<'_> {
     /// Reports requirements that the runs do not meet together, and whatever only the baseline tested.
     fn check_coverage(&mut self) {
         let cell = self.cell();
-        if let Some(coverage) = self.ran.coverage() {
+        if let Some(coverage) = self.cell_runs.coverage() {
             self.report.notes.extend(coverage.describe_thin().map(|thin| format!("{cell} has {thin}")));
             if !coverage.unmet.is_empty() {
-                return self.concerns.push(GateIssue::NotCovered { cell, unmet: coverage.unmet });
+                return self.issues.push(GateIssue::NotCovered { cell, unmet: coverage.unmet });
             }
         }
         let shortfalls = TestStrength::new(self.measured).shortfalls(&self.baseline.strength);
         if !shortfalls.is_empty() {
-            self.concerns.push(GateIssue::Weaker { cell, shortfalls });
+            self.issues.push(GateIssue::Weaker { cell, shortfalls });
         }
     }
 

@@ -86,7 +86,7 @@ pub enum GateIssue {
 }
 
 impl GateIssue {
-    /// Returns the verdict that this concern implies. A missing finding or a cell that was not run yields
+    /// Returns the verdict that this issue implies. A missing finding or a cell that was not run yields
     /// unknown, because the checks may not have been able to find anything.
     pub fn verdict(&self) -> Verdict {
         match self {
@@ -136,8 +136,8 @@ pub struct CellChanges {
 /// The result of a comparison with a baseline.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct GateReport {
-    /// The concerns, the worst first.
-    pub concerns: Vec<GateIssue>,
+    /// The issues, the worst first.
+    pub issues: Vec<GateIssue>,
     /// The seeds that must be run again before the comparison is final, with their cells.
     pub reruns: BTreeSet<JobId>,
     /// One line per accepted finding that occurred.
@@ -155,7 +155,7 @@ pub struct GateReport {
 }
 
 impl GateReport {
-    /// The link to the report of a concern's run, if that run is stored.
+    /// The link to the report of an issue's run, if that run is stored.
     pub(crate) fn link(&self, issue: &GateIssue) -> Option<String> {
         let path = match issue {
             GateIssue::NewFinding { finding, .. } => {
@@ -175,8 +175,8 @@ impl GateReport {
             .fold(0.0, |sum, (_, ms)| sum + *ms as f64 / 1e3)
     }
 
-    /// Returns the verdict of the worst concern.
+    /// Returns the verdict of the worst issue.
     pub fn verdict(&self) -> Verdict {
-        self.concerns.iter().map(GateIssue::verdict).max().unwrap_or_default()
+        self.issues.iter().map(GateIssue::verdict).max().unwrap_or_default()
     }
 }

@@ -1,4 +1,4 @@
-//! The text of concerns.
+//! The text of issues.
 
 use ordalia_history::verdict::text::{many, shorten};
 use ordalia_history::verdict::{self, Verdict};
@@ -8,7 +8,7 @@ use crate::gate::compare::MIN_RUNS;
 use crate::gate::issue::GateIssue;
 use crate::{Finding, FirstOccurrence};
 
-/// The text of a concern.
+/// The text of an issue.
 pub(crate) struct IssueText {
     /// What is wrong, in a few words.
     pub title: String,
@@ -62,7 +62,7 @@ impl IssueText {
         }
     }
 
-    /// The text of a concern that no single run reproduces.
+    /// The text of an issue that no single run reproduces.
     fn plain(title: impl Into<String>, why: impl Into<String>) -> Self {
         Self { title: title.into(), why: why.into(), reproduce: None }
     }

@@ -29,15 +29,15 @@ pub struct KnownFinding {
 
 impl KnownFinding {
     /// Records how a violation occurred in a cell's runs.
-    pub(super) fn new(ran: &CellRuns<'_>, finding: &Finding, reason: String) -> Self {
+    pub(super) fn new(cell_runs: &CellRuns<'_>, finding: &Finding, reason: String) -> Self {
         let checker = finding.checker.clone();
         let mut kinds = BTreeMap::new();
-        for kind in ran.kinds(finding) {
+        for kind in cell_runs.kinds(finding) {
             let has_kind =
                 |run: &JobResult| violation(run, &checker).is_some_and(|found| found.kinds.contains(&kind));
-            kinds.insert(kind.clone(), ran.values(|run| Some(has_kind(run).into())));
+            kinds.insert(kind.clone(), cell_runs.values(|run| Some(has_kind(run).into())));
         }
-        let sizes = ran.values(|run| Some(violation_size(run, &checker)));
+        let sizes = cell_runs.values(|run| Some(violation_size(run, &checker)));
         Self { checker, reason, sizes, kinds }
     }
 
@@ -58,20 +58,20 @@ impl KnownFinding {
     }
 
     /// Returns a kind of this violation that new runs have and the baseline does not.
-    pub(super) fn new_kind(&self, ran: &CellRuns<'_>, finding: &Finding) -> Option<String> {
-        ran.kinds(finding).into_iter().find(|kind| !self.kinds.contains_key(kind))
+    pub(super) fn new_kind(&self, cell_runs: &CellRuns<'_>, finding: &Finding) -> Option<String> {
+        cell_runs.kinds(finding).into_iter().find(|kind| !self.kinds.contains_key(kind))
     }
 
     /// Compares the violation's frequency and size in new runs with the baseline. Returns each change with its name.
-    pub(super) fn changes(&self, ran: &CellRuns<'_>, finding: &Finding) -> Vec<(String, Change)> {
-        let now = Self::new(ran, finding, String::new());
+    pub(super) fn changes(&self, cell_runs: &CellRuns<'_>, finding: &Finding) -> Vec<(String, Change)> {
+        let now = Self::new(cell_runs, finding, String::new());
         let mut changes = Vec::new();
         let mut add = |what: &str, scale, before: &ValuesBySeed, now: &ValuesBySeed| {
             let mut samples = Vec::new();
             for (&seed, values) in now {
                 samples.extend(values.iter().map(|&value| Sample { seed, value, allowance: 0.0 }));
             }
-            let reference = Reference::new(scale, before, ran.has_virtual_time());
+            let reference = Reference::new(scale, before, cell_runs.has_virtual_time());
             if let Some(change) = reference.and_then(|reference| reference.compare(&samples)) {
                 changes.push((format!("{what} the accepted {} finding", self.checker), change));
             }

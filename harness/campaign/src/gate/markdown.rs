@@ -8,7 +8,7 @@ use ordalia_history::verdict::text::many;
 use crate::gate::issue::{CellChanges, GateIssue, GateReport};
 use crate::gate::issue_text::{IssueText, short};
 
-/// The number of concerns with details.
+/// The number of issues with details.
 const MAX_DETAILED: usize = 10;
 
 /// The maximum length of a reason, in characters.
@@ -19,11 +19,11 @@ pub fn markdown(report: &GateReport) -> String {
     let mut text = String::new();
     let _ = writeln!(text, "## Ordalia: {}\n", headline(report));
 
-    // Describe the first concern of each group in full, and only name the cells of the others.
+    // Describe the first issue of each group in full, and only name the cells of the others.
     let groups = groups(report);
     for group in groups.iter().take(MAX_DETAILED) {
-        let link = |concern| {
-            report.link(concern).map(|link| format!("[Report](<{}>)", link.replace(['<', '>', '\n'], "")))
+        let link = |issue| {
+            report.link(issue).map(|link| format!("[Report](<{}>)", link.replace(['<', '>', '\n'], "")))
         };
         section(&mut text, group[0]);
         text.extend(link(group[0]).map(|link| link + "\n\n"));
@@ -71,7 +71,7 @@ pub fn markdown(report: &GateReport) -> String {
     text
 }
 
-/// The concerns. Findings of one kind in several cells of one target are together.
+/// The issues. Findings of one kind in several cells of one target are together.
 fn groups(report: &GateReport) -> Vec<Vec<&GateIssue>> {
     let kind = |issue: &GateIssue| {
         let GateIssue::NewFinding { target, finding, .. } = issue else { return None };
@@ -79,7 +79,7 @@ fn groups(report: &GateReport) -> Vec<Vec<&GateIssue>> {
         Some((target.clone(), finding.checker.clone(), finding.verdict, kind))
     };
     let mut groups: Vec<Vec<&GateIssue>> = Vec::new();
-    for issue in &report.concerns {
+    for issue in &report.issues {
         match groups.iter_mut().find(|group| kind(issue).is_some() && kind(group[0]) == kind(issue)) {
             Some(group) => group.push(issue),
             None => groups.push(vec![issue]),
@@ -98,7 +98,7 @@ pub(crate) fn headline(report: &GateReport) -> String {
     }
 }
 
-/// Adds one concern: what failed, where, and how to reproduce it.
+/// Adds one issue: what failed, where, and how to reproduce it.
 fn section(text: &mut String, issue: &GateIssue) {
     let words = IssueText::new(issue);
     let _ = writeln!(text, "**{}** in `{}`", plain(&words.title), plain(issue.cell()));

@@ -25,10 +25,10 @@ pub struct TestStrength {
 }
 
 impl TestStrength {
-    pub(super) fn new(ran: &CellRuns<'_>) -> Self {
+    pub(super) fn new(cell_runs: &CellRuns<'_>) -> Self {
         let mut strength = Self::default();
         let mut met = BTreeMap::new();
-        for run in ran.runs.values().flatten() {
+        for run in cell_runs.runs.values().flatten() {
             let (Some(coverage), Some(metrics)) = (&run.coverage, &run.metrics) else { continue };
             strength.runs += 1;
             strength.operations += metrics.ok + metrics.fail + metrics.info;

@@ -186,7 +186,9 @@ impl Shards {
                 let address = set.address_of(&name);
                 match self.read(set, &name, &belongs) {
                     Ok((header, tests)) => results.push((Attempt { set: set.clone(), header }, tests)),
-                    Err(UnusableResult::Damaged(why)) => merged.gaps.push(MissingResults::Damaged { address, why }),
+                    Err(UnusableResult::Damaged(why)) => {
+                        merged.gaps.push(MissingResults::Damaged { address, why })
+                    }
                     Err(UnusableResult::Foreign(build, shards)) => {
                         return Err(self.mixed(address, &build, shards, None));
                     }
@@ -215,16 +217,16 @@ impl Shards {
         belongs: impl Fn(Shard, &T) -> bool,
     ) -> Result<(Header<X>, Vec<T>), UnusableResult> {
         let content = set.get(name).map_err(|error| error.to_string())?;
-        let intact = VerifiedContent::check(&content)?;
+        let verified = VerifiedContent::check(&content)?;
         // The result of another command has other totals, and must not be taken for a damaged one.
-        let Header { settings, build, shard, .. } = intact.header::<IgnoredAny>()?;
+        let Header { settings, build, shard, .. } = verified.header::<IgnoredAny>()?;
         if (&settings, &build, shard.count()) != (&self.checksum, &self.common.build, self.common.shards) {
             return Err(UnusableResult::Foreign(build, shard.count()));
         }
-        let tests: Vec<T> = intact.tests()?;
+        let tests: Vec<T> = verified.tests()?;
         match tests.iter().position(|test| !belongs(shard, test)) {
             Some(at) => Err(format!("expected a test from shard {shard} on line {}", at + 2).into()),
-            None => Ok((intact.header()?, tests)),
+            None => Ok((verified.header()?, tests)),
         }
     }
 }

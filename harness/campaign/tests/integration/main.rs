@@ -105,10 +105,11 @@ fn limits(jobs: usize, fail_fast: FailFast) -> Limits {
 }
 
 fn run_campaign(fake: &FakeExecutor, plan: &Plan, journal: &Path, limits: Limits) -> CampaignOutcome {
-    let (journal, past) = open_journal(&ConfinedPath::new(journal), &Fingerprint::default()).unwrap();
+    let (journal, journal_state) =
+        open_journal(&ConfinedPath::new(journal), &Fingerprint::default()).unwrap();
     let stop = || fake.stop.load(Ordering::Relaxed);
-    let work = CampaignRunner { plan, executor: fake, watcher: fake, stop: &stop };
-    work.run(&plan.jobs_in_order(), journal, &past, limits).unwrap()
+    let runner = CampaignRunner { plan, executor: fake, observer: fake, stop: &stop };
+    runner.run(&plan.jobs_in_order(), journal, &journal_state, limits).unwrap()
 }
 
 /// How often each job has a line of that kind.
@@ -130,8 +131,8 @@ fn each_job_runs_once_and_simulated_jobs_come_first() {
     let fake = FakeExecutor::default();
     let plan = plan();
     let journal = directory.path().join("j");
-    let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Never));
-    assert_eq!((worked.ended, worked.done.len()), (CampaignStopReason::All, 24));
+    let outcome = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Never));
+    assert_eq!((outcome.ended, outcome.done.len()), (CampaignStopReason::All, 24));
     let executed = fake.executed.lock().unwrap();
     let expected = [(1, 0), (2, 0), (1, 1), (2, 1)].map(|(cell, seed)| Job { cell, seed });
     assert_eq!(executed[..4], expected);
@@ -151,8 +152,8 @@ fn a_campaign_is_resumed_without_repeating_or_losing_a_job() {
         std::fs::write(&journal, &text[..cut]).unwrap();
         let (_, before) = open_journal(&ConfinedPath::new(&journal), &Fingerprint::default()).unwrap();
         let fake = FakeExecutor::default();
-        let worked = run_campaign(&fake, &plan, &journal, limits(2, FailFast::Never));
-        assert_eq!((worked.ended, worked.done.len()), (CampaignStopReason::All, 24), "cut at {cut}");
+        let outcome = run_campaign(&fake, &plan, &journal, limits(2, FailFast::Never));
+        assert_eq!((outcome.ended, outcome.done.len()), (CampaignStopReason::All, 24), "cut at {cut}");
         assert_eq!(fake.executed.lock().unwrap().len(), 24 - before.done.len(), "cut at {cut}");
         let begun = before.begun.values().flatten().cloned().collect::<Vec<_>>();
         assert_eq!(*fake.abandoned.lock().unwrap(), begun, "cut at {cut}");
@@ -167,14 +168,14 @@ fn an_interrupted_job_is_run_again() {
     let plan = plan();
     let journal = directory.path().join("j");
     let fake = FakeExecutor { interrupt_at: Some(Job { cell: 2, seed: 4 }), ..FakeExecutor::default() };
-    let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Never));
-    assert_eq!((&worked.ended, worked.done.len()), (&CampaignStopReason::Interrupted, 9));
-    let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
+    let outcome = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Never));
+    assert_eq!((&outcome.ended, outcome.done.len()), (&CampaignStopReason::Interrupted, 9));
+    let summary = Summary::new(&plan, &record(&plan, "x"), &outcome);
     assert!(summary.interrupted && !summary.finished);
     assert_eq!(summary.verdict, Verdict::Unknown);
     let fake = FakeExecutor::default();
-    let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Never));
-    assert_eq!((worked.ended, worked.done.len()), (CampaignStopReason::All, 24));
+    let outcome = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Never));
+    assert_eq!((outcome.ended, outcome.done.len()), (CampaignStopReason::All, 24));
     assert_eq!(fake.executed.lock().unwrap()[0], Job { cell: 2, seed: 4 });
     assert!(fake.abandoned.lock().unwrap().is_empty(), "the interrupted job was marked already");
 }
@@ -193,9 +194,9 @@ fn a_campaign_stops_early_and_has_the_worst_verdict() {
     let plan = plan();
     let journal = directory.path().join("j");
     let fake = FakeExecutor { invalid: Some((1, 3)), ..FakeExecutor::default() };
-    let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Invalid));
-    assert_eq!(worked.done.len(), 7);
-    let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
+    let outcome = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Invalid));
+    assert_eq!(outcome.done.len(), 7);
+    let summary = Summary::new(&plan, &record(&plan, "x"), &outcome);
     assert_eq!((summary.verdict, summary.finished), (Verdict::Invalid, true));
     assert!(summary.stopped.as_ref().is_some_and(|why| why.contains("a seed 3 is invalid")), "{summary:?}");
     let read: Summary = serde_json::from_str(&serde_json::to_string(&summary).unwrap()).unwrap();
@@ -214,10 +215,10 @@ fn a_cell_ends_at_its_first_invalid_run_and_the_others_go_on() {
     let fake = FakeExecutor { invalid: Some((1, 3)), ..FakeExecutor::default() };
     // The second time it is resumed, and nothing is left.
     for _ in 0..2 {
-        let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Cell));
-        assert_eq!((worked.done.len(), fake.executed.lock().unwrap().len()), (18, 18));
-        assert!(matches!(worked.ended, CampaignStopReason::Stopped(_)), "{:?}", worked.ended);
-        let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
+        let outcome = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Cell));
+        assert_eq!((outcome.done.len(), fake.executed.lock().unwrap().len()), (18, 18));
+        assert!(matches!(outcome.ended, CampaignStopReason::Stopped(_)), "{:?}", outcome.ended);
+        let summary = Summary::new(&plan, &record(&plan, "x"), &outcome);
         let found =
             FirstDetection { seed: 3, checkers: vec!["linearizable".to_owned()], runs: 4, wall_ms: 4 };
         assert_eq!((&summary.cells[0].detection, &summary.cells[1].detection), (&None, &Some(found)));
@@ -241,8 +242,8 @@ fn the_newest_unfinished_campaign_of_the_same_plan_and_system_is_found() {
     assert_eq!(find(), StoredCampaign::Unfinished(first));
     let second = make("20260102T000000Z", &mine);
     assert_eq!(find(), StoredCampaign::Unfinished(second.clone()));
-    let worked = CampaignOutcome { done: BTreeMap::new(), ended: CampaignStopReason::All };
-    second.write_summary(&Summary::new(&plan, &mine, &worked)).unwrap();
+    let outcome = CampaignOutcome { done: BTreeMap::new(), ended: CampaignStopReason::All };
+    second.write_summary(&Summary::new(&plan, &mine, &outcome)).unwrap();
     assert_eq!(find(), StoredCampaign::Nothing, "a finished campaign replaces the earlier ones");
 }
 
@@ -252,8 +253,8 @@ fn summary_with(expectation: Expectation) -> Summary {
     let mut plan = plan();
     plan.cells[1].expect = Some(expectation);
     let fake = FakeExecutor { invalid: Some((1, 3)), ..FakeExecutor::default() };
-    let worked = run_campaign(&fake, &plan, &directory.path().join("j"), limits(1, FailFast::Invalid));
-    Summary::new(&plan, &record(&plan, "x"), &worked)
+    let outcome = run_campaign(&fake, &plan, &directory.path().join("j"), limits(1, FailFast::Invalid));
+    Summary::new(&plan, &record(&plan, "x"), &outcome)
 }
 
 #[test]
@@ -292,7 +293,7 @@ fn a_range_without_an_end_continues_after_the_closed_ranges_and_resumes_where_it
     assert_eq!(*first.executed.lock().unwrap(), expected);
 
     let second = interrupted_at(8);
-    let worked = run_campaign(&second, &plan, &journal, limits(1, FailFast::Never));
+    let outcome = run_campaign(&second, &plan, &journal, limits(1, FailFast::Never));
     assert_eq!(*second.executed.lock().unwrap(), [Job { cell: 0, seed: 7 }]);
-    assert_eq!(plan.closed(&worked).cells[0].plan.seeds, (5..8).into());
+    assert_eq!(plan.closed(&outcome).cells[0].plan.seeds, (5..8).into());
 }

@@ -59,14 +59,18 @@ const SETUP: Setup =
     Setup { keys: 40, nodes: 3, threads: 3, followers_refuse: false, agreement: ReplicaAgreement::Ignored };
 
 /// Runs the reads one at a time. Each takes a millisecond.
-fn play(setup: &Setup, mut respond: impl FnMut(&SentRead) -> Completion) -> (FinalReadResults, Vec<SentRead>) {
+fn play(
+    setup: &Setup,
+    mut respond: impl FnMut(&SentRead) -> Completion,
+) -> (FinalReadResults, Vec<SentRead>) {
     let reads = (0..setup.keys).map(|key| Op { f: "read", key: Some(key.into()), value: Value::Null });
     let groups = [NodeGroup {
         followers_refuse: setup.followers_refuse,
         ..NodeGroup::all_electing(setup.nodes).remove(0)
     }];
     let reads =
-        ConvergenceReads::new(&BacklogWorkload, reads.collect(), &groups, |_| true, setup.threads, PATIENCE).unwrap();
+        ConvergenceReads::new(&BacklogWorkload, reads.collect(), &groups, |_| true, setup.threads, PATIENCE)
+            .unwrap();
     let reads = reads.with_agreement(setup.agreement).with_overtaken_patience(OVERTAKEN_PATIENCE);
     let mut interpreter = Interpreter::new(setup.threads);
     interpreter.begin_final_reads(reads, 0);
@@ -172,7 +176,8 @@ fn reads_that_always_fail_at_one_node_stay_unread() {
 
 #[test]
 fn only_declared_followers_may_refuse() {
-    let respond = |sent: &SentRead| if sent.node == 2 { lacks(false) } else { fails("temporarily-unavailable") };
+    let respond =
+        |sent: &SentRead| if sent.node == 2 { lacks(false) } else { fails("temporarily-unavailable") };
     let (results, log) = play(&Setup { followers_refuse: true, ..SETUP }, respond);
     assert_eq!(per_node(&results, |node| node.refused), [40, 0, 40]);
     assert_eq!(per_node(&results, |node| node.unread), [0; 3]);
@@ -192,8 +197,9 @@ fn a_new_leader_gets_the_reads_that_were_behind_at_the_old_one() {
 #[test]
 fn replicas_diverge_only_if_they_differ_until_the_end() {
     let divergence = |until_ns: u64| {
-        let respond =
-            |sent: &SentRead| Completion::ok((sent.node == 2 && sent.key == 7 && sent.time_ns < until_ns).into());
+        let respond = |sent: &SentRead| {
+            Completion::ok((sent.node == 2 && sent.key == 7 && sent.time_ns < until_ns).into())
+        };
         play(&Setup { agreement: ReplicaAgreement::Required, ..SETUP }, respond).0.divergence
     };
     assert_eq!(divergence(5 * SECOND), None);
@@ -247,7 +253,8 @@ fn a_system_that_lacks_its_latest_write_gets_the_full_wait() {
 
 #[test]
 fn a_system_that_has_delivered_data_late_gets_the_full_wait() {
-    let is_late = |sent: &SentRead| if sent.key == 1 && sent.time_ns < SECOND { lacks(1_u64) } else { latest() };
+    let is_late =
+        |sent: &SentRead| if sent.key == 1 && sent.time_ns < SECOND { lacks(1_u64) } else { latest() };
     assert!(seconds_until_lost(is_late) > PATIENCE / SECOND);
 }
 

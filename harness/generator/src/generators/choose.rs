@@ -163,14 +163,14 @@ struct Any {
 impl Generator for Any {
     fn next(&mut self, context: &Context<'_>) -> NextOp {
         let count = self.children.len();
-        let mut waiting = WaitState::default();
+        let mut wait_state = WaitState::default();
         for child in (self.turn..count).chain(0..self.turn) {
-            if let Some(op) = waiting.add(self.children.next_of(child, context)) {
+            if let Some(op) = wait_state.add(self.children.next_of(child, context)) {
                 self.turn = (child + 1) % count;
                 return op;
             }
         }
-        waiting.next()
+        wait_state.next()
     }
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {

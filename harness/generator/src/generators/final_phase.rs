@@ -35,7 +35,7 @@ pub fn final_phase(workload: &dyn Workload, invoked: u64, limit_ns: u64) -> impl
         round,
         begun_ns: 0,
         has_operations: false,
-        was_answered: false,
+        has_response: false,
         refused_rounds: 0,
         was_refused: false,
         reads: FinalReads { are_all_reads: workload.retries_final_operations(), ..FinalReads::default() },
@@ -50,7 +50,7 @@ struct FinalPhase<'w> {
     round: Box<dyn Generator>,
     begun_ns: u64,
     has_operations: bool,
-    was_answered: bool,
+    has_response: bool,
     /// The number of rounds that ended in a rejection before any operation received a response.
     refused_rounds: u32,
     /// Whether the last operation that completed was refused by its node, or did not reach it.
@@ -65,7 +65,7 @@ struct FinalReads {
     are_all_reads: bool,
     open: BTreeMap<Thread, (Vec<Value>, Op)>,
     failed: Vec<(Vec<Value>, Op)>,
-    answered: HashSet<Vec<Value>>,
+    served_keys: HashSet<Vec<Value>>,
     repetitions: u32,
     /// Whether the last read that failed was refused by its node, or did not reach it.
     is_refused: bool,
@@ -83,20 +83,20 @@ impl FinalReads {
         // An aborted transaction shows nothing.
         if event.is_response() && (op.f != "txn" || event.kind == EventType::Ok) {
             self.failed.retain(|(other, _)| *other != keys);
-            self.answered.insert(keys);
+            self.served_keys.insert(keys);
             return;
         }
         self.is_refused = event.error.as_ref().is_some_and(is_refusal);
-        if !self.answered.contains(&keys) && self.failed.iter().all(|(other, _)| *other != keys) {
+        if !self.served_keys.contains(&keys) && self.failed.iter().all(|(other, _)| *other != keys) {
             self.failed.push((keys, op));
         }
     }
 
     /// Whether no reads remain to be retried, and no in-flight read could need a retry.
     fn are_settled(&self) -> bool {
-        let is_answered = |(keys, _): &(Vec<Value>, Op)| self.answered.contains(keys);
+        let is_served = |(keys, _): &(Vec<Value>, Op)| self.served_keys.contains(keys);
         let max_repetitions = MAX_REPETITIONS + if self.is_refused { MAX_REDIRECTIONS } else { 0 };
-        self.repetitions >= max_repetitions || self.failed.is_empty() && self.open.values().all(is_answered)
+        self.repetitions >= max_repetitions || self.failed.is_empty() && self.open.values().all(is_served)
     }
 
     fn repeat(&mut self) -> Box<dyn Generator> {
@@ -113,7 +113,7 @@ fn is_refusal(error: &OpError) -> bool {
 impl FinalPhase<'_> {
     /// Whether the next round keeps its distance from the last one. See [`MAX_REDIRECTIONS`] for those that do not.
     fn pauses(&self) -> bool {
-        if self.was_answered {
+        if self.has_response {
             return self.reads.repetitions < MAX_REPETITIONS;
         }
         // A node may begin to serve at any time before the limit, so the rounds without a pause come again and again.
@@ -135,7 +135,7 @@ impl Generator for FinalPhase<'_> {
             if !self.has_operations || self.begun_ns >= self.limit_ns {
                 return NextOp::Done;
             }
-            let is_settled = self.was_answered && self.reads.are_settled();
+            let is_settled = self.has_response && self.reads.are_settled();
             if is_settled || context.time >= self.limit_ns {
                 return NextOp::Done;
             }
@@ -147,14 +147,14 @@ impl Generator for FinalPhase<'_> {
                 return NextOp::Pending { until: Some(again_ns) };
             }
             self.begun_ns = context.time;
-            self.refused_rounds += u32::from(self.was_refused && !self.was_answered);
+            self.refused_rounds += u32::from(self.was_refused && !self.has_response);
             self.round =
-                if self.was_answered { self.reads.repeat() } else { self.workload.final_phase(self.invoked) };
+                if self.has_response { self.reads.repeat() } else { self.workload.final_phase(self.invoked) };
         }
     }
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {
-        self.was_answered |= event.is_response();
+        self.has_response |= event.is_response();
         if let (Process::Client(process), false) = (event.process, event.kind == EventType::Invoke) {
             self.was_refused = event.error.as_ref().is_some_and(is_refusal);
             self.reads.complete(event, process as Thread % context.threads);
@@ -197,8 +197,8 @@ mod tests {
     }
 
     /// The operations of two threads with this latency, where only the nth operation is answered.
-    fn played(workload: &FinalOpsWorkload, limit_ns: u64, latency_ns: u64, answered: usize) -> Vec<Step> {
-        let outcome = |ended: usize, op: &Op| match ended + 1 == answered {
+    fn played(workload: &FinalOpsWorkload, limit_ns: u64, latency_ns: u64, responding: usize) -> Vec<Step> {
+        let outcome = |ended: usize, op: &Op| match ended + 1 == responding {
             true => Completion::ok(op.value.clone()),
             false => Completion::info(Value::Null, OpError::new("timeout")),
         };
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn after_an_answer_there_is_no_other_round() {
+    fn response_ends_the_rounds() {
         assert_eq!(values(&played(&FinalOpsWorkload(3), 10 * SECOND, SECOND, 2)), [7, 8, 9]);
         assert!(
             played(&FinalOpsWorkload(0), 10 * SECOND, SECOND, 1).is_empty(),
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn without_an_answer_rounds_are_repeated_until_the_limit() {
+    fn without_a_response_rounds_are_repeated_until_the_limit() {
         assert_eq!(values(&played(&FinalOpsWorkload(3), 0, SECOND, 99)), [7, 8, 9]);
         let steps = played(&FinalOpsWorkload(3), 5 * SECOND, SECOND, 99);
         assert_eq!(values(&steps), [7, 8, 9, 7, 8, 9, 7, 8, 9]);
@@ -228,7 +228,8 @@ mod tests {
         let refuse = |_: usize, _: &Op| {
             Completion::info(Value::Null, OpError::new(ErrorCode::TemporarilyUnavailable.name()))
         };
-        let steps = play_with(final_phase(&FinalOpsWorkload(1), 7, 7 * SECOND), 2, 999, SECOND / 1000, refuse);
+        let steps =
+            play_with(final_phase(&FinalOpsWorkload(1), 7, 7 * SECOND), 2, 999, SECOND / 1000, refuse);
         let is_pause = |pair: &[Step]| pair[1].time - pair[0].time >= ROUND_INTERVAL_NS;
         let pauses = Vec::from_iter(steps.windows(2).map(is_pause));
         let cycle = [vec![true; MAX_REPETITIONS as usize], vec![false; MAX_REDIRECTIONS as usize]].concat();
@@ -245,7 +246,7 @@ mod tests {
             let limit_ns = 10 * SECOND;
             let begun_ns = 0;
             let has_operations = false;
-            let was_answered = false;
+            let has_response = false;
             let phase = FinalPhase {
                 workload: &workload,
                 invoked,
@@ -253,7 +254,7 @@ mod tests {
                 round,
                 begun_ns,
                 has_operations,
-                was_answered,
+                has_response,
                 refused_rounds: 0,
                 was_refused: false,
                 reads: FinalReads::default(),

@@ -108,15 +108,15 @@ where
     fn next(&mut self, context: &Context<'_>) -> NextOp {
         self.form(context.threads);
         let count = self.groups.len();
-        let mut waiting = WaitState::default();
+        let mut wait_state = WaitState::default();
         for group in (self.turn..count).chain(0..self.turn) {
-            if let Some(op) = waiting.add(self.next_of(group, context)) {
+            if let Some(op) = wait_state.add(self.next_of(group, context)) {
                 self.last = Some(group);
                 self.turn = (group + 1) % count;
                 return op;
             }
         }
-        waiting.next()
+        wait_state.next()
     }
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {

@@ -36,14 +36,14 @@ pub(crate) fn play_for(
     play_with(generator, threads, max_operations, latency, |_, op| Completion::ok(op.value.clone()))
 }
 
-/// Runs at most `max_operations` operations with this latency. `answer` returns an operation's completion,
+/// Runs at most `max_operations` operations with this latency. `respond` returns an operation's completion,
 /// given the number of earlier completions.
 pub(crate) fn play_with(
     generator: impl Generator,
     threads: usize,
     max_operations: usize,
     latency: u64,
-    answer: impl Fn(usize, &Op) -> Completion,
+    respond: impl Fn(usize, &Op) -> Completion,
 ) -> Vec<Step> {
     let mut interpreter = Interpreter::new(threads);
     interpreter.begin(Box::new(generator), 0);
@@ -66,7 +66,7 @@ pub(crate) fn play_with(
         now = [until, first].into_iter().flatten().min().expect("the generator waits forever");
         while let Some(at) = open.iter().position(|(end, ..)| *end <= now) {
             let (_, thread, op) = open.remove(at);
-            interpreter.complete(now, thread, answer(ended, &op));
+            interpreter.complete(now, thread, respond(ended, &op));
             ended += 1;
         }
     }

@@ -67,18 +67,18 @@ impl ThreadGroups {
 
     fn next(&mut self, context: &Context<'_>) -> NextOp {
         let count = self.children.len();
-        let mut waiting = WaitState::default();
+        let mut wait_state = WaitState::default();
         for child in (self.turn..count).chain(0..self.turn) {
             if self.children.is_done(child) || self.members[child].is_empty() {
                 continue;
             }
             let next = |within: &Context<'_>| self.children.next_of(child, within);
-            if let Some(op) = waiting.add(next_within(context, &self.members[child], next)) {
+            if let Some(op) = wait_state.add(next_within(context, &self.members[child], next)) {
                 self.turn = (child + 1) % count;
                 return op;
             }
         }
-        waiting.next()
+        wait_state.next()
     }
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {
@@ -93,7 +93,7 @@ impl ThreadGroups {
 /// Divides the threads at the first call, when their number is known.
 struct LazyThreadGroups<F> {
     plan: Option<F>,
-    divided: Option<ThreadGroups>,
+    groups: Option<ThreadGroups>,
 }
 
 impl<F> LazyThreadGroups<F>
@@ -101,7 +101,7 @@ where
     F: FnOnce(usize) -> Vec<(Members, Box<dyn Generator>)> + Send,
 {
     fn new(plan: F) -> Self {
-        Self { plan: Some(plan), divided: None }
+        Self { plan: Some(plan), groups: None }
     }
 }
 
@@ -111,14 +111,14 @@ where
 {
     fn next(&mut self, context: &Context<'_>) -> NextOp {
         if let Some(plan) = self.plan.take() {
-            self.divided = Some(ThreadGroups::new(plan(context.threads)));
+            self.groups = Some(ThreadGroups::new(plan(context.threads)));
         }
-        self.divided.as_mut().map_or(NextOp::Done, |divided| divided.next(context))
+        self.groups.as_mut().map_or(NextOp::Done, |groups| groups.next(context))
     }
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {
-        if let Some(divided) = &mut self.divided {
-            divided.update(context, event);
+        if let Some(groups) = &mut self.groups {
+            groups.update(context, event);
         }
     }
 }
@@ -128,14 +128,14 @@ where
 pub fn reserve(parts: Vec<(usize, Box<dyn Generator>)>, rest: impl Generator + 'static) -> impl Generator {
     LazyThreadGroups::new(move |threads| {
         let mut first = 0;
-        let mut divided: Vec<(Members, Box<dyn Generator>)> = Vec::new();
+        let mut groups: Vec<(Members, Box<dyn Generator>)> = Vec::new();
         for (count, generator) in parts {
             let end = threads.min(first + count);
-            divided.push(((first..end).collect(), generator));
+            groups.push(((first..end).collect(), generator));
             first = end;
         }
-        divided.push(((first..threads).collect(), Box::new(rest)));
-        divided
+        groups.push(((first..threads).collect(), Box::new(rest)));
+        groups
     })
 }
 

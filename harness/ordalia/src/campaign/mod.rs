@@ -126,7 +126,7 @@ impl Campaign<'_> {
         }
         let executor = LocalExecutor::new(self, observer, interrupted.clone());
         let stop = || *interrupted.borrow();
-        let work = CampaignRunner { plan: self.plan, executor: &executor, watcher: observer, stop: &stop };
+        let work = CampaignRunner { plan: self.plan, executor: &executor, observer, stop: &stop };
         let worked = work.run(&self.order, journal, &past, self.limits)?;
         let summary = Summary::new(self.plan, &record, &worked);
         directory.write_summary(&summary)?;

@@ -96,7 +96,7 @@ impl Campaign<'_> {
         let kept = KEPT_PER_CELL.div_ceil(worker.shard().count());
         let executor = LocalExecutor::new(self, observer, interrupted.clone()).storing(directory, kept);
         let stop = || *interrupted.borrow();
-        let work = CampaignRunner { plan: self.plan, executor: &executor, watcher: observer, stop: &stop };
+        let work = CampaignRunner { plan: self.plan, executor: &executor, observer, stop: &stop };
         Ok(work.run(&self.order, journal, &past, self.limits)?)
     }
 

@@ -78,11 +78,11 @@ fn row(cell: &CellSummary, labels: &CellLabels, columns: &[&Column]) -> Markup {
     }
 }
 
-fn metric(spread: &MedianEstimate, format: fn(f64) -> String) -> Markup {
+fn metric(estimate: &MedianEstimate, format: fn(f64) -> String) -> Markup {
     html! {
-        b { (format(spread.median)) }
-        @if spread.low < spread.high {
-            span.interval { (format(spread.low)) " to " (format(spread.high)) }
+        b { (format(estimate.median)) }
+        @if estimate.low < estimate.high {
+            span.interval { (format(estimate.low)) " to " (format(estimate.high)) }
         }
     }
 }

@@ -50,7 +50,7 @@ fn group(summary: &Summary, labels: &CellLabels, metric: &MetricInfo) -> Group {
         }
         strips.push(Strip {
             label: labels.label(&cell.cell.name).to_owned(),
-            ink: if cell.invalid > 0 { palette::BAD } else { palette::BLUE },
+            colour: if cell.invalid > 0 { palette::BAD } else { palette::BLUE },
             median: cell.metrics.get(metric.name).map(|estimate| estimate.median),
             missing: runs.len() - dots.len(),
             dots: downsample(dots, (MAX_DOTS / summary.cells.len()).max(2)),

@@ -9,7 +9,7 @@ use ordalia_store::record::ConfinedPath;
 use super::page::{command, document};
 use super::table::swatch;
 use crate::markup::scrolling;
-use crate::plots::comparison::ink;
+use crate::plots::comparison::colour;
 use crate::plots::curve::{self, Point, Scale, Series};
 use crate::{ReportError, format};
 
@@ -94,8 +94,8 @@ fn series(side: usize, line: &MetricSeries, values: &[f64]) -> [Series; 2] {
     let predicted = values.iter().zip(line.theory.iter().flat_map(|theory| &theory.values));
     let predicted = predicted.map(|(x, y)| Point { x: *x, y: *y, range: None, label: None });
     [
-        Series { ink: ink(side), is_theory: false, points: measured.collect() },
-        Series { ink: ink(side), is_theory: true, points: predicted.collect() },
+        Series { colour: colour(side), is_theory: false, points: measured.collect() },
+        Series { colour: colour(side), is_theory: true, points: predicted.collect() },
     ]
 }
 
@@ -112,7 +112,7 @@ fn trade_off(curves: &MetricCurves) -> Result<Markup, ReportError> {
         let mut points: Vec<Point> =
             curves.values.iter().zip(x.measured.iter().zip(&y.measured)).filter_map(point).collect();
         points.dedup_by_key(|point| (point.x, point.y));
-        Series { ink: ink(side), is_theory: false, points }
+        Series { colour: colour(side), is_theory: false, points }
     };
     let series: Vec<Series> = x.lines.iter().zip(&y.lines).enumerate().map(of_side).collect();
     let across: Vec<f64> = series.iter().flat_map(|series| &series.points).map(|point| point.x).collect();

@@ -13,7 +13,7 @@ use ordalia_store::record::{ConfinedPath, RunDirectory};
 
 use crate::ReportError;
 use crate::load::LoadedRun;
-use crate::plots::comparison::{Picture, SideRun, ink, pictures, window_width_ns};
+use crate::plots::comparison::{Picture, SideRun, colour, pictures, window_width_ns};
 
 /// The plots of further seeds would only make the page slow.
 const MAX_PLOTTED_SEEDS: usize = 10;
@@ -53,7 +53,7 @@ fn render_seed(
         let Some((_, directory)) = runs.iter().find(|(key, _)| *key == (run.side, seed)) else { continue };
         let loaded = LoadedRun::read(directory);
         let name = comparison.sides.get(run.side).map(|side| side.name.clone()).unwrap_or_default();
-        side_runs.push(SideRun::new(name, ink(run.side), &loaded.history, load_ns(run), width_ns));
+        side_runs.push(SideRun::new(name, colour(run.side), &loaded.history, load_ns(run), width_ns));
         if faults.is_empty() {
             faults = loaded.windows;
         }

@@ -8,7 +8,7 @@ use ordalia_store::metrics::statistics::median;
 use ordalia_store::metrics::{FaultImpact, FaultTransition};
 
 use crate::format;
-use crate::plots::comparison::ink;
+use crate::plots::comparison::colour;
 use crate::plots::strips::{self, Group, Strip};
 
 /// The plot; `None` if there are no recovery times.
@@ -30,7 +30,7 @@ fn groups(comparison: &Comparison) -> Vec<Group> {
             let dots: Vec<(f64, String)> = own.iter().filter_map(dot).collect();
             Strip {
                 label: comparison.sides[side].name.clone(),
-                ink: ink(side),
+                colour: colour(side),
                 median: median(&Vec::from_iter(dots.iter().map(|dot| dot.0))),
                 // The next fault may have started before any response.
                 missing: own.len() - dots.len(),

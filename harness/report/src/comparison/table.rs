@@ -6,7 +6,7 @@ use ordalia_store::metrics::comparison::{
 };
 
 use crate::format;
-use crate::plots::comparison::ink;
+use crate::plots::comparison::colour;
 
 /// A table of these rows, without those for which no side has a value.
 pub(super) fn table<'a>(comparison: &Comparison, rows: impl IntoIterator<Item = &'a MetricRow>) -> Markup {
@@ -37,7 +37,7 @@ pub(super) fn table<'a>(comparison: &Comparison, rows: impl IntoIterator<Item = 
 
 /// A block in the side's colour.
 pub(super) fn swatch(side: usize) -> Markup {
-    html! { span.swatch style=(format!("background:{}", ink(side).variable())) aria-hidden="true" {} }
+    html! { span.swatch style=(format!("background:{}", colour(side).variable())) aria-hidden="true" {} }
 }
 
 fn middle(row: &MetricRow, side: &MetricSummary) -> Markup {

@@ -173,8 +173,8 @@ impl<'a> Explanation<'a> {
     /// The reasons of a judgement that the story does not tell already.
     pub fn other_reasons(&self, judgement: &Judgement) -> Vec<String> {
         let is_whole = self.finding.sentence().chars().count() <= MAX_CHARACTERS;
-        let already_told = if is_whole { Some(self.finding) } else { None };
-        judgement.reasons_without(already_told)
+        let already_reported = if is_whole { Some(self.finding) } else { None };
+        judgement.reasons_without(already_reported)
     }
 
     /// Whether the checker's other findings are only further instances of this one.

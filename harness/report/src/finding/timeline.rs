@@ -23,7 +23,7 @@ const HALF: f64 = 42.0;
 struct Row {
     name: String,
     label: String,
-    ink: ThemeColour,
+    colour: ThemeColour,
     start: u64,
     /// The end of the row's bar; `None` if it lasts beyond the picture.
     end: Option<u64>,
@@ -65,7 +65,7 @@ fn rows(finding: &Explanation<'_>) -> Vec<Row> {
     let faults = faults.into_iter().map(|fault| Row {
         name: "fault".to_owned(),
         label: finding.clause(fault),
-        ink: palette::fault(fault),
+        colour: palette::fault(fault),
         start: finding.struck_ns(fault),
         end: fault.end_ns.filter(|end| *end <= finding.end_ns),
         is_fault: true,
@@ -82,7 +82,7 @@ fn rows(finding: &Explanation<'_>) -> Vec<Row> {
         rows.push(Row {
             name,
             label,
-            ink: palette::BAD,
+            colour: palette::BAD,
             start: finding.end_ns,
             end: Some(finding.end_ns),
             is_fault: false,
@@ -93,7 +93,7 @@ fn rows(finding: &Explanation<'_>) -> Vec<Row> {
 
 fn operation_row(finding: &Explanation<'_>, operation: &Operation) -> Row {
     let text = format::operation_within(operation, 64);
-    let (label, ink) = match operation.outcome {
+    let (label, colour) = match operation.outcome {
         _ if finding.failing().is_some_and(|failing| failing.invoke_index == operation.invoke_index) => {
             let is_proved = finding.checker == crate::violation::CHECKER;
             (format!("✕ {text}{}", if is_proved { ": impossible" } else { "" }), palette::BAD)
@@ -106,7 +106,7 @@ fn operation_row(finding: &Explanation<'_>, operation: &Operation) -> Row {
     Row {
         name: finding.loaded.names().actor(operation),
         label,
-        ink,
+        colour,
         start: operation.invoked_ns,
         end,
         is_fault: false,
@@ -114,16 +114,16 @@ fn operation_row(finding: &Explanation<'_>, operation: &Operation) -> Row {
 }
 
 fn bar(row: &Row, [left, right]: [f64; 2], top: f64, bottom: f64) -> Markup {
-    let ink = row.ink.hex();
+    let colour = row.colour.hex();
     let width = px((right - left).max(5.0));
     let label = format::shorten(&row.label, 88);
     let fits = left + text_width(&label, SIZE) <= RIGHT;
     html! {
-        @if row.is_fault { rect x=(px(left)) y=(top + 21.0) width=(width) height=(bottom - top - 21.0) fill=(ink) fill-opacity="0.1" {} }
+        @if row.is_fault { rect x=(px(left)) y=(top + 21.0) width=(width) height=(bottom - top - 21.0) fill=(colour) fill-opacity="0.1" {} }
         text x=(NAMES) y=(top + 29.0) text-anchor="end" font-size=(SIZE) fill=(palette::MUTED.hex()) { (format::abridge(&row.name, 17)) }
-        rect x=(px(left)) y=(top + 21.0) width=(width) height="8" rx="2" fill=(ink) {}
-        @if row.end.is_none() { path d=(format!("M{} {}l9 7l-9 7z", RIGHT - 1.0, top + 18.0)) fill=(ink) {} }
+        rect x=(px(left)) y=(top + 21.0) width=(width) height="8" rx="2" fill=(colour) {}
+        @if row.end.is_none() { path d=(format!("M{} {}l9 7l-9 7z", RIGHT - 1.0, top + 18.0)) fill=(colour) {} }
         text x=(px(if fits { left } else { RIGHT })) y=(top + 16.0) text-anchor=(if fits { "start" } else { "end" }) font-size=(SIZE)
-            fill=(if row.ink == palette::BAD { ink } else { palette::TEXT.hex() }) { (label) }
+            fill=(if row.colour == palette::BAD { colour } else { palette::TEXT.hex() }) { (label) }
     }
 }

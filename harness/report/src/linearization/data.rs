@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::LinearizationPage;
 use super::rows::rows;
-use super::selection::{drawn, first_to_show};
+use super::selection::{first_to_show, visible_range};
 use crate::format;
 use crate::texts::Texts;
 
@@ -99,15 +99,15 @@ impl Data {
     /// The data of a page.
     pub(super) fn new(page: &LinearizationPage<'_>) -> Self {
         let mut texts = Texts::default();
-        let drawn = drawn(page.visualization, page.operations);
+        let visible = visible_range(page.visualization, page.operations);
         let mut counts: HashMap<&Option<Value>, usize> = HashMap::new();
         for operation in page.operations {
             *counts.entry(&operation.key).or_default() += 1;
         }
         let count = |key: &KeyVisualization| counts.get(&key.key).copied().unwrap_or(0);
         let keys = page.visualization.keys.iter();
-        let keys: Vec<Key> = keys.map(|key| Key::new(page, key, count(key), &drawn, &mut texts)).collect();
-        let columns = Columns::new(page, &drawn, &mut texts);
+        let keys: Vec<Key> = keys.map(|key| Key::new(page, key, count(key), &visible, &mut texts)).collect();
+        let columns = Columns::new(page, &visible, &mut texts);
         Data {
             model: page.visualization.model.clone(),
             object: page.visualization.object.clone(),
@@ -120,7 +120,7 @@ impl Data {
                 .map(|(number, name)| (*number, format::abridge(name, 60)))
                 .collect(),
             total: page.operations.len(),
-            before: drawn.start,
+            before: visible.start,
             first: first_to_show(page.visualization, page.operations).unwrap_or(0),
             keys,
             faults: page.faults.iter().map(Fault::new).collect(),
@@ -135,11 +135,12 @@ impl Key {
         page: &LinearizationPage<'_>,
         key: &'a KeyVisualization,
         operations: usize,
-        drawn: &Range<usize>,
+        visible: &Range<usize>,
         texts: &mut Texts<'a>,
     ) -> Self {
-        let position =
-            |at: Option<usize>| at.filter(|at| drawn.contains(at)).map_or(-1, |at| (at - drawn.start) as i64);
+        let position = |at: Option<usize>| {
+            at.filter(|at| visible.contains(at)).map_or(-1, |at| (at - visible.start) as i64)
+        };
         let failure = key.failure.as_ref();
         let name = key.key.as_ref().map_or_else(String::new, format::value);
         let initial = key.initial.and_then(|text| key.texts.get(text as usize));
@@ -157,7 +158,7 @@ impl Key {
             states: failure.map_or_else(Vec::new, |failure| short(&failure.states)),
             legal: failure.map_or_else(Vec::new, |failure| short(&failure.legal)),
             window: failure.map(|failure| failure.window_ns),
-            core: key.core.iter().filter(|at| drawn.contains(at)).map(|at| at - drawn.start).collect(),
+            core: key.core.iter().filter(|at| visible.contains(at)).map(|at| at - visible.start).collect(),
         }
     }
 }
@@ -179,12 +180,12 @@ impl Fault {
 }
 
 impl Columns {
-    fn new<'a>(page: &LinearizationPage<'a>, drawn: &Range<usize>, texts: &mut Texts<'a>) -> Self {
-        let operations = &page.operations[drawn.clone()];
+    fn new<'a>(page: &LinearizationPage<'a>, visible: &Range<usize>, texts: &mut Texts<'a>) -> Self {
+        let operations = &page.operations[visible.clone()];
         let key_of: HashMap<&Option<Value>, usize> =
             page.visualization.keys.iter().enumerate().map(|(at, key)| (&key.key, at)).collect();
         let mut columns = Columns { row: rows(operations), ..Columns::default() };
-        columns.fill_texts(page, drawn, texts);
+        columns.fill_texts(page, visible, texts);
         let mut event = 0;
         let mut time = 0;
         for operation in operations {
@@ -216,11 +217,16 @@ impl Columns {
     }
 
     /// Fills the columns `text`, `position` and `state` from the visualization.
-    fn fill_texts<'a>(&mut self, page: &LinearizationPage<'a>, drawn: &Range<usize>, texts: &mut Texts<'a>) {
-        self.text = vec![-1; drawn.len()];
-        self.position = vec![0; drawn.len()];
-        self.state = vec![-1; drawn.len()];
-        let local = |at: usize| drawn.contains(&at).then(|| at - drawn.start);
+    fn fill_texts<'a>(
+        &mut self,
+        page: &LinearizationPage<'a>,
+        visible: &Range<usize>,
+        texts: &mut Texts<'a>,
+    ) {
+        self.text = vec![-1; visible.len()];
+        self.position = vec![0; visible.len()];
+        self.state = vec![-1; visible.len()];
+        let local = |at: usize| visible.contains(&at).then(|| at - visible.start);
         for key in &page.visualization.keys {
             let mut number =
                 |text: u32| key.texts.get(text as usize).map_or(-1, |text| texts.number(text.as_str()));
@@ -235,7 +241,7 @@ impl Columns {
                 self.state[at] = key.states.get(position).copied().flatten().map_or(-1, &mut number);
             }
         }
-        for (at, operation) in page.operations[drawn.clone()].iter().enumerate() {
+        for (at, operation) in page.operations[visible.clone()].iter().enumerate() {
             if self.text[at] < 0 {
                 self.text[at] = texts.number(format::operation(operation));
             }

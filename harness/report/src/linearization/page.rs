@@ -6,7 +6,7 @@ use ordalia_history::{NumberingScheme, Operation};
 
 use super::LinearizationPage;
 use super::data::Data;
-use super::selection::{drawn, first_to_show};
+use super::selection::{first_to_show, visible_range};
 use crate::markup::{appearance, document, time_cells};
 use crate::packing::packed;
 use crate::{format, palette};
@@ -108,9 +108,9 @@ fn scope(page: &LinearizationPage<'_>) -> String {
     if !page.visualization.model.is_empty() {
         scope.push(format!("model {}", page.visualization.model));
     }
-    let drawn = drawn(page.visualization, page.operations).len();
-    if drawn < operations {
-        scope.push(format!("{} shown", format::many(drawn, "operation")));
+    let visible = visible_range(page.visualization, page.operations).len();
+    if visible < operations {
+        scope.push(format!("{} shown", format::many(visible, "operation")));
     }
     scope.join(" · ")
 }

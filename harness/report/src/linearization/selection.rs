@@ -9,7 +9,10 @@ use ordalia_history::verdict::{KeyVisualization, LinearizabilityVisualization};
 pub(super) const MAX_DRAWN: usize = 110_000;
 
 /// The positions of the operations to draw.
-pub(super) fn drawn(visualization: &LinearizabilityVisualization, operations: &[Operation]) -> Range<usize> {
+pub(super) fn visible_range(
+    visualization: &LinearizabilityVisualization,
+    operations: &[Operation],
+) -> Range<usize> {
     if operations.len() <= MAX_DRAWN {
         return 0..operations.len();
     }

@@ -159,24 +159,24 @@ fn longest_gap(loaded: &LoadedRun) -> Option<String> {
 }
 
 /// Every checker's judgement with its reasons, the worst first.
-pub(super) fn section(loaded: &LoadedRun, shown: Option<&Explanation<'_>>) -> Markup {
+pub(super) fn section(loaded: &LoadedRun, explanation: Option<&Explanation<'_>>) -> Markup {
     let held = held_invariants(loaded);
     html! {
         section #why {
             h2 { "Checkers" }
-            @if shown.is_some() { (tested(loaded)) dl.metrics { (metrics(loaded)) } br; }
+            @if explanation.is_some() { (tested(loaded)) dl.metrics { (metrics(loaded)) } br; }
             @match &loaded.verdict {
                 None => p.absent { "This run was not judged." },
                 Some(verdict) => {
                     @let (passed, others): (Vec<_>, Vec<_>) =
                         by_severity(verdict).into_iter().partition(|(_, judgement)| judgement.valid == Verdict::Valid);
-                    @for (name, judgement) in others { (article(loaded, name, judgement, shown)) }
+                    @for (name, judgement) in others { (article(loaded, name, judgement, explanation)) }
                     // The cards of those that have passed say little at first sight, so they are folded away.
                     @if !passed.is_empty() {
                         details.passed {
                             summary { "Statistics for the " (format::many(passed.len(), "checker")) " that passed" }
                             @for (name, judgement) in passed {
-                                @if !held.contains(&name.as_str()) { (article(loaded, name, judgement, shown)) }
+                                @if !held.contains(&name.as_str()) { (article(loaded, name, judgement, explanation)) }
                             }
                             @if !held.is_empty() {
                                 article.judgement.valid {
@@ -201,9 +201,15 @@ fn held_invariants(loaded: &LoadedRun) -> Vec<&str> {
 }
 
 /// The part of the page for one checker's judgement.
-fn article(loaded: &LoadedRun, name: &str, judgement: &Judgement, shown: Option<&Explanation<'_>>) -> Markup {
-    let reasons = shown.map_or_else(|| judgement.reasons(), |shown| shown.other_reasons(judgement));
-    let own = shown.filter(|shown| shown.checker == name);
+fn article(
+    loaded: &LoadedRun,
+    name: &str,
+    judgement: &Judgement,
+    explanation: Option<&Explanation<'_>>,
+) -> Markup {
+    let reasons =
+        explanation.map_or_else(|| judgement.reasons(), |explanation| explanation.other_reasons(judgement));
+    let own = explanation.filter(|explanation| explanation.checker == name);
     let (class, _) = appearance(judgement.valid);
     html! {
         article.judgement.(class) {

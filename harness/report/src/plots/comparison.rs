@@ -30,7 +30,7 @@ pub(crate) struct SideRun {
     /// The name of the side.
     pub name: String,
     /// The colour of the side.
-    pub ink: ThemeColour,
+    pub colour: ThemeColour,
     latencies: Vec<Option<Quantiles>>,
     rates: Vec<Rates>,
 }
@@ -54,7 +54,7 @@ impl SideRun {
         });
         let windows = (load_ns / width_ns) as usize;
         let mut side_run =
-            Self { name, ink: colour, latencies: latencies.quantiles(), rates: completions.rates() };
+            Self { name, colour, latencies: latencies.quantiles(), rates: completions.rates() };
         side_run.latencies.truncate(windows);
         side_run.rates.truncate(windows);
         side_run
@@ -70,10 +70,10 @@ pub(crate) struct Picture {
 }
 
 /// The colours of the sides, in their order.
-pub(crate) fn ink(side: usize) -> ThemeColour {
-    const INKS: [ThemeColour; 6] =
+pub(crate) fn colour(side: usize) -> ThemeColour {
+    const SIDE_COLOURS: [ThemeColour; 6] =
         [palette::BLUE, palette::ORANGE, palette::TEAL, palette::VIOLET, palette::PINK, palette::DELAY];
-    INKS[side % INKS.len()]
+    SIDE_COLOURS[side % FAULT_COLOURS.len()]
 }
 
 /// The plots: throughput, median latency, and the 99th percentile of latency.
@@ -114,11 +114,12 @@ fn latency(
                 let middle = (at as f64 + 0.5) * width as f64;
                 window.as_ref().map(|window| (middle, logarithm(metric(window))))
             };
-            (side_run.ink, side_run.latencies.iter().enumerate().map(point).collect())
+            (side_run.colour, side_run.latencies.iter().enumerate().map(point).collect())
         })
         .collect();
-    let draw =
-        |chart: &mut Chart<'_>| lines.iter().try_for_each(|(ink, points)| broken_line(chart, *ink, points));
+    let draw = |chart: &mut Chart<'_>| {
+        lines.iter().try_for_each(|(colour, points)| broken_line(chart, *colour, points))
+    };
     let svg = frame.compose("comparison", y.axis(), draw, &legend(&entries(side_runs)))?;
     Ok(Picture { title, svg: palette::with_variables(&svg) })
 }
@@ -131,13 +132,13 @@ fn rates(side_runs: &[SideRun], faults: &[FaultWindow], end_ns: u64) -> Result<P
         side_run.rates.iter().map(|rates| (rates.at_ns, rates.ok)).collect()
     };
     let lines: Vec<(ThemeColour, Vec<(f64, f64)>)> =
-        side_runs.iter().map(|side_run| (side_run.ink, of(side_run))).collect();
+        side_runs.iter().map(|side_run| (side_run.colour, of(side_run))).collect();
     let top = lines.iter().flat_map(|(_, points)| points).map(|point| point.1).fold(1.0, f64::max) * 1.05;
     let frame = Frame::new(0, end_ns, THROUGHPUT_HEIGHT, faults);
     let y = Axis::round(0.0, top, 4.0, |rate| format!("{}/s", format::count(rate.round().max(0.0) as u64)));
     let draw = |chart: &mut Chart<'_>| -> DrawResult {
-        for (ink, points) in &lines {
-            chart.draw_series(LineSeries::new(points.iter().copied(), ink.rgb().stroke_width(2)))?;
+        for (colour, points) in &lines {
+            chart.draw_series(LineSeries::new(points.iter().copied(), colour.rgb().stroke_width(2)))?;
         }
         Ok(())
     };
@@ -148,7 +149,7 @@ fn rates(side_runs: &[SideRun], faults: &[FaultWindow], end_ns: u64) -> Result<P
 fn entries(side_runs: &[SideRun]) -> Vec<(String, ThemeColour, LegendSymbol)> {
     side_runs
         .iter()
-        .map(|side_run| (format::shorten(&side_run.name, 40), side_run.ink, LegendSymbol::Line))
+        .map(|side_run| (format::shorten(&side_run.name, 40), side_run.colour, LegendSymbol::Line))
         .collect()
 }
 
@@ -174,7 +175,7 @@ mod tests {
         }
         SideRun::new(
             String::new(),
-            ink(0),
+            colour(0),
             &History::new(events).unwrap(),
             LOAD_NS,
             window_width_ns(LOAD_NS, 100),

@@ -13,7 +13,7 @@ const WIDE: f64 = 30.0;
 
 /// A line with its points.
 pub(crate) struct Series {
-    pub ink: ThemeColour,
+    pub colour: ThemeColour,
     /// Whether the line is predicted, not measured. A predicted line is dashed and has no dots.
     pub is_theory: bool,
     pub points: Vec<Point>,
@@ -86,18 +86,19 @@ pub(crate) fn render(all_series: &[Series], x: &Scale, unit: MetricUnit) -> Resu
 }
 
 fn line(chart: &mut Chart<'_>, series: &Series, x: &Scale, y: &Scale) -> DrawResult {
-    let ink = series.ink.rgb();
+    let colour = series.colour.rgb();
     let positions: Vec<(f64, f64)> =
         series.points.iter().map(|point| (x.position(point.x), y.position(point.y))).collect();
     if series.is_theory {
-        return chart.draw_series(DashedLineSeries::new(positions, 6, 5, ink.stroke_width(1))).map(drop);
+        return chart.draw_series(DashedLineSeries::new(positions, 6, 5, colour.stroke_width(1))).map(drop);
     }
-    chart.draw_series(LineSeries::new(positions.clone(), ink.filled().stroke_width(2)).point_size(3))?;
+    chart.draw_series(LineSeries::new(positions.clone(), colour.filled().stroke_width(2)).point_size(3))?;
     for (point, at) in series.points.iter().zip(positions) {
-        let bar =
-            |(low, high)| PathElement::new([(at.0, y.position(low)), (at.0, y.position(high))], ink.mix(0.5));
+        let bar = |(low, high)| {
+            PathElement::new([(at.0, y.position(low)), (at.0, y.position(high))], colour.mix(0.5))
+        };
         chart.draw_series(point.range.map(bar))?;
-        let font = ("sans-serif", SMALL * 1.24).into_font().color(&ink);
+        let font = ("sans-serif", SMALL * 1.24).into_font().color(&colour);
         chart.draw_series(
             point.label.clone().map(|label| EmptyElement::at(at) + Text::new(label, (5, -14), font)),
         )?;

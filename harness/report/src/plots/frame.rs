@@ -130,7 +130,7 @@ pub struct Frame {
 struct Band {
     left: f64,
     right: f64,
-    ink: ThemeColour,
+    colour: ThemeColour,
     hint: String,
 }
 
@@ -169,7 +169,7 @@ impl Frame {
             frame.bands.push(Band {
                 left,
                 right,
-                ink: palette::fault(fault),
+                colour: palette::fault(fault),
                 hint: format::shorten(&hint, 200),
             });
         }
@@ -273,20 +273,20 @@ impl Frame {
     /// The bands of the faults, each with a label and a bar above the plot.
     fn bands(&self) -> Markup {
         html! {
-            @for (band, label) in self.bands.iter().zip(&self.rows.placed) {
-                @let ink = band.ink.hex();
+            @for (band, label) in self.bands.iter().zip(&self.rows.positions) {
+                @let colour = band.colour.hex();
                 @let width = px((band.right - band.left).max(1.5));
                 @let row = LEGEND + label.row as f64 * ROW;
                 g {
                     title { (band.hint) }
                     @if !self.is_crowded {
                         rect x=(px(band.left)) y=(px(self.top())) width=(width) height=(px(self.height))
-                            fill=(ink) fill-opacity="0.11" {}
+                            fill=(colour) fill-opacity="0.11" {}
                         line x1=(px(band.left)) x2=(px(band.left)) y1=(px(row + 16.0)) y2=(px(self.bottom()))
-                            stroke=(ink) stroke-opacity="0.35" stroke-width="1" {}
+                            stroke=(colour) stroke-opacity="0.35" stroke-width="1" {}
                     }
-                    rect x=(px(band.left)) y=(px(row + 14.0)) width=(width) height="4" rx="1.5" fill=(ink) {}
-                    text x=(px(label.text_left)) y=(px(row + 10.5)) font-size=(SMALL) fill=(ink)
+                    rect x=(px(band.left)) y=(px(row + 14.0)) width=(width) height="4" rx="1.5" fill=(colour) {}
+                    text x=(px(label.text_left)) y=(px(row + 10.5)) font-size=(SMALL) fill=(colour)
                         font-weight="600" { (label.text) }
                 }
             }
@@ -299,17 +299,17 @@ pub fn legend(entries: &[(String, ThemeColour, LegendSymbol)]) -> Markup {
     let mut x = LEFT;
     let mut y = 10.0;
     let mut placed = Vec::new();
-    for (text, ink, mark) in entries {
+    for (text, colour, mark) in entries {
         if x + 15.0 + text_width(text, 12.0) > WIDTH {
             x = LEFT;
             y += 16.0;
         }
-        placed.push((x, y, text, ink, *mark));
+        placed.push((x, y, text, colour, *mark));
         x += 16.0 + text_width(text, 12.0) + 6.0;
     }
     html! {
-        @for (x, y, text, ink, mark) in placed {
-            (sign(mark, x + 5.0, y, *ink))
+        @for (x, y, text, colour, mark) in placed {
+            (sign(mark, x + 5.0, y, *colour))
             text x=(px(x + 15.0)) y=(y + 4.0) font-size="12" fill=(palette::TEXT.hex()) { (text) }
         }
     }
@@ -363,6 +363,7 @@ pub(crate) fn svg(height: f64, content: &Markup) -> String {
 
 /// Adds a legend to a drawing, listing only the entries whose colours appear in it.
 pub fn with_legend(entries: &[(String, ThemeColour, LegendSymbol)], drawing: &Markup) -> Markup {
-    let used: Vec<_> = entries.iter().filter(|(_, ink, _)| drawing.0.contains(&ink.hex())).cloned().collect();
+    let used: Vec<_> =
+        entries.iter().filter(|(_, colour, _)| drawing.0.contains(&colour.hex())).cloned().collect();
     html! { (legend(&used)) (drawing) }
 }

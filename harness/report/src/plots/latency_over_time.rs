@@ -37,7 +37,7 @@ pub(super) fn render(loaded: &LoadedRun, basis: Basis) -> Result<Option<Plot>, R
             "the intended start",
         ),
     };
-    let entries = LINES.map(|(name, ink, _)| (name.to_owned(), ink, LegendSymbol::Line));
+    let entries = LINES.map(|(name, colour, _)| (name.to_owned(), colour, LegendSymbol::Line));
     let svg = frame.compose(file, y.axis(), |chart| lines(chart, &windows, width), &legend(&entries))?;
     let why = match basis {
         Basis::Invocation => "",
@@ -52,13 +52,13 @@ pub(super) fn render(loaded: &LoadedRun, basis: Basis) -> Result<Option<Plot>, R
 
 /// The lines, with a gap for each empty window.
 fn lines(chart: &mut Chart<'_>, windows: &[Option<Quantiles>], width: u64) -> DrawResult {
-    for (_, ink, metric) in LINES {
+    for (_, colour, metric) in LINES {
         let point = |(at, window): (usize, &Option<Quantiles>)| {
             let middle = (at as f64 + 0.5) * width as f64;
             window.as_ref().map(|window| (middle, logarithm(metric(window))))
         };
         let points: Vec<Option<(f64, f64)>> = windows.iter().enumerate().map(point).collect();
-        broken_line(chart, ink, &points)?;
+        broken_line(chart, colour, &points)?;
     }
     Ok(())
 }

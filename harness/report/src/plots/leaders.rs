@@ -61,7 +61,7 @@ fn visible(segments: &[Segment], end_ns: u64) -> impl Iterator<Item = &Segment> 
 
 /// A span of one state, with the term if there is room.
 fn bar(frame: &Frame, segment: &Segment, y: f64) -> Markup {
-    let (fill, ink, name) = appearance(&segment.state);
+    let (fill, colour, name) = appearance(&segment.state);
     let left = frame.x(segment.start_ns as f64);
     let right = frame.x(segment.end_ns as f64);
     let width = (right - left).max(1.0);
@@ -73,7 +73,7 @@ fn bar(frame: &Frame, segment: &Segment, y: f64) -> Markup {
             title { (name) (term) ", " (interval) }
         }
         @if !number.is_empty() && text_width(&number, SMALL) + 6.0 <= width {
-            text x=(px(left + 4.0)) y=(px(y + ROW / 2.0)) font-size=(SMALL) fill=(ink.hex())
+            text x=(px(left + 4.0)) y=(px(y + ROW / 2.0)) font-size=(SMALL) fill=(colour.hex())
                 pointer-events="none" { (number) }
         }
     }

@@ -70,19 +70,19 @@ pub(super) fn render(
 fn mark(finding: &Explanation<'_>, frame: &Frame, y: &LogSpan) -> Markup {
     let wrong = finding.failing();
     let x = frame.x(wrong.and_then(|operation| operation.completed_ns).unwrap_or(finding.end_ns) as f64);
-    let ink = palette::BAD.hex();
+    let colour = palette::BAD.hex();
     let paper = palette::SURFACE.hex();
     let (anchor, label_x) = if x < RIGHT - 80.0 { ("start", x + 6.0) } else { ("end", x - 6.0) };
     html! {
         g.finding {
-            line x1=(px(x)) x2=(px(x)) y1=(px(frame.top())) y2=(px(frame.bottom())) stroke=(ink) stroke-width="1.5" stroke-dasharray="5 3" {}
-            text x=(px(label_x)) y=(px(frame.bottom() - 8.0)) text-anchor=(anchor) font-size="13" font-weight="700" fill=(ink)
+            line x1=(px(x)) x2=(px(x)) y1=(px(frame.top())) y2=(px(frame.bottom())) stroke=(colour) stroke-width="1.5" stroke-dasharray="5 3" {}
+            text x=(px(label_x)) y=(px(frame.bottom() - 8.0)) text-anchor=(anchor) font-size="13" font-weight="700" fill=(colour)
                 stroke=(paper) stroke-width="3" paint-order="stroke" { "✕ finding" }
             @for operation in finding.core.iter().filter(|operation| operation.is_client()) {
                 @if let Some(sample) = sample(operation, Basis::Invocation) {
                     @let width = if wrong.is_some_and(|wrong| wrong.invoke_index == operation.invoke_index) { "3" } else { "1.5" };
                     circle cx=(px(frame.x(sample.at_ns as f64))) cy=(px(frame.bottom() - y.part(sample.latency_ns) * HEIGHT)) r="6.5"
-                        fill="none" stroke=(ink) stroke-width=(width) {}
+                        fill="none" stroke=(colour) stroke-width=(width) {}
                 }
             }
         }

@@ -24,7 +24,7 @@ const MIN_LOGARITHMIC: f64 = 0.01;
 /// One row of a plot.
 pub(crate) struct Strip {
     pub label: String,
-    pub ink: ThemeColour,
+    pub colour: ThemeColour,
     /// The values in the plot's unit, with their tooltips.
     pub dots: Vec<(f64, String)>,
     /// The median of all values, including any that are not drawn.
@@ -105,7 +105,7 @@ fn render_group(group: &Group, top: f64, scale: &Scale) -> Markup {
         text x="0" y=(top + 19.0) font-weight="600" fill=(palette::TEXT.hex()) { (group.title) }
         @for (row, strip) in group.strips.iter().enumerate() {
             @let y = top + HEADING + ROW * row as f64 + ROW / 2.0;
-            @let colour = strip.ink.hex();
+            @let colour = strip.colour.hex();
             text x="14" y=(y + 4.0) fill=(palette::MUTED.hex()) {
                 title { (strip.label) }
                 (format::shorten(&strip.label, MAX_LABEL))

@@ -65,9 +65,9 @@ pub(super) fn render(loaded: &LoadedRun) -> Result<Option<Plot>, ReportError> {
 fn lines(chart: &mut Chart<'_>, rates: &[Rates]) -> DrawResult {
     let ok = rates.iter().map(|rates| (rates.at_ns, rates.ok));
     chart.draw_series(AreaSeries::new(ok, 0.0, palette::OK.rgb().mix(0.16)))?;
-    for (ink, rate) in LINES {
+    for (colour, rate) in LINES {
         let points = rates.iter().map(|rates| (rates.at_ns, rate(rates)));
-        chart.draw_series(LineSeries::new(points, ink.rgb().stroke_width(2)))?;
+        chart.draw_series(LineSeries::new(points, colour.rgb().stroke_width(2)))?;
     }
     Ok(())
 }

@@ -65,8 +65,8 @@ impl Lanes {
 }
 
 /// The node of an event that concerns a single node.
-fn node_of(what: &TraceEventKind) -> Option<NodeId> {
-    match what {
+fn node_of(kind: &TraceEventKind) -> Option<NodeId> {
+    match kind {
         TraceEventKind::Up { node }
         | TraceEventKind::Down { node, .. }
         | TraceEventKind::Paused { node }
@@ -224,9 +224,9 @@ struct Builder {
 }
 
 impl Builder {
-    fn add(&mut self, at: i64, what: &TraceEventKind) {
+    fn add(&mut self, at: i64, kind: &TraceEventKind) {
         self.diagram.end = self.diagram.end.max(at);
-        match what {
+        match kind {
             TraceEventKind::Sent { node, to, message, text } => self.sent(at, [*node, *to], *message, text),
             TraceEventKind::Received { node, from, message } => self.received(at, [*from, *node], *message),
             TraceEventKind::Lost { node, to, message } => {

@@ -71,7 +71,7 @@ fn trace(rounds: u64, text: impl Fn(u64) -> String) -> Vec<Value> {
 }
 
 /// Draws a run with this trace; returns the page and the file for ShiViz.
-fn drawn(trace: &[Value]) -> (String, String) {
+fn render(trace: &[Value]) -> (String, String) {
     let directory = tempfile::tempdir().unwrap();
     let run = store(directory.path(), trace);
     let index = fs::read_to_string(Reporter::default().render(&run).unwrap()).unwrap();
@@ -86,7 +86,7 @@ fn numbers(column: &Value) -> Vec<i64> {
 
 #[test]
 fn the_page_agrees_with_the_trace() {
-    let (page, _) = drawn(&trace(2, |round| format!("Vote(Vote {{ round: {round} }})")));
+    let (page, _) = render(&trace(2, |round| format!("Vote(Vote {{ round: {round} }})")));
     let data = data(&page);
     assert_eq!((&data["lanes"], &data["nodes"]), (&json!(["n1", "n2", "c0"]), &json!(2)));
     assert_eq!(data["kinds"], json!([{"name": "Vote", "count": 4, "quiet": false}]));
@@ -110,7 +110,7 @@ fn the_page_agrees_with_the_trace() {
 
 #[test]
 fn columns_store_times_as_differences() {
-    let (page, _) = drawn(&trace(22, |_| "Vote".to_owned()));
+    let (page, _) = render(&trace(22, |_| "Vote".to_owned()));
     let data = data(&page);
     assert_eq!(numbers(&data["calls"]["start"]), [0, 10_000, 10_000]);
     assert_eq!(numbers(&data["calls"]["length"]), [150; 3]);
@@ -136,7 +136,7 @@ fn vectors(data: &Value) -> Vec<Vec<i64>> {
 
 #[test]
 fn clocks_follow_messages_requests_and_replies() {
-    let (page, _) = drawn(&trace(2, |_| "Vote".to_owned()));
+    let (page, _) = render(&trace(2, |_| "Vote".to_owned()));
     let vectors = vectors(&data(&page));
     assert_eq!(vectors[3], [2, 0, 1], "the request arrived: the client's invocation is in its past");
     assert_eq!(vectors[6], [3, 2, 1], "a message was received: only events before its send are in its past");
@@ -151,7 +151,7 @@ fn clocks_follow_messages_requests_and_replies() {
 
 #[test]
 fn hostile_text_is_escaped() {
-    let (page, log) = drawn(&trace(12, |_| HOSTILE.to_owned()));
+    let (page, log) = render(&trace(12, |_| HOSTILE.to_owned()));
     assert!(!page.contains("alert("));
     assert_eq!(page.matches("<script").count(), page.matches("</script>").count());
     assert!(
@@ -162,7 +162,7 @@ fn hostile_text_is_escaped() {
 
 #[test]
 fn the_page_loads_no_other_file() {
-    let (page, _) = drawn(&trace(3, |_| "Vote".to_owned()));
+    let (page, _) = render(&trace(3, |_| "Vote".to_owned()));
     for forbidden in ["http://", "https://", "src=", "@import", "url("] {
         assert!(!page.contains(forbidden), "{forbidden}");
     }
@@ -172,7 +172,7 @@ fn the_page_loads_no_other_file() {
 fn of_a_long_run_the_part_around_the_failure_is_drawn() {
     // The run has 11,000 rounds, and the node exits after 900.
     let (page, log) =
-        drawn(&trace(11_000, |round| format!("Append {round} {}", "x".repeat((round % 300) as usize))));
+        render(&trace(11_000, |round| format!("Append {round} {}", "x".repeat((round % 300) as usize))));
     assert!(page.len() < 4_000_000, "{}", page.len());
     let data = data(&page);
     let start = data["start"].as_i64().unwrap();
@@ -220,7 +220,7 @@ fn events(log: &str) -> Vec<(String, BTreeMap<String, u64>)> {
 #[test]
 fn clocks_in_the_shiviz_file_have_no_gaps() {
     for rounds in [1, 40, 800] {
-        let (_, log) = drawn(&trace(rounds, |round| format!("Vote {{ round: {round} }}")));
+        let (_, log) = render(&trace(rounds, |round| format!("Vote {{ round: {round} }}")));
         let mut own: BTreeMap<String, u64> = BTreeMap::new();
         let found = events(&log);
         assert!(!found.is_empty());

@@ -54,8 +54,8 @@ fn repetitions_keep_all_values_and_how_often_each_seed_had_a_finding() {
     let first = summary(cells(), vec![run("a", 1, 0.9, invalid), run("a", 2, 0.8, invalid)]);
     let second = summary(cells(), vec![run("a", 1, 0.7, None), run("a", 2, 0.6, invalid)]);
     let again = [second];
-    let ran = &CellRuns::from_rounds(&first, &again)[0];
-    let cell = CellBaseline::new(ran, |_| Some("known".to_owned()));
+    let cell_runs = &CellRuns::from_rounds(&first, &again)[0];
+    let cell = CellBaseline::new(cell_runs, |_| Some("known".to_owned()));
     assert_eq!((cell.ran, cell.failed), (4, 3));
     assert_eq!(
         cell.metrics[&Metric::ResponseRate],
@@ -63,7 +63,7 @@ fn repetitions_keep_all_values_and_how_often_each_seed_had_a_finding() {
     );
     assert_eq!(cell.known.len(), 1);
     assert_eq!(cell.known[0].sizes, ValuesBySeed::from([(1, vec![1.0, 0.0]), (2, vec![1.0, 1.0])]));
-    assert!(CellBaseline::new(ran, |_| None).known.is_empty());
+    assert!(CellBaseline::new(cell_runs, |_| None).known.is_empty());
 }
 
 #[test]
@@ -76,11 +76,9 @@ fn an_update_keeps_the_reasons_of_an_outdated_baseline() {
         serde_json::json!({"version": 3, "campaign": "ci.toml", "cells": {"a": {"known": [known]}}});
     std::fs::write(&path, outdated.to_string()).unwrap();
 
-    let now = summary(
-        vec![cell("a", Engine::Native, &[1])],
-        vec![run("a", 1, 0.9, Some(("set", Verdict::Invalid)))],
-    );
-    let ran = &CellRuns::from_rounds(&now, &[])[0];
+    let now =
+        summary(vec![cell("a", Engine::Native, &[1])], vec![run("a", 1, 0.9, Some(("set", Verdict::Invalid)))]);
+    let cell_runs = &CellRuns::from_rounds(&now, &[])[0];
     let baseline = Baseline::read_outdated(&path).unwrap();
-    assert_eq!(baseline.cells["a"].reason(ran, &ran.violations()[0]), Some("by design"));
+    assert_eq!(baseline.cells["a"].reason(cell_runs, &cell_runs.violations()[0]), Some("by design"));
 }

@@ -12,12 +12,12 @@ const SEEDS: [u64; 4] = [0, 1, 2, 3];
 /// A system, as the result of each run by its seed and by the number of its round from 0.
 type System<'a> = &'a dyn Fn(u64, usize) -> Run;
 
-fn answering(seed: u64, answered: f64) -> Run {
-    run("kv", seed, answered, None)
+fn with_availability(seed: u64, availability: f64) -> Run {
+    run("kv", seed, availability, None)
 }
 
 fn correct(seed: u64, _: usize) -> Run {
-    answering(seed, 0.9)
+    with_availability(seed, 0.9)
 }
 
 fn finding_if(is_found: bool, seed: u64, verdict: Verdict) -> Run {
@@ -42,9 +42,9 @@ fn round(engine: Engine, seeds: &[u64], system: System<'_>, number: usize) -> Su
 fn record(engine: Engine, system: System<'_>) -> Baseline {
     let repetitions = if engine == Engine::Native { 3 } else { 1 };
     let rounds = Vec::from_iter((0..repetitions).map(|number| round(engine, &SEEDS, system, number)));
-    let ran = &CellRuns::from_rounds(&rounds[0], &rounds[1..])[0];
+    let cell_runs = &CellRuns::from_rounds(&rounds[0], &rounds[1..])[0];
     Baseline {
-        cells: [("kv".to_owned(), CellBaseline::new(ran, |_| Some("known".to_owned())))].into(),
+        cells: [("kv".to_owned(), CellBaseline::new(cell_runs, |_| Some("known".to_owned())))].into(),
         ..baseline()
     }
 }
@@ -79,14 +79,14 @@ fn gate(engine: Engine, before: System<'_>, now: System<'_>) -> GateReport {
 fn an_unchanged_system_passes_with_the_minimum_number_of_runs() {
     for (engine, runs) in [(Engine::Sim, 4), (Engine::Native, 12)] {
         let report = gate(engine, &losing(1), &losing(1));
-        assert!(report.concerns.is_empty() && report.runs == runs, "{report:?}");
+        assert!(report.issues.is_empty() && report.runs == runs, "{report:?}");
     }
 }
 
 /// Returns the name of the only regression in a report.
 #[track_caller]
 fn regression(report: &GateReport) -> &str {
-    let [GateIssue::Worse { name, .. }] = &report.concerns[..] else { panic!("{report:?}") };
+    let [GateIssue::Worse { name, .. }] = &report.issues[..] else { panic!("{report:?}") };
     assert_eq!(report.verdict(), Verdict::Invalid, "{report:?}");
     name
 }
@@ -95,7 +95,7 @@ fn regression(report: &GateReport) -> &str {
 fn a_new_violation_fails_even_if_only_one_run_has_it() {
     let once = |seed, round| finding_if(seed == 2 && round == 0, seed, Verdict::Invalid);
     let (report, reruns) = gate_on(None, Engine::Native, &correct, &once);
-    let [GateIssue::NewFinding { finding, runs: 4, .. }] = &report.concerns[..] else { panic!("{report:?}") };
+    let [GateIssue::NewFinding { finding, runs: 4, .. }] = &report.issues[..] else { panic!("{report:?}") };
     assert_eq!((report.verdict(), finding.first.seed, reruns.len()), (Verdict::Invalid, 2, 0));
 }
 
@@ -115,7 +115,7 @@ fn a_new_kind_of_a_known_violation_fails() {
         run
     };
     let report = gate(Engine::Sim, &losing(4), &now);
-    let [GateIssue::NewFinding { finding, kind: Some(kind), .. }] = &report.concerns[..] else {
+    let [GateIssue::NewFinding { finding, kind: Some(kind), .. }] = &report.issues[..] else {
         panic!("{report:?}")
     };
     assert_eq!((kind.as_str(), finding.first.seed), ("lost-write", 2));
@@ -136,7 +136,7 @@ fn a_pass_names_the_findings_that_it_accepts_and_their_vanished_kinds() {
 fn a_known_violation_must_be_found_again() {
     for (engine, failing) in [(Engine::Sim, 4), (Engine::Native, 1)] {
         let report = gate(engine, &losing(failing), &correct);
-        assert!(matches!(&report.concerns[..], [GateIssue::MissingFinding { .. }]), "{report:?}");
+        assert!(matches!(&report.issues[..], [GateIssue::MissingFinding { .. }]), "{report:?}");
     }
 }
 
@@ -190,8 +190,8 @@ fn a_large_rise_in_few_simulated_runs_is_unknown() {
 fn an_update_keeps_a_reason_only_at_the_known_rate_and_seeds() {
     let is_accepted = |engine, before, now| {
         let summary = round(engine, &SEEDS, &losing(now), 0);
-        let ran = &CellRuns::from_rounds(&summary, &[])[0];
-        record(engine, &losing(before)).cells["kv"].reason(ran, &ran.violations()[0]).is_some()
+        let cell_runs = &CellRuns::from_rounds(&summary, &[])[0];
+        record(engine, &losing(before)).cells["kv"].reason(cell_runs, &cell_runs.violations()[0]).is_some()
     };
     assert!(is_accepted(Engine::Sim, 1, 1));
     assert!(!is_accepted(Engine::Sim, 1, 2));
@@ -236,7 +236,7 @@ fn a_seed_that_stays_unknown_blocks_the_gate() {
     let now = |seed, _| finding_if(seed == 2, seed, Verdict::Unknown);
     for engine in Engine::ALL {
         let report = gate(engine, &correct, &now);
-        assert!(matches!(&report.concerns[..], [GateIssue::NewFinding { .. }, ..]), "{report:?}");
+        assert!(matches!(&report.issues[..], [GateIssue::NewFinding { .. }, ..]), "{report:?}");
         assert_eq!(report.verdict(), Verdict::Unknown);
     }
 }
@@ -250,7 +250,7 @@ fn a_known_violation_excuses_only_the_checkers_that_it_left_undecided_in_the_bas
     };
     assert_eq!(gate(Engine::Sim, &cut_short, &cut_short).verdict(), Verdict::Valid);
     assert_eq!(gate(Engine::Sim, &losing(4), &cut_short).verdict(), Verdict::Unknown);
-    assert_eq!(gate(Engine::Sim, &correct, &cut_short).concerns.len(), 1);
+    assert_eq!(gate(Engine::Sim, &correct, &cut_short).issues.len(), 1);
 }
 
 /// A run with none of the ten responses that it needs.
@@ -272,7 +272,7 @@ fn a_thin_run_is_shown_but_does_not_block_a_covered_cell() {
 fn an_unmet_requirement_blocks_the_gate_however_often_its_seeds_are_rerun() {
     for engine in Engine::ALL {
         let report = gate(engine, &correct, &thin);
-        let [GateIssue::NotCovered { unmet, .. }] = &report.concerns[..] else { panic!("{report:?}") };
+        let [GateIssue::NotCovered { unmet, .. }] = &report.issues[..] else { panic!("{report:?}") };
         assert!(report.verdict() == Verdict::Unknown && unmet[0].contains("cas"), "{unmet:?}");
     }
 }
@@ -290,19 +290,21 @@ fn a_cell_needs_all_of_its_seeds() {
 }
 
 fn one_slow_seed(seed: u64, _: usize) -> Run {
-    answering(seed, if seed == 2 { 0.3 } else { 0.9 })
+    with_availability(seed, if seed == 2 { 0.3 } else { 0.9 })
 }
 
 #[test]
 fn a_metric_that_is_worse_in_every_run_of_one_seed_fails() {
     let report = gate(Engine::Native, &correct, &one_slow_seed);
-    let [GateIssue::Worse { change, .. }] = &report.concerns[..] else { panic!("{report:?}") };
+    let [GateIssue::Worse { change, .. }] = &report.issues[..] else { panic!("{report:?}") };
     assert_eq!((change.decision, change.seed), (Decision::Regressed, Some(2)));
 }
 
 #[test]
 fn good_runs_do_not_cancel_an_intermittent_regression() {
-    let now = |seed, round| answering(seed, if (seed + round as u64).is_multiple_of(3) { 0.3 } else { 0.9 });
+    let now = |seed, round| {
+        with_availability(seed, if (seed + round as u64).is_multiple_of(3) { 0.3 } else { 0.9 })
+    };
     assert_eq!(regression(&gate(Engine::Native, &correct, &now)), "response rate");
 }
 
@@ -330,7 +332,7 @@ fn a_test_that_lost_a_fault_kind_does_not_pass() {
         run
     };
     let report = gate(Engine::Native, &stronger, &correct);
-    let [GateIssue::Weaker { shortfalls, .. }] = &report.concerns[..] else { panic!("{report:?}") };
+    let [GateIssue::Weaker { shortfalls, .. }] = &report.issues[..] else { panic!("{report:?}") };
     assert_eq!(shortfalls, &["power losses (12 of 12 runs before, 0 of 12 now)"]);
 }
 
@@ -342,7 +344,7 @@ fn a_test_with_far_fewer_operations_does_not_pass() {
         run
     };
     let report = gate(Engine::Native, &correct, &lighter);
-    assert!(matches!(report.concerns[..], [GateIssue::Weaker { .. }]), "{report:?}");
+    assert!(matches!(report.issues[..], [GateIssue::Weaker { .. }]), "{report:?}");
 }
 
 #[test]
@@ -354,7 +356,7 @@ fn a_changed_seed_that_could_not_be_rerun_is_unknown() {
         None,
     );
     assert!(
-        matches!(report.concerns[..], [GateIssue::Worse { .. }, GateIssue::TooFewRuns { .. }]),
+        matches!(report.issues[..], [GateIssue::Worse { .. }, GateIssue::TooFewRuns { .. }]),
         "{report:?}"
     );
     assert_eq!(report.verdict(), Verdict::Unknown);
@@ -362,9 +364,10 @@ fn a_changed_seed_that_could_not_be_rerun_is_unknown() {
 
 #[test]
 fn a_busier_machine_excuses_a_small_worsening_but_not_a_large_one() {
-    let verdict = |answered, delay_us| {
-        let before = |seed, _| with_delay(answering(seed, 0.9), 1_000);
-        gate(Engine::Native, &before, &|seed, _| with_delay(answering(seed, answered), delay_us)).verdict()
+    let verdict = |availability, delay_us| {
+        let before = |seed, _| with_delay(with_availability(seed, 0.9), 1_000);
+        gate(Engine::Native, &before, &|seed, _| with_delay(with_availability(seed, availability), delay_us))
+            .verdict()
     };
     assert_eq!(verdict(0.8, 1_050), Verdict::Invalid);
     assert_eq!(verdict(0.8, 3_000), Verdict::Valid);
@@ -373,8 +376,8 @@ fn a_busier_machine_excuses_a_small_worsening_but_not_a_large_one() {
 
 #[test]
 fn a_large_worsening_on_an_overloaded_machine_is_unknown() {
-    let before = |seed, _| with_delay(answering(seed, 0.9), 1_000);
-    let now = |seed, _| with_delay(answering(seed, 0.3), 20_000);
+    let before = |seed, _| with_delay(with_availability(seed, 0.9), 1_000);
+    let now = |seed, _| with_delay(with_availability(seed, 0.3), 20_000);
     for machine in [None, Some("another")] {
         assert_eq!(gate_on(machine, Engine::Native, &before, &now).0.verdict(), Verdict::Unknown);
     }
@@ -383,7 +386,7 @@ fn a_large_worsening_on_an_overloaded_machine_is_unknown() {
 #[test]
 fn another_machine_excuses_a_small_worsening_but_not_a_large_one() {
     let report = |now: System<'_>| gate_on(Some("another"), Engine::Native, &correct, now).0;
-    let slower = report(&|seed, _| answering(seed, 0.8));
+    let slower = report(&|seed, _| with_availability(seed, 0.8));
     assert_eq!(slower.verdict(), Verdict::Valid);
     assert!(slower.notes[0].contains("another machine, 2 processors"), "{:?}", slower.notes);
     assert_eq!(report(&one_slow_seed).verdict(), Verdict::Invalid);

@@ -23,9 +23,9 @@ fn change(now: f64, decision: Decision) -> Change {
 #[test]
 fn the_summary_says_what_is_wrong_where_and_how_to_repeat_it() {
     let cells = compared(&["sim raft-kv · register", "real raft-kv"]);
-    let mut found = GateReport { cells, runs: 23, ..GateReport::default() };
-    found.concerns.push(new_violation("sim raft-kv · register", "linearizable", "key k9: <b>stale</b> read"));
-    found.concerns.push(GateIssue::Worse {
+    let mut report = GateReport { cells, runs: 23, ..GateReport::default() };
+    report.issues.push(new_violation("sim raft-kv · register", "linearizable", "key k9: <b>stale</b> read"));
+    report.issues.push(GateIssue::Worse {
         cell: "real raft-kv".to_owned(),
         name: "response rate".to_owned(),
         change: change(0.8, Decision::Regressed),
@@ -33,18 +33,18 @@ fn the_summary_says_what_is_wrong_where_and_how_to_repeat_it() {
         directory: Some("raft-kv/2".to_owned()),
         is_cut_short: false,
     });
-    assert_eq!(markdown(&found), include_str!("two_regressions.md"));
+    assert_eq!(markdown(&report), include_str!("two_regressions.md"));
 }
 
 #[test]
 fn the_summary_is_short() {
-    let mut found = GateReport::default();
-    found.concerns.extend(
+    let mut report = GateReport::default();
+    report.issues.extend(
         (0..50).map(|nth| {
             new_violation(&format!("sim t{nth}"), &format!("checker-{nth}"), &"why ".repeat(5000))
         }),
     );
-    let text = markdown(&found);
+    let text = markdown(&report);
     assert!(text.len() < 8000 && text.contains("… and 40 more."), "{}", text.len());
 }
 
@@ -58,18 +58,17 @@ fn a_pass_states_what_it_could_have_missed() {
 
 #[test]
 fn a_finding_in_several_cells_of_a_target_is_said_once() {
-    let concerns =
-        ["sim a · kill", "real a · pause"].map(|cell| new_violation(cell, "linearizable", "stale"));
-    let text = markdown(&GateReport { concerns: concerns.into(), ..GateReport::default() });
+    let issues = ["sim a · kill", "real a · pause"].map(|cell| new_violation(cell, "linearizable", "stale"));
+    let text = markdown(&GateReport { issues: issues.into(), ..GateReport::default() });
     assert!(text.matches("stale").count() == 1 && text.contains("Also in `real a · pause`"), "{text}");
 }
 
 #[test]
 fn a_test_that_has_no_report_links_to_its_directory() {
-    let mut concern = new_violation("real kv", "harness", "n1 did not start");
-    let GateIssue::NewFinding { finding, .. } = &mut concern else { panic!("{concern:?}") };
+    let mut issue = new_violation("real kv", "harness", "n1 did not start");
+    let GateIssue::NewFinding { finding, .. } = &mut issue else { panic!("{issue:?}") };
     finding.first.directory = Some("kv/7".to_owned());
-    let report = GateReport { concerns: vec![concern], results: "results".into(), ..GateReport::default() };
+    let report = GateReport { issues: vec![issue], results: "results".into(), ..GateReport::default() };
     let text = markdown(&report);
     assert!(text.contains("(<results/kv/7/>)"), "{text}");
 }

@@ -87,8 +87,7 @@ fn run_shard(
     })?;
 
     let mut published = own.publish(worker, &worked, Some(machine()), &print_note)?;
-    let new_findings =
-        found.concerns.iter().filter(|concern| matches!(concern, GateIssue::NewFinding { .. }));
+    let new_findings = found.issues.iter().filter(|issue| matches!(issue, GateIssue::NewFinding { .. }));
     let min_verdict = if published.interrupted { Verdict::Unknown } else { Verdict::Valid };
     published.verdict = new_findings.map(GateIssue::verdict).fold(min_verdict, Verdict::max);
     batch::conclude_shard(assignment, &published, "run")
