@@ -213,8 +213,8 @@ fn second_half(span_ns: &Range<u64>) -> Range<u64> {
     span_ns.start.midpoint(span_ns.end)..span_ns.end
 }
 
-/// Returns whether an injection fully removes `removed_node` and leaves all other nodes up and connected. A one-way partition
-/// does not qualify, because the leader's heartbeats may still arrive.
+/// Returns whether an injection fully removes `removed_node` and leaves all other nodes up and connected. A one-way
+/// partition does not qualify, because the leader's heartbeats may still arrive.
 fn removes_only(injection: &Injection, removed_node: NodeId, nodes: u16) -> bool {
     let mut others = NodeId::all(nodes);
     let Injection::Links { links, .. } = injection else {

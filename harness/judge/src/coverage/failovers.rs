@@ -68,8 +68,8 @@ impl<'a> FailoverEvidence<'a> {
         Self { info, leadership, faults, writes, failovers }
     }
 
-    /// Returns whether a fault removed only `possible_leader`. This includes a fault that names the node that was then the
-    /// leader.
+    /// Returns whether a fault removed only `possible_leader`. This includes a fault that names the node that was then
+    /// the leader.
     fn has_removed(&self, fault: &EffectiveFault<'_>, possible_leader: &PossibleLeader) -> bool {
         if fault.timed.removes(possible_leader, &self.info.all_groups()) {
             return true;
@@ -143,9 +143,9 @@ impl<'a> FailoverEvidence<'a> {
 
     /// Returns whether a node that could not reach `removed_node` acknowledged a write during a fault.
     ///
-    /// The write must have been invoked during the fault, because `removed_node` may have helped to commit an earlier one. It
-    /// must also be acknowledged in the second half of the fault, because a lease may briefly keep the other nodes
-    /// serving.
+    /// The write must have been invoked during the fault, because `removed_node` may have helped to commit an earlier
+    /// one. It must also be acknowledged in the second half of the fault, because a lease may briefly keep the other
+    /// nodes serving.
     pub fn continues_without(&self, removed_node: NodeId, fault: &EffectiveFault<'_>) -> bool {
         let cluster = NodeId::all(self.info.nodes);
         let independent = match &fault.injection {

@@ -119,12 +119,12 @@ fn restart_may_lose_the_commit_index_and_a_recent_term() {
     let kill = |second| [fault(FaultEffect::EndsProcess, second)];
     let samples = follower(&[(2, 5), (2, 5), (2, 5), (3, 5), (2, 0)]);
     assert_eq!(kinds(&kill(4), &samples), "");
-    assert_eq!(kinds(&kill(3), &samples), "", "the answer of the fourth sample may be from before the kill");
+    assert_eq!(kinds(&kill(3), &samples), "", "the fourth response may predate the kill");
     assert_eq!(kinds(&kill(2), &samples), "term-fell commit-index-fell");
     assert_eq!(
         kinds(&[], &[samples[3], (5, 1, None), (6, 1, Some(("follower", 2, 0)))]),
         "",
-        "somebody else has restarted it"
+        "restarted outside the harness"
     );
     let restarts = vec![NodeDeath { node: "n1".to_owned(), time: 4 * SECOND + 1, ..NodeDeath::default() }];
     assert_eq!(judged(&RunInfo { restarts, ..RunInfo::default() }, &[], &samples).valid, Verdict::Valid);
