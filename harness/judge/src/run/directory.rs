@@ -261,7 +261,8 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let history = stored(&directory, 0);
         let budget = Budget::default();
-        let (judgement, _) = check(&RecordingChecker { is_online: true, ..RecordingChecker::default() }, &history, &budget);
+        let (judgement, _) =
+            check(&RecordingChecker { is_online: true, ..RecordingChecker::default() }, &history, &budget);
         assert_eq!(json!(judgement)["told"], "+0 +2 -2 -0 +7 -7");
         assert_eq!(json!(judgement)["reread"], json!([0, 1, 5, 6, 7]));
         assert!(history.in_memory().is_none());

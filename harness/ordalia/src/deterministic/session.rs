@@ -5,7 +5,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 use std::{env, fs};
 
-use ordalia_campaign::pool::Panicked;
+use ordalia_campaign::pool::CaughtPanic;
 use ordalia_deterministic::{
     self as engine, Engine, Event, GUEST_DIRECTORY, GUEST_OUTPUT, Settings, Summary, TerminationReason,
     copy_new_lines,
@@ -99,7 +99,7 @@ impl Session {
                             failure = Some(Error::usage(shown(text)))
                         }
                         GuestMessage::Panicked(message) => {
-                            failure = Some(Error::harness(Panicked { message }))
+                            failure = Some(Error::harness(CaughtPanic { message }))
                         }
                         GuestMessage::Failed { text, .. } => {
                             failure = Some(anyhow::Error::msg(shown(text)).into())

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_campaign::not_valid;
-use ordalia_campaign::pool::Panicked;
+use ordalia_campaign::pool::CaughtPanic;
 use ordalia_checker::{Budget, Verdict, VerdictCriteria};
 use ordalia_external::programs::judged_by;
 use ordalia_generator::Workload;
@@ -289,7 +289,7 @@ impl RealTest {
             );
             // A panic inside the engine must end a batch, just like one in this process.
             if let Err(Error::Harness(error)) = &recorded
-                && let Some(Panicked { message }) = error.find_cause()
+                && let Some(CaughtPanic { message }) = error.find_cause()
             {
                 resume_unwind(Box::new(message.clone()));
             }

@@ -73,7 +73,7 @@ pub(crate) struct Picture {
 pub(crate) fn colour(side: usize) -> ThemeColour {
     const SIDE_COLOURS: [ThemeColour; 6] =
         [palette::BLUE, palette::ORANGE, palette::TEAL, palette::VIOLET, palette::PINK, palette::DELAY];
-    SIDE_COLOURS[side % FAULT_COLOURS.len()]
+    SIDE_COLOURS[side % SIDE_COLOURS.len()]
 }
 
 /// The plots: throughput, median latency, and the 99th percentile of latency.

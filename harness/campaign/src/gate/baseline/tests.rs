@@ -76,8 +76,10 @@ fn an_update_keeps_the_reasons_of_an_outdated_baseline() {
         serde_json::json!({"version": 3, "campaign": "ci.toml", "cells": {"a": {"known": [known]}}});
     std::fs::write(&path, outdated.to_string()).unwrap();
 
-    let now =
-        summary(vec![cell("a", Engine::Native, &[1])], vec![run("a", 1, 0.9, Some(("set", Verdict::Invalid)))]);
+    let now = summary(
+        vec![cell("a", Engine::Native, &[1])],
+        vec![run("a", 1, 0.9, Some(("set", Verdict::Invalid)))],
+    );
     let cell_runs = &CellRuns::from_rounds(&now, &[])[0];
     let baseline = Baseline::read_outdated(&path).unwrap();
     assert_eq!(baseline.cells["a"].reason(cell_runs, &cell_runs.violations()[0]), Some("by design"));
