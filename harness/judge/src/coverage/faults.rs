@@ -179,9 +179,7 @@ impl<'a> EffectiveFaults<'a> {
     /// Records how many rounds were ended by `trigger`.
     pub fn record_round_event(&self, entry: &mut CoverageEntry, trigger: &str) {
         let mut rounds = Vec::from_iter(&self.run.schedule.faults);
-        rounds.retain(|timed| {
-            timed.round.is_some() && timed.triggers().any(|fault_records| fault_records == trigger)
-        });
+        rounds.retain(|timed| timed.round.is_some() && timed.triggers().any(|name| name == trigger));
         let count = rounds.iter().filter(|timed| self.was_ended_by(timed, trigger)).count();
         let is_generated = self.run.schedule.seed.is_some();
 

@@ -123,7 +123,10 @@ impl Hosts {
         match failures.into_iter().next() {
             None => Ok(hosts),
             // The user is likely to retry immediately, so release the other hosts before returning.
-            Some(failure) => hosts.release().await.and(Err(failure)),
+            Some(failure) => {
+                let _ = hosts.release().await;
+                Err(failure)
+            }
         }
     }
 
@@ -161,7 +164,11 @@ impl Host {
         };
         match prepared.await {
             Ok(welcome) => Ok(Self { connection, welcome }),
-            Err(error) => connection.close().await.and(Err(error)),
+            Err(error) => {
+                // A failed cleanup must not hide the original error.
+                let _ = connection.close().await;
+                Err(error)
+            }
         }
     }
 }
