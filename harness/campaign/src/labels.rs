@@ -120,7 +120,7 @@ mod tests {
     fn a_label_has_only_the_settings_that_vary() {
         let labels = labels([("kv --sync on --reads lease", 3), ("kv --sync on", 5)]);
         assert_eq!([labels.label("a"), labels.label("b")], ["--reads lease · nodes 3", "nodes 5"]);
-        assert_eq!(labels.shared(), "sim · kv --sync on");
+        assert_eq!(labels.shared(), "native · kv --sync on");
     }
 
     #[test]

@@ -86,7 +86,7 @@ time-limit = "20s"
         format!("{bugged} · none · n3"),
         format!("{bugged} · kill,partition · n5"),
         format!("{bugged} · none · n5"),
-        "real barrier · rounds · t20s".to_owned(),
+        "native barrier · rounds · t20s".to_owned(),
     ];
     assert_eq!(cell_names(&plan), expected);
     let seeds: Vec<Vec<u64>> = plan.cells.iter().map(|cell| cell.plan.seeds.iter().collect()).collect();
@@ -110,10 +110,10 @@ fn options_are_added_to_the_target() {
 #[test]
 fn real_tests_can_be_randomized_within_a_budget() {
     let plan = plan(
-        "budget = \"5m\"\nfail-fast = \"cell\"\n[matrix]\nmode = \"real\"\ntarget = \"kv\"\nrandomize = [true, false]\nseeds = 1",
+        "budget = \"5m\"\nfail-fast = \"cell\"\n[matrix]\nengine = \"native\"\ntarget = \"kv\"\nrandomize = [true, false]\nseeds = 1",
     );
     assert_eq!((plan.budget, plan.fail_fast), (Some(Duration::from_secs(300)), FailFast::Cell));
-    assert_eq!(cell_names(&plan), ["real kv · register · randomize", "real kv · register"]);
+    assert_eq!(cell_names(&plan), ["native kv · register · randomize", "native kv · register"]);
     assert_eq!(plan.cells.iter().map(|cell| cell.plan.randomize).collect::<Vec<_>>(), [true, false]);
 }
 
@@ -144,7 +144,7 @@ fn the_format_of_a_cell_does_not_change() {
     let text =
         "[matrix]\ntarget = \"kv --reads lease\"\nseeds = \"0..2\"\nfaults = \"kill\"\nnodes = 3\nrate = 100";
     let cells = serde_json::to_string(&plan(text).cells).unwrap();
-    let expected = r#"[{"name":"sim kv --reads lease · register · kill · n3 · r100","engine":"sim","target":"kv","options":{"reads":"lease"},"workload":"register","nodes":3,"rate":100,"time-limit":"30s","faults":"kill","seeds":[0,1]}]"#;
+    let expected = r#"[{"name":"sim kv --reads lease · register · kill · n3 · r100","target":"kv","options":{"reads":"lease"},"engine":"sim","workload":"register","nodes":3,"rate":100,"time-limit":"30s","faults":"kill","seeds":[0,1]}]"#;
     assert_eq!(cells, expected);
 }
 
@@ -182,7 +182,8 @@ fn unknown_names_are_refused_with_the_line_and_a_similar_name() {
     );
     refused(&format!("{good}target = \"kv --reads\""), 3, &["expected a value after --reads"]);
     refused(&with("workload = \"appned\""), 4, &["unknown workload", "mean \"append\"?"]);
-    refused(&with("mode = \"simulated\""), 4, &["unknown mode", "did you mean \"sim\"?"]);
+    refused(&with("mode = \"real\""), 4, &["did you mean \"engine\"?"]);
+    refused(&with("engine = \"simulated\""), 4, &["unknown engine", "did you mean \"sim\"?"]);
     refused(&with("options = {raeds = \"x\"}"), 4, &["unknown option of kv \"raeds\""]);
     refused(&with("[[include]]\nseed = 3"), 5, &["[include]", "did you mean \"seeds\"?"]);
     refused(

@@ -149,7 +149,7 @@ mod tests {
     fn words_that_belong_to_no_flag_go_to_the_program() {
         let theirs = words("ordalia run one -w echo --bin ./a --plain two -n3 $x --latency 5 -- --rate=2 -t");
         let mut ours = words("ordalia run maelstrom -w echo --plain -n3 --latency 5 --program");
-        ours.push("./a one two '$x' '--rate=2' -t".into());
+        ours.push("./a one two '$x' --rate=2 -t".into());
         assert_eq!(translate(theirs), ours);
     }
 }

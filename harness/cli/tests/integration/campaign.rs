@@ -88,7 +88,7 @@ seeds = [5]
     assert_same_verdict_again(&directory.path().join(summary["runs"][4]["directory"].as_str().unwrap()));
     // The invariant was violated before clients saw an effect, and perhaps before there were any.
     assert_ne!(status(&ordalia_with(&["check", run.join("history.jsonl").to_str().unwrap()])), 1);
-    assert_eq!(summary["runs"][4]["cell"], "real raft-kv · register · none · n3 · t1s", "{summary:#}");
+    assert_eq!(summary["runs"][4]["cell"], "native raft-kv · register · none · n3 · t1s", "{summary:#}");
     assert!(summary["runs"][4]["metrics"]["ok"].as_u64().unwrap() > 0);
 }
 
@@ -146,7 +146,7 @@ fn one_defect_in_two_cells_is_summarized_once() {
 #[test]
 fn a_real_run_of_a_killed_campaign_is_marked_and_repeated() {
     let directory = results();
-    let text = "[matrix]\nmode = \"real\"\ntarget = \"raft-kv\"\nnodes = 3\nfaults = \"none\"\ntime-limit = \"1s\"\nseeds = 7\n";
+    let text = "[matrix]\nengine = \"native\"\ntarget = \"raft-kv\"\nnodes = 3\nfaults = \"none\"\ntime-limit = \"1s\"\nseeds = 7\n";
     let file = file(directory.path(), text);
     let args = ["campaign", file.to_str().unwrap(), "--plain", "--results"];
     let mut killed = ordalia().args(args).arg(directory.path()).stderr(Stdio::null()).spawn().unwrap();
@@ -257,10 +257,10 @@ fn errors_in_the_file_are_reported_with_line_and_suggestion() {
     refused(&versions, &["toml:4", "raft-kv does not support"]);
     let simulated = format!("{good}target = \"zookeeper\"");
     refused(&simulated, &["toml:3", "only runs as real processes"]);
-    let unsupported = format!("{good}target = \"echo\"\nmode = \"real\"\nfaults = \"disk\"");
+    let unsupported = format!("{good}target = \"echo\"\nengine = \"native\"\nfaults = \"disk\"");
     refused(&unsupported, &["toml:5", "disk faults are not supported"]);
     let impossible =
-        format!("{good}target = \"raft-kv\"\nmode = \"real\"\nnodes = 1\nfaults = \"partition\"");
+        format!("{good}target = \"raft-kv\"\nengine = \"native\"\nnodes = 1\nfaults = \"partition\"");
     refused(&impossible, &["toml:3", "no fault in \"partition\" is possible with 1 node"]);
     refused("", &["toml:1", "the matrix is empty"]);
     refused(&format!("{good}target = []"), &["toml:3", "the matrix is empty"]);

@@ -25,9 +25,9 @@ fn a_power_loss_discards_only_unsynced_writes() {
     if !is_supported("files") {
         return;
     }
-    // Before each start, the node prints a file and then writes it without a sync. The store itself syncs its log.
+    // The store syncs its data, but `tee` never syncs its copy of the output. Each start prints what is left of that copy.
     let start = format!(
-        "cat $2/marker; echo survived >$2/marker; exec '{}' node raft-kv --id n1 --listen $1 --data $2",
+        "sed 's/^/survived: /' $2/copy; '{}' node raft-kv --id n1 --listen $1 --data $2 2>&1 | tee $2/copy",
         env!("CARGO_BIN_EXE_ordalia")
     );
     let directory = results();

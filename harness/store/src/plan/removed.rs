@@ -8,7 +8,8 @@ pub fn replacement_flag(former: &str) -> Option<String> {
     if Engine::named(former).is_some() {
         return Some(format!("--engine {former}"));
     }
-    let current = current_name(former);
+    // The name of an engine is a value, not a flag.
+    let current = current_name(former).filter(|name| Engine::named(name).is_none());
     match Setting::find(current.unwrap_or(former)).map(|setting| setting.spec) {
         Some(spec) if spec.is_advanced => {
             Some(format!("--set {}={}", spec.name, spec.value_name.unwrap_or("true")))

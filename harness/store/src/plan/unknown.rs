@@ -4,7 +4,7 @@
 const LONGEST_NAME: usize = 64;
 
 /// Former flags, keys and values, with their current names. They are rejected, and only used for suggestions.
-const FORMER_NAMES: [(&str, &str); 11] = [
+const FORMER_NAMES: [(&str, &str); 12] = [
     ("aimed-reads", "targeted-reads"),
     ("deterministic", "engine"),
     ("draw", "randomize"),
@@ -13,6 +13,7 @@ const FORMER_NAMES: [(&str, &str); 11] = [
     ("leaders-in-turn", "rotate-leaders"),
     ("mode", "engine"),
     ("patient-timeout", "long-timeout"),
+    ("real", "native"),
     ("repeat", "replay"),
     ("require-points", "require-coverage"),
     ("spare", "min-age"),

@@ -92,7 +92,7 @@ fn a_system_is_calibrated_once_for_each_set_of_faults() {
 #[test]
 fn a_gate_runs_with_the_timing_of_its_baseline() {
     let directory = single_node();
-    let campaign = "[matrix]\nmode = 'real'\ntarget = 'store.toml'\ntime-limit = '3s'\nseeds = 1";
+    let campaign = "[matrix]\nengine = 'native'\ntarget = 'store.toml'\ntime-limit = '3s'\nseeds = 1";
     fs::write(directory.path().join("ci.toml"), campaign).unwrap();
     expect(&directory, "gate --baseline ci.json --update --repetitions 3", 0, &["calibrated:"]);
 
@@ -108,7 +108,7 @@ fn a_gate_runs_with_the_timing_of_its_baseline() {
 #[test]
 fn a_crash_on_large_values_is_the_result_of_each_command() {
     let directory = single_node();
-    let campaign = "[matrix]\nmode = 'real'\ntarget = 'store.toml --mode crash-large'\nseeds = '0..2'";
+    let campaign = "[matrix]\nengine = 'native'\ntarget = 'store.toml --mode crash-large'\nseeds = '0..2'";
     fs::write(directory.path().join("night.toml"), campaign).unwrap();
     for command in [
         "run store.toml --mode crash-large",

@@ -62,7 +62,7 @@ fn a_file_is_a_target_of_every_command() {
     let directory = results();
     let file = format!("{ROOT}/harness/examples/python-kv/python-kv.toml");
     let campaign = format!(
-        "[matrix]\nmode = 'real'\nseeds = '0..1'\ntarget = '\"{file}\" --server fixed.py'\nfaults = 'none'\ntime-limit = '1s'\n"
+        "[matrix]\nengine = 'native'\nseeds = '0..1'\ntarget = '\"{file}\" --server fixed.py'\nfaults = 'none'\ntime-limit = '1s'\n"
     );
     fs::write(directory.path().join("matrix.toml"), campaign).unwrap();
     expect_in(directory.path(), "campaign matrix.toml", 0, "valid");

@@ -79,7 +79,7 @@ fn campaign_test(
     settings: &[(&str, &str)],
     has_fixed_schedules: bool,
 ) -> RealTest {
-    let mut text = format!("[matrix]\nmode = 'real'\ntarget = '{target}'\nseeds = [{SEED}]\n");
+    let mut text = format!("[matrix]\nengine = 'native'\ntarget = '{target}'\nseeds = [{SEED}]\n");
     for (name, value) in settings {
         text += &format!("{name} = '{value}'\n");
     }
@@ -256,7 +256,7 @@ fn all_commands_record_the_same_test() {
     fs::write(directory.join("store.toml"), include_str!("log_store.toml").replace("[defaults]", defaults))
         .unwrap();
     fs::write(directory.join("store.py"), include_str!("log_store.py")).unwrap();
-    fs::write(directory.join("ci.toml"), "[matrix]\nmode = 'real'\ntarget = 'store.toml'\nseeds = [1]")
+    fs::write(directory.join("ci.toml"), "[matrix]\nengine = 'native'\ntarget = 'store.toml'\nseeds = [1]")
         .unwrap();
 
     let record = |command: &str| {

@@ -173,7 +173,7 @@ fn another_build_is_refused() {
 #[second_tier]
 #[test]
 fn a_killed_shard_is_resumed_and_uploads_no_valid_run() {
-    let real = "[[include]]\nmode = \"real\"\ntarget = \"raft-kv\"\nnodes = 3\nfaults = \"none\"\ntime-limit = \"3s\"\nseeds = 5";
+    let real = "[[include]]\nengine = \"native\"\ntarget = \"raft-kv\"\nnodes = 3\nfaults = \"none\"\ntime-limit = \"3s\"\nseeds = 5";
     let directory = campaign("", &format!("target = \"raft-kv\"\nseeds = \"0..2\"\n{real}"));
     let here = directory.path();
     let command = "campaign trial.toml --shard 1/1";
@@ -270,7 +270,7 @@ fn a_merged_gate_is_that_of_one_machine_and_fails_without_a_shard() {
 #[second_tier]
 #[test]
 fn the_shard_of_a_gate_repeats_real_runs_whose_metrics_are_worse() {
-    let real = "[[include]]\nmode = \"real\"\ntarget = \"raft-kv\"\nnodes = 3\nfaults = \"none\"\ntime-limit = \"1s\"\nseeds = 5";
+    let real = "[[include]]\nengine = \"native\"\ntarget = \"raft-kv\"\nnodes = 3\nfaults = \"none\"\ntime-limit = \"1s\"\nseeds = 5";
     let directory = campaign("", &format!("target = \"raft-kv\"\nseeds = 0\n{real}"));
     let here = directory.path();
     expect_in(here, "gate --baseline ci.json --campaign trial.toml --update --repetitions 3", 0, "");

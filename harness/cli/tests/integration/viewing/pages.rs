@@ -43,8 +43,11 @@ fn check_pages(pattern: &str) {
     let small = "--engine sim -t 3s -r 50 -c 3 --seeds 0..1";
     expect(&format!("compare raft-kv 'raft-kv --reads lease' -n 3 --faults kill:one {small}"), 0);
     expect(&format!("compare raft-kv --faults none --by nodes=3,5 {small}"), 0);
-    fs::write(directory.path().join("c.toml"), "[matrix]\nmode = 'sim'\ntarget = 'bully'\nseeds = '0..3'\n")
-        .unwrap();
+    fs::write(
+        directory.path().join("c.toml"),
+        "[matrix]\nengine = 'sim'\ntarget = 'bully'\nseeds = '0..3'\n",
+    )
+    .unwrap();
     expect("campaign c.toml", 0);
     let (_server, url) = start(directory.path(), "results serve --port 0");
     let checks = format!("{ROOT}/harness/cli/tests/integration/viewing/browser/pages.mjs");
