@@ -16,8 +16,8 @@ pub struct BuiltInFile {
     pub beside: &'static [(&'static str, &'static str)],
 }
 
-/// Writes the supporting files to a temporary directory, or returns `None` if there are none. The directory stands in
-/// for the target file's directory, so commands and uploads find the files as usual.
+/// Writes the supporting files to a temporary directory, or returns `None` if there are none. That directory is used as
+/// the target file's directory, so commands and uploads find the files as usual.
 pub(crate) fn unpack(beside: &[(&str, &str)]) -> io::Result<Option<TempDir>> {
     if beside.is_empty() {
         return Ok(None);

@@ -56,13 +56,14 @@ pub(crate) const PEER_PLACEHOLDERS: &[&str] = &[
     "peer_extra_port",
 ];
 
-/// The key under which a node's alternative address is stored. The space keeps it from being used as a placeholder.
+/// The key in [`Member::values`] for the address by which the user knows a node, such as `db1:5432`. It contains a
+/// space so that it cannot be used as a placeholder.
 const KNOWN_AS: &str = "known as";
 
 pub(crate) struct Deployment {
     pub file: Arc<TargetFile>,
     pub members: BTreeMap<NodeId, Member>,
-    /// The members as seen through their client proxies. Empty if the test has none.
+    /// The members with each client address replaced by its proxy's address. Empty if the test has no client proxies.
     pub proxied_members: BTreeMap<NodeId, Member>,
     /// The first detected mismatch between the programs and the target file. It aborts the run.
     pub protocol_error: Arc<OnceLock<String>>,
@@ -87,9 +88,9 @@ pub(crate) struct Member {
     pub access: Arc<Access>,
     /// The client program that handles the node's `client` probes. It is started by the first such probe.
     pub prober: OnceLock<ProbeSender>,
-    /// The log's length before the run started. It is nonzero only for a log in a custom location.
+    /// The log's length before the run started. It is nonzero only if the `log` setting points to an existing file.
     log_start: u64,
-    /// The client proxies that replace the nodes' addresses in lists. Empty except in a proxied member.
+    /// Each node's client proxy, which replaces `{peer_client}` in lists. Empty unless this member is proxied.
     client_proxies: BTreeMap<NodeId, SocketAddr>,
 }
 
@@ -101,7 +102,8 @@ fn named<const N: usize>(pairs: [(&str, &dyn ToString); N]) -> Values {
     pairs.into_iter().map(|(name, value)| (name.to_owned(), value.to_string())).collect()
 }
 
-/// Returns the names that the user gave a node. Certificates and redirects use these instead of its IP address.
+/// Returns the host name and address that the user gave a node, if any. Certificates and redirects refer to the node by
+/// these rather than by its IP address.
 fn names(site: &Site, node: NodeId) -> Values {
     match site {
         Site::Running(plan) => {
@@ -206,7 +208,7 @@ impl Deployment {
     pub fn launch(&self, member: &Member, command: &Words) -> LaunchSpec {
         let launch = self.launch_in_directory(member, command);
         match command.0.first() {
-            // The target file's directory does not exist inside a container.
+            // The target file's directory does not exist inside a container, so leave the program's path unresolved.
             Some(program) if self.file.compose.is_some() => {
                 LaunchSpec { program: member.render(program).into(), ..launch }
             }
@@ -220,7 +222,8 @@ impl Deployment {
         self.launch_in_directory(&member.on_controller(&self.directory), command)
     }
 
-    /// Builds a launch spec. A word that consists of a space-separated list expands to several arguments.
+    /// Builds a launch spec. A word that is just the placeholder of a space-separated list expands to one argument per
+    /// entry.
     fn launch_in_directory(&self, member: &Member, command: &Words) -> LaunchSpec {
         let is_spread = |word: &String| {
             self.file.lists.iter().any(|(name, list)| list.join == " " && *word == format!("{{{name}}}"))
@@ -234,15 +237,15 @@ impl Deployment {
             env: member.render_all(&member.role.env),
             data_directory: member.environment.data.clone(),
             log_file: member.environment.log.with_file_name("commands.log"),
-            // The `log` setting may move a node's log out of the run, but its assertions must stay there.
+            // Assertion files stay in the run directory, even if the `log` setting moves the node's log elsewhere.
             assertion_directory: member.environment.log.parent().map(Path::to_owned),
             not_as_root: self.file.not_as_root,
             ..in_directory(words, &directory)
         }
     }
 
-    /// Returns a member whose lists and `{nodes}` contain only the given nodes, plus any nodes whose roles
-    /// are never members.
+    /// Returns a copy of `member` whose lists and `{nodes}` are restricted to `members`. Nodes that serve no clients
+    /// are always kept, because membership changes do not apply to them.
     pub fn among(&self, member: &Member, members: &[NodeId]) -> Member {
         let mut member = member.clone();
         let is_present = |node: &NodeId| members.contains(node) || !self.members[node].role.takes_clients();
@@ -351,8 +354,8 @@ impl Member {
             member.values.insert(name.to_owned(), proxy.to_string());
         }
 
-        // `{host}` and the port must change together. If the command combines `{host}` with a different port, leave
-        // both unchanged.
+        // `{host}` and the client port must switch to the proxy together. If the proxy has a different IP address,
+        // switch only if the client's command uses that port and does not also need `{extra_port}` on the real host.
         let words = file.client.command.iter().flat_map(|command| &command.0);
         let mentions = |name: &str| words.clone().any(|word| word.contains(&format!("{{{name}}}")));
         let can_move = ports.iter().any(|name| mentions(name)) && !mentions("extra_port");
@@ -371,8 +374,8 @@ impl Member {
         self.environment.records.join("log")
     }
 
-    /// Returns the running node's log on the controller's machine. A remote host's log is continuously copied
-    /// to the run.
+    /// Returns the path at which the controller can read a running node's log. For a remote node, this is the
+    /// continuously updated copy in the run directory.
     fn live_log(&self) -> PathBuf {
         if self.environment.host_directory.is_some() { self.stored_log() } else { self.path("{log}") }
     }
@@ -428,12 +431,12 @@ impl Member {
         Path::new(&self.values["directory"]).join(self.render(text))
     }
 
-    /// Returns the log's disk usage in bytes, excluding holes punched by the size cap.
+    /// Returns the log's disk usage in bytes. This excludes the holes that the runner punches to limit the log's size.
     pub fn log_space(&self) -> u64 {
         fs::metadata(self.live_log()).map_or(0, |log| log.blocks() * 512)
     }
 
-    /// Returns the log's length in bytes, including holes punched by the size cap.
+    /// Returns the log's length in bytes, including any holes that the runner has punched to limit its disk usage.
     pub fn log_bytes(&self) -> u64 {
         fs::metadata(self.live_log()).map_or(0, |log| log.len())
     }

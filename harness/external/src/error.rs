@@ -17,7 +17,8 @@ pub(crate) enum ProtocolError {
     /// One side rejected the other's certificate, or the server does not support TLS.
     #[error("[client.tls]: {0}")]
     Tls(String),
-    /// A response does not match the protocol or the target file. The runner decides which is at fault.
+    /// A response does not match the protocol or the target file. The runner decides whether to blame the system under
+    /// test or the test's configuration.
     #[error("{0}")]
     Malformed(String),
     #[error("the client program exited before responding")]

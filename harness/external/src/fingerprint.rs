@@ -40,11 +40,13 @@ pub(crate) fn add(system: &ExternalSystem, plan: &TestPlan, fingerprint: &mut Fi
         return fingerprint.mark_unverifiable(&format!("any of the many files of {}", plan.target));
     };
 
-    // The fingerprint is taken before the build, so build outputs may be stale. Use their sources instead.
+    // The fingerprint is taken before the build runs, so existing binaries may be stale. Skip those that the build
+    // command names; their sources are fingerprinted instead.
     let build = file.build.as_ref().map(|command| command.render(&renderer.values).join(" "));
     let build_outputs: Vec<PathBuf> =
         words(build.as_deref().unwrap_or_default()).iter().map(|word| system.directory.join(word)).collect();
-    // Names must not depend on where the project is checked out, because shards compare them.
+    // Name files relative to the target's path as the user gave it, so that CI shards with different checkout
+    // directories produce the same names.
     let shown_directory = Path::new(&plan.target).with_file_name(file.directory.clone().unwrap_or_default());
     for (path, kind) in files {
         let portability = match kind {
@@ -71,7 +73,7 @@ fn find_sources(file: &TargetFile, renderer: &Renderer<'_>) -> SourceSearch {
     for text in &file.references {
         for rendered in renderer.for_all_nodes(text) {
             sources.add_command(&rendered);
-            // An element of an array is a single argument, which may be a path with spaces.
+            // Also try the whole string as a path, because an element of a command array may contain spaces.
             sources.add_file(&renderer.directory.join(rendered));
         }
     }
@@ -115,7 +117,7 @@ struct Renderer<'a> {
 
 impl<'a> Renderer<'a> {
     fn new(file: &TargetFile, plan: &TestPlan, directory: &'a Path) -> Self {
-        // Use a relative path, because the real one may contain spaces and would be split into words.
+        // Render `{directory}` as `.`, because the real path may contain spaces and would be split into words.
         let mut values = Values::from([("directory".to_owned(), ".".to_owned())]);
         for (name, option) in &file.options {
             values.extend(

@@ -41,8 +41,8 @@ pub(crate) fn without_sdk_banner(output: &str) -> &str {
     }
 }
 
-/// Recognizes the line that the Python SDK prints, followed by a blank line, when the harness gives it an assertion
-/// file.
+/// Recognizes the banner that the Antithesis Python SDK prints when it is given an assertion file. A blank line follows
+/// the banner.
 fn is_sdk_banner(line: &str) -> bool {
     line.starts_with("Assertion output will be sent to: ")
 }

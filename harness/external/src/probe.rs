@@ -55,16 +55,16 @@ impl From<ProbeError> for TargetError {
 }
 
 impl Deployment {
-    /// Returns whether the node itself passes one of its probes. Probes that query a program, a log or
-    /// another address are ignored.
+    /// Returns whether the node passes any probe that queries it directly. Probes that run a program, read a log or
+    /// connect to another address are skipped.
     pub async fn answers_probes(&self, member: &Member, time_limit: Duration) -> bool {
         let queries_node =
             |probe: &&Probe| probe.http.is_some() || probe.redis.is_some() || probe.send.is_some();
         for probe in
             self.probes_of(member).into_iter().filter(queries_node).filter(|probe| probe.tcp.is_none())
         {
-            // A tunnel accepts the `send` string and disconnects even if nothing is behind it, so require a non-empty
-            // response.
+            // Require a non-empty response to a `send` probe, because a tunnel or port forwarder accepts the string and
+            // disconnects even if the node behind it is down.
             let is_response = |probe_response: ProbeResponse| {
                 probe_response.passes && (probe.send.is_none() || !probe_response.text.trim().is_empty())
             };
@@ -77,7 +77,7 @@ impl Deployment {
 
     /// Returns whether any of the node's probes times out.
     pub async fn ignores_probes(&self, member: &Member, time_limit: Duration) -> bool {
-        // A hung client program says nothing about the node.
+        // Skip `client` probes, because a timeout there may be the client program's fault rather than the node's.
         for probe in self.probes_of(member).into_iter().filter(|probe| probe.client.is_none()) {
             if matches!(self.probe(member, probe, time_limit).await, Err(ProbeError::Timeout(_))) {
                 return true;
@@ -163,7 +163,7 @@ impl Deployment {
         probe: &Probe,
         address: SocketAddr,
     ) -> io::Result<RawResponse> {
-        // A `tcp` address may belong to a different program, which must not receive the credentials.
+        // Send no credentials if the probe sets its own `tcp` address, which may belong to a different program.
         let access = if probe.tcp.is_none() { Arc::clone(&member.access) } else { Arc::default() };
         if let Some(path) = &probe.http {
             let headers = member.render_all(&self.file.client.headers);
@@ -183,7 +183,8 @@ impl Deployment {
             });
         }
         if let Some(command) = &probe.command {
-            // Let the caller's shorter timeout fire first, so that it can distinguish a timeout from a failure.
+            // Use a longer timeout than the caller's, so that a slow command is reported as a timeout, not as a
+            // failure.
             let output = self.run(member, command, 2 * COMMAND_TIMEOUT).await;
             return Ok(output.map_or_else(|error| RawResponse::error(error.to_string()), RawResponse::text));
         }

@@ -1,5 +1,5 @@
-//! Runs programs other than nodes, such as commands and clients. They are started through a placement, so they cannot
-//! outlive the controller.
+//! Runs programs other than nodes, such as commands and clients. They are started through a [`Placement`], the runner's
+//! process launcher, which ensures that they do not outlive the controller.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 use crate::lines::without_sdk_banner;
 
-/// The node ID used for a program that is alone in its placement.
+/// The dummy node ID for a program that has a [`LocalPlacement`] to itself.
 pub(crate) const SOLE_NODE: NodeId = NodeId::new(1);
 
 /// Builds a launch spec for a command that runs in `directory`. A relative program path is resolved against that
@@ -64,7 +64,7 @@ impl Process {
 
 async fn log_tail(placement: &(dyn Placement + 'static), node: NodeId, log: &Path) -> String {
     let mut lines = placement.log_tail(node, log).await;
-    // A retried command logs the same lines each time.
+    // Remove repeats, because a retried command logs the same message each time.
     lines.dedup();
     lines.iter().map(|line| format!("\n    {line}")).collect()
 }

@@ -36,7 +36,7 @@ pub(crate) fn requests(file: &TargetFile, supports: &[&str]) -> SampleRequests {
     samples.in_order.push(succeeds(&json!({"type": "txn", "txn": [["r", 1, null]]})));
     samples.in_order.retain(|sample| supports.contains(&sample.request.kind()));
     if supports.contains(&"submit") {
-        // This update is sent repeatedly, so it must not add to the effects that a sample expects.
+        // The update is sent repeatedly, so give it a different key and job number than the `effects` sample checks.
         samples.update = Some(Body::new(&json!({"type": "submit", "key": "k0", "value": JOB + 1})));
     }
     samples.update = samples.update.or_else(|| Some(samples.in_order.first()?.request.clone()));
@@ -116,15 +116,17 @@ fn store_samples(supports: &[&str]) -> SampleRequests {
         let earlier = [finds(json!([])), finds(json!([["k4c", 3]]))];
         samples.in_order.push(after(&earlier, finds(json!([["k4b", 2], ["k4c", 3]]))));
     }
-    // The workload runs before the restart, and may overwrite the other keys.
+    // Use a dedicated key for the value that must survive the restart, because the workload runs in between and may
+    // overwrite the other keys.
     samples.in_order.push(succeeds(&write("kept", 2)));
     samples
 }
 
 fn other_samples() -> SampleRequests {
-    /// A lease ID far above those that a run grants, because an already running system keeps it after the check.
+    /// A lease ID far above those that workloads use. On a system that was already running, this lease outlives the
+    /// check and must not collide with a later run's leases.
     const LEASE: u64 = 2_000_000_000;
-    // Locks are left to the workload, because a retried acquire would find its lock already held.
+    // There are no lock samples, because a retried acquire would find the lock held by its own first attempt.
     let requests = [
         json!({"type": "topology", "topology": {}}),
         json!({"type": "broadcast", "message": 1}),
@@ -151,7 +153,7 @@ fn other_samples() -> SampleRequests {
     let exists = Ok(json!({"type": "read_lease_ok", "exists": true}));
     let read_lease = sample(&json!({"type": "read_lease", "lease": LEASE}), exists, REQUEST);
     let mut in_order: Vec<SampleRequest> = requests.iter().map(succeeds).chain([read_lease]).collect();
-    // A broker may acknowledge a value some time before it can deliver it.
+    // A broker may acknowledge a value before it can deliver it, so retry the dequeue while the queue looks empty.
     for dequeue in in_order.iter_mut().filter(|sample| sample.request.kind() == "dequeue") {
         dequeue.outdated.push(Err(ErrorCode::KeyDoesNotExist));
         dequeue.is_awaited = true;

@@ -1,4 +1,5 @@
-//! A Redis backend for an HTTP service that records each post once.
+//! Adds Redis storage to an [`ExternalService`], the HTTP service that nodes call during a test. Redis stores each
+//! posted record under its ID, and reports whether that ID was posted before.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -16,15 +17,16 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 
 struct Sink {
     front: Box<dyn ExternalService>,
-    /// `None` after a failure, because a late response would be mistaken for the next one.
+    /// The open connection. It is dropped for good after a failure, because a late response could be mistaken for the
+    /// response to the next command.
     redis: Option<redis::Connection>,
-    /// The client for an externally managed server, until the first post connects to it.
+    /// The client for an externally managed server. The first stored record uses it to open the connection.
     unconnected: Option<redis::Client>,
     _server: Option<(Process, PortBlock)>,
 }
 
-/// Starts Redis with its files in the given directory. Each record that the service accepts is stored under
-/// its `id` in the `posts` hash, and Redis determines whether it is the `first` record with that ID.
+/// Starts a Redis server in `directory`, and wraps `front` so that each record it accepts is stored in the `posts` hash
+/// under the record's `id`. The record's `first` field is set to whether Redis had not seen that ID before.
 ///
 /// # Errors
 /// Fails if Redis is not installed or does not start.
@@ -80,8 +82,8 @@ pub fn behind_redis(
     })
 }
 
-/// Backs the service with an externally managed Redis server, which must be empty and running before the
-/// first post.
+/// Like [`behind_redis`], but uses an externally managed Redis server. The server must be running and empty before the
+/// first HTTP call arrives.
 ///
 /// # Errors
 /// Fails if the address is invalid.

@@ -1,4 +1,4 @@
-//! A target file as a catalog entry.
+//! Loads a target file as a [`System`], the runner's description of something that can be tested.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -56,8 +56,8 @@ pub(crate) struct ExternalSystem {
     pub source: Source,
     /// The target file's directory, or the current directory for a built-in target.
     pub directory: PathBuf,
-    /// A built-in target's supporting files. If there are any, they are unpacked into a per-target directory
-    /// that replaces `directory`.
+    /// A built-in target's supporting files. If there are any, they are unpacked into a temporary directory, which is
+    /// used instead of `directory`.
     pub beside: &'static [(&'static str, &'static str)],
     pub info: TargetDeclaration,
     /// The parsed file, with default option values unless [`System::with_options`] selected others.
@@ -87,7 +87,7 @@ pub fn load(path: &Path) -> Result<Arc<dyn System>, TargetError> {
     };
     let mut directory = std::path::absolute(path).map_err(TargetError::other)?;
     directory.pop();
-    // As in Compose, a file with a default name is named after its directory.
+    // As in Compose, a file with a default name such as `compose.yaml` gives the system its directory's name.
     let name = path
         .file_stem()
         .filter(|stem| *stem != "compose" && *stem != "docker-compose")
@@ -129,8 +129,8 @@ impl ExternalSystem {
     }
 }
 
-/// Returns the `[defaults]` table, adding a node count and, if one fits, a workload. `directory` contains the
-/// file.
+/// Returns the `[defaults]` table, completed with a node count and, if the file supports one, a workload. `directory`
+/// is the target file's directory.
 fn defaults(file: &TargetFile, directory: &Path) -> TestPlan {
     let given = &file.defaults.0;
     let (counted, has_open_role) = file.fixed_node_count();
@@ -158,8 +158,9 @@ fn declares_requests(file: &TargetFile) -> bool {
     file.client.operations.is_some() || !file.requests.is_empty()
 }
 
-/// Selects, in order, each supported workload that adds a new request type. If the `offered` requests were not
-/// declared explicitly, each later workload must also share a request type with an earlier one.
+/// Chooses standard workloads that together exercise the `offered` request types. A workload is chosen if all of its
+/// request types are offered and at least one is not covered yet. Unless `is_declared` is set, every workload after the
+/// first must also share a request type with one that was already chosen.
 fn covering_workloads(offered: &[String], is_declared: bool) -> Vec<&'static str> {
     let mut names = Vec::new();
     let mut sent: Vec<&str> = Vec::new();
@@ -286,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn declared_operations_are_covered_alongside_transactions() {
+    fn transaction_workload_does_not_displace_key_value_workloads() {
         assert_eq!(selected("read write cas delete txn", true), ["list-append", "register", "store"]);
     }
 

@@ -1,4 +1,4 @@
-//! Waits for the triggers that a target file defines.
+//! Waits for a target file's triggers, which are probes that start a fault as soon as any node passes them.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -42,7 +42,7 @@ impl Deployment {
 
 async fn wait_for_text(member: &Member, text: &str) {
     let mut tail = LogTail { offset: member.log_bytes(), recent: Vec::new() };
-    // A node that is down may have no log.
+    // Treat a read error as no match, because a node that is down may have no log.
     while !member.open_log().and_then(|log| tail.finds(log, text.as_bytes())).unwrap_or(false) {
         sleep(LOG_PERIOD).await;
     }

@@ -17,13 +17,12 @@
 //! | responses were well-formed, and no client assertion failed | invalid | `run/responses.rs`, `run/clients.rs` |
 //! | the terms and states that the nodes report are consistent | invalid | `run/status.rs` |
 //!
-//! Two more rules guard against false positives: `run/blame/` withdraws findings that are explained by an
-//! overloaded machine or a broken client, and `run/interference.rs` downgrades findings from a run that
-//! suffered outside interference.
+//! Two more rules guard against false positives: `run/blame/` withdraws findings that are explained by an overloaded
+//! machine or a broken client, and `run/interference.rs` downgrades violations that the harness itself may have caused.
 //!
 //! [`judge`] applies all the rules to both real and simulated runs, and a [`CoveragePool`] applies them to a batch.
-//! Each workload adds [`Stats`] to its own checkers, because only the workload knows what counts as an
-//! observation. An imported history has no run record, so only [`require_observation`] applies to it.
+//! Each workload includes [`Stats`] among its checkers, because only the workload knows which results show that a write
+//! took effect. An imported history has no run record, so only [`require_observation`] applies to it.
 //!
 //! The rules are the same for every claim. If a stored run violates its claim, [`judge_claim`] finds the strongest
 //! weaker claims that still hold. A [`Trail`] traces the value involved in a violation through the system, and

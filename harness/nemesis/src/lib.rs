@@ -2,11 +2,11 @@
 //!
 //! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
 //!
-//! A [`Schedule`] is a list of timed [`Fault`]s for a cluster of a given size. It is [generated](generate)
-//! from a seed and a [`FaultSelection`] and saved with the run, so that two targets can be tested with the same
-//! faults. A fault may target a role instead of specific nodes, in which case the role is resolved when the
-//! fault starts ([`Fault::resolve`]). A fault may also wait for a trigger, such as a new leader. [`compose`]
-//! combines the effects of several faults on one link.
+//! A [`Schedule`] is a list of timed [`Fault`]s for a cluster of a given size. It is [generated](generate) from a seed
+//! and a [`FaultSelection`], and saved with the run, so that different systems can be tested with the same faults. A
+//! fault may target a role instead of specific nodes, in which case the role is resolved when the fault starts
+//! ([`Fault::resolve`]). A fault may also wait for a trigger, such as a new leader. [`compose`] combines the effects of
+//! several faults on one link.
 //!
 //! Each fault kind has a file in `kinds/` that defines its name, variants and effects, the assumptions it
 //! violates, and how it is generated, validated and printed. A target's [`AllowedFaults`] lists the kinds that it

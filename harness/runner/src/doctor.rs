@@ -88,7 +88,7 @@ pub async fn packet_queue() -> Diagnosis {
     let mut network = NamespaceNetwork::enter(&[ONE, TWO])?;
     let link = Link { from: ONE, to: TWO };
     network.open_queue(0)?;
-    // A new interface may lose its first packets.
+    // Retry, because a new interface may lose its first packets.
     let is_open = (0..30).any(|_| network.passes(link));
     network.change_links(0, &[link], LinkChange::Delay { delay_ms: 60_000, jitter_ms: 0 }).await;
     let is_held = !network.passes(link);
@@ -118,7 +118,7 @@ pub async fn namespaces() -> Diagnosis {
     router.set(&[(path, Rule::Lose(0.5))]).await?;
     for rule in [Rule::Drop, Rule::Reject, Rule::Pass] {
         router.set(&[(path, rule)]).await?;
-        // A new interface may lose its first packets.
+        // Retry, because a new interface may lose its first packets.
         let is_open = (0..30).any(|_| router.passes(TWO, ONE));
         if !is_open || router.passes(ONE, TWO) != (rule == Rule::Pass) {
             return Err(format!("the {rule:?} rule did not have the expected effect").into());

@@ -80,7 +80,7 @@ pub fn dry_run(
     let faults =
         Section { heading: "faults".to_owned(), lines: settings.schedule.faults.iter().map(fault).collect() };
 
-    // The site's notes and hazards get sections only if there are any.
+    // Assemble the sections, omitting those for notes and hazards if they would be empty.
     let mut sections = Vec::from_iter(environments.iter().map(node_section));
     let notes = site.notes();
     if !notes.is_empty() {

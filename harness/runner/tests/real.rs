@@ -26,10 +26,11 @@ use ordalia_store::plan::{Concurrency, Rate, TestPlan};
 use ordalia_store::record::{LinkTotals, NodeEventsInfo, RunDirectory, RunInfo, TargetSettings, read_json};
 use tokio::sync::watch;
 
-/// The number of nodes that serve clients. The others make HTTP calls.
+/// The number of core nodes, which serve clients. The remaining nodes are sensors, which make HTTP calls.
 const CORE: u16 = 2;
 
-/// A core node serves clients. A sensor always has an HTTP call in progress.
+/// A test node that acts as either a core node, which serves clients, or a sensor, which always has an HTTP call in
+/// progress.
 #[derive(Debug)]
 struct Sensor {
     is_core: bool,
@@ -255,7 +256,7 @@ fn node_events_are_merged_into_the_history() {
     check_node_events(&run(&sensors(), &Writes { last: 0 }, &settings(results.path())));
 }
 
-/// A sensor panics in a cluster of five nodes, because it expects four.
+/// Starts five nodes to provoke a panic, because `Sensor::start` asserts that there are four.
 fn startup_panic_is_reported_and_the_run_is_kept() {
     let results = tempfile::tempdir().unwrap();
     let settings = TestSettings { schedule: Schedule::empty(5), ..settings(results.path()) };
@@ -301,7 +302,7 @@ fn run_sabotaged(results: &Path, sabotage: fn()) {
     run(&sensors(), &Sabotage(sabotage), &settings);
 }
 
-/// Checks that the latest run has a history, says that the harness failed, and has left no node behind.
+/// Checks that the latest run kept its history, was recorded as an internal error, and left no node running.
 fn assert_aborted(results: &Path) {
     let run = RunDirectory::open(&results.join("latest")).unwrap();
     let info: RunInfo = read_json(&run.run_json(), "settings").unwrap();
@@ -356,7 +357,7 @@ fn check_node_events(directory: &RunDirectory) {
     for node in ["n3", "n4"] {
         let mut succeeded = posts.iter().filter(|op| is_at(op, node) && op.outcome == Outcome::Ok);
         assert!(succeeded.clone().count() > 10, "posts of {node} succeed");
-        // The service takes 10 ms, and the invocation is recorded before the call is sent.
+        // Each call must take at least the service's 10 ms, because the invocation is recorded before the call is sent.
         assert!(succeeded.all(|op| op.invoked_ns == 0 || op.latency_ns() >= Some(10_000_000)));
     }
     let ended = |kind: &str| -> Vec<&Operation> {

@@ -32,7 +32,7 @@ pub enum Command {
     Txn(Box<Proposal>),
 }
 
-/// A read-only query. It is serialized as either a key or a scan object.
+/// A read-only query. A read is serialized as just its key, and a scan as an object.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Query {

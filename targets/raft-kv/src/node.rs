@@ -25,7 +25,7 @@ pub struct RaftKv {
     raft: Raft<Kv>,
     proposer: Proposer,
     scan_bugs: scan::Bugs,
-    /// A reusable buffer for the Raft core's effects. It is empty between steps.
+    /// A reusable buffer for the effects that `raft` emits. It is empty between steps.
     effects: Effects<Raft<Kv>>,
 }
 
@@ -68,7 +68,7 @@ impl Node for RaftKv {
     ];
     const CLAIMS: &[Claim] = &[
         Claim::new("election-safety", "a term has at most one leader"),
-        // Transaction workloads use a different checker, so this claim names `register`.
+        // Test this claim with the `register` workload, because the transaction workloads use a different checker.
         Claim::new("linearizable", "reads and writes are linearizable").tested_by("register").fails_with(
             "--reads local",
             "partition",

@@ -1,5 +1,5 @@
-//! Range scans. A scan is a query, so it is as fresh as a single-key read and observes a single consistent
-//! state.
+//! Range scans. A scan is served like a single-key read, so it has the same freshness guarantees, and all of its
+//! rows come from the same state.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,8 @@
 //! Optimistic transactions (Kung and Robinson 1981).
 //!
-//! The node that receives a transaction takes a *snapshot* of its keys from local state, which may lag. The
-//! transaction and its snapshot then go through the log and are validated when applied.
+//! The node that receives a transaction copies the keys that the transaction accesses from its local state, which
+//! may be stale. This copy is the transaction's *snapshot*. The transaction and its snapshot then go through the
+//! log and are validated when applied.
 //!
 //! | `--isolation` | on a write conflict | reads see | a read-only transaction |
 //! |---|---|---|---|
@@ -63,7 +64,8 @@ pub struct Proposal {
     steps: Vec<MicroOp>,
     snapshot: Values,
     validation: Validation,
-    /// Another transaction's writes, which this one sees whether or not they were committed.
+    /// Another transaction's proposed writes, which this transaction sees whether or not they were committed. Empty
+    /// unless dirty reads are enabled.
     dirty: Vec<MicroOp>,
 }
 
@@ -95,7 +97,8 @@ impl Proposer {
         }
     }
 
-    /// Returns either a proposal for the log or an immediate response.
+    /// Starts a transaction. Returns `Ok` with a proposal for the log, or `Err` with the response if the
+    /// transaction is read-only and was served locally.
     pub fn begin(&mut self, steps: Vec<MicroOp>, state: &Values) -> Result<Proposal, Response> {
         let mut snapshot = copy_accessed(&steps, state);
         if steps.iter().any(MicroOp::writes) {
@@ -164,7 +167,8 @@ impl Proposal {
             let key = step.key();
             let is_lost = self.validation == Validation::HalfCommit && written.first() != Some(&step.key());
             let value = view.entry(key.clone()).or_default();
-            // Appends are blind writes, so they extend the current list even without validation.
+            // An append does not read the list, so apply it to the current value rather than to the snapshot.
+            // Concurrent appends are then preserved even without validation.
             if step.0 == MicroOpType::Append && !is_lost {
                 *value = state.get(&key).cloned().unwrap_or_default();
             }

@@ -16,9 +16,9 @@ use crate::{Cx, Raft, StateMachine};
 type ResponsesByNode<R> = BTreeMap<(NodeId, u64), Vec<(u64, Outcome<R>)>>;
 
 impl<S: StateMachine> Raft<S> {
-    /// Applies entries up to the commit index. The leader responds to the nodes that forwarded the commands.
-    /// A node also responds to its own clients when it applies their commands; whichever response comes first
-    /// wins.
+    /// Applies entries up to the commit index. The leader sends each response to the node that forwarded the
+    /// command. That node also computes the response when it applies the command itself, and gives its client
+    /// whichever of the two is available first.
     pub(crate) fn apply_committed(&mut self, cx: &mut Cx<'_, S>) {
         let mut responses = BTreeMap::new();
         while self.applied_index < self.commit_index {

@@ -1,4 +1,4 @@
-//! The bugs that can be planted in the Raft core.
+//! The bugs that can be planted in this Raft implementation.
 
 ordalia_node::bugs! {
     AckBeforeCommit = "ack-before-commit",

@@ -142,7 +142,8 @@ impl<S: StateMachine> Raft<S> {
             return;
         }
 
-        // This node has already committed everything in the snapshot, so installing it could roll the state back.
+        // If this node has already committed everything in the snapshot, acknowledge the snapshot without
+        // installing it, because installing it could roll the state back.
         if install.index <= self.commit_index {
             cx.reachable("a snapshot arrived that was not needed any more");
             self.incoming = None;
@@ -218,7 +219,7 @@ impl<S: StateMachine> Raft<S> {
         }
         self.log.restore_configuration(index, state.configuration);
 
-        // A snapshot covers only entries that are both committed and applied.
+        // A snapshot covers only committed and applied entries, so both indices advance to its last index.
         self.machine = S::restore(state.machine);
         self.sessions = state.sessions;
         self.commit_index = index;

@@ -1,7 +1,7 @@
-//! Configurations determine which nodes vote, and therefore what constitutes a majority (thesis §4.1).
+//! Configurations determine which nodes vote, and therefore what constitutes a majority (Ongaro's dissertation §4.1).
 //!
-//! A configuration is a log entry. A node uses the latest one in its log, committed or not, and reverts to
-//! the previous one if that entry is removed. All nodes vote until the first such entry.
+//! A configuration is a log entry. A node uses the latest one in its log, committed or not, and reverts to the
+//! previous one if that entry is removed. Before the first configuration entry, every node is a voter.
 
 use std::collections::BTreeSet;
 
@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 /// The cluster's membership, effective from a given log index.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Configuration {
-    /// The index of the configuration's log entry, which is preserved when a snapshot covers the entry.
+    /// The index of the configuration's log entry. It stays the same after that entry is compacted.
     pub index: u64,
-    /// The number of the membership change request that produced this configuration.
+    /// The sequence number of the membership change request that produced this configuration.
     pub number: u64,
     /// The nodes that vote and count towards commit quorums. Never empty.
     pub voters: BTreeSet<NodeId>,

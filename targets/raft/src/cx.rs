@@ -9,8 +9,8 @@ use crate::message::{Message, Outcome};
 use crate::record::Record;
 use crate::{Raft, StateMachine, Timer};
 
-/// The core's effects, which a target's node merges into its own with [`Effects::embed`]. A request that fails on
-/// this node receives an error; all others receive the leader's [`Outcome`].
+/// The effects of a Raft step, which the enclosing node merges into its own with [`Effects::embed`]. The reply to a
+/// client is an error if this node rejects the request or times it out, and an [`Outcome`] otherwise.
 impl<S: StateMachine> EffectTypes for Raft<S> {
     type Message = Message<S>;
     type Record = Record<S::Command>;

@@ -1,11 +1,11 @@
 //! Elections (§5.2, §5.4.1).
 //!
-//! After an election timeout, a node first checks whether it would win (PreVote, thesis §9.6). This does not
-//! change its term, so a partitioned node does not disrupt the cluster when it reconnects. For the same
-//! reason, voters reject a candidate if they have heard from a leader within the minimum election timeout
-//! (leader stickiness), unless the leader itself requested the election (thesis §4.2.3, §3.10). Leases also
-//! depend on this. A leader steps down if it loses contact with a majority for the maximum election timeout
-//! (CheckQuorum, thesis §6.2).
+//! After an election timeout, a node first checks whether it would win (PreVote, Ongaro's dissertation §9.6). This
+//! does not change its term, so a partitioned node does not disrupt the cluster when it reconnects. For the same
+//! reason, voters reject a candidate if they have heard from a leader within the minimum election timeout (leader
+//! stickiness), unless the leader itself requested the election (Ongaro's dissertation §4.2.3, §3.10). Read leases
+//! also depend on leader stickiness. A leader steps down if it loses contact with a majority for the maximum
+//! election timeout (CheckQuorum, Ongaro's dissertation §6.2).
 
 use std::collections::BTreeSet;
 
@@ -18,8 +18,8 @@ use crate::role::{Leader, Role};
 use crate::{Cx, Raft, StateMachine, Timer};
 
 impl<S: StateMachine> Raft<S> {
-    /// Returns whether a majority has voted for this node in the current election. Only members' votes count, and
-    /// this node may not be a member itself (thesis §4.2.2).
+    /// Returns whether a majority has voted for this node in the current election. Only members' votes count, so
+    /// this node's own vote is ignored if it is not a member (Ongaro's dissertation §4.2.2).
     fn has_won(&self, cx: &Cx<'_, S>) -> bool {
         let (Role::PreCandidate(votes) | Role::Candidate(votes)) = &self.role else { return false };
         votes.iter().filter(|voter| self.is_voter(**voter)).count() >= self.quorum(cx)
@@ -69,8 +69,8 @@ impl<S: StateMachine> Raft<S> {
     /// Asks the voters whether they would elect this node in the next term. Neither its term nor its vote changes.
     fn become_pre_candidate(&mut self, cx: &mut Cx<'_, S>) {
         cx.out.trace("become-pre-candidate", format!("term {}", self.term));
-        // A coverage point, which at least one run in a sweep should reach. A node that is still a candidate here
-        // has timed out without winning or hearing from the winner.
+        // A node that is still a candidate here has timed out without winning or hearing from a winner. Record this
+        // as a coverage point: a situation that at least one test run should reach.
         cx.sometimes("an election had no winner", matches!(self.role, Role::Candidate(_)));
         self.leader = None;
         self.role = Role::PreCandidate(BTreeSet::from([self.id]));
@@ -126,7 +126,7 @@ impl<S: StateMachine> Raft<S> {
             return self.send_vote_response(from, vote.pre, false, cx);
         }
 
-        // A pre-vote does not change the voter's state.
+        // Respond to a pre-vote without changing this node's term or vote.
         let is_up_to_date = self.is_up_to_date(vote);
         if vote.pre {
             return self.respond_to_pre_vote(from, vote, is_up_to_date, cx);
@@ -258,8 +258,8 @@ impl<S: StateMachine> Raft<S> {
             return false;
         }
 
-        // Callers reject stale terms unless the `ignore-term` bug is enabled. Even then, the term must not
-        // decrease.
+        // `term` can be stale only if the `ignore-term` bug is enabled. Even then, keep this node's term from
+        // decreasing.
         let accepted = term.max(self.term);
         self.become_follower(accepted, Some(from), cx);
         self.last_leader_contact = cx.now();

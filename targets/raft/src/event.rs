@@ -45,7 +45,7 @@ pub(crate) enum Action {
     UpdateLearners,
     /// Appends a configuration.
     Append(Configuration),
-    /// Responds to the requests if the change is complete, and steps down if the leader is no longer a
+    /// Responds to the waiting requests if the change is complete, and steps down if the leader is no longer a
     /// member.
     Conclude,
 }

@@ -1,4 +1,4 @@
-//! The core's fault model: its assumptions and its fault triggers.
+//! Raft's fault model: the assumptions that it makes, and the protocol steps at which faults can be triggered.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,11 +17,11 @@ pub const TRIGGERS: &[FaultTrigger] = &[
     },
 ];
 
-/// Returns the core's fault model for a target with these options. `declared` lists all options that the target
-/// declares.
+/// Returns Raft's fault model for a target that runs with `options`. `declared` lists the target's options, and
+/// supplies the default for any that is not set.
 ///
-/// Raft is safe under all message and clock faults (§5.4), except for lease reads, which assume that clocks
-/// run at about the same rate (§6.4.1 of Ongaro's dissertation).
+/// Raft is safe under all message and clock faults (§5.4), except for lease reads, which assume that clocks run at
+/// about the same rate (Ongaro's dissertation §6.4.1).
 pub fn fault_model(options: &BTreeMap<String, String>, declared: &[OptionInfo]) -> FaultModel {
     let value = |name: &str| {
         let default = declared.iter().find(|info| info.name == name).map(|info| info.default);

@@ -32,7 +32,8 @@ impl<S: StateMachine> Raft<S> {
         let end = prev_index + entries.len() as u64;
         if prev_index < self.log.base_index() {
             cx.reachable("an append began before the log of the follower");
-            // Compacted entries are committed, so the leader's log has them too.
+            // Skip the entries that this node has already compacted. They are committed, so they must match the
+            // leader's.
             let covered = self.log.base_index() - prev_index;
             entries.drain(..entries.len().min(usize::try_from(covered).unwrap_or(usize::MAX)));
             prev_index = self.log.base_index();
@@ -49,8 +50,7 @@ impl<S: StateMachine> Raft<S> {
         self.merge(prev_index, entries, cx);
         self.send_append_response(from, term, AppendResult::Match(end), cx);
 
-        // Entries after `end` may be left over from another leader, so the leader's commit index does not apply to
-        // them.
+        // Commit no further than `end`, because later entries may be left over from another leader.
         self.learn_commit(commit.min(end), cx);
     }
 
@@ -137,7 +137,7 @@ impl<S: StateMachine> Raft<S> {
         let round = heartbeat.round;
         cx.out.send(from, Message::HeartbeatResponse(HeartbeatResponse { term, round }));
 
-        // Only entries up to the match index are known to match the leader's.
+        // Commit no further than the match index, because later entries may differ from the leader's.
         self.learn_commit(heartbeat.commit.min(heartbeat.match_index), cx);
     }
 

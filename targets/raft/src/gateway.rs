@@ -5,8 +5,8 @@
 //! may therefore appear in the log more than once, but the replicated session state ensures that it is
 //! applied only once.
 //!
-//! A request that was never sent to a leader fails with a definite error. A request that was sent is
-//! indeterminate when it times out.
+//! A request that times out before it is sent to any leader fails with a definite error. Once it has been sent, it
+//! may still take effect, so a timeout produces an indeterminate error.
 
 use ordalia_node::{ErrorCode, ErrorReply, NodeId, RequestHandle, Time};
 
@@ -65,9 +65,9 @@ impl<S: StateMachine> Raft<S> {
         self.submit(seq, cx);
     }
 
-    /// Handles a command issued by the node itself. It is numbered in the node's session like any other, but
-    /// no client waits for it. `oldest` must not exceed its number, or the session would discard it as
-    /// already completed.
+    /// Handles a command issued by the node itself. The command gets a sequence number in the node's session like
+    /// any other, but is not tracked as pending, because no client waits for it. `oldest` is therefore capped at
+    /// that number; otherwise the session would discard the command as a late duplicate.
     pub(crate) fn on_own(&mut self, command: S::Command, cx: &mut Cx<'_, S>) {
         if !self.is_leader() || self.is_transferring() {
             return;
@@ -136,8 +136,9 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Records a forwarded command, and returns whether it was already in the log waiting to be applied. If a slow
-    /// leader appended every retry, its backlog would cause more retries and outlast the original delay.
+    /// Records a forwarded command, and returns whether it is already in the log waiting to be applied. The caller
+    /// does not append such a retry: on a slow leader, the duplicates would lengthen the backlog and so cause even
+    /// more retries.
     fn is_retry(&mut self, requester: Requester) -> bool {
         let Role::Leader(leader) = &mut self.role else { return false };
         requester.node != self.id && !leader.forwarded.insert((requester.session, requester.seq))

@@ -2,28 +2,29 @@
 //!
 //! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
 //!
-//! A cluster of nodes agrees on a log of commands. Time is divided into *terms*. In each term, a majority
-//! elects at most one *leader*, which appends commands to its log and replicates them to the other nodes. An
-//! entry that is durable on a majority is *committed*: every later leader has it, so every node may apply it.
-//! "§" refers to the extended paper (Ongaro and Ousterhout, *In Search of an Understandable Consensus
-//! Algorithm*), and "thesis" to Ongaro's dissertation (*Consensus: Bridging Theory and Practice*).
+//! A cluster of nodes agrees on a log of commands. Time is divided into *terms*. In each term, a majority elects at
+//! most one *leader*, which appends commands to its log and replicates them to the other nodes. An entry that is
+//! durable on a majority is *committed*: every later leader has it, so every node may apply it. Section and figure
+//! numbers refer to the extended Raft paper (Ongaro and Ousterhout, *In Search of an Understandable Consensus
+//! Algorithm*), unless they are attributed to Ongaro's dissertation (*Consensus: Bridging Theory and Practice*).
 //!
 //! | module | responsibility | source |
 //! |---|---|---|
-//! | `election` | pre-vote, votes, terms, CheckQuorum | §5.2, §5.4.1; thesis §6.2, §9.6 |
-//! | `replication` | log replication on the leader | §5.3, §5.4.2, §8; thesis §10.2 |
+//! | `election` | pre-vote, votes, terms, CheckQuorum | §5.2, §5.4.1; Ongaro's dissertation §6.2, §9.6 |
+//! | `replication` | log replication on the leader | §5.3, §5.4.2, §8; Ongaro's dissertation §10.2 |
 //! | `follower` | log replication on the follower | §5.3 |
-//! | `reads` | reads that bypass the log (ReadIndex, leases) | thesis §6.4 |
-//! | `compaction` | taking and installing snapshots | §7; thesis §5 |
-//! | `transfer` | leadership transfer | thesis §3.10 |
-//! | `configuration`, `quorum`, `membership` | single-server membership changes, with learners | thesis chapter 4 |
-//! | `session`, `gateway`, `pending` | exactly-once requests, accepted by any node | thesis §6.3 |
+//! | `reads` | reads that bypass the log (ReadIndex, leases) | Ongaro's dissertation §6.4 |
+//! | `compaction` | taking and installing snapshots | §7; Ongaro's dissertation §5 |
+//! | `transfer` | leadership transfer | Ongaro's dissertation §3.10 |
+//! | `configuration`, `quorum`, `membership` | single-server membership changes | Ongaro's dissertation §4 |
+//! | `session`, `gateway`, `pending` | exactly-once requests, accepted by any node | Ongaro's dissertation §6.3 |
 //! | `invariants` | Raft's guarantees, and the assumptions that leaders and clients rely on | Figures 2 and 3 |
 //! | `rules` | the rules for each node step, checked by a monitor | Figures 2, 4 and 13 |
 //!
-//! The order of effects is part of the protocol. A message that reveals a term, vote or entry is emitted
-//! after the record that persists it. The leader sends AppendEntries before its own disk write, so that all
-//! nodes write in parallel (thesis §10.2.1).
+//! The order in which a step emits its effects (messages and disk writes) is part of the protocol. A message that
+//! promises a term, vote or entry is emitted after the record that persists it. The exception is AppendEntries,
+//! which the leader sends before its own disk write, so that all nodes write in parallel (Ongaro's dissertation
+//! §10.2.1).
 //!
 //! Not implemented: joint consensus (§6), leases with measured clock drift, witnesses, and time-based
 //! batching (batches form naturally because the number of in-flight messages is limited).
@@ -113,8 +114,8 @@ pub struct Raft<S: StateMachine> {
     read_counts: ReadCounts,
     /// The last configuration that this node appended as leader. Only the invariants use it.
     appended: Option<Configuration>,
-    /// Checks each step against the rules. Present only while assertions are being recorded, and dropped after a
-    /// violation.
+    /// Checks each step against Raft's rules for servers. Present only if the rules are enabled and the driver
+    /// records assertions. It is dropped after the first violation.
     monitor: Option<Box<Monitor>>,
 }
 
@@ -187,10 +188,10 @@ impl<S: StateMachine> Raft<S> {
         responses.get(position).map(|(_, response)| response)
     }
 
-    /// Takes the reads that this node has served as leader since the last call, either under a valid lease or
-    /// after a majority confirmed its leadership following the read's arrival. The result is empty unless
-    /// [`StateMachine::REPORTS_READS`] is set. A read that was forwarded twice may appear twice. Reads served
-    /// under [`Reads::Local`] are not included.
+    /// Takes the reads that this node has served as leader since the last call. Each was served either under a
+    /// valid lease, or after a majority confirmed that this node was still the leader when the read arrived. The
+    /// result is empty unless [`StateMachine::REPORTS_READS`] is set. A read that was forwarded twice may appear
+    /// twice. Reads served locally under [`Reads::Local`] are not included.
     pub fn take_served(&mut self) -> Vec<S::Query> {
         std::mem::take(&mut self.served)
     }
@@ -200,8 +201,8 @@ impl<S: StateMachine> Raft<S> {
         &self.settings
     }
 
-    /// Returns the node's status, to which a target may add fields. `members` is included only if some nodes
-    /// are not members.
+    /// Returns the node's status, to which a target may add fields. The `members` field is included only if the
+    /// latest configuration excludes some nodes.
     pub fn status(&self) -> Status {
         let voted_for = self.voted_for.map_or(Value::Null, |node| Value::from(node.to_string()));
         let fields = [

@@ -6,14 +6,14 @@ use std::sync::Arc;
 use crate::Configuration;
 use crate::message::Entry;
 
-/// Consecutive entries after a base. Indices start at 1; the base of an uncompacted log has index 0 and term 0. Terms
-/// never decrease.
+/// The entries that follow the *base*, which is the index and term of the last compacted entry. Indices start at 1,
+/// so the base of an uncompacted log has index 0 and term 0. Terms never decrease along the log.
 #[derive(Clone, Debug)]
 pub struct Log<C> {
     base_index: u64,
     base_term: u64,
     entries: VecDeque<Arc<Entry<C>>>,
-    /// The last compacted configuration, if any, followed by those in `entries`.
+    /// The last compacted configuration, if any, followed by the configurations in `entries`.
     configurations: Vec<Configuration>,
 }
 

@@ -38,8 +38,8 @@ pub trait StateMachine: Clone + Debug + Default + PartialEq + 'static {
     /// Rebuilds the state machine from a snapshot.
     fn restore(snapshot: Self::Snapshot) -> Self;
 
-    /// Returns a cheap summary of the replicated state, such as the number of keys, or 0 if there is none.
-    /// The simulator compares fingerprints after every step, and full states only occasionally.
+    /// Returns a cheap summary of the replicated state, such as the number of keys, or 0 if the state machine does
+    /// not provide one. The simulator compares fingerprints after every step, and full states only occasionally.
     fn fingerprint(&self) -> u64 {
         0
     }

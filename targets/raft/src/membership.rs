@@ -1,11 +1,11 @@
-//! Single-server membership changes (thesis chapter 4).
+//! Single-server membership changes. Section numbers in this module refer to chapter 4 of Ongaro's dissertation.
 //!
-//! A request specifies the desired membership, and the leader moves towards it one
-//! [configuration](Configuration) at a time. Consecutive configurations differ by one server, so their
-//! majorities overlap. The leader appends the next configuration only after committing both the previous one
-//! (§4.1) and an entry from its own term. The thesis omits the second condition (Ongaro, *bug in
-//! single-server membership changes*, raft-dev, July 2015). Without it, two leaders can each extend the same
-//! configuration, and the resulting majorities need not overlap.
+//! A request specifies the desired membership, and the leader moves towards it one [configuration](Configuration)
+//! at a time. Consecutive configurations differ by one server, so their majorities overlap. The leader appends the
+//! next configuration only after committing both the previous one (§4.1) and an entry from its own term.
+//! Ongaro's dissertation omits the second condition (Ongaro, *bug in single-server membership changes*, raft-dev,
+//! July 2015). Without it, two leaders can each extend the same configuration, and the resulting majorities need
+//! not overlap.
 //!
 //! Servers are added before any are removed (§4.4). They first catch up as learners, which receive the log
 //! but do not count towards quorums (§4.2.1). A leader removes itself last, and remains leader without
@@ -47,8 +47,8 @@ impl<S: StateMachine> Raft<S> {
             return true;
         }
 
-        // A request with a higher number supersedes the current change. One with the same number waits for that
-        // change.
+        // A request with a higher number supersedes the current change. A request with the same number is a retry,
+        // so it waits for the current change to finish.
         let Role::Leader(leader) = &mut self.role else { return false };
         let superseded = leader.change.take_if(|change| change.number < number);
         let change = leader.change.get_or_insert(Change { number, members, requesters: BTreeMap::new() });
@@ -132,8 +132,8 @@ impl<S: StateMachine> Raft<S> {
     }
 
     /// Returns whether the latest configuration has the change's members and number. Because the number must match,
-    /// even a no-op change appends an entry. Committing that entry proves that this node is still the leader, and
-    /// its number fences off older requests.
+    /// even a request for the existing members appends a configuration. Committing that entry proves that this node
+    /// is still the leader, and recording the number in the log lets later leaders reject older requests.
     fn has_reached(&self, change: &Change) -> bool {
         self.configuration_number() == change.number && self.voters() == change.members
     }
@@ -158,8 +158,8 @@ impl<S: StateMachine> Raft<S> {
             return Some(voters);
         }
 
-        // Remove the server that has been unresponsive the longest first, to preserve a working majority. Remove
-        // the leader last.
+        // To preserve a working majority, first remove the server that responded least recently. Remove the leader
+        // last.
         let last_contact = |node: &NodeId| leader.peers.get(node).map(|progress| progress.last_contact);
         let leaving = voters.difference(&change.members).copied();
         if let Some(node) = leaving.min_by_key(|node| (*node == self.id, last_contact(node))) {
@@ -220,7 +220,8 @@ impl<S: StateMachine> Raft<S> {
         );
         self.appended = Some(configuration.clone());
         self.append_own(Entry { configuration: Some(Box::new(configuration)), ..Entry::noop(self.term) }, cx);
-        // The heartbeats acknowledged so far may now form a majority.
+        // Recheck the unconfirmed heartbeat rounds, because the peers that acknowledged them may be a majority of
+        // the new configuration.
         self.confirm_rounds(cx);
     }
 

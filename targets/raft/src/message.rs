@@ -20,7 +20,7 @@ pub struct Entry<C> {
     /// term (§8).
     #[serde(rename = "p", default = "none", skip_serializing_if = "Option::is_none")]
     pub proposal: Option<Proposal<C>>,
-    /// The new membership, if this entry changes it (thesis §4.1).
+    /// The new membership, if this entry changes it (Ongaro's dissertation §4.1).
     #[serde(rename = "m", default, skip_serializing_if = "Option::is_none")]
     pub configuration: Option<Box<Configuration>>,
 }
@@ -63,7 +63,7 @@ pub struct SessionId {
 }
 
 /// A command with a unique identifier, which ensures that it is applied only once however often it is retried
-/// (thesis §6.3).
+/// (Ongaro's dissertation §6.3).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Proposal<C> {
     /// The session that proposed the command.
@@ -98,9 +98,9 @@ pub enum Message<S: StateMachine> {
     HeartbeatResponse(HeartbeatResponse),
     /// InstallSnapshot, with one chunk of the snapshot.
     InstallSnapshot(InstallSnapshot),
-    /// The response to any other snapshot chunk.
+    /// The response to a snapshot chunk that does not complete the snapshot.
     InstallResponse(InstallResponse),
-    /// The leader asks the receiver to start an election immediately (thesis §3.10).
+    /// The leader asks the receiver to start an election immediately (Ongaro's dissertation §3.10).
     TimeoutNow(TimeoutNow),
     /// A client's request, forwarded to the leader.
     Forward(Forward<S>),
@@ -139,7 +139,7 @@ impl<S: StateMachine> Message<S> {
     }
 }
 
-/// RequestVote (Figure 2) and PreVote (thesis §9.6).
+/// RequestVote (Figure 2) and PreVote (Ongaro's dissertation §9.6).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestVote {
     /// The term of the election.
@@ -285,7 +285,7 @@ pub struct Forward<S: StateMachine> {
     pub seq: u64,
     /// The sequence number of the sender's oldest pending command.
     pub oldest: u64,
-    /// The request. Boxed, because it can be much larger than all other messages.
+    /// The request. It is boxed because it can be much larger than any other message.
     pub op: Box<Op<S>>,
 }
 
@@ -299,7 +299,7 @@ pub enum Op<S: StateMachine> {
     /// Reads the state.
     #[serde(rename = "q")]
     Query(S::Query),
-    /// Transfers leadership.
+    /// Transfers leadership to the given node, or to the most up-to-date follower if none is given.
     #[serde(rename = "t")]
     Transfer(Option<NodeId>),
     /// Changes the membership.

@@ -1,4 +1,4 @@
-//! The Raft core's options, which each target declares alongside its own.
+//! Raft's options. A target that embeds Raft declares them alongside its own.
 
 use std::time::Duration;
 
@@ -43,7 +43,8 @@ const CHUNK: OptionInfo = OptionInfo {
     distribution: Some(OptionDistribution::LogUniform(256, 4096)),
     ..OptionInfo::new("snapshot-chunk-bytes", "65536", "the maximum size of a snapshot chunk")
 };
-// With fewer than 32 entries per message, followers on slow links cannot keep up with the load.
+// The distribution starts at 32 because, with smaller batches, followers on slow links cannot keep up with the
+// load.
 const MAX_ENTRIES: OptionInfo = OptionInfo {
     distribution: Some(OptionDistribution::LogUniform(32, 256)),
     extremes: &["1", "2", "4"],
@@ -102,15 +103,15 @@ const COMMON: &[OptionInfo] = &[
     MAX_REQUESTS,
 ];
 
-/// The Raft core's command-line options.
+/// Raft's command-line options.
 pub const INFO: &[OptionInfo] = ordalia_node::joined!(COMMON, &[MAX_READS, RULES]);
 
-/// A variant of [`INFO`] for services whose guarantees depend on timely reads. Randomization never selects a
-/// small `max-reads`.
+/// A variant of [`INFO`] for services whose guarantees depend on timely reads. It excludes `max-reads` from option
+/// randomization, because a small limit delays reads.
 pub const INFO_FOR_TIMELY_READS: &[OptionInfo] =
     ordalia_node::joined!(COMMON, &[OptionInfo { distribution: None, ..MAX_READS }, RULES]);
 
-/// Parses the Raft core's options and planted bugs from a node's configuration.
+/// Parses Raft's options and planted bugs from a node's configuration.
 ///
 /// # Errors
 /// Fails if a value is invalid. The message lists the expected values.

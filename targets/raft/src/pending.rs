@@ -15,7 +15,8 @@ pub(crate) struct Gateway<S: StateMachine> {
     pub pending: BTreeMap<u64, PendingRequest<S>>,
     /// The sequence numbers of the pending commands.
     pub commands: BTreeSet<u64>,
-    /// The last command acknowledged to a client, or 0 if there is none. Only the invariants use it.
+    /// The sequence number of the last command acknowledged to a client, or 0 if there is none. Only the invariants
+    /// use it.
     pub acknowledged: u64,
     pub is_timer_set: bool,
 }
@@ -76,7 +77,8 @@ impl<S: StateMachine> Gateway<S> {
         self.last_seq
     }
 
-    /// Returns the sequence number of the oldest pending command.
+    /// Returns the sequence number of the oldest pending command, or the next unused number if no command is
+    /// pending.
     pub fn oldest(&self) -> u64 {
         self.commands.first().copied().unwrap_or(self.last_seq + 1)
     }

@@ -1,6 +1,7 @@
-//! This crate's coverage points. As in the Antithesis SDK, each must be reached by at least one run.
+//! This crate's coverage points: situations that at least one test run should reach, like the "sometimes"
+//! assertions in the Antithesis SDK.
 
-/// The labels that the core passes to [`Env::reachable`](ordalia_node::Env::reachable) and
+/// The labels that this crate passes to [`Env::reachable`](ordalia_node::Env::reachable) and
 /// [`Env::sometimes`](ordalia_node::Env::sometimes). Targets declare them in
 /// [`Node::POINTS`](ordalia_node::Node::POINTS).
 pub const POINTS: &[&str] = &[
@@ -31,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn list_matches_points_in_source() {
+    fn declared_points_match_those_in_the_source() {
         assert_eq!(ordalia_sim::testing::points_in("src"), POINTS);
     }
 }

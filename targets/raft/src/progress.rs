@@ -27,7 +27,7 @@ pub(crate) enum PeerStatus {
     /// A member of the latest configuration.
     Voter,
     /// A non-voting peer that receives the log. Its current catch-up round began at `since` and ends once it has
-    /// the entry at index `goal` (thesis §4.2.1).
+    /// the entry at index `goal` (Ongaro's dissertation §4.2.1).
     Learner { goal: u64, since: Time },
     /// A peer that receives neither entries nor heartbeats.
     NonMember,
@@ -37,9 +37,9 @@ pub(crate) enum PeerStatus {
 #[derive(Clone, Copy, Debug)]
 struct InFlight {
     last_index: u64,
-    /// The leader's last heartbeat round before this message. If a later round is acknowledged first, this
-    /// message or its response was lost, because links preserve order. (If they do not, the message is merely
-    /// sent twice.)
+    /// The last heartbeat round that the leader sent before this message. Links normally preserve order, so if the
+    /// follower acknowledges a later round first, the message is assumed lost and is resent. If it was only
+    /// reordered, the duplicate is harmless.
     round: u64,
 }
 

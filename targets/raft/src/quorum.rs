@@ -1,4 +1,4 @@
-//! Voters and quorum size under a node's latest configuration (thesis §4.1).
+//! Voters and quorum size under a node's latest configuration (Ongaro's dissertation §4.1).
 
 use std::collections::BTreeSet;
 
@@ -39,8 +39,8 @@ impl<S: StateMachine> Raft<S> {
         self.log.configuration_index() <= self.commit_index
     }
 
-    /// Returns whether this node knows that its removal is committed. Until then, it may still be needed as the
-    /// leader (thesis §4.2.2).
+    /// Returns whether this node knows that its removal is committed. Until then, it may still lead or stand for
+    /// election, because the cluster may need it in order to commit the removal (Ongaro's dissertation §4.2.2).
     pub(crate) fn is_removed(&self) -> bool {
         !self.is_voter(self.id) && self.is_configuration_committed()
     }

@@ -1,4 +1,4 @@
-//! Reads that bypass the log: ReadIndex and leases (thesis §6.4).
+//! Reads that bypass the log: ReadIndex and leases (Ongaro's dissertation §6.4).
 //!
 //! A read waits until a majority acknowledges a heartbeat round sent after the read arrived. This proves that
 //! no later leader committed anything before the read arrived, so the leader can serve it from its applied
@@ -6,8 +6,9 @@
 //! a time, so batches grow under load. A new leader first commits an entry from its own term, because until
 //! then it does not know which entries are committed.
 //!
-//! With leases, the last confirmed round remains valid for a while, because the voters that acknowledged it
-//! will not vote for another node until the minimum election timeout has elapsed.
+//! With leases, the leader serves reads without a new round for a short time after each confirmed one. This is safe
+//! because the voters that acknowledged that round will not vote for another node until the minimum election
+//! timeout has elapsed.
 
 use crate::bugs::Bug;
 use crate::message::{ForwardResponses, Message, Outcome};
@@ -32,8 +33,8 @@ impl<S: StateMachine> Raft<S> {
         self.read_counts.arrived += 1;
         leader.reads.push_back(PendingRead { requester, query, round, number: self.read_counts.arrived });
 
-        // If a round is already in flight for earlier reads, `confirm_rounds` or the heartbeat timer sends the next
-        // one.
+        // Start a round only if none is in flight for earlier reads. Otherwise, `confirm_rounds` or the heartbeat
+        // timer starts the next one.
         if has_lease {
             cx.reachable("a read did not wait, thanks to a lease");
             self.serve_reads(cx);
@@ -87,8 +88,8 @@ impl<S: StateMachine> Raft<S> {
         let bugs = self.settings.bugs;
         let Role::Leader(leader) = &mut self.role else { return };
 
-        // A read must reflect every committed entry, and a new leader does not know which entries are committed
-        // until its no-op is.
+        // A read must reflect every committed entry, so serve nothing until they have all been applied. A new
+        // leader learns which entries are committed only by committing its no-op.
         let has_applied_noop = self.applied_index >= leader.noop_index || bugs.has(Bug::NoNoopRead);
         let is_all_applied = self.applied_index >= self.commit_index;
         if !has_applied_noop || !is_all_applied || leader.reads.is_empty() {

@@ -58,7 +58,7 @@ pub(crate) struct State<M, S> {
     /// The client sessions, without which a retried command would be applied again.
     #[serde(default)]
     pub sessions: S,
-    /// The latest configuration that the snapshot covers, if there is one (thesis §5.1).
+    /// The latest configuration that the snapshot covers, if there is one (Ongaro's dissertation §5.1).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub configuration: Option<Configuration>,
 }
@@ -110,8 +110,8 @@ impl<S: StateMachine> DurableState<S> {
             stored.log = Log::new(stored.snapshot.index, stored.snapshot.term);
         }
         stored.log.restore_configuration(stored.snapshot.index, configuration);
-        // A term is persisted before any of its entries, so this has no effect unless the `forget-vote` bug is
-        // enabled.
+        // Raise the term to that of the last entry. A term is persisted before any of its entries, so this matters
+        // only if the `forget-vote` bug is enabled.
         stored.term = stored.term.max(stored.log.last_term());
         Ok(stored)
     }

@@ -44,7 +44,8 @@ impl<S: StateMachine> Raft<S> {
         let entry = Arc::new(entry);
         self.log.push(Arc::clone(&entry));
 
-        // A configuration takes effect as soon as it is in the log, before it is committed (thesis §4.1).
+        // A configuration takes effect as soon as it is in the log, before it is committed (Ongaro's dissertation
+        // §4.1).
         if entry.configuration.is_some() {
             self.update_peer_statuses(cx.now());
         }
@@ -53,8 +54,8 @@ impl<S: StateMachine> Raft<S> {
         self.replicate_to_all(cx);
         self.store_entries(self.log.last_index(), vec![entry], cx);
 
-        // The leader can count itself immediately, because a commit's effects are held back until the write is
-        // durable.
+        // The leader counts its own copy towards the majority immediately. This is safe because any response that
+        // results from the commit is held back until the write above is durable.
         self.advance_commit(cx);
     }
 
@@ -110,7 +111,7 @@ impl<S: StateMachine> Raft<S> {
         let now = cx.now();
         let Role::Leader(leader) = &mut self.role else { return };
         let Some(progress) = leader.peers.get_mut(&from) else { return };
-        // A response from an earlier term says nothing about the follower's current log.
+        // Ignore a response from an earlier term, because it says nothing about the follower's current log.
         if response.term < self.term {
             return;
         }
@@ -151,8 +152,9 @@ impl<S: StateMachine> Raft<S> {
             quorum_index = last;
         }
 
-        // An entry from an earlier term can be overwritten even if it is stored on a majority (Figure 8). It
-        // becomes safe only once a majority stores a later entry from the current term.
+        // Commit only if the entry is from the current term. An entry from an earlier term can be overwritten even
+        // if it is stored on a majority (Figure 8), so it is committed only along with a later entry from this
+        // term.
         let is_own_term = self.log.term(quorum_index) == Some(self.term) || bugs.has(Bug::CommitOldTerm);
         if quorum_index <= self.commit_index || !is_own_term {
             return;
@@ -201,7 +203,7 @@ impl<S: StateMachine> Raft<S> {
             cx.out.send(*peer, Message::Heartbeat(Heartbeat { term, round, match_index, commit }));
         }
 
-        // If the leader is the only voter, the round is confirmed without any response.
+        // Check for confirmation now, because a leader that is the only voter needs no responses.
         self.confirm_rounds(cx);
     }
 
@@ -297,7 +299,7 @@ pub(crate) fn majority_of<S: StateMachine>(
     let mut values: Vec<u64> = Vec::with_capacity(leader.peers.len() + 1);
     values.extend(leader.peers.values().filter(|progress| progress.is_voter()).map(value).chain(own));
 
-    // Sort in descending order, so that `quorum` voters have reached the value at position `quorum - 1`.
+    // After a descending sort, the value at position `quorum - 1` is the highest that `quorum` voters have reached.
     values.sort_unstable_by(|a, b| b.cmp(a));
     values.get(quorum - 1).copied().unwrap_or(0)
 }

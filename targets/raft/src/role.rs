@@ -52,8 +52,8 @@ pub(crate) struct Leader<S: StateMachine> {
     /// Forwarded commands that have been appended but not yet applied, identified by session and sequence number.
     pub forwarded: BTreeSet<(SessionId, u64)>,
     pub transfer: Option<Transfer>,
-    /// Set for the rest of the term once TimeoutNow has been sent, because that message may arrive at any time and
-    /// starts an election that bypasses leader stickiness.
+    /// Whether lease reads are disabled for the rest of the term. This is set once TimeoutNow has been sent,
+    /// because that message may arrive at any time and starts an election that bypasses leader stickiness.
     pub lease_revoked: bool,
     pub change: Option<Change>,
 }

@@ -1,4 +1,5 @@
-//! Client sessions for exactly-once semantics: the replicated state includes the responses (thesis §6.3).
+//! Client sessions, which provide exactly-once semantics by caching each command's response in the replicated state
+//! (Ongaro's dissertation §6.3).
 
 use std::collections::BTreeMap;
 
@@ -21,10 +22,10 @@ struct Session<R> {
 
 /// The table of client sessions.
 ///
-/// The table is bounded. A new session evicts the least recently used one in log order, so all nodes evict
-/// the same session. If an evicted session's node later retried a command, the command would be applied
-/// twice. Each session is one incarnation of one node, so this would require more than `MAX_SESSIONS`
-/// restarts while a single request is pending.
+/// The table is bounded. A new session evicts the least recently used one in log order, so all nodes evict the same
+/// session. If an evicted session's node later retried a command, the command would be applied twice. Each session
+/// is one incarnation of one node, so this can happen only if nodes restart about `MAX_SESSIONS` times while a
+/// single request is pending.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sessions<R> {
     sessions: BTreeMap<SessionId, Session<R>>,

@@ -8,12 +8,12 @@ ordalia_node::named! {
     /// How reads are served.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum Reads {
-        /// The leader serves reads after a heartbeat round has confirmed its leadership (thesis §6.4).
+        /// The leader serves reads after a heartbeat round has confirmed its leadership (Ongaro's dissertation §6.4).
         ReadIndex = "read-index",
-        /// The leader serves reads immediately while its lease is valid (thesis §6.4.1).
+        /// The leader serves reads immediately while its lease is valid (Ongaro's dissertation §6.4.1).
         Lease = "lease",
-        /// Any node serves reads from its applied state, which is not linearizable. Queries that need the leader are
-        /// still served as with `ReadIndex`.
+        /// Any node serves reads from its applied state, which is not linearizable. Queries for which
+        /// `StateMachine::needs_leader` returns true are still served as with `ReadIndex`.
         Local = "local",
     }
 }
@@ -43,7 +43,8 @@ pub struct Settings {
     pub max_reads: usize,
     /// How reads are served.
     pub reads: Reads,
-    /// Whether the node checks its own steps against the rules. Has no effect unless assertions are being recorded.
+    /// Whether the node checks its own steps against Raft's rules for servers. Has no effect unless the driver
+    /// records assertions.
     pub checks_rules: bool,
     /// The planted bugs.
     pub bugs: Bugs,
@@ -93,7 +94,8 @@ impl Settings {
 
 /// A message whose term exceeds the node's by more than this is rejected. Otherwise a single message with the
 /// maximum term would prevent all further elections. A correct peer is never this far ahead: each election
-/// adds one, so even with the shortest timeouts it would take weeks of continuous elections.
+/// increases the term by one, so even with the shortest timeouts, such a gap would take weeks of continuous
+/// elections.
 pub(crate) const MAX_TERM_STEP: u64 = 1 << 32;
 /// The approximate size of an entry excluding its command, in bytes.
 pub(crate) const ENTRY_BYTES: usize = 64;

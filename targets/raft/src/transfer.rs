@@ -1,9 +1,10 @@
-//! Leadership transfer (thesis §3.10).
+//! Leadership transfer (Ongaro's dissertation §3.10).
 //!
-//! The leader stops accepting commands, brings the target's log up to date, and sends it TimeoutNow, which
-//! makes the target start an election immediately. If the target does not become leader within an election
-//! timeout, the old leader resumes. It does not use its lease for the rest of the term, because leader
-//! stickiness does not apply to this election and the TimeoutNow may arrive at any time.
+//! The leader stops accepting commands, brings the target's log up to date, and sends it TimeoutNow, which makes
+//! the target start an election immediately. If the target does not become leader within the maximum election
+//! timeout, the old leader resumes accepting commands. Once it has sent TimeoutNow, it serves no lease reads for
+//! the rest of its term, because that message may arrive at any time and starts an election that bypasses leader
+//! stickiness.
 
 use ordalia_node::{ErrorCode, ErrorReply, NodeId, Time};
 

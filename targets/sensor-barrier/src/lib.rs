@@ -19,9 +19,9 @@
 //!
 //! Design:
 //! - A single `multi` atomically releases a round and opens the next.
-//! - Every leader write checks `/leader`'s version, which each new leader increments. Posts cannot be fenced.
-//!   Instead, the API records each `id` (the round) once, and the mean is stored before it is posted, so a
-//!   new leader posts the same mean.
+//! - Every write by the leader is fenced: it checks `/leader`'s version, which each new leader increments.
+//! - HTTP posts cannot be fenced, so they are made idempotent instead. The API records each `id` (the round number)
+//!   once, and the mean is stored in a znode before it is posted, so a new leader posts the same value.
 //! - A round waits until every sensor that was alive when it opened has either written a measurement or lost
 //!   its session.
 //! - The counter is incremented in the same `multi` that creates a marker znode, so each pass is counted once even

@@ -51,7 +51,7 @@ impl SensorBarrier {
     }
 }
 
-/// Merges a sensor's effects, which include no records or replies, into its node's effects.
+/// Merges a sensor's effects into its node's. A sensor never writes records or replies to clients.
 fn embed_sensor(effects: &mut sensor::Out, out: &mut Effects<SensorBarrier>) {
     out.embed(effects, identity, |record| match record {}, Timer::Sensor, |_, _, _| {});
 }

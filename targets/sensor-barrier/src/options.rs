@@ -61,7 +61,7 @@ pub struct Settings {
     pub session_timeout: Duration,
     /// The default sampling period, in milliseconds.
     pub period_ms: u64,
-    /// The default URL to which means are posted.
+    /// The default URL to which each round's mean is posted.
     pub api_url: String,
     /// The planted bugs.
     pub bugs: Bugs,

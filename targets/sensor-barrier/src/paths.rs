@@ -31,7 +31,7 @@ pub fn measurement(number: u64, sensor: &str) -> String {
 /// The name prefix for measurement znodes.
 pub const MEASUREMENT_PREFIX: &str = "m-";
 
-/// Returns the path of the marker znode that shows that a sensor's pass has been counted.
+/// Returns the path of the marker znode that is created when a sensor's pass through the barrier is counted.
 pub fn pass(number: u64, sensor: &str) -> String {
     format!("{ROUNDS}/{number}/p-{sensor}")
 }
@@ -51,7 +51,7 @@ pub fn config(name: &str) -> String {
     format!("{CONFIG}/{name}")
 }
 
-/// Returns whether `name` is a cluster node's name. Other names in the sensor list are ignored.
+/// Returns whether `name` is a cluster node's name. Children of `/sensors` with any other name are ignored.
 pub fn is_sensor(name: &str) -> bool {
     name.parse::<NodeId>().is_ok()
 }

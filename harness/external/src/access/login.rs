@@ -47,7 +47,8 @@ impl Deployment {
                             failures.join("; ")
                         )));
                     }
-                    // At least one node responds, so leave it to the test to interpret the errors.
+                    // At least one node responded, though with an error. Continue, and let the test interpret such
+                    // errors.
                     None => break,
                 }
             }

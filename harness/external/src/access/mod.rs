@@ -42,11 +42,11 @@ pub(crate) struct Access {
     /// The value of the `Authorization` header, if the protocol is `http`.
     pub authorization: Option<String>,
     pub tls: Option<Tls>,
-    /// The last token issued by this etcd server. Each new token costs the server a proposal and a round of
-    /// bcrypt.
+    /// The last auth token that this etcd server issued. It is cached because each new token costs the server a Raft
+    /// proposal and a bcrypt hash.
     pub etcd_token: Mutex<Option<String>>,
     is_accepted: AtomicBool,
-    /// When the node first returned HTTP 403, and how long it may keep doing so before the credentials are
+    /// When the node first returned HTTP 403. If it still does so `forbidden_grace` later, the credentials are
     /// considered invalid.
     first_forbidden: OnceLock<Instant>,
     forbidden_grace: Duration,
@@ -148,8 +148,8 @@ impl Access {
     }
 }
 
-/// Returns the secrets that can be read before the nodes have addresses. `common` contains the options and
-/// `{directory}`.
+/// Returns the secrets that can be read before a deployment exists, when only the nodes' IDs are known. `common`
+/// contains the options and `{directory}`.
 pub(crate) fn early_secrets(file: &TargetFile, common: &Values) -> Vec<String> {
     let Some(secret) = file.client.password.as_ref().or(file.client.token.as_ref()) else {
         return Vec::new();
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn http_401_blames_credentials_only_before_first_login() {
+    fn http_401_means_bad_credentials_only_before_first_login() {
         let access = with_token(Duration::from_secs(3600));
         assert_eq!([401, 403, 500].map(|status| access.is_refused_by(status)), [true, false, false]);
         access.is_accepted.store(true, Ordering::Relaxed);

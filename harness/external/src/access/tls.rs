@@ -61,7 +61,7 @@ impl Tls {
             )?,
             None => builder.with_no_client_auth(),
         };
-        // A resumed session would skip certificate verification.
+        // Disable session resumption, which would skip certificate verification.
         config.resumption = Resumption::disabled();
         let name = member.render(spec.server_name.as_deref().unwrap_or("{host}"));
         let server_name = ServerName::try_from(name.clone()).map_err(|_| AccessError::ServerName(name))?;

@@ -62,7 +62,7 @@ pub(crate) fn parse_maelstrom_reply(kind: &str, body: &Value) -> Result<Reply, S
     let missing =
         REQUIRED_FIELDS.iter().find(|(request, field)| *request == kind && body.get(field).is_none());
     match Body::deserialize(body) {
-        // The Go library omits the timeout error code, because it is 0.
+        // Treat a missing code as a timeout. That code is 0, and Maelstrom's Go library omits zero values.
         Ok(body) if body.kind() == "error" && body.get("code").is_none() => {
             Ok(refused(ErrorCode::Timeout, "an error without a code".to_owned()))
         }
@@ -91,7 +91,7 @@ fn parse_client_reply(kind: &str, body: &Value) -> Result<Reply, String> {
     }
 }
 
-/// Converts an error that was caused by an exception in the client program, not returned by the system under test.
+/// Converts an error that the client program raised itself, as opposed to one that the system under test returned.
 fn caused_by_exception(refusal: ErrorReply, cause: &Value) -> Result<Reply, String> {
     let kind = match cause.as_str() {
         Some("assertion") => CLIENT_ASSERTION,
@@ -145,8 +145,8 @@ impl Connection for MaelstromConnection {
     }
 }
 
-/// A client program. It is killed after a timeout, so that a late response cannot be mistaken for the next
-/// one.
+/// A running client program. It is killed if a request times out, so that the late response cannot be mistaken for the
+/// response to the next request.
 pub(super) struct ClientProgram {
     process: Process,
     input: Sender,

@@ -41,7 +41,7 @@ impl Client for NodeClient {
             if !deployment.file.client.protocol.spec().runs_client_program() {
                 return;
             }
-            // The timeout applies only to checking whether a program is still running, which never blocks.
+            // This timeout bounds only the check of whether a program is still running, so its value hardly matters.
             match self.connection(self.member(&deployment, self.node), Duration::from_secs(1)).await {
                 Ok(connection) => _ = self.connections.insert(self.node, connection),
                 Err(error) => self.failed_start = Some(error),
@@ -77,7 +77,7 @@ impl NodeClient {
         }
     }
 
-    /// Routes all connections through the client proxies. The test must have been started with them.
+    /// Routes all connections through the client proxies. Use this only if the test has such proxies.
     pub fn through_proxies(self) -> Self {
         Self { is_proxied: true, ..self }
     }
@@ -100,7 +100,7 @@ impl NodeClient {
             match self.deployment.find(&leader).filter(|next| *next != node && hops < MAX_HOPS) {
                 Some(next) => (node, hops) = (next, hops + 1),
                 None => {
-                    // A URL may contain the credentials.
+                    // Redact the destination, which may be a URL that contains credentials.
                     let leader = self.deployment.members[&node].access.redact(leader);
                     return refused(
                         ErrorCode::TemporarilyUnavailable,
@@ -154,13 +154,14 @@ impl NodeClient {
                 let endpoint = Endpoint { deployment: &self.deployment, member, client_name: &self.name };
                 timeout(time_limit, connect(endpoint)).await?
             }
-            // A program has its own, much longer, start timeout.
+            // `time_limit` does not apply here, because starting a program has its own, much longer, timeout.
             Connector::Program => {
                 let command =
                     client.command.as_ref().expect("validation requires a client program's command");
                 Ok(Box::new(ClientProgram::start(self.deployment.launch_here(member, command)).await?))
             }
-            // A standalone protocol gets here only with an IPv6 address. A missing feature is reported before the run.
+            // A standalone client bypasses `NodeClient` unless the address is IPv6, which it does not support. A
+            // missing feature is reported before the run starts.
             Connector::Standalone(_) | Connector::MissingFeature(_) => {
                 Err(impossible(format!("there is no client for {:?}", client.protocol)))
             }

@@ -10,8 +10,8 @@ use ordalia_runner::target::{BoxedFuture, Client, canonical};
 
 use crate::lock;
 
-/// The response fields that hold stored values or offsets. Generated IDs are excluded, because `"1.1"` and
-/// `"1.10"` differ.
+/// The response fields to normalize: those that hold stored values or offsets. Generated IDs are left alone, because
+/// normalizing would make distinct IDs such as `"1.1"` and `"1.10"` equal.
 const RESULT_FIELDS: [&str; 7] = ["value", "rows", "messages", "txn", "offset", "offsets", "msgs"];
 
 /// Remembers written values that are not in canonical form, such as the string `"17"`. Checkers expect reads to

@@ -45,8 +45,8 @@ const DEFINITE: [&str; 8] =
 /// Errors that mean a command can never succeed.
 const INVALID_COMMAND: [&str; 4] =
     ["ERR unknown command", "ERR wrong number", "ERR syntax", "ERR Error compiling"];
-/// Errors for missing or invalid credentials. The last three mean that the server did not expect a password, or did
-/// not recognize it.
+/// Errors for missing or invalid credentials. Those that start with `ERR` mean that the password was unexpected or
+/// wrong.
 const DENIED: [&str; 7] =
     ["NOAUTH", "NOPERM", "WRONGPASS", "DENIED", "ERR AUTH", "ERR Client sent AUTH", "ERR invalid password"];
 
@@ -124,7 +124,7 @@ impl Redis {
 
 fn to_io_error(error: RedisError) -> io::Error {
     match error.kind() {
-        // A killed node may have sent only part of its response.
+        // A killed node may have sent only part of its response, so treat this as a lost connection.
         ErrorKind::Parse if error.to_string().to_lowercase().contains("end of input") => {
             io::Error::other("the connection closed in the middle of a response")
         }

@@ -93,8 +93,8 @@ impl RawResponse {
         Some(Outcome::Reply(refused(code, self.to_string())))
     }
 
-    /// Interprets the response to a request with these placeholders. Request-specific errors take precedence
-    /// over shared ones.
+    /// Interprets the response to a `kind` request whose placeholder values are `values`. The request's own error
+    /// patterns take precedence over the shared ones in `errors`.
     pub(super) fn outcome(
         &self,
         kind: &str,
@@ -146,7 +146,8 @@ impl RawResponse {
             return self.decoded(kind, spec, result);
         }
 
-        // Parse only the outermost string here. Keys must remain strings even if they look like numbers.
+        // If the result is a JSON document inside a string, parse it. Do not canonicalize it, because keys must remain
+        // strings even if they look like numbers.
         let parsed: Option<Value> = result.as_str().and_then(|text| serde_json::from_str(text).ok());
         let result = parsed.unwrap_or(result);
         if kind == "txn" {
@@ -173,7 +174,7 @@ impl RawResponse {
                 .map_err(|_| invalid("the value is not base64".to_owned()))?;
             value = String::from_utf8_lossy(&bytes).into();
         }
-        // No workload writes objects or empty strings, so accepting one as a value would cause a false positive.
+        // Reject objects and empty strings. No workload writes them, so a checker would report them as anomalies.
         match canonical(value.clone()) {
             Value::Object(fields) if kind == "read" || kind == "scan" => Err(invalid(format!(
                 "the value is an object with the fields {:?}",
@@ -185,7 +186,7 @@ impl RawResponse {
             )),
             normalized if normalized == "" && kind == "acquire" => Ok(Value::Null),
             normalized if normalized == "" => Err(invalid("the value is empty".to_owned())),
-            // IDs are only compared with each other, and "1.1" and "1.10" would be equal as numbers.
+            // Leave IDs as they are, because distinct IDs such as "1.1" and "1.10" would be equal as numbers.
             _ if kind == "generate" => Ok(value),
             normalized => Ok(normalized),
         }

@@ -1,7 +1,7 @@
 //! Isolates a run's keys from existing data in a system that does not start empty.
 //!
-//! Otherwise the run would overwrite that data, and a value left by an earlier run would appear never to have
-//! been written.
+//! Otherwise the run would overwrite that data, and a checker would report a value left by an earlier run as one that
+//! nobody wrote.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use serde_json::Map;
 /// A client whose keys are scoped to one run. The history records the workload's original keys.
 pub(crate) struct ScopedKeysClient {
     pub client: Box<dyn Client>,
-    /// The run's token, as 16 hexadecimal digits.
+    /// The run's unique token, as 16 hexadecimal digits. The key prefix and offset are derived from it.
     pub token: String,
 }
 
@@ -91,7 +91,8 @@ impl Client for ScopedKeysClient {
         Box::pin(async move {
             let mut fields: Map<String, Value> = request.read().unwrap_or_default();
             let mut renamed = Vec::new();
-            // Log responses carry their keys in different fields.
+            // Leave the key of a Kafka-style `send` unscoped, because the requests that read it back, such as `poll`,
+            // carry their keys in fields that are not rewritten.
             if request.kind() != "send" {
                 for key in keys(&mut fields) {
                     let sent = scope_key(&self.token, key);
@@ -99,7 +100,7 @@ impl Client for ScopedKeysClient {
                     renamed.push((sent, original));
                 }
             }
-            // Watches refer to the last path component, so the prefix goes there.
+            // The `watch` workload identifies a path by its last component, so add the prefix to that component.
             if request.kind() == "SET"
                 && let Some(Value::String(path)) = fields.get_mut("path")
             {
@@ -178,7 +179,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn set_prefixes_last_path_component() {
+    async fn set_request_gets_prefix_on_last_path_component() {
         let mut client = ScopedKeysClient { client: Box::new(Echo), token: "ff".to_owned() };
         let request = Body::new(&json!({"type": "SET", "path": "/w/k1"}));
         let Reply::Response(response) = client.call(&request, Duration::ZERO).await else { panic!() };

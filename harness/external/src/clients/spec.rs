@@ -74,18 +74,18 @@ pub(crate) enum RequestKey {
     Path,
 }
 
-/// The valid combinations of `user` and `password`. Every variant except `Unsupported` also accepts `tls`, and allows
-/// omitting both.
+/// Which combinations of `user` and `password` a protocol accepts. With any variant except `Unsupported`, the target
+/// file may also set `tls`. Omitting both `user` and `password` is always valid.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Credentials {
     Unsupported,
-    /// Each requires the other.
+    /// The user and the password must be set together.
     UserAndPassword,
-    /// Each requires the other, and they are sent in an HTTP `Authorization: Basic` header.
+    /// The user and the password must be set together, and are sent in an HTTP `Authorization: Basic` header.
     HttpBasic,
     /// A user requires a password, but a password may be set alone.
     OptionalUser,
-    /// Either may be set alone.
+    /// The user and the password may each be set alone.
     Independent,
 }
 
@@ -112,7 +112,7 @@ pub(crate) struct Endpoint<'a> {
     pub client_name: &'a str,
 }
 
-/// A connection attempt.
+/// A future that resolves to a new connection.
 pub(crate) type Connecting<'a, C = dyn Connection> = BoxedFuture<'a, io::Result<Box<C>>>;
 
 /// The signature of [`ProtocolSpec::status`].
@@ -127,7 +127,7 @@ pub(crate) trait StatusConnection: Connection {
     fn status(&mut self) -> BoxedFuture<'_, io::Result<Status>>;
 }
 
-/// Erases the types of a connection attempt, for use in [`Connector::Network`].
+/// Boxes a connection future and its result, for use in [`Connector::Network`].
 pub(super) fn boxed<'a, C: Connection + 'static>(
     connect: impl Future<Output = io::Result<C>> + Send + 'a,
 ) -> Connecting<'a> {

@@ -22,7 +22,7 @@ pub(super) fn complete(mut sent: Vec<MicroOp>, result: &Value) -> Option<Vec<Mic
                 .map(|(key, value)| vec![key.into(), value.clone()])
                 .collect::<Vec<Vec<Value>>>()
                 .into(),
-            // No workload writes objects, so accepting one as a value would cause a false positive.
+            // Reject an object. No workload writes one, so a checker would report it as an anomaly.
             _ if canonical(value.clone()).is_object() => return None,
             _ => value,
         };

@@ -80,8 +80,8 @@ const KNOWN: [(&str, u16, &str); 9] = [
     ("mariadb", 3306, MYSQL),
 ];
 
-/// Appends an `x-ordalia` section to a Compose file and returns it. The largest group of services that share
-/// an image becomes the nodes.
+/// Appends an `x-ordalia` section to a Compose file and returns the section. The nodes are taken from the largest group
+/// of services that share an image.
 ///
 /// # Errors
 /// Fails if the file cannot be read or written, defines no services, or already contains this section.
@@ -149,7 +149,7 @@ fn recognize(service: &Value) -> Option<(u16, &'static str)> {
     let command = service["command"].as_str().or(service["command"][0].as_str());
     let program = command.and_then(|command| command.split_whitespace().next());
     for path in [service["image"].as_str(), program].into_iter().flatten() {
-        // The registry and the tag say nothing about the protocol.
+        // Strip the registry and the tag, which say nothing about the protocol.
         let name = path.rsplit('/').next()?.split([':', '@']).next()?;
         let words = Vec::from_iter(name.split(['-', '_', '.']));
         if words.iter().any(|word| TOOLS.contains(word)) {

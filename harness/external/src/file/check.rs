@@ -85,7 +85,7 @@ pub(super) fn all(file: &mut TargetFile, root: &DeTable<'_>) -> Result<(), Locat
     validator.roles()?;
 
     // A system that is already running may hold other data, so the test's keys must be isolated. For other systems,
-    // save the error until it is known whether their data outlives a run.
+    // save the error in `shares_data`. It is reported later if a container turns out to keep data between runs.
     match isolation_error {
         Some(error) if file.running.is_some() => return Err(error),
         isolation_error => file.shares_data = isolation_error.map(|(_, why)| why),
@@ -176,7 +176,7 @@ impl Validator<'_> {
             || NODE_PLACEHOLDERS.iter().copied().chain(self.file.lists.keys().map(String::as_str));
         let mut known: Vec<&str> = match entry.keys[..] {
             ["about" | "directory" | "install" | "options", ..] => return Ok(()),
-            // These are regular expressions, in which braces are repetition counts.
+            // Skip regular expressions, in which braces are repetition counts rather than placeholders.
             ["leader", "term" | "commit_index"]
             | ["roles", "leader", "term" | "commit_index"]
             | ["state", "index" | "hash"]
@@ -270,7 +270,7 @@ impl Validator<'_> {
             self.probe(role.ready.as_ref(), &[table, "ready"])?;
             self.probe(role.healthy.as_ref(), &[table, "healthy"])?;
             self.probe(role.leader.as_ref(), &[table, "leader"])?;
-            // Node selectors, as in `kill:leader`, share a namespace with role names.
+            // A fault name such as `kill:leader` may end in a node selector or a role, so the two must not collide.
             let is_reserved =
                 ordalia_nemesis::NodeSelection::ALL.iter().any(|selection| selection.name() == role.name);
             self.require(
@@ -369,7 +369,7 @@ impl Validator<'_> {
         self.require(cut.is_some() == heal.is_some() && cut.is_some() == reaches.is_some(), &["running"], why)
     }
 
-    /// Checks that the requests can isolate a run from existing data.
+    /// Checks that every request uses its key or the run's `{token}`, so that a run can stay clear of existing data.
     fn key_isolation(&self) -> Result<(), LocatedError> {
         let TargetFile { requests, roles, client, .. } = self.file;
         let is_reset = roles.iter().any(|role| role.reset.is_some());
@@ -649,7 +649,7 @@ impl Validator<'_> {
     }
 
     fn requests(&self) -> Result<(), LocatedError> {
-        // `client` has already rejected a `requests` table for any other protocol.
+        // For other protocols there is nothing to check, because `Self::client` has rejected any `requests` table.
         let Requests::Templated(format) = &self.file.client.protocol.spec().requests else { return Ok(()) };
         let types = RequestSpec::TYPES.map(|(kind, ..)| kind);
         for (kind, request) in &self.file.requests {

@@ -11,12 +11,12 @@ use serde::{Deserialize, Deserializer};
 
 use super::{Probe, Words};
 
-/// Either a list of allowed fault kinds, or a table that contains this list as `kinds`, further kinds as `add`,
-/// and any custom faults.
+/// The `faults` setting. It is either a list of allowed fault kinds, or a table with that list under `kinds`, further
+/// kinds under `add`, and one entry per custom fault.
 #[derive(Debug, Default)]
 pub(crate) struct Faults {
     pub kinds: Option<Vec<FaultKind>>,
-    /// Kinds that are treated as listed, without excluding any others.
+    /// Further kinds that the system claims to tolerate. Unlike `kinds`, this list does not exclude the kinds it omits.
     pub add: Vec<FaultKind>,
     pub custom: BTreeMap<String, CustomSpec>,
 }

@@ -382,8 +382,8 @@ impl TargetFile {
         }
     }
 
-    /// Returns the sum of all roles' `count` values, and whether another role is assigned the remaining
-    /// nodes.
+    /// Returns the sum of all roles' `count` values, and whether there is a role without a `count`, which takes the
+    /// remaining nodes.
     pub fn fixed_node_count(&self) -> (u16, bool) {
         let counts = self.roles.iter().filter_map(|role| role.count).map(NonZeroU16::get);
         (counts.fold(0, u16::saturating_add), self.roles.iter().any(|role| role.count.is_none()))
@@ -410,7 +410,8 @@ impl TargetFile {
             .any(|(name, _)| names.contains(&name))
     }
 
-    /// Returns whether the client program is given a list of peer addresses that also serve clients.
+    /// Returns whether the client program is given a list of peer addresses, and the nodes also serve clients at those
+    /// addresses.
     pub fn lists_nodes_to_clients(&self) -> bool {
         let words = self.client.command.iter().flat_map(|command| &command.0);
         let lists = words

@@ -98,8 +98,8 @@ fn check_overridable(changes: &DeTable<'_>) -> Result<(), LocatedError> {
     Ok(())
 }
 
-/// Removes the defaults that `changes` overrides, as a flag would: the same setting under either spelling, and any
-/// settings that conflict with it.
+/// Removes the `[defaults]` entries that `changes` overrides. As with a command-line flag, a setting replaces any entry
+/// for the same setting, however its key is spelled, and any entry that conflicts with it.
 fn remove_overridden_defaults(root: &mut DeTable<'_>, changes: &DeTable<'_>) {
     let Some(DeValue::Table(defaults)) = root.get_mut("defaults").map(toml::Spanned::get_mut) else { return };
     let Some(DeValue::Table(overrides)) = changes.get("defaults").map(toml::Spanned::get_ref) else { return };

@@ -27,7 +27,7 @@ const NOTHING_OBSERVED: &str = "nothing-observed";
 pub struct CustomChecker {
     name: String,
     program: Program,
-    /// The eventual findings that the program declared when it first started. Shared between clones.
+    /// Which findings may resolve by waiting, as declared by the program when it first started. Shared between clones.
     eventual: Arc<OnceLock<EventualFindings>>,
     failure: OnceLock<String>,
 }
@@ -146,7 +146,7 @@ impl Checker for CustomChecker {
     }
 
     fn failure(&self) -> Option<String> {
-        // An interrupted checker has not failed, and the run still gets its verdict and its report.
+        // Do not report a failure after Ctrl-C, so that the interrupted run still gets a verdict and a report.
         if ordalia_checker::is_shutting_down() { None } else { self.failure.get().cloned() }
     }
 }

@@ -45,7 +45,7 @@ pub fn named(text: &str) -> Option<Program> {
     Some(Program { words, directory: ".".into() })
 }
 
-/// Returns the interpreter alongside this executable (in its virtual environment), falling back to `PATH`.
+/// Returns the `python3` next to this executable, as in a virtual environment, or else the one in `PATH`.
 fn python() -> String {
     let sibling = std::env::current_exe().map(|path| path.with_file_name("python3"));
     sibling
@@ -107,8 +107,8 @@ impl Workload for JudgedWorkload {
         self.with_custom(self.workload.checkers())
     }
 
-    /// Returns the claims that do not conflict with a custom checker. A custom model that replaces the default
-    /// claim's checker defines the claim itself, which leaves nothing to choose.
+    /// Returns the inner workload's claims, except those whose checker a custom program replaces. If the default
+    /// claim's checker is replaced, the custom model defines what is checked, so no claims are offered.
     fn claims(&self) -> Vec<ClaimInfo> {
         let custom_checkers = self.with_custom(Vec::new());
         let collides =

@@ -369,8 +369,8 @@ impl From<Outcome> for OperationOutcome {
     }
 }
 
-/// Returns an operation's result. Other completions echo the arguments, which a program could mistake for a
-/// result.
+/// Returns an operation's result, or null unless it succeeded. The output of a failed or indeterminate operation
+/// repeats its arguments, which a program could mistake for a result.
 fn result_of(operation: &Operation) -> &Value {
     if operation.outcome == Outcome::Ok { &operation.output } else { &Value::Null }
 }

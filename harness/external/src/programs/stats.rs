@@ -6,12 +6,13 @@ use ordalia_checker::{Budget, Checker, HistoryView, Judgement};
 use ordalia_judge::Stats;
 use ordalia_judge::judge_opaque_keys;
 
-/// An operation type with fewer invocations than this, such as a final read, cannot reach the usual number of
-/// responses.
+/// An operation type with fewer invocations than this, such as a final read, is too infrequent to reach the minimum
+/// number of responses that [`Stats`] requires.
 const MIN_INVOCATIONS: usize = 30;
 
-/// Requires the usual number of responses for each frequent operation type, and one for every other type, on
-/// most keys. The model or checker decides whether anything was observed.
+/// Applies [`Stats`] to a custom workload, and requires each operation type to be served on most keys. An infrequent
+/// type needs only one response, provided that some other required type is frequent. Whether any operation observed
+/// another's effect is left to the custom model or checker.
 pub(super) struct CustomStats {
     /// Operation types that are not required to succeed.
     pub rare: BTreeSet<String>,

@@ -1,8 +1,8 @@
 //! A workload implemented as an external program. It generates either a [`Stream`] of operations or
 //! [`Scripts`] that react to results.
 //!
-//! The program is started and returns its first operations before the nodes start. After that, only its
-//! [`Worker`] blocks on it.
+//! The program starts, and returns its first operations, before the nodes start. From then on, only the [`Worker`]
+//! thread waits for its responses.
 
 mod requests;
 mod scripts;
@@ -38,7 +38,7 @@ use crate::lock;
 pub struct CustomWorkload {
     programs: Programs,
     settings: WorkloadSettings,
-    /// The running program, which is restarted each time a test is prepared.
+    /// The running program, which each call to [`Workload::prepare`] restarts.
     source: Mutex<Option<Arc<Mutex<Source>>>>,
 }
 
@@ -197,7 +197,8 @@ impl Workload for CustomWorkload {
         let mut source = lock(&shared);
         match &mut source.operations {
             Operations::Stream(_) => self.settings.paced(load),
-            // Scripts apply the rate limit themselves, because their waits can expire between two turns.
+            // Scripts apply the rate limit themselves. An outer limiter would not poll them between operations, so a
+            // script whose wait expired would resume late.
             Operations::Scripts(scripts) => {
                 scripts.begin(&self.settings);
                 Box::new(load)

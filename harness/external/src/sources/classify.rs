@@ -84,8 +84,8 @@ pub(super) fn is_generated(directory: &Path, entries: &[PathBuf]) -> bool {
     is_listed(GENERATED_DIRECTORIES, directory.file_name()) || entries.iter().any(is_marker)
 }
 
-/// Returns the installation log of the conda environment that contains `file`. An environment that also contains
-/// `project` is ignored.
+/// Returns the installation log of the conda environment that contains `file`. An environment that also contains the
+/// `project` directory is ignored, so that the project's own files are not mistaken for installed software.
 pub(super) fn conda_history(file: &Path, project: &Path) -> Option<PathBuf> {
     let project = project.canonicalize().ok()?;
     let file = file.canonicalize().ok()?;

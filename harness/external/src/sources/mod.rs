@@ -34,7 +34,7 @@ use ordalia_store::record::{ConfinedPath, read_bytes};
 
 /// The search gives up after walking this many directory entries.
 const MAX_ENTRIES: usize = 50_000;
-/// Larger files are included, but not split into words.
+/// The maximum size of a file that is split into words. Larger files are still included in the result.
 const MAX_TEXT_BYTES: usize = 1 << 20;
 
 /// Splits text into every token that could be a path or a module name.
@@ -73,7 +73,8 @@ pub(crate) struct SourceSearch {
     mentioned: BTreeSet<String>,
     /// Directories outside the project that may contain modules, such as those in `PYTHONPATH`.
     search_paths: BTreeSet<PathBuf>,
-    /// Ambiguous files found in directory walks. Each is included only if its name is mentioned.
+    /// Files found in directory walks that may be configuration or unrelated data, such as `.json` files. Each is
+    /// included only if its name is mentioned.
     ambiguous_files: Vec<PathBuf>,
 
     listings: ListingCache,
@@ -83,7 +84,8 @@ pub(crate) struct SourceSearch {
 impl SourceSearch {
     /// Creates an empty search. All paths must be absolute, and `roots` must not be empty.
     pub fn new(roots: Vec<PathBuf>, mut outputs: Vec<PathBuf>) -> Self {
-        // If a node stores its data in the project directory, excluding that directory would exclude the program too.
+        // Ignore outputs that contain a root. If a node stores its data in the project directory, excluding that
+        // directory would exclude the program too.
         outputs.retain(|output| !roots.iter().any(|root| root.starts_with(output)));
         Self { roots, outputs, ..Self::default() }
     }
@@ -176,7 +178,8 @@ impl SourceSearch {
         if classify::is_system_path(file) && !is_in_project {
             return FileKind::Installed;
         }
-        // Searching a conda environment would take minutes. Its installation log changes whenever its packages do.
+        // Searching a conda environment would take minutes, so record only its installation log, which changes whenever
+        // its packages do.
         if let Some(history) = classify::conda_history(file, &self.roots[0]) {
             self.found.insert(history, FileKind::Installed);
             return FileKind::Installed;
@@ -207,7 +210,7 @@ impl SourceSearch {
 
     /// Adds the files that a file's words refer to, and any programs that it runs.
     fn scan_text(&mut self, file: &Path, text: &str, bases: &[PathBuf]) {
-        // All of a shell script is commands. In any other file, only the shebang line is.
+        // Treat a whole shell script as commands. In any other file, only the shebang line is a command.
         let shebang = text.lines().next().filter(|line| line.starts_with("#!")).unwrap_or_default();
         self.add_command(if classify::is_shell_script(file, shebang) { text } else { shebang });
         for word in words(text) {
@@ -233,7 +236,7 @@ impl SourceSearch {
     fn add_word(&mut self, word: &str, bases: &[PathBuf]) {
         // In `$HERE/server` and `directory + "/server"`, the relative path follows the first slash.
         let after_slash = word.split_once('/').map(|(_, rest)| rest);
-        // In `package.module`, it precedes the first dot.
+        // In `package.module`, the relative path precedes the first dot.
         let package = word.trim_start_matches('.').split('.').next();
         for name in [Some(word), after_slash, package].into_iter().flatten() {
             if !name.contains(char::is_alphanumeric) {
@@ -260,7 +263,7 @@ impl SourceSearch {
             }
         }
 
-        // An absolute directory outside `base`, such as `/tmp`, is rarely part of the program.
+        // Do not walk an absolute directory outside `base`, such as `/tmp`, which is rarely part of the program.
         let is_local = reference.is_relative() || path.starts_with(base);
         // An exact match sorts first. Checking for one avoids a system call for every word.
         if is_local && entries.first() == Some(&path) && path.is_dir() {

@@ -97,7 +97,8 @@ impl Calls {
             return Err(format!("it responded twice to the {} request with msg_id {id}", call.kind));
         }
         let reply = match parse_maelstrom_reply(&call.kind, body) {
-            // The runner decides whether this is a setup error or a bug in the program.
+            // Record a malformed response instead of aborting. The runner later decides whether it indicates a setup
+            // error or a bug in the program.
             Err(why) if client != HUB_CLIENT => {
                 let text = format!("{why}, found {}", crate::excerpt(&body.to_string()));
                 Reply::Lost(OpError::with_text(MALFORMED_RESPONSE, text))
@@ -130,7 +131,7 @@ impl Calls {
         self.served += u64::from(reply.is_handled() && !is_aborted);
     }
 
-    /// Returns the number of client requests served, and the total number of requests.
+    /// Returns the number of client requests that were served, and the number that completed with any outcome.
     pub fn served(&self) -> (u64, u64) {
         (self.served, self.completed)
     }

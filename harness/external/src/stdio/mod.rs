@@ -81,7 +81,7 @@ impl Hub {
 
     /// Attaches the pipes of a node's next incarnation.
     pub fn attach(&self, node: NodeId, pipes: Pipes) {
-        // The receiving task runs until the runtime shuts down.
+        // Sending cannot fail, because the receiving task runs until the runtime shuts down.
         let _ = self.incarnations[&node].send(pipes);
     }
 
@@ -137,7 +137,7 @@ impl Hub {
                 // Keep the pipes open until the run ends. Closing them would crash the node and hide the cause.
                 return std::future::pending().await;
             }
-            // Buffered reads never yield, so a busy node would starve other tasks.
+            // Yield periodically. Buffered reads never do, so a busy node would otherwise starve other tasks.
             tokio::task::consume_budget().await;
         }
         lock(&self.switch).node_exited(node);
@@ -184,7 +184,7 @@ fn link(address: SocketAddr) -> Queue {
     tokio::spawn(async move {
         while let Some(first) = waiting.recv().await {
             if let Ok(stream) = TcpStream::connect(address).await {
-                // After an error, the next line triggers a reconnect.
+                // Ignore errors, because the next line triggers a reconnect.
                 let _ = stream.set_nodelay(true);
                 let _ = write_all(Some(first), &mut waiting, stream).await;
             }

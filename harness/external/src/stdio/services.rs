@@ -117,8 +117,8 @@ impl Replica {
 }
 
 impl Sequential {
-    /// Serves a request from a random past state if it would change nothing there, and from the latest state
-    /// otherwise.
+    /// Serves a request from a random recent state, no older than the last one that the node observed. If the request
+    /// would modify that state, it is applied to the latest state instead.
     fn serve(&mut self, node: NodeId, request: &Value, rng: &mut impl Rng) -> Value {
         let key = &request["key"];
         let seen = self.seen.entry(node).or_default();

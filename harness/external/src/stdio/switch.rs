@@ -22,8 +22,8 @@ use super::trace::{Trace, summary};
 use super::{Queue, Settings};
 use crate::big_integers;
 
-/// A node is flooding if, within `FLOOD_TIME`, it prints `FLOOD_LINES` lines at over 100 lines per request, or more
-/// than `FLOOD_BYTES` bytes.
+/// The flood limits. A node is flooding if, within `FLOOD_TIME`, it prints more than `FLOOD_BYTES` bytes, or prints at
+/// least `FLOOD_LINES` lines and more than 100 lines per client request.
 const FLOOD_LINES: u64 = 100_000;
 const FLOOD_BYTES: usize = 1 << 30;
 const FLOOD_TIME: Duration = Duration::from_secs(15);
@@ -32,7 +32,8 @@ const MAX_REMEMBERED: usize = 1 << 20;
 /// The sender of the hub's own requests.
 pub(super) const HUB_CLIENT: &str = "c9999";
 const TOPOLOGY: &str = "topology";
-/// Requests that Maelstrom does not count as operations, because it treats them as part of setup and of a poll.
+/// Requests that Maelstrom does not count as operations: `topology` is part of setup, and `commit_offsets` is part of a
+/// poll.
 const NOT_OPERATIONS: [&str; 2] = [TOPOLOGY, "commit_offsets"];
 
 /// Where to forward a line after routing.
@@ -51,8 +52,8 @@ struct NodeState {
     starts: u32,
     is_ready: bool,
     has_topology: bool,
-    /// Lines from peers, held until the node has responded to init. Many programs handle messages in
-    /// parallel.
+    /// Lines from peers, held back until the node has responded to init. Many programs handle messages concurrently,
+    /// and could otherwise process one before they are initialized.
     early_lines: Vec<String>,
     output: OutputMeter,
 }
@@ -184,7 +185,7 @@ impl Switch {
         (id, response)
     }
 
-    /// Sends the topology to ready nodes that lack it, because they have no client or were restarted.
+    /// Sends the topology to each ready node that lacks it, either because no client uses it or because it restarted.
     fn spread_topology(&mut self) {
         for node in NodeId::all(self.nodes.len() as u16) {
             let state = &self.nodes[node.index()];
@@ -227,7 +228,8 @@ impl Switch {
     /// received, so that the history records it.
     pub fn complete_request(&mut self, thread: usize, call: u64, reply: Reply) -> Reply {
         let (outcome, text) = match &reply {
-            // The diagram shows no result for "null". The response itself is traced as `TraceEventKind::Replied`.
+            // "null" makes the space–time diagram show no result here, since `TraceEventKind::Replied` already shows
+            // the response.
             Reply::Response(_) => (EventType::Ok, "null".to_owned()),
             Reply::Refused(refusal) if refusal.code.is_definite() => (EventType::Fail, refusal.to_string()),
             Reply::Refused(refusal) => (EventType::Info, refusal.to_string()),

@@ -13,7 +13,7 @@ use crate::excerpt;
 use crate::file::{CustomSpec, MembershipSpec, Probe, Words};
 use crate::probe::{ProbeError, ProbeResponse};
 
-/// The timeout for each command. A command that hangs because of another fault is retried.
+/// The timeout for each command, so that one that hangs because of another fault can be retried.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The timeout for listing members, which is shorter because every member is queried.
@@ -84,7 +84,7 @@ impl MembershipAdmin for ExternalTarget {
             let MembershipSpec { list, listed_as, .. } = self.membership()?;
             let listing = self.run(&self.deployment().with_peer(node, via), list, LIST_TIMEOUT).await?;
             let name = |node: NodeId| self.deployment().members[&node].render(listed_as);
-            // A shell pipeline can succeed without printing anything, so require the member to list at least itself.
+            // A shell pipeline can fail yet exit with status 0, so trust the listing only if `via` lists itself.
             match (has_word(&listing, &name(via)), node != via && name(node) == name(via)) {
                 (_, true) => Err(TargetError::Config(
                     "`listed_as` is the same for all nodes; expected a per-node value such as {id}"

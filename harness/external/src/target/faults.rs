@@ -30,7 +30,7 @@ pub(super) fn kinds(file: &TargetFile, transport: Option<Transport>) -> Vec<Faul
     let is_allowed = |kind: &FaultKind| {
         let has_table = matches!(kind, FaultKind::Custom | FaultKind::Membership)
             || *kind == FaultKind::Upgrade && file.upgrade.is_some();
-        // A system that survives a kill must also survive a clean restart, which is a variant of an upgrade.
+        // Upgrade faults include plain clean restarts, which any system that survives a kill must also survive.
         let is_implied = *kind == FaultKind::Upgrade && file.faults.allows(FaultKind::Kill);
         has_table || is_implied || file.faults.allows(*kind)
     };
@@ -51,8 +51,9 @@ fn has_commands(running: &RunningSpec, kind: FaultKind) -> bool {
 
 /// Returns the target's fault capabilities. `options` contains every option's value.
 ///
-/// Not every program stores data or reads its clock, and a fault that has no effect makes the verdict unknown. Such
-/// faults are therefore included in `all` and in the defaults only if the file declares them.
+/// Some faults have no effect on some programs, such as disk faults on one that stores no data, and an ineffective
+/// fault makes the verdict unknown. Such faults are therefore included in `all` and in the defaults only if the file
+/// declares them.
 pub(super) fn support(file: &TargetFile, options: &Values) -> FaultCapabilities {
     let has_program = |program: &String| !render(program, options).is_empty();
     let versions =

@@ -43,11 +43,12 @@ use crate::template::Values;
 /// The timeout for `build`, `reset` and `setup`.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(600);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
-/// The run is aborted if a log uses more disk space than this. On most file systems, the log size cap prevents that.
+/// The run is aborted if a log uses more disk space than this. That happens only on file systems where the runner
+/// cannot limit a log's size by punching holes in it.
 const MAX_LOG_BYTES: u64 = 1 << 30;
 
-/// The builds that this process has already run, by directory and command. Rebuilding could replace a program while
-/// another test is starting it.
+/// The builds that this process has already run, by directory and command. Each runs only once, because rebuilding
+/// could replace a program while another test is starting it.
 static BUILT: tokio::sync::Mutex<BTreeSet<(String, Vec<String>)>> =
     tokio::sync::Mutex::const_new(BTreeSet::new());
 
@@ -74,7 +75,7 @@ struct RunGuard(Arc<Deployment>, Option<Arc<Hub>>);
 
 impl Drop for RunGuard {
     fn drop(&mut self) {
-        // A node that never started has no log.
+        // Ignore errors, because a node that never started has no log.
         for member in self.0.members.values() {
             drop(member.store_log());
         }
@@ -122,7 +123,7 @@ impl ExternalTarget {
         let name = system.info.name.clone();
         let options = given.clone();
         let mut faults = faults::kinds(&file, transport);
-        // A node stopped at a crash point must be killed within milliseconds, which is possible only locally.
+        // Crash faults require local nodes, because a node stopped at a crash point must be killed within milliseconds.
         faults.retain(|kind| *kind != FaultKind::Crash || site.is_here());
         let info = TargetInfo {
             settings: TargetSettings { name, options, bugs: Vec::new() },
@@ -181,7 +182,7 @@ impl ExternalTarget {
 
     /// Runs the build command and stores its log in the run directory.
     async fn run_build(&self, command: LaunchSpec, run_directory: &Path) -> io::Result<()> {
-        // The build may generate the secrets, so its log is staged until it has finished.
+        // The build may generate the secrets, so write its log to a scratch directory and redact it afterwards.
         let scratch = self.has_secrets().then(ScratchDirectory::new).transpose()?;
         let redactor = || Redactor::new(self.secrets());
         let output = scratch.as_ref().map_or(run_directory, ScratchDirectory::path);
@@ -253,7 +254,7 @@ impl Setup for ExternalTarget {
         environments: &[NodeEnvironment],
         placement: Option<Weak<dyn Placement>>,
     ) -> io::Result<Option<CompanionHandle>> {
-        // A dry run has no placement, and cannot bind the nodes' addresses.
+        // Do not start the hub in a dry run, which has no placement and cannot bind the nodes' addresses.
         let stdio = if placement.is_some() { self.stdio } else { None };
         let deployment =
             Arc::new(Deployment::new(&self.file, &self.common, &self.info.site, environments, placement));
@@ -333,7 +334,7 @@ impl Probes for ExternalTarget {
         Box::pin(async move {
             let member = &self.deployment().members[&node];
             self.hub.get().map(|hub| hub.is_ready(member.environment.node)).transpose()?;
-            // The caller has checked that the process is running, which is all that can be known without a port.
+            // A node without a port or a probe is ready once its process is running, which the caller has checked.
             if member.role.ready.is_none() && member.role.is_portless() {
                 return Ok(());
             }
@@ -410,7 +411,7 @@ impl ProtocolMonitor for ExternalTarget {
         if let Some(deployment) = self.deployment.get() {
             secrets.extend(deployment.members.values().flat_map(|member| member.access.secrets()));
         }
-        // Fall back to the early secrets if the credentials are not loaded yet or failed to load.
+        // If the credentials are not loaded yet or failed to load, read the secrets directly from their sources.
         if secrets.is_empty() { early_secrets(&self.file, &self.common) } else { secrets }
     }
 

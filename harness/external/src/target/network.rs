@@ -1,4 +1,4 @@
-//! Chooses between proxies and namespaces.
+//! Chooses how link faults are injected: through TCP proxies or network namespaces.
 
 use ordalia_runner::placement::Site;
 use ordalia_runner::target::{TargetError, Transport};
@@ -12,13 +12,14 @@ pub(super) const CLIENT_LINKS: &str = "the nodes are not told their peers, so li
 pub(super) enum Links {
     /// Link faults are available, using this transport.
     Controlled(Transport),
-    /// Only clients talk to several nodes. A client reaches other nodes over its own node's proxied links.
+    /// The nodes do not know their peers, but each client talks to several nodes. Each client is assigned to one node
+    /// and reaches the others through that node's proxied links, so link faults affect only clients.
     ClientsOnly,
     /// Link faults are unavailable, for this reason.
     Direct(String),
 }
 
-/// Chooses the links for a `--network` value. Fails if that value cannot be used with this target.
+/// Chooses how to control links, given the `--network` value. Fails if that value cannot be used with this target.
 pub(super) fn choose(
     file: &TargetFile,
     site: &Site,
@@ -28,8 +29,9 @@ pub(super) fn choose(
     let has_peer_addresses = file.lists_any(&["peer_addr", "peer_port"]);
     let needs_userns = file.network == Network::Userns
         || !has_peer_addresses && file.lists_any(&["peer_host", "peer_client"]);
-    // The deterministic engine has its own network. The right to create namespaces is still acquired now,
-    // while this process is single-threaded, because findings are later cross-checked under native execution.
+    // The deterministic engine simulates its own network, so it can continue without namespaces. Try to acquire them
+    // anyway while this process is still single-threaded, because findings are later cross-checked under native
+    // execution.
     let userns = || match ordalia_runner::network::namespaces::acquire() {
         Err(why) if !is_deterministic => Err(why),
         _ => Ok(Links::Controlled(Transport::Packets)),

@@ -16,7 +16,7 @@ use ordalia_store::plan::{Command, TestPlan};
 use crate::file::{ComposeSpec, RunningSpec, TargetFile, Words};
 use crate::template::{Values, render};
 
-/// The built-in `--engine` option for targets that run in containers.
+/// The built-in `--container-engine` option for targets that run in containers.
 pub(crate) const ENGINE: OptionInfo = OptionInfo::one_of(
     "container-engine",
     &["auto", "docker", "podman"],

@@ -17,8 +17,8 @@ use crate::file::Probe;
 use crate::probe::ProbeResponse;
 use crate::{excerpt, lock};
 
-/// The virtual time charged for a probe command in the deterministic engine. Computation takes no time there, so the
-/// harness would otherwise run far more commands than it does natively.
+/// How long to sleep before each leader probe command in the deterministic engine. Commands take no virtual time there,
+/// so the harness would otherwise run far more of them than it does natively.
 const VIRTUAL_COMMAND_TIME: Duration = Duration::from_millis(150);
 
 /// Connections that are cached between status polls.
@@ -183,7 +183,8 @@ impl ExternalTarget {
         }
         let needs_term = probe.term.is_some();
         let found = match &leaders[..] {
-            // Blame the selector only if it has never worked, so that a bad one is caught before any faults.
+            // Blame a missing term on the `term` selector only if it has never produced one. This catches a wrong
+            // selector in the health check that precedes the faults.
             [(node, None)] if needs_term && !self.has_seen_term.load(Ordering::Relaxed) => {
                 return Err(TargetError::Unavailable(format!(
                     "{name}: `term` does not select a number in the response from {node}"

@@ -19,7 +19,7 @@ use super::Requirement;
 /// A miss is treated as a slow failover unless it outlasts the slowest completed failover by this factor.
 const SLOW_FAILOVER_FACTOR: u64 = 2;
 
-/// Misses are frequent if they leave at least one in this many runs without a failover.
+/// Misses are considered frequent if at least `1 / FREQUENT_ONE_IN` of the runs have a miss and no completed failover.
 const FREQUENT_ONE_IN: u64 = 4;
 
 /// Advice for the case where the missed failovers are merely slow.
@@ -173,9 +173,9 @@ impl FailoverTallies {
     }
 }
 
-/// Returns the misses that prevent a single run from passing. These are the latest unexplained miss for each group and
-/// cause, unless it was an isolated miss and the system failed over afterwards. `attempts` must be in chronological
-/// order.
+/// Returns the misses that prevent a single run from passing. For each group and cause, this is the latest miss that
+/// lasted too long to be a slow failover. It is excused if it was the run's only such miss and the system failed over
+/// afterwards. `attempts` must be in chronological order.
 pub(super) fn unresolved_misses<'a>(
     info: &RunInfo,
     attempts: &'a [FailoverAttempt],

@@ -84,8 +84,8 @@ fn add_faults(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEnt
     let mut requested = schedule.request.as_ref().map(|request| request.faults.clone()).unwrap_or_default();
     let scheduled = BTreeSet::from_iter(schedule.faults.iter().map(RequestedFault::satisfied_by));
 
-    // A generated fault may have no effect, for example because its node is already down, but every handwritten fault
-    // must take effect. Generated schedules end with the load phase, so any later fault was added by hand.
+    // Each handwritten fault must take effect, whereas a generated one need not: its node may already be down, for
+    // example. In a generated schedule, a fault that starts after the load phase must have been added by hand.
     let is_handwritten = |timed: &&TimedFault| {
         schedule.seed.is_none() || (schedule.tail_ms.is_none() && timed.at_ms >= info.time_limit_ms())
     };
@@ -124,15 +124,16 @@ fn add_faults(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEnt
     }
 }
 
-/// Requires each trigger that rounds wait for to fire at least once. If every round times out instead, the run has
-/// tested only a few partitions. Script steps are excluded, because each step is a separate requirement.
+/// Requires each trigger that ends a round (a partition that lasts until a trigger fires) to fire at least once. If
+/// every round times out instead, the run has tested only a few partitions. Script steps are excluded, because each
+/// step is a separate requirement.
 fn add_round_events(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEntry>) {
     let rounds = schedule.faults.iter().filter(|timed| timed.round.is_some() && timed.origin.is_none());
     for trigger in BTreeSet::from_iter(rounds.flat_map(TimedFault::triggers)) {
         let scope = if schedule.seed.is_none() {
             RequirementScope::Run
         } else if trigger != TimedFault::ACKNOWLEDGED {
-            // The generator does not know whether the system ever writes to disk or changes its leader.
+            // Do not require the other triggers, because the system may never write to disk or change its leader.
             RequirementScope::Optional
         } else if info.simulated || info.plan.randomize {
             RequirementScope::Batch
@@ -143,7 +144,8 @@ fn add_round_events(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<Cover
     }
 }
 
-/// Narrows a pause request to thread stalls if all scheduled pauses are stalls, which do not test a fully paused node.
+/// If every scheduled pause is a thread stall, requires `pause:thread` instead of `pause`, so that the run does not
+/// claim to have tested a fully paused node.
 fn with_stall_variant(requested: RequestedFault, faults: &[TimedFault]) -> RequestedFault {
     let stalls = RequestedFault::stalls();
     let count = |request: &RequestedFault| faults.iter().filter(|timed| request.matches(timed)).count();
@@ -192,15 +194,16 @@ fn add_failovers(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<Coverage
         let scope = failover_scope(info, schedule, &groups, &group);
         entries.push(CoverageEntry::new(Requirement::Failover { group: group.clone(), cause: None }, scope));
 
-        // A fault that outlasts the known failover time must cause a failover. Otherwise, that time is too short for
-        // this kind of fault, and the test never exercised what happens after such a failover.
+        // If the failover time is known, also require one failover per cause. A system that fails over after a crash
+        // may need longer after a partition, in which case the test would never exercise that failover.
         let is_timed =
             scope == RequirementScope::Run && schedule.request.is_some() && info.plan.failover_time.is_some();
         for cause in [Outage::Crash, Outage::Silence] {
             if !is_timed || schedule.faults.iter().all(|timed| timed.outage() != Some(cause)) {
                 continue;
             }
-            // A short test may fit only one long fault. The summary then lists the other cause as not tested.
+            // A short test may have room for only one long fault, so require a cause only if the schedule has a long
+            // fault for it. The summary lists the other cause as not tested.
             let is_required = is_planned(info, schedule, &groups, &group, Some(cause));
             entries.push(CoverageEntry::new(
                 Requirement::Failover { group: group.clone(), cause: Some(cause) },
@@ -253,7 +256,8 @@ fn is_planned(
 
 /// Returns whether a fault is guaranteed to last until the system has failed over.
 pub(super) fn outlasts_failover(info: &RunInfo, schedule: &Schedule, timed: &TimedFault) -> bool {
-    // Rounds and faults with other heal triggers may end immediately, and a disk fault restarts its node.
+    // Exclude faults that may end early: rounds, faults that are healed by a trigger unrelated to failover, and disk
+    // faults, which restart their node.
     let ends_by_failover =
         |until: &HealTrigger| [TimedFault::NEW_LEADER, TimedFault::SERVED].contains(&&*until.trigger);
     timed.round.is_none()
@@ -276,7 +280,8 @@ fn disturbs_successor(schedule: &Schedule, timed: &TimedFault) -> bool {
     })
 }
 
-/// Returns whether a handwritten schedule must cause a failover if a node that it names turns out to be the leader.
+/// Returns whether the schedule is handwritten and the cluster can fail over. If so, a long fault on a named node must
+/// cause a failover if that node turns out to be the leader.
 pub(super) fn may_name_leader(info: &RunInfo, schedule: &Schedule) -> bool {
     let can_fail_over = !info.simulated || NodeGroup::has_spare_elector(&info.all_groups());
     schedule.request.is_none() && schedule.seed.is_none() && can_fail_over && !declares_no_failover(info)
@@ -297,7 +302,8 @@ fn add_optional(info: &RunInfo, entries: &mut Vec<CoverageEntry>) {
     }
     for (effect, name) in COMMON_EFFECTS {
         let is_relevant = match effect {
-            // In native execution, the OS scheduler already reorders threads.
+            // List thread stalls only under deterministic execution. Otherwise, the OS scheduler already
+            // reorders threads.
             FaultEffect::StallsThreads => info.plan.is_deterministic(),
             FaultEffect::InterruptsStep => info.target_file.is_some(),
             _ => info.nodes > 1 || !FaultEffect::OF_LINKS.contains(&effect),
@@ -306,7 +312,8 @@ fn add_optional(info: &RunInfo, entries: &mut Vec<CoverageEntry>) {
             optional.push(Requirement::Effect(name.to_owned()));
         }
     }
-    // Calibration chooses large values if the system can store them. The simulator does not record value sizes.
+    // List large values only for real runs, because the simulator does not record value sizes. Calibration chooses
+    // large values if the system can store them, so also list them if the plan has a failover time.
     let plan = &info.plan;
     if !info.simulated
         && (plan.preload.is_some() || plan.failover_time.is_some() || plan.value_size.is_some())

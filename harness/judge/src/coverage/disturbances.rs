@@ -9,7 +9,8 @@ use crate::run::StreamedRun;
 /// The minimum time allowed for recovering from a fault, in milliseconds.
 const MIN_RECOVERY_MS: u64 = 500;
 
-/// Effects that can outlast their fault indefinitely, through a timer set by a skewed clock or a changed quorum.
+/// Effects that can outlast their fault indefinitely: a skewed clock may set a timer far in the future, and a
+/// membership change alters the quorum.
 const LASTING_EFFECTS: [FaultEffect; 2] = [FaultEffect::MovesClock, FaultEffect::ChangesMembers];
 
 /// A fault or a node exit, together with the recovery that follows it.

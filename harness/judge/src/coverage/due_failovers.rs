@@ -18,7 +18,8 @@ use super::faults::EffectiveFault;
 /// The kind of liveness finding for a quorum that did not take over.
 pub(crate) const NO_FAILOVER: &str = "no-failover";
 
-/// The lower bound on the failover limit, which is how long a miss must last to be a liveness violation.
+/// The minimum failover limit. A missed failover is a liveness violation only if it lasts at least as long as
+/// the limit.
 const MIN_LIMIT_NS: u64 = 10_000_000_000;
 
 /// The failover limit is at least this multiple of both the expected and the slowest observed failover time.
@@ -63,7 +64,8 @@ impl FailoverEvidence<'_> {
         group: Option<&String>,
         disturbances: &Disturbances,
     ) -> Option<FailoverAttempt> {
-        // During a round, the quorum may still be restarting or recovering from earlier rounds.
+        // No failover is due during a round (one of several back-to-back partitions), because the other nodes may still
+        // be restarting or recovering from the previous round.
         if fault.timed.round.is_some() {
             return None;
         }
@@ -118,7 +120,7 @@ impl FailoverEvidence<'_> {
         let mut writes = self.writes.within(fault.active_ns.clone()).iter();
         let first = writes
             .find(|write| write.invoked_ns >= fault.active_ns.start && write.node != Some(removed_node));
-        // A read-only workload has no such write.
+        // A read-only workload has no such write, so treat its takeover as immediate.
         Some(first.map_or(span_ns.start, |write| write.completed_ns))
     }
 
@@ -134,7 +136,8 @@ impl FailoverEvidence<'_> {
         if self.info.was_overloaded() || stalled_ns > (span_ns.end - span_ns.start) / STALLED_ONE_IN {
             return false;
         }
-        // The status monitor can miss a new leader that the next fault removes immediately.
+        // If the injector saw a failover, this is not a miss. The status monitor can overlook a new leader that the
+        // next fault removes immediately.
         if self.faults.ended_at_failover(fault.timed) {
             return false;
         }
@@ -149,11 +152,12 @@ impl FailoverEvidence<'_> {
 
     /// Returns how long a miss must last to be a liveness violation, or `None` if it can never be one.
     pub fn limit_ns(&self, miss: &FailoverAttempt, attempts: &[FailoverAttempt]) -> Option<u64> {
-        // In a two-node cluster, the remaining node is not a quorum.
+        // A miss is never a violation in a two-node cluster, because the remaining node is not a quorum.
         if !miss.is_miss() || self.info.nodes < 3 {
             return None;
         }
-        // A system that keeps acknowledging writes is live, regardless of which node is the leader.
+        // In the second half of the miss, some writes must have failed and none succeeded. A system that keeps
+        // acknowledging writes is live, regardless of which node is the leader.
         let late_ns = second_half(&(miss.start_ns..miss.start_ns + miss.waited_ns));
         if !self.writes.within(late_ns.clone()).is_empty()
             || self.writes.failed_within(late_ns).next().is_none()

@@ -91,7 +91,7 @@ fn overlaps(responses_ns: &[u64], fault: &FaultWindow, load_end_ns: u64) -> bool
 /// Returns the size of the value that an operation writes, or of the largest value if it is a transaction.
 fn written_bytes(f: &str, input: &Value) -> u64 {
     match input {
-        // The expected value is not written.
+        // A cas is `[expected, new]`, and writes only the new value.
         Value::Array(arguments) if f == "cas" => arguments.last().map_or(0, |value| written_bytes("", value)),
         Value::Array(parts) => parts.iter().map(|part| written_bytes("", part)).max().unwrap_or(0),
         Value::String(text) => text.len() as u64,

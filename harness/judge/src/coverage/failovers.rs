@@ -68,8 +68,8 @@ impl<'a> FailoverEvidence<'a> {
         Self { info, leadership, faults, writes, failovers }
     }
 
-    /// Returns whether a fault removed only `possible_leader`. This includes a fault that names the node that was then
-    /// the leader.
+    /// Returns whether a fault removed only `possible_leader`, either by targeting it directly or by naming the node
+    /// that happened to be the leader at the time.
     fn has_removed(&self, fault: &EffectiveFault<'_>, possible_leader: &PossibleLeader) -> bool {
         if fault.timed.removes(possible_leader, &self.info.all_groups()) {
             return true;
@@ -131,8 +131,8 @@ impl<'a> FailoverEvidence<'a> {
     }
 
     /// Returns whether a leader change may have happened only after the fault was healed, and so may have depended on
-    /// the old leader's return. The status monitor lags, so a write at another node during the fault also rules this
-    /// out.
+    /// the old leader's return. The status monitor can report a change late, so this returns false if there is other
+    /// evidence of a failover during the fault, such as a write at another node.
     fn may_depend_on_heal(&self, fault: &EffectiveFault<'_>, change: &LeaderChange) -> bool {
         change.time_ns > fault.active_ns.end
             && !self.faults.ended_at_failover(fault.timed)
@@ -194,7 +194,8 @@ impl<'a> FailoverEvidence<'a> {
         let missed =
             format!("no other node {expectation} while {removed} was unavailable (for up to {longest})");
         let change = self.advise_longer_faults(longest_ns);
-        // A fault shorter than the known failover time does not suggest that the system cannot fail over.
+        // If the faults were shorter than the known failover time, suggest only longer ones: nothing indicates that the
+        // system cannot fail over.
         if self
             .info
             .plan
@@ -337,7 +338,8 @@ impl<'a> LeaderTracker<'a> {
     pub fn add(&mut self, sample: &StatusSample) {
         let Some(status) = &sample.status else { return };
         let node = sample.node;
-        // In a multi-leader system, each leader claims leadership in its first response.
+        // A claim in a node's first response is not a leader change, because a multi-leader system starts
+        // with several leaders.
         let is_first_response = self.responders.insert(node);
         if !status.is_leader() {
             self.claimants.remove(&node);

@@ -31,12 +31,14 @@ pub(super) struct EffectiveFaults<'a> {
     pub effective: Vec<EffectiveFault<'a>>,
     /// The records for each fault ID.
     records: BTreeMap<u64, Vec<&'a FaultRecord>>,
-    /// True if the nodes share state without ever sending a message, for example through a file.
+    /// True if the nodes share state without ever sending a message, for example through a file. Network faults then
+    /// have no effect.
     is_silent: bool,
     first_write_ns: Option<u64>,
 }
 
-/// Returns whether each fault took effect, if its records say. One record that reports no effect overrides the others.
+/// Maps each fault ID to whether the fault took effect, omitting faults whose records do not say. If a fault's records
+/// disagree, it is considered to have had no effect.
 pub(crate) fn recorded_effects(records: &[FaultRecord]) -> BTreeMap<u64, bool> {
     let mut effects = BTreeMap::new();
     for record in records {
@@ -99,8 +101,8 @@ impl<'a> EffectiveFaults<'a> {
         self.effective.iter().filter(|fault| fault.has_data_at_risk)
     }
 
-    /// Returns the scheduled faults that satisfy a request. If an upgrade is scheduled, rolling restarts do not count
-    /// as one.
+    /// Returns the scheduled faults that satisfy a request. Weaker variants of a fault, such as a rolling restart in
+    /// place of an upgrade, are returned only if the schedule has nothing else that matches.
     pub fn candidates(&self, requested: &RequestedFault) -> Vec<&'a TimedFault> {
         let mut candidates =
             Vec::from_iter(self.run.schedule.faults.iter().filter(|timed| requested.matches(timed)));
@@ -152,7 +154,8 @@ impl<'a> EffectiveFaults<'a> {
         let Some(effective) = self.effective.iter().find(|fault| fault.timed.id == id) else {
             return Some(self.explain_miss(timed));
         };
-        // Only script steps must end on their trigger. A fault from a recorded schedule may time out instead.
+        // Only script steps, which have an `origin`, must end on their trigger. A fault from a recorded schedule may
+        // time out instead.
         timed.origin.as_ref()?;
         for record in self.records.get(&id).into_iter().flatten() {
             if let Some(until) = &timed.until
@@ -176,7 +179,7 @@ impl<'a> EffectiveFaults<'a> {
             && records.any(|record| record.evidence.trigger_fired() == Some(true))
     }
 
-    /// Records how many rounds were ended by `trigger`.
+    /// Records how many rounds (back-to-back partitions that each last until a trigger fires) were ended by `trigger`.
     pub fn record_round_event(&self, entry: &mut CoverageEntry, trigger: &str) {
         let mut rounds = Vec::from_iter(&self.run.schedule.faults);
         rounds.retain(|timed| timed.round.is_some() && timed.triggers().any(|name| name == trigger));

@@ -160,7 +160,7 @@ impl RunEvidence<'_> {
             }
             Requirement::Effect(name) => {
                 for (effect, _) in COMMON_EFFECTS.iter().filter(|(_, known)| *known == name) {
-                    // An upgrade also stops a process, but a clean shutdown is not a crash.
+                    // Exclude upgrades: they also stop a process, but a clean shutdown is not a crash.
                     let faults =
                         self.faults.counted().filter(|fault| fault.timed.fault.kind() != FaultKind::Upgrade);
                     entry.observed = faults.filter(|fault| fault.window.has(*effect)).count() as u64;
@@ -171,7 +171,7 @@ impl RunEvidence<'_> {
             Requirement::Compaction => entry.observed = u64::from(info.has_compacted == Some(true)),
             Requirement::TornWrite => entry.observed = torn_writes(self.run.faults),
             Requirement::RestartAfterDiskError => entry.observed = self.faults.restarted_disk_errors(),
-            // A run lists only the requests that its workload never sends.
+            // This entry names the request types that the workload never sends, so it is never met.
             Requirement::Requests(_) => {}
             // `Stats` has already counted these, because only the workload can define an observation.
             Requirement::AnyOperation

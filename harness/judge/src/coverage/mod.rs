@@ -132,9 +132,9 @@ pub struct RunVerdict {
 }
 
 impl RunVerdict {
-    /// Combines a run's other judgements with its coverage. `may_be_thin` must be false if any of them is unknown for a
-    /// reason other than lack of evidence. An incomplete run's unmet requirements are not listed, because ending early
-    /// explains them.
+    /// Combines a run's other judgements with its coverage. `may_be_thin` must be false if any of those judgements is
+    /// unknown for a reason other than lack of evidence. Unmet requirements are not reported for a run that is already
+    /// invalid, or that is unknown and ended early.
     pub(crate) fn new(
         mut verdict: TestVerdict,
         mut coverage: Coverage,
@@ -145,7 +145,8 @@ impl RunVerdict {
         let is_explained =
             verdict.valid == Verdict::Invalid || (verdict.valid == Verdict::Unknown && !is_complete);
         if !is_explained {
-            // If another judgement is unknown, its cause probably explains the missing evidence too.
+            // If another judgement is unknown, explain only one requirement, because the missing evidence probably has
+            // the same cause.
             report_unmet(&coverage, if may_be_thin { MAX_LISTED } else { 1 }, &mut judgement);
         }
 

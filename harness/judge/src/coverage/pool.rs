@@ -17,12 +17,12 @@ type PoolKey = (Requirement, Option<String>);
 /// The combined evidence from runs that share a configuration: a sweep, a search, a campaign cell or one side
 /// of a comparison.
 ///
-/// A batch's requirements are the union of its runs' requirements, and observations from every run count
-/// towards them. Missed failovers count too, so that the runs that fail over cannot cancel those that do not.
+/// A batch's requirements are the union of its runs' requirements, and observations from every run count towards them.
+/// Missed failovers are pooled too, so that successful failovers in some runs cannot hide misses in others.
 #[derive(Clone, Debug, Default)]
 pub struct CoveragePool {
     entries: BTreeMap<PoolKey, CoverageEntry>,
-    /// The worst verdict among the runs that are not thin.
+    /// The worst verdict among the runs, ignoring *thin* runs: those that are unknown only for lack of evidence.
     worst: Option<Verdict>,
     runs: u64,
     failovers: FailoverTallies,
@@ -42,7 +42,7 @@ pub struct BatchVerdict {
     verdict: Verdict,
     /// The number of runs that were unknown only for lack of evidence.
     pub thin: u64,
-    /// How many of the thin runs left each requirement unmet.
+    /// For each requirement, the number of [`thin`](Self::thin) runs that left it unmet.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub thin_by_requirement: BTreeMap<String, u64>,
     /// Short descriptions of what the runs tested collectively.
@@ -117,8 +117,8 @@ impl CoveragePool {
         self.entries.insert((requirement, None), entry);
     }
 
-    /// Requires that the `done` runs cover the `planned` seeds of a closed range. `change` explains how to
-    /// run the remaining seeds.
+    /// Requires that all `planned` seeds ran, and at least one. `done` is the number that did, and `change` tells the
+    /// user how to run the rest.
     pub fn require_seeds(&mut self, planned: u64, done: u64, change: &str) {
         let advise = || format!("{} of {} ran; {change}", count(done), many(planned, "seed"));
         self.require(Requirement::Seeds, done >= planned.max(1), advise);
@@ -230,8 +230,8 @@ impl CoveragePool {
     }
 }
 
-/// Explains a batch's unmet requirement. A run's advice is reused only if nothing was observed, as it quotes per-run
-/// counts.
+/// Explains a batch's unmet requirement. An individual run's advice quotes that run's counts, so it is reused only if
+/// the whole batch observed nothing.
 fn explain(pooled: &CoverageEntry) -> String {
     if pooled.observed == 0 {
         return pooled.explain();

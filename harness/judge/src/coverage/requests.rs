@@ -8,7 +8,7 @@ use super::disturbances::Disturbances;
 use super::{CoverageEntry, Requirement};
 use crate::run::StreamedRun;
 
-/// The number of failed attempts on an undisturbed cluster that rules out bad luck.
+/// The number of failed attempts, with no fault active, after which the failures can no longer be put down to chance.
 const MIN_ATTEMPTS: u64 = 50;
 
 /// Marks an unmet requirement as failed if the clients tried often enough to meet it while no fault was active.

@@ -18,7 +18,7 @@ pub enum Requirement {
     /// The named trigger started a fault that took effect while acknowledged data was at risk. `None` accepts
     /// any of the target's triggers.
     TriggeredFault(Option<String>),
-    /// The named trigger ended a round.
+    /// The named trigger ended a round, which is a partition that lasts until a trigger fires.
     RoundEvent(String),
     /// A fault in a handwritten schedule took effect, and every event it waited for occurred.
     Step {
@@ -27,8 +27,8 @@ pub enum Requirement {
         /// The fault's location and label, for messages.
         name: String,
     },
-    /// Another node replaced the leader and acknowledged a write. If the target does not identify its leader, writes must
-    /// continue while each serving node in turn is unavailable.
+    /// Another node replaced the leader and acknowledged a write. If the target does not identify its leader, writes
+    /// must continue while each serving node in turn is unavailable.
     Failover {
         /// The group whose leader must fail over, or `None` for the main leader.
         group: Option<String>,
@@ -71,8 +71,8 @@ pub enum Requirement {
     TornWrite,
     /// A node restarted after a transient disk error, either because of the error or because a later fault killed it.
     RestartAfterDiskError,
-    /// The workload sent these request types, which the target declares. A run lists only the types that it never
-    /// sends.
+    /// The workload sent these request types, which the target declares. A run has this requirement only for the types
+    /// that its workload never sends, so that they are reported as not tested.
     Requests(Vec<String>),
     /// A search tested something that its target declares, identified by a phrase such as `the store workload`.
     Planned(String),
@@ -80,7 +80,7 @@ pub enum Requirement {
     Seeds,
     /// A batch ran to completion, and no results are missing.
     Completion,
-    /// A run reached every coverage point that the nodes declare.
+    /// Every coverage point that the nodes declare was reached by at least one run in the batch.
     CoveragePoints,
 }
 

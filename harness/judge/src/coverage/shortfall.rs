@@ -118,7 +118,8 @@ fn retry_faults<'a>(run: &StreamedRun<'a>, miss: &FailoverAttempt) -> Vec<&'a Ti
 
 /// Returns a copy of a fault that lasts until another node serves a write, or until just past the failover limit.
 fn failover_test(run: &StreamedRun<'_>, timed: &TimedFault, limit_ns: u64) -> TimedFault {
-    // The limit starts counting only once the cluster has recovered from the previous fault.
+    // Add a margin, because the failover limit starts counting only once the cluster has recovered from the
+    // previous fault.
     let margin_ms = run.info.plan.system_timing().unwrap_or_default().recovery_ms.saturating_add(1_000);
     // The delay gives the status monitor time to see the new leader.
     let until = HealTrigger { delay_ms: 500, ..HealTrigger::new(TimedFault::SERVED) };

@@ -260,7 +260,7 @@ fn requested_fault_kinds_are_required() {
 }
 
 #[test]
-fn sampled_faults_need_only_one_to_take_effect() {
+fn only_one_sampled_fault_must_take_effect() {
     let pause = TimedFault::new(20_000, 1_000, Pause::new(node(1)));
     let mut run = Run::new(vec![kill(10, 1, node(1)), pause], &[(1, 1)]);
     *run.request() = FaultRequest { is_sampled: true, ..FaultRequest::default() };
@@ -379,7 +379,8 @@ fn target_can_declare_that_it_never_fails_over() {
         "a failover, because the target declares that it does not fail over"
     );
 
-    // In a comparison, every target uses the slowest target's timing, so the declaration is recorded separately.
+    // In a comparison, the plan holds the slowest target's failover time, so `lacks_failover` records the
+    // declaration instead.
     let mut side = leader_kill(&[(1, 1)]);
     side.info.lacks_failover = true;
     assert_eq!(side.unmet(), NONE);
@@ -468,7 +469,7 @@ fn reelection_between_samples_is_detected() {
 }
 
 #[test]
-fn shortfall_repeats_only_faults_without_a_failover() {
+fn shortfall_repeats_only_faults_that_caused_no_failover() {
     let (_, shortfall) = kills_in_turn(&[(1, 1), (15, 2), (55, 1)]).measure();
     assert_eq!(Vec::from_iter(shortfall.faults.iter().map(|timed| timed.id)), [1]);
 }
@@ -478,7 +479,7 @@ fn shortfall_adds_no_faults_to_a_script() {
     assert!(leader_kill(&[(1, 1)]).into_script().measure().1.is_empty());
 }
 
-/// Returns the verdict of a run that failed over, and a thin run that did not.
+/// Returns the verdict of a run that failed over, and a *thin* run: one whose only flaw is that it lacks a failover.
 fn covered_and_thin() -> (RunVerdict, Run) {
     let covered = Run { changes_s: vec![30], ..leader_kill(&[(1, 1), (35, 2)]) };
     (covered.verdict(Verdict::Valid), leader_kill(&[(1, 1)]))
@@ -493,14 +494,14 @@ fn conclude(runs: &[&RunVerdict]) -> BatchVerdict {
 }
 
 #[test]
-fn covered_batch_passes_despite_a_thin_run() {
+fn batch_passes_if_another_run_supplies_the_missing_evidence() {
     let (covered, thin) = covered_and_thin();
     let batch = conclude(&[&thin.verdict(Verdict::Valid), &covered]);
     assert_eq!((batch.verdict(), batch.thin), (Verdict::Valid, 1));
 }
 
 #[test]
-fn batch_of_thin_runs_lists_its_unmet_requirements() {
+fn batch_lists_requirements_that_no_run_met() {
     let thin = covered_and_thin().1.verdict(Verdict::Valid);
     let batch = conclude(&[&thin, &thin]);
     assert_eq!(batch.verdict(), Verdict::Unknown);

@@ -16,7 +16,7 @@ impl Coverage {
             let counts = Vec::from_iter(self.writes_at_risk.iter().map(|writes| count(*writes)));
             phrases.push(format!("acknowledged writes at risk at each power loss: {}", counts.join("; ")));
         }
-        // Rare crash points are the most interesting, so list those next to sends and writes last.
+        // List the unusual crash points first. Those next to a send or a write are common, and so less interesting.
         let mut points = Vec::from_iter(&self.crash_points);
         points.sort_by_key(|point| point.matches("a send").count() + point.matches("write(").count());
         for point in points.iter().take(MAX_CRASH_POINTS) {
@@ -104,14 +104,14 @@ pub(super) fn not_tested(entries: &[CoverageEntry]) -> Vec<String> {
     let mut phrases: Vec<String> = Vec::new();
     for entry in entries.iter().filter(|entry| !entry.is_met()) {
         let phrase = match &entry.requirement {
-            // These concern the test rather than the system, and the verdict already reports them.
+            // Omit these: they concern the test rather than the system, and the verdict already reports them.
             Requirement::Step { .. }
             | Requirement::TriggeredFault(None)
             | Requirement::DueFailovers
             | Requirement::Planned(_)
             | Requirement::Seeds
             | Requirement::Completion => continue,
-            // The fault kind with this effect is already listed.
+            // Omit an effect if the fault kind of the same name is already listed.
             Requirement::Effect(name) if phrases.iter().any(|phrase| is_kind_of(phrase, name)) => continue,
             Requirement::Fault(fault) => fault.to_string(),
             Requirement::Failover { .. }

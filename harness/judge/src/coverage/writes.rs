@@ -29,7 +29,8 @@ pub(super) struct Writes {
     acknowledged: Vec<Write>,
     /// The writes that ended in a server error or a timeout, in order of invocation.
     failed: Vec<Write>,
-    /// False for a read-only workload, whose faults count even though no data is at risk.
+    /// Whether any client attempted a write during the load. If none did, the workload is read-only, and faults count
+    /// towards coverage even though no data is at risk.
     has_attempts: bool,
     pub load_end_ns: u64,
 }
@@ -81,8 +82,8 @@ impl Writes {
         !self.has_attempts || self.within(span_ns).iter().any(is_counted)
     }
 
-    /// Returns the writes that a fault could lose. A kill threatens only earlier writes, whereas other faults also
-    /// threaten writes made while they are active.
+    /// Returns the acknowledged writes that a fault could lose. A power loss threatens recent writes, and a kill
+    /// threatens all earlier ones. Other faults also threaten the writes made while they are active.
     pub fn at_risk(&self, window: &FaultWindow) -> &[Write] {
         if window.has(FaultEffect::LosesUnsyncedData) {
             self.within(window.start_ns.saturating_sub(AT_RISK_NS)..window.start_ns)

@@ -1,5 +1,5 @@
-//! Requires an imported history to observe an update, because a system that rejects or forgets every write satisfies
-//! most models.
+//! Requires evidence that some update in an imported history took effect. Without it, a system that rejects or forgets
+//! every write would satisfy most models.
 
 use std::collections::HashSet;
 
@@ -61,7 +61,8 @@ struct ObservationTracker {
     results_vary: bool,
     /// Whether an operation has revealed the state. This is an observation only if an update also succeeded.
     shows_state: bool,
-    /// The blank values that were read (index 0) and written (index 1). Reading 0 is an observation if 0 was written.
+    /// The blank values (see [`is_blank`]) that were read, at index 0, and written, at index 1. Reading a blank value
+    /// such as 0 is an observation only if a client also wrote it.
     blank: [HashSet<Value>; 2],
 }
 

@@ -6,7 +6,8 @@ use ordalia_history::verdict::wording::values;
 use ordalia_history::verdict::{Judgement, is_read_step, message, rows_read};
 use ordalia_history::{FaultWindow, Operation, Outcome, Value};
 
-/// The minimum number of rejected writes for a key to be considered starved. Fewer could all fail by chance.
+/// How many writes a key must reject, without accepting any, before it counts against the run. Fewer could
+/// all fail by chance.
 pub(super) const MIN_REJECTED_WRITES: usize = 5;
 /// The minimum number of keys that must lack evidence to affect the verdict.
 const MIN_AFFECTED_KEYS: usize = 3;
@@ -27,7 +28,7 @@ pub(crate) struct AccessRules {
 struct KeyState {
     /// The number of writes that failed while no fault was active. Counting stops at the first commit.
     rejected: usize,
-    /// The total number of commits on all keys before the first rejected write.
+    /// The number of commits across all keys at the time of this key's first rejected write.
     commits_before: u64,
     /// Whether a write to another key committed between two rejected writes.
     others_committed: bool,
@@ -215,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn writes_rejected_on_most_keys_are_unknown_unless_a_fault_is_active() {
+    fn verdict_is_unknown_if_most_keys_reject_writes_without_a_fault() {
         let writes =
             |working: u64| (0..50).map(move |at| (json!([["append", at % 5, at]]), at % 5 < working));
         assert_eq!(judged(writes(1), &[]), ["keys-not-written"]);
@@ -235,13 +236,13 @@ mod tests {
     }
 
     #[test]
-    fn keys_are_not_starved_if_all_keys_reject_writes() {
+    fn rejected_writes_are_ignored_while_no_other_key_commits() {
         let writes = (0..50).map(|at| (json!([["append", at % 5, at]]), at == 0));
         assert_eq!(judged(writes, &[]), [""; 0]);
     }
 
     #[test]
-    fn writes_observed_on_only_one_key_are_unknown() {
+    fn verdict_is_unknown_if_writes_are_observed_on_only_one_key() {
         let txns = |kept: u64| {
             let read = move |key| json!([["r", key, if key < kept { json!([1]) } else { Value::Null }]]);
             (0..5).flat_map(move |key| {

@@ -73,7 +73,7 @@ fn judge_revisits(operations: &[Operation], faults: &[FaultWindow], judgement: &
         match &operation.key {
             Some(key) if operation.invoked_ns < restart_ns => _ = before.insert(key),
             Some(key) => _ = after.insert(key),
-            // An operation without a key may read every key.
+            // An operation without a key may have read every key, so skip the check.
             None if operation.invoked_ns >= restart_ns => return,
             None => {}
         }
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn store_with_only_one_working_key_is_unknown() {
+    fn verdict_is_unknown_if_only_one_key_works() {
         let verdict = |working: u64| {
             let operations = operations((0..50).map(|at| (at / 10, at / 10 < working)));
             let mut judgement = Judgement::new(Verdict::Valid);

@@ -1,15 +1,16 @@
-//! Requires transactions of every shape to commit. Most anomalies need several steps, so simple transactions prove
-//! little.
+//! Requires transactions of every *shape*, such as those that write several keys, to commit. Most anomalies need
+//! several steps, so a run in which only simple transactions commit proves little.
 
 use ordalia_history::verdict::text::count;
 use ordalia_history::verdict::{Judgement, is_read_step as is_read};
 use ordalia_history::{OpError, Operation, Outcome, Value};
 
-/// A shape that never commits is reported if, at the other transactions' commit rate, this many commits were expected.
+/// A shape that never commits is reported only if at least this many commits were expected, judging by the commit rate
+/// of the other transactions.
 const MIN_EXPECTED_COMMITS: u64 = 10;
 
-/// The corresponding threshold for a shape that stops committing. It is higher, because contention causes streaks of
-/// aborts.
+/// Like [`MIN_EXPECTED_COMMITS`], but for a shape that committed earlier and then stopped. It is higher, because
+/// contention causes streaks of aborts.
 const MIN_EXPECTED_LATE_COMMITS: u64 = 40;
 
 /// A commit has stalled if its latency exceeds the mean by this factor.
@@ -49,7 +50,7 @@ impl Tally {
     }
 }
 
-/// Counts the transactions since a shape last committed.
+/// Counts the transactions since a shape last committed: `shaped` for those with that shape, and `others` for the rest.
 #[derive(Clone, Copy, Default)]
 struct ShapeTally {
     shaped: Tally,
@@ -88,15 +89,16 @@ impl ShapeEvidence {
                 continue;
             }
             let has_committed = shape_tally.earlier.committed > 0;
-            // While one commit waits for a slow disk, a serializable store may abort everything that conflicts with it.
+            // Ignore transactions that start during a stalled commit. While one commit waits for a slow disk, a
+            // serializable store may abort everything that conflicts with it.
             if has_committed && operation.invoked_ns < self.stalled_until_ns {
                 continue;
             }
             if !is_shaped {
                 shape_tally.is_serving = operation.received_response();
             } else if has_committed && !shape_tally.is_serving && !operation.received_response() {
-                // The load phase may end during an outage. Final reads that commit afterwards must not count against
-                // this shape.
+                // Ignore failures while the whole system is unresponsive. Otherwise, if the load ended during an
+                // outage, the final reads would commit and make it look as if only this shape had failed.
                 continue;
             }
             let tally = if is_shaped { &mut shape_tally.shaped } else { &mut shape_tally.others };
@@ -122,7 +124,8 @@ impl ShapeEvidence {
     /// Makes the verdict unknown if a shape never committed, or stopped committing, while other transactions committed.
     pub fn judge(&self, judgement: &mut Judgement) {
         for (ShapeTally { shaped, others, earlier, .. }, (what, _)) in self.shapes.into_iter().zip(SHAPES) {
-            // Under contention, a shape may commit far less often than the others, so use the lower of the two rates.
+            // Under contention, a shape may commit far less often than the others, so expect the lower of their commit
+            // rate and its own earlier rate.
             let like_others = others.expected_of(shaped.invoked).unwrap_or(0);
             let expected = like_others.min(earlier.expected_of(shaped.invoked).unwrap_or(u64::MAX));
             let (threshold, last) = if earlier.committed > 0 {

@@ -29,7 +29,7 @@ pub struct Stats {
     pub min_ok: u64,
     /// Operation types that must occur, in addition to those found in the history.
     pub expected: BTreeSet<String>,
-    /// Operation types that may be rare or absent. These are node events, such as becoming the leader.
+    /// Operation types that are exempt from the minimum counts, typically node events such as becoming the leader.
     pub rare: BTreeSet<String>,
     /// The operation types that write, and a predicate for whether a successful operation observed another
     /// operation's write. `None` for a stateless system.
@@ -312,7 +312,7 @@ mod tests {
     use ordalia_history::{Event, EventType, Process};
 
     #[test]
-    fn rare_kinds_are_counted_but_not_required() {
+    fn exempt_operation_types_need_no_minimum_count() {
         let event = |index: u64, kind| Event {
             index,
             time: index,

@@ -13,13 +13,15 @@ pub const STORE_FULL: &str = "store-full";
 /// Phrases that common stores use to report that they have reached a size limit.
 const PHRASES: [&str; 6] =
     ["no space", "out of space", "space exceeded", "enospc", "maxmemory", "insufficient storage"];
-/// In an error that contains one of these words, "full" does not refer to storage. A queue that never drains is a bug.
+/// If an error contains one of these words, its "full" does not refer to storage, so it is not excused. A queue that
+/// never drains, for example, is a bug.
 const OTHER_SUBJECTS: [&str; 7] = ["queue", "buffer", "pool", "backlog", "channel", "window", "sync"];
 
 /// Downgrades findings about failing operation types to unknown if the system reports that it is full.
 pub(super) fn excuse_full_store(info: &RunInfo, schedule: &Schedule, liveness: &mut Judgement) {
     let Some(probe) = &info.probe else { return };
-    // After an injected `ENOSPC`, the system must detect that space is available again.
+    // Make no excuse after a disk fault. If `ENOSPC` was injected, the system must detect that space is
+    // available again.
     if schedule.faults.iter().any(|timed| timed.fault.effects().contains(&FaultEffect::DisturbsDisk)) {
         return;
     }

@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_assertion_is_a_violation_if_it_has_ever_held() {
+    fn failed_assertion_is_a_violation_only_if_it_passed_at_least_once() {
         assert_eq!(verdict(&[CLIENT_ASSERTION, "ok"]), Verdict::Invalid);
         assert_eq!(verdict(&[CLIENT_ASSERTION, CLIENT_ASSERTION]), Verdict::Unknown);
     }

@@ -23,7 +23,8 @@ pub(super) fn judge_start(info: &RunInfo) -> Judgement {
 /// Judges whether the run went as planned. `is_torn` is true if the last line of its history is truncated.
 pub(super) fn judge_run(info: &RunInfo, is_torn: bool) -> Judgement {
     let mut judgement = judge_start(info);
-    // If a server survived a kill, the second instance that the restart launched is expected to exit.
+    // Ignore exits on a node whose server survived a kill. The restart launched a second instance, which is
+    // expected to exit.
     for death in info.deaths.iter().filter(|death| !info.survivors.contains(&death.node)) {
         let reason =
             message!("{} exited unexpectedly: {}", node(&death.node), &death.how).with([at(death.time)]);

@@ -75,7 +75,8 @@ pub fn judge_directory(
         judgements.extend(judge.map(|judge| (STATUS.to_owned(), judge.finish().with_property(STATUS))));
     }
 
-    // The capture only explains violations, so a corrupt capture must not prevent a verdict. The report mentions it.
+    // Ignore a corrupt capture of traffic and file operations, because it is needed only to explain violations. The
+    // report mentions the corruption.
     let read_capture = || Capture::read(directory).ok().flatten();
     let verdict =
         conclude(&run, history.in_memory(), &tracker.leadership, criteria, judgements, &read_capture);

@@ -20,7 +20,8 @@ pub(super) fn account_for_early_end(
         verdict.add(&violation.property, judgement);
     }
 
-    // If the violation was withdrawn, keep the unknown judgements, because they explain why.
+    // Drop unknown judgements only if the run stopped at a violation that still stands. If that violation was
+    // withdrawn, they explain why.
     let is_settled = info.has_failed_fast() && verdict.valid == Verdict::Invalid;
     let mut not_judged = Vec::new();
     verdict.checkers.retain(|name, judgement| {

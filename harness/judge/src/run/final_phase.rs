@@ -30,7 +30,8 @@ pub(super) struct FinalPhase {
     pub first_response_ns: Option<u64>,
     /// The latest operation, or `None` once any operation has received a response.
     pub last_without_response: Option<Operation>,
-    /// The last attempt and the number of attempts for each read, by its keys. `None` once an attempt has succeeded.
+    /// Maps the keys of each read to its last failed attempt and the number of attempts, or to `None` once an attempt
+    /// has succeeded.
     reads: HashMap<Vec<Value>, Option<Box<(Operation, usize)>>>,
 }
 
@@ -80,7 +81,8 @@ impl FinalPhase {
         self.reads.insert(keys, Some(Box::new((operation.clone(), earlier_attempts + 1))));
     }
 
-    /// Returns the last attempt and the attempt count of a read that never succeeded, choosing the one abandoned first.
+    /// Returns the last attempt and the attempt count of a read that never succeeded. If there are several such reads,
+    /// returns the one that was abandoned first.
     pub fn failed_read(&self) -> Option<&(Operation, usize)> {
         self.failed_reads().map(|(_, failed)| failed).min_by_key(|(last, _)| last.invoke_index)
     }
@@ -202,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_that_were_cut_off_never_pass() {
+    fn verdict_is_unknown_if_final_reads_were_cut_off() {
         assert_eq!(
             judged(FinalReadResults { was_cut_off: true, ..FinalReadResults::default() }).valid,
             Verdict::Unknown

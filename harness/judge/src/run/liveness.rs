@@ -53,8 +53,8 @@ pub(super) fn judge_liveness(
         judge_probe(probe, info.followers_served, history, &mut judgement);
     }
 
-    // If the client may be at fault, missing responses prove nothing. Settling late does not depend on the
-    // client.
+    // If the client may be at fault, missing responses prove nothing, so downgrade the findings to unknown. A late
+    // recovery remains a violation, because it is measured without the client.
     if heal.problems.is_empty() && may_be_client_error(info, final_phase) {
         let missing = judgement.findings.iter_mut().filter(|finding| finding.kind != SETTLED_LATE);
         for finding in missing {
@@ -66,8 +66,8 @@ pub(super) fn judge_liveness(
     judgement
 }
 
-/// Whether responses are missing because a custom client reported errors for custom operations. Any exception
-/// in the client becomes such an error, so only a timeout implicates the nodes.
+/// Returns whether a custom workload's client, rather than the nodes, may be responsible for the missing responses. Any
+/// exception in such a client is reported as an error, so only a timeout implicates the nodes.
 fn may_be_client_error(info: &RunInfo, final_phase: &FinalPhase) -> bool {
     let is_final_reported =
         final_phase.last_without_response.as_ref().is_some_and(|last| !last.has_error("timeout"));

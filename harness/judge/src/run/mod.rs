@@ -90,8 +90,8 @@ fn conclude(
 ) -> RunVerdict {
     let operations = judgements.get_mut(Stats::NAME).map(Stats::take_requirements).unwrap_or_default();
     let coverage = coverage::measure(run, leadership, criteria, &judgements, operations);
-    // Note which checkers merely lacked data before their findings are revised. An external cause for the shortage must
-    // not stop the run from being thin.
+    // Note which checkers merely lacked data, before `judge_properties` replaces their findings with external causes
+    // such as a stall. Whatever the cause, the run is still *thin*: other runs can supply the missing evidence.
     let is_short = |judgement: &Judgement| {
         !judgement.findings.is_empty() && judgement.findings.iter().all(|finding| is_shortage(&finding.kind))
     };
@@ -107,10 +107,11 @@ fn conclude(
         .checkers
         .iter()
         .all(|(name, judgement)| judgement.valid == Verdict::Valid || is_excused(name, judgement));
-    // If the engine could not finish the run, that failure is its only judgement.
+    // A run with only one judgement is incomplete: the engine failed, or the nodes never started.
     let is_complete = run.info.heal.is_some() && run.info.ended_early.is_none() && verdict.checkers.len() > 1;
 
-    // The coverage judgement reports the missing operations together with all other unmet requirements.
+    // Drop the `stats` findings about too few operations, because the coverage judgement reports them together with all
+    // other unmet requirements.
     if verdict.valid == Verdict::Unknown
         && let Some(stats) = verdict.checkers.get_mut(Stats::NAME)
     {

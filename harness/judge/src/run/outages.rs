@@ -19,7 +19,8 @@ const MIN_ATTEMPTS: usize = 5;
 /// Adds a violation if a generated fault timed out waiting for recovery, and no write was served within the liveness
 /// limit.
 pub(super) fn judge_outages(run: &StreamedRun<'_>, judgement: &mut Judgement) {
-    // Scripts report their own timeouts, and a custom workload's errors may originate in its client.
+    // Check only real runs with generated faults and a built-in workload. Scripts report their own timeouts, and a
+    // custom workload's errors may originate in its client.
     if run.info.simulated || run.schedule.seed.is_none() || run.info.workload == Programs::WORKLOAD {
         return;
     }
@@ -37,7 +38,8 @@ pub(super) fn judge_outages(run: &StreamedRun<'_>, judgement: &mut Judgement) {
             return judgement.broken("outage", writes.explain("no write was served"));
         }
 
-        // Only rounds wait for every node to recover, so only they can reveal a single node's outage.
+        // Check individual nodes only for rounds (back-to-back partitions), because no other fault waits for
+        // every node to recover.
         let timed = run.schedule.faults.get(record.fault as usize);
         if timed.is_some_and(|timed| timed.round.is_some()) {
             for node in usual_writers(run) {
@@ -56,9 +58,9 @@ fn was_stalled(run: &StreamedRun<'_>, period_ns: &Range<u64>) -> bool {
     stalled_ns >= period_ns.end.saturating_sub(period_ns.start) / 4
 }
 
-/// Returns the nodes that acknowledged a write before the first fault, provided that there are several and that no
-/// other node failed a request. Otherwise, only some roles accept writes, and a fault may permanently move such a role
-/// to another node.
+/// Returns the nodes that are expected to accept writes: those that acknowledged one before the first fault. Returns no
+/// nodes if only one did, or if some other node failed a request. In that case, accepting writes depends on a role,
+/// which a fault may permanently move to another node.
 fn usual_writers(run: &StreamedRun<'_>) -> Vec<String> {
     let first_fault_ns = run.history.faults().iter().map(|fault| fault.start_ns).min();
     let mut writers = BTreeSet::new();

@@ -123,13 +123,13 @@ mod tests {
     }
 
     #[test]
-    fn no_claim_allows_a_changed_value() {
+    fn changed_value_is_a_violation_even_if_loss_is_allowed() {
         let reads = PreloadReads { changed: Some(one_key()), ..PreloadReads::default() };
         assert_eq!(with_reads(reads, true), Verdict::Invalid);
     }
 
     #[test]
-    fn data_that_was_not_read_is_unknown() {
+    fn verdict_is_unknown_if_the_preload_was_not_read_back() {
         assert_eq!(verdict(None), Verdict::Unknown);
         assert_eq!(verdict(Some(PreloadCheck { unread: 1, ..PreloadCheck::default() })), Verdict::Unknown);
         assert_eq!(

@@ -1,8 +1,8 @@
 //! Judges the liveness probe: at the end of a run, every operation type must succeed and every node must serve clients.
 //!
 //! The verdict is invalid only if something that worked earlier in the run has stopped working. Otherwise it is
-//! unknown, because something that never worked may be misconfigured. It is also unknown if a node rejects requests,
-//! because the node may be a follower, unless all nodes served before the first fault.
+//! unknown, because something that never worked may be misconfigured. A node that rejects requests may just be a
+//! follower, so that is unknown too, unless every node served requests before the first fault.
 
 use std::collections::BTreeMap;
 
@@ -57,8 +57,8 @@ pub(super) fn judge_probe(
     let mut groups: BTreeMap<ServiceGap<'_>, Vec<&NodeLivenessResults>> = BTreeMap::new();
     for node in &probe.nodes {
         if let Some(mut gap) = ServiceGap::new(node, probe, &failing, history) {
-            // Even if followers serve, a node may reject some operation types by design, for example when its disk is
-            // full.
+            // If followers served before the first fault, a node's role cannot explain rejecting everything. It may
+            // still reject some operation types by design, for example when its disk is full.
             gap.may_be_follower &= !followers_served || gap.kind.is_some();
             groups.entry(gap).or_default().push(node);
         }
@@ -66,7 +66,8 @@ pub(super) fn judge_probe(
     for (gap, nodes) in groups {
         gap.report(&nodes, probe, history, judgement);
     }
-    // Some types are invoked only after another succeeds, so report them only if nothing else failed.
+    // Report types with too few attempts only if nothing else failed, because some types are invoked only after another
+    // has succeeded.
     if !untried.is_empty() && judgement.valid == Verdict::Valid {
         let why = message!(
             "no {} operation succeeded at the end of the run, but there were too few attempts to reach \

@@ -55,7 +55,8 @@ impl MalformedResponses {
     }
 }
 
-/// Returns the first malformed response attributable to the system.
+/// Returns the first malformed response that must be the system's fault, because other responses show that the target
+/// file describes the format correctly.
 fn first_attributable(history: &dyn OperationSource) -> Option<Operation> {
     let parsed = parsed_responses(history);
     let mut first = None;

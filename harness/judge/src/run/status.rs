@@ -6,12 +6,12 @@
 //!
 //! A status reflects a node's memory, which can be ahead of its disk. A restart may therefore roll back the
 //! commit index, or a term that the node had only just reached. During a fault that may alter the node's
-//! data, both can take any value, and its disk is not trusted afterwards.
+//! data, the term and commit index can take any value. After such a fault, the node is no longer expected to
+//! remember its term across restarts.
 //!
-//! Many programs read their role and term without a lock, so a response can be torn: a leader that is being
-//! deposed reports its old role with the new term. This requires a term change during the request. A response
-//! is therefore treated as a leadership claim unless the adjacent responses show such a change, in which case
-//! the next response must confirm it.
+//! Many programs read their role and term without a lock, so a response can be *torn*: a leader that is being deposed
+//! reports its old role with the new term. This can happen only while the term is changing. If the neighbouring
+//! responses show a term change, a leadership claim therefore counts only if the next response repeats it.
 
 #[cfg(test)]
 mod tests;
@@ -41,7 +41,7 @@ const MAY_LOSE_DATA: [FaultEffect; 4] = [
 /// What the [`STATUS`](crate::STATUS) judgement could not verify. Each field is an explanation, and is usually `None`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct StatusCheckCaveats {
-    /// Why no states were compared, although the target reports them.
+    /// Why no state hashes were compared, although the target declares that its nodes report them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub states_not_compared: Option<String>,
     /// Why one node's state was excluded from the comparison, although other states were compared.
@@ -202,12 +202,13 @@ impl<'a> StatusJudge<'a> {
         let highest_term = self.highest_terms.entry(self.info.replica_set_of(node)).or_default();
         *highest_term = now.value.max(*highest_term);
         node_state.has_term = true;
-        // A node may report term 0 until it has loaded its state from disk.
+        // A restarted node may report term 0 until it has loaded its state, so do not compare 0 with the durable term.
         let before =
             if now.value > 0 { node_state.term.or(node_state.durable_term) } else { node_state.term };
         self.require_monotonic("term-fell", "term", node, before, now);
         let since = node_state.term.filter(|term| term.value == now.value).unwrap_or(now);
-        // The node sent this response after the previous sample.
+        // The term is durable if the node has reported it for long enough. Measure up to the previous sample, which is
+        // the earliest that this response can have been sent.
         if node_state.sampled_ns.saturating_sub(since.time) >= DURABLE_AFTER_NS {
             node_state.durable_term = Some(since);
         }
@@ -232,7 +233,8 @@ impl<'a> StatusJudge<'a> {
             self.add_claim(id, claim, claim.follows_lower_term);
         }
 
-        // Each leader's last response before its successor's term is also doubtful, but contradicts nothing.
+        // Report a doubtful claim only if another node claimed the same term. Every normal leader change also leaves a
+        // doubtful claim: the old leader's last response before its term rose.
         let mut leaders = self.leaders.clone();
         for &(term, id) in &self.doubtful_claims {
             let (leader, _) = *leaders.entry((self.info.replica_set_of(id), term)).or_insert((id, 0));
@@ -252,7 +254,8 @@ impl<'a> StatusJudge<'a> {
         let replica_set = self.info.replica_set_of(leader);
         let (first, then) = *self.leaders.entry((replica_set, term)).or_insert((leader, time));
         if first != leader {
-            // A claim is judged only on the node's next response, so claims may be out of order.
+            // Sort the claims by time. They may arrive out of order, because each is judged only on its
+            // node's next response.
             let mut claims = [(then, first), (time, leader)];
             claims.sort_unstable();
             let [(then, first), (time, leader)] = claims;
@@ -304,7 +307,8 @@ impl<'a> StatusJudge<'a> {
         }
     }
 
-    /// Whether a node may have restarted since its last response. Exits are recorded before the restart.
+    /// Returns whether a node may have restarted since its last response. An exit is recorded before its restart, so it
+    /// is never later than the new process's first response.
     fn may_have_restarted(
         &self,
         node: NodeId,

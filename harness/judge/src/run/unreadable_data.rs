@@ -28,8 +28,8 @@ pub(super) fn judge_unreadable(
     history: &dyn OperationSource,
     judgement: &mut Judgement,
 ) {
-    // A custom workload does not declare which operations write, and a node with damaged data is not required to serve
-    // it.
+    // Skip custom workloads, which do not declare which operations write, and runs with damaged data, which nodes are
+    // not required to serve.
     if info.workload == Programs::WORKLOAD || !info.damaged.is_empty() || still_arriving(info).is_some() {
         return;
     }
@@ -60,8 +60,9 @@ pub(super) fn judge_unreadable(
     judgement.broken("unreadable", why);
 }
 
-/// Returns the keys with an acknowledged write. Keys that may have been deleted are included only if some read
-/// successfully reported a missing key. Otherwise, the target may simply not declare its "not found" error.
+/// Returns the keys that must be readable: those with an acknowledged write. A key that may have been deleted is
+/// included only if some read successfully reported a missing key. Without such a read, the error may be a normal "not
+/// found" that the target does not declare.
 fn readable_keys(history: &dyn OperationSource) -> HashSet<Value> {
     let mut written = HashSet::new();
     let mut deleted = HashSet::new();

@@ -8,10 +8,11 @@ use ordalia_history::verdict::{
 
 use crate::Stats;
 
-/// Divides the memory budget for each weaker claim, since these checks are only informational. An inconclusive search
-/// then runs out of memory before it runs out of time, so it stops at the same point on every machine.
+/// Each weaker claim gets `1 / MEMORY_DIVISOR` of the memory budget, since these checks are only informational. Memory
+/// is cut more than time so that an inconclusive search hits the memory limit first, and so stops at the same point on
+/// every machine.
 const MEMORY_DIVISOR: u64 = 256;
-/// Divides the time budget for each weaker claim.
+/// Each weaker claim gets `1 / TIME_DIVISOR` of the time budget.
 const TIME_DIVISOR: u32 = 6;
 
 /// Returns the claim result for a run with the given verdict. If the claim is violated, the weaker claims are

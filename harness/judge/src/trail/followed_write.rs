@@ -9,7 +9,8 @@ use ordalia_store::record::RunInfo;
 
 use super::Needle;
 
-/// The number of other writes used as controls, to test whether values are recognizable at all.
+/// The number of *controls*: other written values that are searched for, to test whether values are
+/// recognizable at all.
 const CONTROLS: usize = 16;
 
 /// The write that a finding is about, such as one that a read missed.
@@ -48,8 +49,8 @@ impl FollowedWrite {
         let missed_ns = wrong.map(|wrong| wrong.invoked_ns).or(finding.time_ns()).unwrap_or(u64::MAX);
         let mut write = cited_write.cloned();
         let mut last_read = None;
-        // Keep both early and late writes: early ones most likely reached every node, but only late ones may still be
-        // captured.
+        // Use both early and late writes as controls. Early ones most likely reached every node, but the capture may
+        // have dropped them when it overflowed.
         let mut others = VecDeque::new();
         history.each_of_clients(&mut |operation| {
             let data = written(operation);
@@ -120,14 +121,15 @@ pub(super) fn sample_values(history: &dyn OperationSource, info: &RunInfo) -> Ve
     sample.into()
 }
 
-/// Returns the value to trace, and its write if the finding cites it. This is the expected value if there is one.
-/// Otherwise, it comes from the latest cited operation other than the offending one, whose effect is either missing or
-/// unexpected.
+/// Returns the value to trace, and its write if the finding cites it. Prefers the value that the finding expected to
+/// see. Otherwise, takes the value from the latest cited operation other than the offending one, since that operation's
+/// effect is the one that is missing or unexpected.
 fn choose<'a>(
     finding: &'a Finding,
     cited: &[&'a Operation],
 ) -> Option<(Option<&'a Operation>, KeyValue<'a>)> {
-    // If a duplicated write was rejected the second time, the offending operation is the write itself.
+    // For a duplicated write whose second attempt was rejected, the offending operation is the write itself,
+    // so trace its value.
     let is_wrong = |operation: &&&Operation| Some(operation.invoke_index) == finding.facts.wrong;
     if let Some(wrong) =
         cited.iter().find(is_wrong).filter(|_| finding.kind == LinearizabilityFailure::DUPLICATED_WRITE)

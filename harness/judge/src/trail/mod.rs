@@ -215,7 +215,8 @@ impl Trail {
                 TrailEvent::Written { path, synced_ns: Some(_), .. } => {
                     files.insert(path);
                 }
-                // The file may have been synced under another name.
+                // Rolling back a directory entry may remove a file that was synced under another name, so
+                // forget all copies.
                 TrailEvent::Discarded { is_entry: true, .. } => files.clear(),
                 TrailEvent::Discarded { path, .. }
                 | TrailEvent::Truncated(path)

@@ -7,9 +7,10 @@ use ordalia_history::verdict::text::payload;
 
 /// Only this many leading bytes of a long value are searched for.
 const MAX_BYTES: usize = 32;
-/// A number with fewer digits could just as well be a term, an index, a length or a port.
+/// The minimum length of a distinctive number. A shorter one could just as well be a term, an index, a length
+/// or a port.
 const MIN_DISTINCTIVE_DIGITS: usize = 7;
-/// Shorter non-numeric text is likely to occur by chance.
+/// The minimum length of distinctive non-numeric text. Shorter text is likely to occur by chance.
 const MIN_DISTINCTIVE_BYTES: usize = 3;
 
 /// The number of bytes that a preview shows before the value.
@@ -36,7 +37,8 @@ impl Needle {
             Value::Number(number) => number.to_string(),
             _ => return None,
         };
-        // A log may show only the start of a padded value.
+        // A padded value is a number followed by `-` and filler. Search only for the number, because a log
+        // may truncate the rest.
         let text = text
             .split_once('-')
             .map(|(start, _)| start)
@@ -104,7 +106,8 @@ impl Needle {
             let is_in_word = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'.';
             return !before.is_some_and(is_in_word) && !after.is_some_and(is_in_word);
         }
-        // A binary record may have a key such as `k3` directly before a long number.
+        // Allow an adjacent digit on one side, because a binary record may have a key such as `k3` directly
+        // before the number.
         if is_long_number(text) {
             !is_joined_before || !is_joined_after
         } else {

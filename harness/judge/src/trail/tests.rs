@@ -227,12 +227,12 @@ fn transaction_trail_follows_the_missed_value() {
 }
 
 #[test]
-fn files_are_unused_if_they_are_only_synced() {
+fn file_visibility_is_unused_if_nothing_was_written() {
     assert_eq!(Scenario::default().file(101, 1, SYNC).trail().files, Visibility::Unused);
 }
 
 #[test]
-fn duplicated_write_trail_follows_the_rejected_request() {
+fn trail_of_a_duplicated_write_follows_the_rejected_request() {
     let read =
         Operation { outcome: Outcome::Fail, ..operation("cas", "n2", 900, json!([7_000_017, 7_000_018])) };
     let followed = Scenario { kind: LinearizabilityFailure::DUPLICATED_WRITE, read, ..Scenario::default() }

@@ -7,7 +7,7 @@ use ordalia_node::{NodeGroup, NodeId};
 use crate::fault::label::{isolated, links_label, percent, sides};
 use crate::{Injection, Link, LinkChange, Version};
 
-/// The maximum number of group names in one clause. More would obscure what happened.
+/// The maximum number of group names in one clause. Above this, the names are omitted to keep the clause readable.
 const MAX_GROUPS: usize = 3;
 
 /// Formats a set of nodes: `n2`, `n1 and n3`, `n1–n5`.
@@ -38,8 +38,8 @@ pub struct ClusterContext<'a> {
 }
 
 impl ClusterContext<'_> {
-    /// Returns the name of a node's group. Primaries and replicas swap roles in a failover, so their group names would
-    /// be misleading and are omitted.
+    /// Returns the name of a node's group. Returns `None` for primaries and replicas, because they swap roles in a
+    /// failover, which would make the name misleading.
     fn group_name_of(&self, node: NodeId) -> Option<&str> {
         let group = self.groups.iter().find(|group| group.nodes.contains(&node))?;
         let changes_places = group.elects && group.replica_set.is_some();

@@ -32,9 +32,9 @@ pub(crate) struct KindInfo {
 /// A flag that restricts when a fault kind is used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Trait {
-    /// Sweeps use this kind only on request.
+    /// Sweeps (simulations of many seeds) use this kind only if it is requested explicitly.
     OnRequest,
-    /// `all` includes this kind only for targets that [declare](crate::FaultCapabilities::declared) it.
+    /// `--faults all` includes this kind only for targets that [declare](crate::FaultCapabilities::declared) it.
     Declared,
 }
 
@@ -77,9 +77,9 @@ impl Variant {
 pub(crate) struct TableRow {
     /// The variant's name. Empty if the kind has no variants.
     pub variant: &'static str,
-    /// The row's relative frequency within its kind. A weight of 0 makes it opt-in.
+    /// The row's relative frequency within its kind. If 0, the variant is sampled only when it is requested by name.
     pub weight: usize,
-    /// The weight used in sweeps.
+    /// Replaces `weight` in sweeps, which simulate many seeds.
     pub swept_weight: usize,
     /// The minimum duration, in milliseconds.
     pub min_ms: u64,
@@ -114,8 +114,8 @@ impl TableRow {
     }
 }
 
-/// Creates a row for sweeps. Other schedules sample it only if it is requested by name, which keeps them
-/// stable.
+/// Creates a row that only sweeps sample by default. Other schedules use it only if the variant is requested by name,
+/// so adding such a row does not change what existing seeds generate.
 pub(crate) const fn swept(variant: &'static str, weight: usize, min_ms: u64, max_ms: u64) -> TableRow {
     TableRow { weight: 0, ..weighted(variant, weight, min_ms, max_ms) }
 }
@@ -141,7 +141,7 @@ pub(crate) trait Definition {
         None
     }
 
-    /// Returns true if the fault damages its nodes, so that they may stay down permanently.
+    /// Returns true if the fault corrupts stored data, which may keep its nodes down permanently.
     fn is_lasting(&self) -> bool {
         false
     }

@@ -56,14 +56,15 @@ impl FaultKind {
             .any(|effect| matches!(effect, FaultEffect::DisturbsDisk | FaultEffect::LosesUnsyncedData))
     }
 
-    /// Whether this kind may terminate or pause processes. Two such faults are never generated together,
-    /// because one would mask the other. Membership changes are worth testing in combination with them.
+    /// Whether this kind may terminate or pause processes. The generator avoids overlapping two such faults, because
+    /// one would mask the other. Membership changes are exempt, because overlapping them with kills and pauses is a
+    /// useful test.
     pub(crate) fn stops_nodes(self) -> bool {
         let has = |effect| self.effects().contains(&effect);
         (has(FaultEffect::EndsProcess) || has(FaultEffect::Pauses)) && !has(FaultEffect::ChangesMembers)
     }
 
-    /// Returns true if sweeps use this kind by default.
+    /// Returns true if sweeps (simulations of many seeds) use this kind by default.
     pub fn is_swept(self) -> bool {
         !self.has(Trait::OnRequest)
     }
@@ -96,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn unrecorded_effects_default_to_the_kinds_effects() {
+    fn fallback_effects_match_each_kind() {
         for kind in FaultKind::ALL {
             let unrecorded = FaultEffect::for_unrecorded(kind.name());
             assert!(!kind.effects().is_empty(), "{kind}");

@@ -4,7 +4,7 @@ use ordalia_node::NodeId;
 
 use crate::Link;
 
-/// Returns all links from one group to another, in order.
+/// Returns all links from one group to another, sorted.
 pub fn one_way(from: &[NodeId], to: &[NodeId]) -> Vec<Link> {
     let mut links: Vec<Link> =
         from.iter().flat_map(|from| to.iter().map(|to| Link { from: *from, to: *to })).collect();
@@ -12,7 +12,7 @@ pub fn one_way(from: &[NodeId], to: &[NodeId]) -> Vec<Link> {
     links
 }
 
-/// Returns all links between two groups, in both directions, in order.
+/// Returns all links between two groups, in both directions, sorted.
 pub fn both_ways(a: &[NodeId], b: &[NodeId]) -> Vec<Link> {
     let mut links = [one_way(a, b), one_way(b, a)].concat();
     links.sort_unstable();
@@ -25,7 +25,7 @@ pub(crate) fn halves(links: &[Link]) -> Vec<Vec<Link>> {
     if first.is_empty() { Vec::new() } else { vec![first.to_vec(), second.to_vec()] }
 }
 
-/// Returns all links among these nodes, in order.
+/// Returns all links among these nodes, sorted.
 pub fn all_links(nodes: &[NodeId]) -> Vec<Link> {
     let mut links = one_way(nodes, nodes);
     links.retain(|link| link.from != link.to);

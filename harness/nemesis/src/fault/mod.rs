@@ -23,8 +23,8 @@ impl Fault {
         }
     }
 
-    /// Returns the name under which this fault shares evidence with similar faults. For example, a plain
-    /// restart is not evidence for an upgrade.
+    /// Returns the name under which this fault is counted when judging coverage. This is usually [`Self::name`], but
+    /// variants that test something different get their own name: a rolling restart does not count as an upgrade.
     pub fn evidence_name(&self) -> &str {
         match self {
             Self::Upgrade(Upgrade { to: None, .. }) => "upgrade:restart",
@@ -33,8 +33,8 @@ impl Fault {
         }
     }
 
-    /// Returns the fault's effects, as recorded in the history. They match its kind, with a few
-    /// exceptions: for example, a rolling restart keeps the version, and a crash may lose data.
+    /// Returns the fault's effects, as recorded in the history. These are usually the effects of its kind, but some
+    /// parameters change them: for example, a rolling restart keeps the version, and a crash may lose data.
     pub fn effects(&self) -> &'static [FaultEffect] {
         match self {
             Self::Upgrade(Upgrade { to: None, .. }) => &[FaultEffect::EndsProcess],
@@ -42,7 +42,7 @@ impl Fault {
                 &[FaultEffect::EndsProcess, FaultEffect::InterruptsStep, FaultEffect::LosesUnsyncedData]
             }
             Self::Pause(pause) if pause.stall_ms.is_some() => &[FaultEffect::StallsThreads],
-            // The nodes keep running until a file grows.
+            // Omit `KeepsDown`, because the nodes keep running while the fault waits for a file to grow.
             Self::PowerLoss(loss) if loss.loses == UnsyncedDataLoss::Growth => {
                 &[FaultEffect::EndsProcess, FaultEffect::LosesUnsyncedData]
             }
@@ -92,7 +92,7 @@ impl Fault {
         fields
     }
 
-    /// Returns true if the fault damages its nodes, so that they may stay down permanently.
+    /// Returns true if the fault corrupts stored data, which may keep its nodes down permanently.
     pub fn is_lasting(&self) -> bool {
         self.definition().is_lasting()
     }

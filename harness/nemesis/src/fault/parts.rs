@@ -69,7 +69,7 @@ pub enum Targets {
 pub enum Role {
     /// The leader in the highest term.
     Leader,
-    /// The node that fired the trigger that the fault waits for.
+    /// The node at which the fault's [trigger](crate::TimedFault::trigger) fired.
     Trigger,
 }
 
@@ -82,8 +82,8 @@ pub enum CutMode {
     Drop,
     /// Connections are reset.
     Reject,
-    /// Messages are held, and delivered when the cut is healed. New connections still succeed, so no sender is in TCP
-    /// backoff at that point.
+    /// Messages are held, and delivered when the cut is healed. Unlike with [`Self::Drop`], new connections still
+    /// succeed, so TCP backoff does not delay the senders after the cut.
     Stall,
     /// Like [`Self::Stall`], but the connections are reset when the cut ends, and their messages are lost.
     Discard,
@@ -92,7 +92,7 @@ pub enum CutMode {
 }
 
 impl CutMode {
-    /// Returns the closest mode for a network that does not terminate connections: [`Self::Drop`] or [`Self::Reject`].
+    /// Returns the closest mode that a packet-level network can implement: [`Self::Drop`] or [`Self::Reject`].
     #[must_use]
     pub fn for_packets(self) -> Self {
         match self {
@@ -107,7 +107,7 @@ impl CutMode {
 pub struct Roles {
     /// The leader, if one is known.
     pub leader: Option<NodeId>,
-    /// The node that fired the trigger that a fault waits for.
+    /// The node at which the fault's [trigger](crate::TimedFault::trigger) fired, if it has fired.
     pub trigger: Option<NodeId>,
     /// The link that carried the triggering message, if a message fired the trigger.
     pub message: Option<Link>,
@@ -138,11 +138,11 @@ pub enum Injection {
         /// When the connections are reset.
         resets: crate::ConnectionResets,
     },
-    /// Kill each of these nodes in the middle of a step. Healing restarts them.
+    /// Kill each of these nodes while it is handling an input; see [`Crash`](crate::Crash). Healing restarts them.
     Crash {
         /// The nodes to kill.
         nodes: Vec<NodeId>,
-        /// The number of further effects that each node executes before it is killed.
+        /// How many more effects, such as sends and disk writes, each node performs before it is killed.
         after: u64,
         /// See [`Crash::point`](crate::Crash::point).
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -157,7 +157,7 @@ pub enum Injection {
         nodes: Vec<NodeId>,
         /// Which of the unsynced data is lost.
         loses: UnsyncedDataLoss,
-        /// Whether unsynced creations, renames and removals are lost too. If this is absent, the target decides.
+        /// Whether unsynced file creations, renames and removals are lost too. If absent, the target's setting applies.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         directories: Option<bool>,
     },
@@ -203,7 +203,8 @@ pub enum Injection {
         /// Whether each node is removed only when the previous one rejoins.
         one_by_one: bool,
     },
-    /// Do nothing initially. Healing restarts these nodes one at a time.
+    /// Perform a rolling restart. Injecting this does nothing; each node is restarted when the fault is healed for that
+    /// node.
     Restart {
         /// The nodes, in the order in which they are restarted.
         nodes: Vec<NodeId>,
@@ -219,7 +220,7 @@ pub enum Injection {
         name: String,
         /// The nodes to apply the fault to.
         nodes: Vec<NodeId>,
-        /// How many times to repeat a one-off event.
+        /// See [`Custom::repeats`](crate::Custom::repeats).
         #[serde(default, skip_serializing_if = "is_zero")]
         repeats: u64,
     },
@@ -281,9 +282,9 @@ impl Injection {
         }
     }
 
-    /// Returns the affected nodes in `cluster`. For a link injection, these are the nodes whose links are all
-    /// affected in at least one direction. In a two-node cluster both would qualify, so the second is
-    /// omitted.
+    /// Returns the nodes that this injection takes out of `cluster`. A link injection takes out a node if it affects
+    /// all of the node's outgoing links, or all of its incoming links. In a two-node cluster that holds for both nodes,
+    /// so only the first is returned.
     pub fn removed(&self, cluster: &[NodeId]) -> Vec<NodeId> {
         let Injection::Links { links, .. } = self else {
             return self.nodes().expect("every other injection has nodes").to_vec();

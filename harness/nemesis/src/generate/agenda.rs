@@ -1,8 +1,8 @@
 //! The *agenda*: the faults that a test must contain, regardless of its seed.
 //!
-//! Random faults cover a system only on average. A single run may cause no failover, or never touch one of
-//! the roles, in which case a pass means little. A schedule therefore starts with an agenda, ordered by
-//! importance, and random faults fill the remaining time.
+//! Random faults cover a system only on average. A single run may cause no failover, or never touch one of the node
+//! groups, in which case a pass means little. A schedule therefore starts with an agenda, ordered by importance, and
+//! random faults fill the remaining time.
 
 use ordalia_node::NodeGroup;
 
@@ -29,7 +29,7 @@ pub enum GuaranteedFaults {
     /// The faults that the verdict requires: a failover in each group that elects a leader, and each
     /// requested fault.
     Required,
-    /// The required faults, plus one fault for each role in isolation.
+    /// The required faults, plus, for each node group, one fault that affects only that group.
     Brief,
     /// Everything in `Brief`, plus a failover from each fault kind that can cause one, and durations below,
     /// near and above each timeout.
@@ -89,7 +89,7 @@ pub(super) fn items(
     let mut items = Vec::new();
     let unit_ms = timing.unit_ms();
     let removals = removals(cluster, table);
-    // Presets have their own timing and cause their own failovers, and they need the whole load phase.
+    // Add no failovers if there are presets. Presets cause their own, and need the whole load phase.
     let has_presets = !selection.presets.is_empty();
     let is_full = selection.agenda == GuaranteedFaults::Full && !has_presets;
 
@@ -101,8 +101,8 @@ pub(super) fn items(
         }
         items.extend(other_leaders(cluster, selection, unit_ms, rng));
     }
-    // A search adds a full outage only to its tests without partitions. A slow system gets too few random faults to hit
-    // one by chance.
+    // In a search, add an outage of all nodes to each test that has no partitions. A slow system gets too few random
+    // faults for such an outage to occur by chance.
     let is_about_restarts = selection.is_randomized && !selection.kinds.contains_key(&FaultKind::Partition);
     let blackout = blackout(table);
     if is_full || (is_about_restarts && !has_presets) {
@@ -123,8 +123,8 @@ pub(super) fn items(
     items
 }
 
-/// Returns a brief power loss or kill of all nodes. Durability matters only if every copy of a write is hit
-/// simultaneously.
+/// Returns a brief power loss or kill of all nodes. It tests durability, because a node that lost a write cannot
+/// recover it from a peer that stayed up.
 fn blackout(table: &FaultTable) -> Option<Item> {
     [FaultKind::PowerLoss, FaultKind::Kill].into_iter().find_map(|kind| {
         let row = table.rows_of(kind).iter().find(|row| row.variant == "all" && row.group.is_none())?;
@@ -204,8 +204,8 @@ pub(super) fn request(
     request
 }
 
-/// If the user named several variants of a kind, each one is required. Returns a row for each that is possible in the
-/// cluster.
+/// Returns a row for each variant of `kind` that the user named and that is possible in the cluster. Empty unless
+/// several variants were named, in which case each one is required.
 fn distinct_variants(kind: FaultKind, selection: &FaultSelection, table: &FaultTable) -> Vec<TableRow> {
     let Some(named) = selection.kinds.get(&kind).filter(|_| selection.names_variants_of(kind)) else {
         return Vec::new();
@@ -223,7 +223,7 @@ fn require_variant(items: &mut Vec<Item>, kind: FaultKind, row: TableRow, unit_m
         Some(item) if item.is_required() => {}
         Some(item) => item.purpose = Purpose::Requested,
         None => {
-            // A node needs time to show that it has recovered from a transient error.
+            // Make a transient disk error last at least the row's minimum, so that the node has time to show recovery.
             let is_transient = kind == FaultKind::Disk && is_transient_error(row.variant);
             let length_ms = if is_transient { unit_ms.max(row.min_ms) } else { unit_ms };
             items.push(Item::new(kind, row, Length::Near(length_ms), Purpose::Requested));
@@ -340,8 +340,8 @@ fn removes_minority(kind: FaultKind, row: &TableRow, cluster: &ClusterUnderTest)
     row.variant == NodeSelection::Minority.name()
 }
 
-/// Returns the items that force a failover with one fault kind. Only the first kind is required. If the leader is
-/// unknown, each serving node is removed in turn, because any of them may be in charge.
+/// Returns the items that force a failover with one fault kind. They can be required only if `is_first` is true. If the
+/// leader is unknown, each serving node is removed in turn, because any of them may be the leader.
 fn failover(
     removal: &Removal,
     is_first: bool,
@@ -353,7 +353,8 @@ fn failover(
     let is_required = is_first && selection.needs_failover;
     let item =
         removal.item(Length::Above(unit_ms), if is_required { Purpose::Failover } else { Purpose::Breadth });
-    // Partitions and kills cover both ways to lose a node: silently, or with its connections closed.
+    // A full agenda tries every node with both a partition and a kill. These cover the two ways to lose a node:
+    // silently, or with its connections closed.
     let is_thorough =
         selection.agenda == GuaranteedFaults::Full && REMOVING_KINDS[..2].contains(&removal.kind);
     if cluster.has_leader() || !(is_required || is_thorough) {
@@ -403,8 +404,8 @@ fn unrestricted_kinds(selection: &FaultSelection) -> Vec<FaultKind> {
     REMOVING_KINDS.into_iter().filter(is_unrestricted).collect()
 }
 
-/// Returns an item for each requested group fault. If the selection can remove arbitrary nodes, every group also gets
-/// one.
+/// Returns an item for each requested group fault. If the selection can remove arbitrary nodes, the result also has one
+/// item per group.
 fn group_items(
     cluster: &ClusterUnderTest,
     selection: &FaultSelection,
@@ -417,7 +418,8 @@ fn group_items(
     let mut group_faults = selection.group_faults.clone();
     if covers_each_group && cluster.groups.len() > 1 && !kinds.is_empty() {
         for group in rng.shuffled(&cluster.groups) {
-            // Leave clients a node to talk to. An auxiliary group is only missed if all of its nodes are down.
+            // Leave the clients a node to talk to. In an auxiliary group, target all nodes, because the system might
+            // not notice the loss of only one.
             let nodes = if group.takes_clients { NodeSelection::One } else { NodeSelection::All };
             group_faults.push(GroupFault {
                 kind: kinds[rng.index(kinds.len())],
@@ -432,7 +434,8 @@ fn group_items(
         let rows = group_rows(&group_fault, &cluster.groups, cluster.size());
         if !rows.is_empty() {
             let row = rows[rng.index(rows.len())];
-            // The failovers already remove serving nodes for a long time.
+            // Keep faults on serving nodes brief unless they were requested, because the failovers already remove those
+            // nodes for a long time.
             let serves = row.group.is_some_and(|(position, _)| cluster.groups[position].takes_clients);
             let is_named = selection.group_faults.contains(&group_fault);
             let length = if serves && !is_named { Length::Below(unit_ms) } else { Length::Near(unit_ms) };
@@ -465,7 +468,8 @@ pub(super) fn is_met(
     let request = schedule.request.as_ref().expect("a schedule with an agenda has a request");
     for fault in &request.faults {
         let rows = table.rows_of(fault.kind);
-        // Some kinds always wait for a trigger, and a kind without rows cannot be scheduled at all.
+        // A fault that waits for a trigger may never start, so accept one only if its kind's rows use triggers. A kind
+        // without rows cannot be scheduled at all, so it is skipped below.
         let may_wait = rows.iter().any(|row| row.trigger.is_some());
         let may_be_one_way =
             fault.role.is_some() || fault.variant.is_some() || two_way_partition(table).is_none();

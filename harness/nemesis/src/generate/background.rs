@@ -1,7 +1,7 @@
 //! Background faults for randomized tests. They leave every node available, so they can run continuously.
 //!
-//! Clock skew and administrative operations rarely do harm on their own. If they alternated with the other faults, a
-//! short test would have few of each, and hardly any overlap.
+//! Clock skew and administrative operations rarely do harm on their own, so they run alongside the other faults. If
+//! they took turns with those faults instead, a short test would have few of each, and hardly any overlap.
 
 use crate::generate::rng::Rng;
 use crate::moves::{SingleFaults, Span};
@@ -13,13 +13,14 @@ const FIRST_STREAM: u64 = 201;
 /// When background faults start if there are no other faults, in milliseconds.
 const LEAD_MS: u64 = 300;
 
-/// The time allotted to a one-off event and its repeats, in milliseconds.
+/// The time allotted to a one-off custom fault, including its repetitions, in milliseconds.
 const EVENT_MS: u64 = 500;
 
 /// The range of clock fault durations, in milliseconds.
 const CLOCK_MS: (u64, u64) = (400, 1_200);
 
-/// If less than this remains of a stage, its last fault is extended to fill it. In milliseconds.
+/// If a fault would end less than this many milliseconds before the end of its [stage](stages), it is extended to the
+/// end.
 const SHORTEST_MS: u64 = 200;
 
 /// Splits a selection into foreground and background faults. Returns `None` if there are no background faults.
@@ -82,8 +83,8 @@ pub(super) fn accompany(
     faults
 }
 
-/// Returns the periods between a schedule's waits. A wait lasts until all earlier faults have ended, so no fault may
-/// span one.
+/// Returns the schedule's *stages*: the periods between its waits. A wait lasts until all earlier faults have ended, so
+/// each background fault must stay within one stage.
 fn stages(foreground: &[TimedFault], duration_ms: u64) -> Vec<Span> {
     let Some(end_ms) = foreground.iter().map(TimedFault::end_ms).max() else {
         return vec![Span::between(LEAD_MS, LEAD_MS.max(duration_ms.saturating_mul(4) / 5))];

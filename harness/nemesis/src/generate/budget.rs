@@ -51,7 +51,7 @@ impl Budget {
         self.min_failover_ms = self.min_failover_ms.min(remaining_ms / failovers.max(1)).max(MIN_PACKED_MS);
         let failovers_ms = failovers.saturating_mul(self.fixed_ms.unwrap_or(self.min_failover_ms));
 
-        // Half of any spare time goes to the gaps. The faults claim the other half through `max_ms`.
+        // Half of any spare time goes to the gaps. `max_ms` later distributes the other half among the faults.
         let spare_ms = remaining_ms.saturating_sub(failovers_ms);
         self.gap_ms = self.gap_ms.min(MIN_PACKED_MS + spare_ms / (2 * count).max(1));
         self.is_packed = true;

@@ -79,7 +79,8 @@ impl GroupFault {
         }
     }
 
-    /// A fault's links are fixed when it is generated. Only a partition can wait until the leader is known.
+    /// Returns true if this kind can target whichever node is the leader at run time. Among link faults, only a
+    /// partition can, because the others have their links fixed when they are generated.
     fn can_follow_leader(&self) -> bool {
         !self.kind.is_of_links() || self.kind == FaultKind::Partition
     }
@@ -124,7 +125,7 @@ pub(crate) fn retarget(
         NodeSelection::Leader => Targets::Role(Role::Leader),
         _ => Targets::Nodes(sampler.select(&group.nodes, selection, usize::MAX)),
     };
-    // The selection overrides the sampled shape.
+    // Discard the sampled shape, so that the partition cuts off exactly the selected nodes.
     if let Fault::Partition(partition) = fault {
         partition.shape = PartitionShape::Leader;
     }
@@ -133,7 +134,7 @@ pub(crate) fn retarget(
 
 /// Replaces a fault's targets. A link fault gets all links between the targets and the rest of `cluster`.
 pub(crate) fn set_targets(fault: &mut Fault, targets: Targets, cluster: &[NodeId]) {
-    // A role's links stay empty until the fault starts.
+    // If the target is a role, leave the links empty. They are resolved when the fault starts.
     let mut links = Vec::new();
     if let Targets::Nodes(selected) = &targets {
         let others: Vec<NodeId> = cluster.iter().copied().filter(|node| !selected.contains(node)).collect();

@@ -26,7 +26,7 @@ impl Fault {
     /// Cuts some nodes off from the rest of a cluster of this size.
     pub fn cut(side: &[NodeId], nodes: u16) -> Self {
         let links = links_to_rest(side, nodes);
-        // `Halves` with no links would target the leader, instead of being rejected as an empty cut.
+        // Use `One` for an empty cut, so that validation rejects it. `Halves` with no links would target the leader.
         let shape =
             if side.len() == 1 || links.is_empty() { PartitionShape::One } else { PartitionShape::Halves };
         Partition { shape, links, mode: CutMode::Drop, hub: None }.into()

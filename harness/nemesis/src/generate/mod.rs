@@ -7,7 +7,7 @@
 //! - [`preset_bursts`], once per preset. Its bursts are built from [moves](crate::moves).
 //! - [`rounds`], for the `rounds` preset.
 //!
-//! A randomized test may also have continuous [`background`] faults.
+//! A [randomized](FaultSelection::is_randomized) test may also have continuous [`background`] faults.
 
 mod agenda;
 mod background;
@@ -56,8 +56,8 @@ pub fn generate(seed: u64, nodes: u16, duration_ms: u64, selection: &FaultSelect
 /// Disk corruption affects only the first group, because tolerating it requires a majority.
 ///
 /// If the [timing](FaultSelection::timing) is set, the schedule starts with its [`GuaranteedFaults`]. Otherwise the
-/// system is fast enough that random faults usually cover them, so the random faults are replaced only if they do not.
-/// If the load phase is too short, the required faults are packed closely together, and a fault is
+/// system is assumed to be fast enough that random faults usually include them, so a purely random schedule is tried
+/// first. If the load phase is too short, the required faults are packed closely together, and a fault is
 /// [omitted](Schedule::missing_faults) only if it still does not fit.
 pub fn generate_for(
     seed: u64,
@@ -94,7 +94,8 @@ fn generate_foreground(
     let planned = sparse().with_agenda();
     let request = Some(planned.request());
 
-    // Use the least constrained schedule that covers the request: all random, then with the agenda, then packed.
+    // Use the first schedule that contains the required faults. Try purely random faults, then the agenda with normal
+    // gaps, and finally the agenda packed closely together.
     if selection.timing.is_none() {
         let random = Schedule { request: request.clone(), ..generate(sparse()) };
         if planned.is_met_by(&random) && planned.is_group_coverage_met_by(&random) {
@@ -139,7 +140,8 @@ fn complete(
     for (stream, preset) in (2..).zip(&selection.presets) {
         if let Some(mut allowed) = selection.allowed_in_presets.clone() {
             allowed.claimed = preset.kinds_within(Some(&allowed));
-            // Waiting for recovery would separate the preset's faults from others that they should overlap with.
+            // Let a preset wait for recovery only if it is the only source of faults. Otherwise, the waits would
+            // separate its faults from those that they should overlap.
             let is_alone = faults.is_empty() && selection.presets.len() == 1;
             let timing = selection.timing.as_ref();
             let rng = Rng::new(seed, stream);

@@ -29,7 +29,8 @@ pub(super) struct Pacing<'a> {
     pub timing: SystemTiming,
     /// The target's minimum election timeout.
     election_ms: u64,
-    /// Scales the table's durations. Below 100 if they are too long for the requested interval.
+    /// The percentage by which the table's durations are multiplied. Below 100 if they are too long for the requested
+    /// interval.
     scale_percent: u64,
     /// The mean fault-free time between two bursts.
     mean_quiet_ms: u64,
@@ -60,7 +61,8 @@ impl<'a> Pacing<'a> {
         })
     }
 
-    /// Returns the earliest and latest start of the first fault. In a very short load, it is in the first quarter.
+    /// Returns the earliest and latest start of the first fault. A very short load gets its first fault within the
+    /// first quarter.
     pub fn first_start_range_ms(&self, load_ms: u64) -> (u64, u64) {
         let earliest_ms = FIRST_START_MS.0.min(load_ms / 8) + self.warm_up_ms();
         let latest_ms = FIRST_START_MS.1.min(load_ms / 4) + self.warm_up_ms();
@@ -111,7 +113,8 @@ impl<'a> Pacing<'a> {
         self.scaled(MIN_FAULT_MS).max(1)
     }
 
-    /// In a [hurried](FaultSelection::is_hurried) test, shortens a fault that merely keeps nodes down.
+    /// In a [hurried](FaultSelection::is_hurried) test, shortens a fault that terminates processes, unless it is a disk
+    /// fault. Other durations are returned unchanged.
     pub fn shorten_if_hurried(&self, kind: FaultKind, for_ms: u64) -> u64 {
         let keeps_nodes_down = kind != FaultKind::Disk && kind.effects().contains(&FaultEffect::EndsProcess);
         if self.selection.is_hurried() && keeps_nodes_down {
@@ -140,7 +143,7 @@ impl<'a> Pacing<'a> {
     }
 }
 
-/// Returns the duration scale in percent, and the mean quiet time, that start one fault per `interval_ms` on average.
+/// Returns `(scale_percent, mean_quiet_ms)` such that, on average, one fault starts every `interval_ms`.
 fn fit_interval(interval_ms: u64, mean_fault_ms: u64, has_pairs: bool) -> (u64, u64) {
     // One burst in four is a pair, whose second fault starts halfway through the first on average. The mean burst
     // therefore has 5/4 faults, and lasts 9/8 as long as one fault.

@@ -2,8 +2,8 @@
 //!
 //! Deep bugs need a second fault while the system is still reacting to the first, so a preset injects its
 //! [moves](crate::moves) back to back, in short bursts. Each burst waits until the cluster has recovered from the
-//! previous one and has acknowledged a write. A slow system therefore gets fewer faults per minute, and is never
-//! starved.
+//! previous one and has acknowledged a write. A slow system therefore gets fewer faults per minute, and can still make
+//! progress.
 
 use std::ops::Range;
 
@@ -19,7 +19,7 @@ use crate::{AllowedFaults, ClusterUnderTest, FaultKind, SystemTiming, TimedFault
 const LEAD_MS: u64 = 300;
 /// The maximum time that sessions get to recover after a burst, in milliseconds.
 const MAX_SESSION_RECOVERY_MS: u64 = 3_000;
-/// Consecutive moves overlap, so that no held message is delivered between them.
+/// Consecutive moves overlap by this many milliseconds, so that no held message is delivered between them.
 const OVERLAP_MS: u64 = 3;
 
 /// The bursts and fault kinds that make up a preset.
@@ -146,7 +146,8 @@ impl BurstSource for PresetBursts<'_> {
                 expected_wait_ms: timing.recovery_ms / 2,
             };
         }
-        // Non-voting nodes usually hold sessions. A long burst expires them, and recovering from that is slow.
+        // Lengthen the gap if there are non-voting nodes. They usually hold sessions, which expire during a long burst
+        // and are slow to recover.
         let sessions_ms =
             if self.cluster.non_voters().is_empty() { 0 } else { MAX_SESSION_RECOVERY_MS.min(burst_ms / 2) };
         Gap { quiet_ms: sessions_ms.max(3 * election_ms), wait: None, expected_wait_ms: 0 }
@@ -197,7 +198,8 @@ impl BurstTemplate {
         let mut faults = builder.into_faults();
         faults.retain(|timed| move_cluster.allows(timed) && timed.end_ms() <= window.end_ms());
         faults.sort_by_key(|timed| timed.at_ms);
-        // If the target has no leader, moves that need one are dropped. Discard a burst that has only latency left.
+        // For a leaderless target, the filter above removes the faults that need a leader. Discard the burst if only
+        // delays remain.
         if faults.iter().all(|timed| timed.fault.kind() == FaultKind::Delay) {
             faults.clear();
         }

@@ -24,11 +24,11 @@ ordalia_node::named! {
         Churn = "churn",
         /// Frequent power losses, some of them staggered.
         Blackouts = "blackouts",
-        /// Crashes at rare file operations: in snapshots, elections and recoveries.
+        /// Nodes crash at infrequent file operations, such as those in snapshots, elections and recovery.
         CrashPoints = "crash-points",
         /// Faults hit the node that fires one of the target's triggers.
         Triggers = "triggers",
-        /// Each round connects a bare majority until a trigger fires, and the next round replaces it immediately.
+        /// A series of partitions, each of which leaves a different bare majority connected until a trigger fires.
         Rounds = "rounds",
     }
 }
@@ -108,7 +108,7 @@ impl Preset {
         let mut kinds = self.kinds().to_vec();
         let Some(allowed) = allowed else { return kinds };
         for &kind in self.definition().optional_kinds {
-            // A real system's administrative commands are too slow for rapid membership changes.
+            // Include membership changes only in simulation: a real system's administrative commands are too slow.
             let is_suitable =
                 if kind == Membership { allowed.capabilities.is_simulated } else { allowed.is_in_all(kind) };
             if is_suitable && allowed.claimed.contains(&kind) {
@@ -139,8 +139,9 @@ const CHURN: PresetDefinition = PresetDefinition {
     optional_kinds: &[Delay, Pause, Kill],
 };
 
-/// The `churn` preset for a system that never fails over, and so merely waits out a long partition. Its bugs involve
-/// requests that a fault catches in flight, so the faults are brief and the load resumes between them.
+/// The `churn` preset for a system that never fails over, and so merely waits out a long partition. Such a system's
+/// bugs involve requests that are in flight when a fault starts, so the faults are brief and the load resumes between
+/// them.
 const BRIEF_CHURN: PresetDefinition = PresetDefinition {
     bursts: &[
         burst(&[Move::Stall], 4, (70, 270)).with_gap(50).under(LATENCY),
@@ -165,7 +166,7 @@ const BLACKOUTS: PresetDefinition = PresetDefinition {
 const CRASH_POINTS: PresetDefinition = PresetDefinition {
     bursts: &[
         burst(&[Move::CrashInRecovery], 1, (400, 800)),
-        // Only an undisturbed cluster writes enough to take snapshots.
+        // This burst has no other faults, because only an undisturbed cluster writes enough to take snapshots.
         burst(&[], 1, (1_500, 2_000)).under(RARE_POINTS),
         burst(&[Move::CutLeader, Move::Split], 2, (200, 350)).under(RARE_POINTS),
         burst(&[Move::SplitVote], 1, (450, 500)).at_leader(),

@@ -16,7 +16,8 @@ use crate::{
     all_links, both_ways,
 };
 
-/// How long the load runs before the first series, in milliseconds. This reveals which nodes accept writes.
+/// How long the load runs before the first series, in milliseconds. This fault-free period shows which nodes accept
+/// writes, and are therefore expected to do so again after the faults.
 const LEAD_MS: u64 = 600;
 /// The minimum and maximum number of rounds in a series.
 const ROUNDS: (u64, u64) = (5, 10);
@@ -32,8 +33,8 @@ const STABLE_ROUND_PERCENT: u64 = 40;
 const LATENCY_MS: (u64, u64) = (3, 20);
 /// The number of extra operations sent to a leader that is in the majority.
 const LEADER_REQUESTS: u64 = 3;
-/// The possible numbers of extra operations sent to a leader in the minority. The larger one exceeds many systems'
-/// batch size.
+/// The possible numbers of extra operations sent to a leader in the minority. 24 is more than many systems replicate in
+/// one batch.
 const BACKLOGS: [u64; 3] = [3, 24, 24];
 
 /// The probability of each feature of a round, in percent. They are resampled for every series, because one feature can
@@ -55,9 +56,9 @@ struct Odds {
     reset: u64,
     /// After a reset, the held messages arrive late instead of being lost.
     late: u64,
-    /// The message that ends the round is still delivered.
+    /// The round's end is delayed just long enough to deliver the message that fired its trigger.
     last_output: u64,
-    /// A round that needs an election ends when a new leader is elected.
+    /// A round that needs an election ends as soon as the new leader is elected, instead of at a write.
     election: u64,
 }
 
@@ -78,8 +79,8 @@ impl Odds {
         election: 100,
     };
 
-    /// Every held message arrives in a later round. Nodes never restart, because they would forget what the message
-    /// refers to.
+    /// Messages that are held when a connection is reset always arrive in a later round. Nodes never restart, because
+    /// they would forget the requests that those messages refer to.
     const LATE_MESSAGES: Self = Self { depose: 50, backlog: 30, late: 100, election: 0, ..Self::SHORT_TERMS };
 
     fn sample(rng: &mut Rng) -> Self {
@@ -163,13 +164,13 @@ impl<'a> RoundBursts<'a> {
         let limit_ms = self.limit_ms(&companions);
 
         let mut until = self.event(needs_election, odds);
-        // A paused leader is stale once its successor commits a write. Resume it just after that, when a read is queued
-        // for it.
+        // If the old leader is paused, resume it just after its successor has acknowledged a write. Its state is then
+        // stale, and a client's read is waiting for it.
         if companions.iter().any(|fault| fault.kind() == FaultKind::Pause) {
             until =
                 HealTrigger { delay_ms: 2 * self.latency_ms(), ..HealTrigger::new(TimedFault::ACKNOWLEDGED) };
         }
-        // An election's first disk write is a vote, which elects nobody unless it is delivered.
+        // An election's first disk write is a vote. A round that ends there cuts the vote off, so no leader is elected.
         let ends_at_vote = until == HealTrigger::new(TimedFault::DISK_WRITE);
         let has_elected = needs_election && !ends_at_vote;
 
@@ -194,9 +195,9 @@ impl<'a> RoundBursts<'a> {
         faults
     }
 
-    /// Samples two rounds that interrupt log repair. The excluded nodes rejoin the leader until their first disk
-    /// writes, and then the leader's in-flight messages are lost. The second round is too brief for an election, which
-    /// would restart the repair.
+    /// Samples two rounds that interrupt log repair. In the first, the previously excluded nodes rejoin the leader
+    /// until they start writing to disk. The second isolates the leader, so that its in-flight messages are lost. It
+    /// lasts only 1 ms, because an election would restart the repair.
     fn interrupted_repair(&mut self, state: &mut SeriesState) -> Vec<TimedFault> {
         let quorum = self.quorum(state, false);
         let until =
@@ -251,11 +252,11 @@ impl<'a> RoundBursts<'a> {
     fn companions(&mut self, quorum: &[NodeId], leader: NodeId, odds: &Odds) -> Vec<Fault> {
         let pivot = quorum[0];
         let mut faults = Vec::new();
-        // Rounds cannot guarantee a minimum time between crashes, so skip them if the target needs time for repair.
+        // Rounds cannot guarantee a minimum time between crashes, so omit crashes if the target needs time for repair.
         let may_crash = self.cluster.allowed.crash_limit.is_none();
         // Restart the leader less often, because that costs an election.
         if may_crash && self.rng.percent(odds.crash) && (pivot != leader || self.rng.percent(30)) {
-            // The pivot only writes if the leader is in the majority.
+            // A write can be torn only if the pivot is writing, which requires the leader to be in the majority.
             let tears = quorum.contains(&leader) && self.rng.percent(odds.tear);
             faults.push(self.crash(pivot, tears));
         }
@@ -286,7 +287,7 @@ impl<'a> RoundBursts<'a> {
     fn event(&mut self, needs_election: bool, odds: &Odds) -> HealTrigger {
         let count = self.rng.pick(&[1, 1, 2, 3]);
         let latency_ms = self.latency_ms();
-        // After 1.5 times the latency, the message has arrived and its response is in flight.
+        // To deliver the last message, wait 1.5 times the latency: it has then arrived, but its response has not.
         let delay_ms = if self.rng.percent(odds.last_output) { latency_ms * 3 / 2 } else { 0 };
         if needs_election && self.has_leader && self.rng.percent(odds.election) {
             // Sometimes give the new leader a few round trips, so that it replicates part of its log.
@@ -297,7 +298,7 @@ impl<'a> RoundBursts<'a> {
 
         let disk_write = HealTrigger { delay_ms, ..HealTrigger::new(TimedFault::DISK_WRITE) };
         let acknowledged = HealTrigger::new(TimedFault::ACKNOWLEDGED);
-        // An election's first disk write is a vote, so that trigger gets extra weight.
+        // If there is an election, end at the first disk write more often, because that interrupts the voting.
         match self.rng.index(if needs_election { 4 } else { 3 }) {
             0 => HealTrigger { count, ..disk_write },
             1 => acknowledged,
@@ -368,7 +369,8 @@ impl BurstSource for RoundBursts<'_> {
 
     fn gap_after(&mut self, _: u64) -> Gap {
         match self.timing {
-            // The last round already reserves its maximum duration, which is roughly the recovery time.
+            // Budget no time for the wait. The last round reserves its maximum duration but usually ends early, which
+            // leaves roughly enough time to recover.
             Some(timing) => Gap {
                 quiet_ms: self.cluster.percent(50),
                 wait: Some(timing.recovery_wait()),

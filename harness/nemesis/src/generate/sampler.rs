@@ -102,8 +102,8 @@ impl FaultSampler {
         self.targets(selection)
     }
 
-    /// Returns the Byzantine nodes, which are sampled once per schedule. Half of the seeds force in the first node,
-    /// which is often the initial leader.
+    /// Returns the Byzantine nodes, which are sampled once per schedule. For half of the seeds, they are guaranteed to
+    /// include the first node, which is often the initial leader.
     pub(crate) fn byzantine_nodes(&mut self) -> Vec<NodeId> {
         let (count, sampled) = &mut self.byzantine_nodes;
         let sample = || {

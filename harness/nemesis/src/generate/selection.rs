@@ -20,8 +20,8 @@ pub struct FaultSelection {
     pub group_faults: Vec<GroupFault>,
     /// The custom faults that [`FaultKind::Custom`] expands to.
     pub custom: Vec<CustomKind>,
-    /// Whether the selection was sampled for a sweep, which enables more variants. With explicitly listed kinds, a seed
-    /// produces the same schedule in later versions.
+    /// Whether the selection was sampled for a sweep over many seeds, which enables additional variants. Explicitly
+    /// listed kinds do not get those variants, so that a seed still produces the same schedule in later versions.
     pub is_swept: bool,
     /// The presets, which run in addition to the other faults.
     pub presets: BTreeSet<Preset>,
@@ -36,10 +36,11 @@ pub struct FaultSelection {
     pub timing: Option<SystemTiming>,
     /// The faults that the schedule is guaranteed to contain.
     pub agenda: crate::GuaranteedFaults,
-    /// Whether the seed chose the kinds, so that a schedule need not contain each of them.
+    /// Whether the kinds were sampled from the seed rather than requested by the user. If so, a schedule need not
+    /// contain each of them.
     pub is_sampled: bool,
-    /// Whether this is one of many short tests, as in a search. Clock faults and bursts of administrative
-    /// operations then continue in the background of the other faults.
+    /// Whether this is one of many short tests, as in a search. Clock faults and one-off custom faults, such as
+    /// administrative operations, then run continuously alongside the other faults.
     pub is_randomized: bool,
     /// Whether the list contains `all`, which requests only the kinds that are possible in the cluster.
     pub has_all: bool,
@@ -88,14 +89,14 @@ impl FaultSelection {
         }
     }
 
-    /// Returns true if the user named several variants of a kind. Each then needs separate evidence.
+    /// Returns true if the user named several variants of a kind, and the test must show that each one took effect.
     pub(crate) fn names_variants_of(&self, kind: FaultKind) -> bool {
         let is_required = !self.is_sampled && self.agenda != crate::GuaranteedFaults::Empty;
         is_required && self.kinds.get(&kind).is_some_and(|variants| variants.len() > 1)
     }
 
-    /// Whether this is one of many short tests of a system that fails over quickly, or never. The number of recoveries then
-    /// matters more than the length of each outage.
+    /// Returns true if this is one of many short tests of a system that fails over quickly or not at all. Outages are
+    /// then shortened, because the number of recoveries matters more than the length of each outage.
     pub fn is_hurried(&self) -> bool {
         self.is_randomized && self.timing.as_ref().is_some_and(SystemTiming::is_quick)
     }
@@ -103,10 +104,10 @@ impl FaultSelection {
     /// The default mean time between faults, in milliseconds.
     pub const DEFAULT_INTERVAL_MS: u64 = 1500;
 
-    /// Returns a test's default faults, in [`FaultSelection::parse`] syntax: the faults in [`FaultSelection::default`] that
-    /// the target tolerates, or pauses and delays if there are none. Byzantine faults are added if tolerated,
-    /// along with any kinds that the target [declares](crate::FaultCapabilities::declared). A target that declares power
-    /// losses also gets crash points.
+    /// Returns a test's default faults, in [`FaultSelection::parse`] syntax: the faults in [`FaultSelection::default`]
+    /// that the target tolerates, or pauses and delays if there are none. Byzantine faults are added if tolerated,
+    /// along with any kinds that the target [declares](crate::FaultCapabilities::declared). A target that declares
+    /// power losses also gets `crash` faults.
     pub fn usual(allowed: &AllowedFaults) -> String {
         let claimed = |kinds: [FaultKind; 2]| {
             Self::new(kinds.into_iter().filter(|kind| allowed.claimed.contains(kind)))
@@ -117,7 +118,7 @@ impl FaultSelection {
         }
         let declared = allowed.capabilities.declared.iter().filter(|kind| allowed.claimed.contains(kind));
         selection.kinds.extend(declared.map(|kind| (*kind, BTreeSet::new())));
-        // A kill rarely falls between two file operations, which is where recovery bugs hide.
+        // Add crashes, because a plain kill rarely falls between two file operations, where recovery bugs hide.
         if selection.kinds.contains_key(&FaultKind::PowerLoss) && allowed.claimed.contains(&FaultKind::Crash)
         {
             selection.kinds.insert(FaultKind::Crash, BTreeSet::new());
@@ -166,7 +167,8 @@ impl FaultSelection {
     /// different suffixes. The list may also contain presets, and `all` for all kinds.
     ///
     /// # Errors
-    /// Fails if a name is unknown (the error lists the known names), `none` is combined with others, or the list is empty.
+    /// Fails if a name is unknown (the error lists the known names), `none` is combined with other names, or the list
+    /// is empty.
     pub fn parse(text: &str) -> Result<Self, FaultSelectionError> {
         Self::parse_for(text, &AllowedFaults::everything())
     }

@@ -15,7 +15,7 @@ impl<T: Copy> ShuffleBag<T> {
         Self { items, remaining: Vec::new() }
     }
 
-    /// Creates a bag that yields its first item first.
+    /// Creates a bag that yields `items[0]` first, and the rest in random order.
     pub fn starting_with_first(items: Vec<T>, rng: &mut Rng) -> Self {
         let mut remaining = rng.shuffled(items.get(1..).unwrap_or_default());
         remaining.extend(items.first());

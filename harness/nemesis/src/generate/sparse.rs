@@ -42,7 +42,8 @@ const FAULT_STREAM: u64 = 1;
 /// The RNG stream for building the agenda.
 const AGENDA_STREAM: u64 = 101;
 
-/// The minimum sampled duration of a fault that represents a requested kind. A briefer one might have no effect.
+/// The minimum duration to sample for an agenda item that names only a fault kind. A briefer fault might have no
+/// effect.
 const MIN_REQUESTED_MS: u64 = 1_500;
 /// A load shorter than this is not expected to cover every node group.
 const MIN_GROUP_COVERAGE_MS: u64 = 8_000;
@@ -97,7 +98,7 @@ impl<'a> SparseBursts<'a> {
         agenda::request(&self.agenda, self.cluster, self.selection, self.singles.table())
     }
 
-    /// Returns true if `schedule` can satisfy its request.
+    /// Returns true if `schedule` contains the faults and failovers that its [`FaultRequest`] requires.
     pub(super) fn is_met_by(&self, schedule: &Schedule) -> bool {
         agenda::is_met(schedule, self.cluster, &self.pacing.agenda_timing(), self.singles.table())
     }
@@ -177,7 +178,7 @@ impl<'a> SparseBursts<'a> {
         Some((row, self.pacing.sample_duration_ms(row, self.singles.rng()).max(MIN_REQUESTED_MS)))
     }
 
-    /// Like [`Pacing::shorten_if_hurried`], but an item that must outlast a timeout still does.
+    /// Like [`Pacing::shorten_if_hurried`], but never shortens an item so much that it no longer outlasts its timeout.
     fn shorten_item_if_hurried(&self, item: &Item, for_ms: u64) -> u64 {
         match item.row_and_length {
             Some((_, length @ Length::Above(_))) if self.selection.is_hurried() => length.range_ms().0,

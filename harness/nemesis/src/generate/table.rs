@@ -1,7 +1,7 @@
 //! The weighted table from which faults are sampled.
 //!
 //! Faults are sampled without replacement, so even a schedule of a dozen faults includes the rare variants.
-//! Weights and durations are tuned to the bugs they find, and are defined with each kind.
+//! Each fault kind defines its own weights and durations, which are tuned for finding bugs.
 
 use ordalia_node::NodeGroup;
 
@@ -34,7 +34,7 @@ impl FaultTable {
         let spares_minority = has_leader && !selection.all_kinds().contains(&FaultKind::Membership);
         let rows_for = |kind: FaultKind| -> Vec<TableRow> {
             let info = kind.info();
-            // Damage hits the first group, which needs a minority to spare.
+            // Permanent disk damage hits the first group, so that group must have enough nodes to lose one.
             let has_replicas = kind != FaultKind::Disk
                 || selection.damaged_nodes.is_some()
                 || groups.first().is_none_or(|first| first.nodes.len() >= 3);

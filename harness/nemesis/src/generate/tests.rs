@@ -77,7 +77,7 @@ fn first_group_is_split_only_if_it_has_internal_links() {
 }
 
 #[test]
-fn faults_cover_every_group_and_limit_nodes_in_large_ones() {
+fn faults_target_every_group_and_few_or_all_nodes_of_a_large_group() {
     let selection = FaultSelection::parse("kill,pause,clock,disk,partition").unwrap();
     let mut hits = [0, 0];
     let mut inner = 0;
@@ -130,7 +130,7 @@ fn triggers_preset_waits_for_every_trigger() {
 }
 
 #[test]
-fn triggers_preset_requests_the_targets_triggers() {
+fn triggers_preset_makes_every_trigger_required() {
     let cluster = ClusterUnderTest::electing(5);
     let selection = FaultSelection {
         agenda: GuaranteedFaults::Required,
@@ -229,7 +229,7 @@ fn short_tests_have_faults_too() {
     assert!(generate(1, 1, 9000, &FaultSelection::parse("partition").unwrap()).faults.is_empty());
 }
 
-/// Generates sweep schedules with these kinds for 40 seeds.
+/// Generates schedules with these kinds for 40 seeds, including the variants that only sweeps use by default.
 fn swept(kinds: &[FaultKind]) -> Vec<Schedule> {
     let selection = FaultSelection::new(kinds.iter().copied());
     let schedules =
@@ -433,7 +433,7 @@ fn each_requested_kind_is_scheduled_even_in_a_short_load() {
 }
 
 #[test]
-fn too_short_load_omits_equally_many_faults_for_every_seed() {
+fn number_of_omitted_faults_does_not_depend_on_the_seed() {
     for seed in 0..20 {
         let schedule =
             generate_for(seed, &ClusterUnderTest::new(3), 500, &requested("kill,partition,pause,delay"));
@@ -507,7 +507,7 @@ fn minority_faults_require_a_failover() {
 }
 
 #[test]
-fn halves_put_the_leader_on_the_smaller_side() {
+fn halves_partition_puts_the_leader_on_the_smaller_side() {
     let schedule = generate_for(1, &ClusterUnderTest::new(5), 10_000, &requested("partition:halves"));
     let timed = schedule.faults.iter().find(|timed| timed.fault.role().is_some()).unwrap();
     let nodes = NodeId::all(5);
@@ -550,14 +550,14 @@ fn searching(faults: &str, failover_ms: u64) -> FaultSelection {
 }
 
 #[test]
-fn hurried_test_needs_a_short_load() {
+fn hurried_test_needs_only_a_short_load() {
     let selection = searching("kill,restart-all,power-loss", 300);
     let agenda_ms = needed_ms(&ClusterUnderTest::electing(3), &selection).agenda_ms;
     assert!(agenda_ms < 8_000, "{agenda_ms}");
 }
 
 #[test]
-fn hurried_test_still_outlasts_a_failover() {
+fn first_fault_of_a_hurried_test_still_outlasts_a_failover() {
     for seed in 0..20 {
         let schedule = generate_for(seed, &ClusterUnderTest::electing(3), 10_000, &searching("kill", 1_000));
         assert!(schedule.faults[0].for_ms >= 3_000, "seed {seed}");

@@ -39,7 +39,8 @@ pub(super) fn lay_out(mut source: impl BurstSource) -> Vec<TimedFault> {
         burst[0].wait = wait;
         faults.append(&mut burst);
 
-        // Schedule times exclude waits, so subtract each expected wait from the end of the available time.
+        // A schedule's times assume that waits take no time. Shrink the window by the expected wait, so that the faults
+        // still fit into the load phase.
         let gap = source.gap_after(end_ms.saturating_sub(window.start));
         window = end_ms + gap.quiet_ms..window.end.saturating_sub(gap.expected_wait_ms);
         wait = gap.wait;

@@ -12,8 +12,8 @@ use crate::FaultKind;
 pub enum Injector {
     /// Signals and restarts node processes.
     Processes,
-    /// Instructs a built-in node's host to skew its clock, tamper with its messages, or exit in the middle of
-    /// a step.
+    /// Instructs the process that hosts a built-in node to skew the node's clock, tamper with its messages, or
+    /// [crash](crate::Crash).
     Host,
     /// Intercepts any program's writes and syncs, and modifies its files.
     Supervisor,

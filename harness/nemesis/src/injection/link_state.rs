@@ -43,8 +43,8 @@ impl LinkState {
 
 /// Combines the changes that all active faults make to one link. Their order does not matter.
 ///
-/// Delays add up, independent probabilities combine to `1 - (1-a)(1-b)`, and the lowest bandwidth wins. A reset
-/// overrides a hold, because a closed connection cannot hold messages.
+/// Delays add up, independent probabilities combine to `1 - (1-a)(1-b)`, and the lowest bandwidth wins. A cut that
+/// resets connections overrides one that holds messages, because a closed connection cannot hold any.
 pub fn compose(changes: &[LinkChange]) -> LinkState {
     let mut state = LinkState::default();
     for change in changes {

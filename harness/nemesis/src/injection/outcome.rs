@@ -21,13 +21,15 @@ impl Outcome {
         Self { effective: Some(false), evidence: Evidence::default(), error: Some(error.to_string()) }
     }
 
-    /// Creates an outcome with evidence. If the evidence does not show that the fault took effect, the effect is unknown.
+    /// Creates an outcome with evidence. If the evidence does not show that the fault took effect, the effect is
+    /// unknown.
     pub fn observed(is_effective: bool, item: EvidenceItem) -> Self {
         Self { effective: is_effective.then_some(true), evidence: item.into(), error: None }
     }
 
-    /// Creates the outcome for a fault that affected the nodes in `hit`; `what` labels them in the evidence.
-    /// If `hit` is empty, the effect is unknown, because another fault may already have killed the nodes.
+    /// Creates the outcome for a fault that affected the nodes in `hit`. `what` is the [`AffectedNodes`] variant that
+    /// says what happened to them. If `hit` is empty, the effect is unknown, because another fault may already have
+    /// killed the nodes.
     pub fn on(hit: &[NodeId], what: fn(Vec<NodeId>) -> AffectedNodes) -> Self {
         Self::observed(!hit.is_empty(), EvidenceItem::Nodes(what(hit.to_vec())))
     }

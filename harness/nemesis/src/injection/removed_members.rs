@@ -8,7 +8,8 @@ use ordalia_node::NodeId;
 /// members are exactly the nodes that are not [absent](Self::absent).
 #[derive(Clone, Debug, Default)]
 pub struct RemovedMembers {
-    /// Per fault: the nodes that have not yet rejoined, and whether only the first of them is absent.
+    /// Keyed by fault id: the nodes for which the fault is not yet healed, and whether they leave one at a time. If
+    /// they do, only the first is currently absent.
     faults: BTreeMap<u64, (Vec<NodeId>, bool)>,
 }
 
@@ -54,7 +55,7 @@ mod tests {
     }
 
     #[test]
-    fn rejoining_node_replaces_the_next_one() {
+    fn next_node_leaves_when_the_previous_one_rejoins() {
         let mut removed = RemovedMembers::default();
         removed.begin(0, &nodes(&[3, 1]), true);
         assert_eq!(absent(&removed), nodes(&[3]));

@@ -17,7 +17,8 @@ use crate::LinkState;
 /// How long a reordered packet waits for the next packet to overtake it.
 const REORDER_TIMEOUT: Duration = Duration::from_millis(50);
 
-/// The maximum number of packets that a link captures for replay. Keeping only the first few ensures that they are old.
+/// The maximum number of packets that a link captures for replay. Only the earliest are kept, so that they are stale by
+/// the time they are replayed.
 const MAX_CAPTURED: usize = 16;
 
 /// The fraction of delayed TCP segments that are split in two, and the time between the parts.
@@ -29,8 +30,8 @@ pub trait ShaperPacket: Clone {
     /// Returns the packet's size on the wire, in bytes.
     fn size(&self) -> usize;
 
-    /// Returns true if this is a fragment. The receiver reassembles fragments regardless of their order and
-    /// number.
+    /// Returns true if this is an IP fragment. Reassembly hides reordered and duplicated fragments from the receiver,
+    /// so they are not counted as such, and are not captured for replay.
     fn is_fragment(&self) -> bool {
         false
     }
@@ -80,7 +81,7 @@ pub struct TrafficShaper<P> {
     shaped: ShaperStats,
     /// When a bandwidth-limited link finishes sending its queued packets. `None` before the first packet.
     free_at: Option<Duration>,
-    /// The interval between the two parts of the last split segment.
+    /// The time from the first part to the second part of the most recently split segment.
     split_gap: Range<Duration>,
     /// The packet that is waiting to be overtaken.
     postponed: Option<QueueKey>,
@@ -92,8 +93,7 @@ pub struct TrafficShaper<P> {
 }
 
 impl<P: ShaperPacket> TrafficShaper<P> {
-    /// Creates a fault-free link. Links with the same seed but different numbers make independent random
-    /// choices.
+    /// Creates a fault-free link. Links that share a `seed` make independent random choices if `link_number` differs.
     pub fn new(seed: u64, link_number: u64) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         rng.set_stream(link_number);
@@ -110,7 +110,8 @@ impl<P: ShaperPacket> TrafficShaper<P> {
         }
     }
 
-    /// Updates the link's faults. Unless bandwidth is limited, no packet waits longer than the new delay.
+    /// Updates the link's faults. Unless bandwidth is limited, queued packets are rescheduled so that none waits longer
+    /// than the new delay.
     pub fn set(&mut self, state: LinkState, now: Duration) {
         self.state = state;
         if state.bandwidth.is_none() {
@@ -163,8 +164,8 @@ impl<P: ShaperPacket> TrafficShaper<P> {
         }
     }
 
-    /// Sometimes sends a prefix of a segment early, so that a read returns an incomplete message. Returns when the
-    /// whole segment is due; TCP discards the overlap.
+    /// Occasionally sends the first part of a TCP segment ahead of the whole segment, so that the receiver reads an
+    /// incomplete message. TCP discards the bytes that arrive twice. Returns when the whole segment is due.
     fn split(&mut self, packet: &P, due: Duration) -> Duration {
         // Later packets must not overtake the second part.
         if self.split_gap.contains(&due) {

@@ -1,8 +1,8 @@
 //! Processes are killed in the middle of a step.
 //!
-//! A node's step has several effects: messages, replies and records. A randomly timed kill lands between
-//! steps or during a write, whereas a crash can land between any two effects, so that only some peers receive
-//! a message.
+//! A *step* is a node's handling of one input. It has several *effects*, such as sending messages, replying to clients
+//! and writing to disk. A randomly timed kill lands between steps or during a write, whereas a crash can land between
+//! any two effects, so that, for example, only some peers receive a broadcast.
 //!
 //! For an unmodified program, the effects are its file operations and sends. The gap between two of them is a
 //! *crash point*.
@@ -21,11 +21,11 @@ use crate::{Fault, Injection, Roles, Targets, UnsyncedDataLoss};
 pub struct Crash {
     /// The nodes that are killed.
     pub targets: Targets,
-    /// The number of further effects that a node executes before it is killed.
+    /// How many more effects, such as sends and disk writes, a node performs before it is killed.
     #[serde(default)]
     pub after: u64,
-    /// For an unmodified program, the type of crash point that `after` counts. If absent, the node crashes at a rare
-    /// point, or at the end of the fault if it reaches none.
+    /// For an unmodified program, the type of crash point at which to crash. If absent, the node crashes at a
+    /// [`CrashPoint::Rare`] point, or at the end of the fault if it reaches none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub point: Option<CrashPoint>,
     /// For an unmodified program, the unsynced data to discard, as in a power loss. Absent for a plain kill.
@@ -40,8 +40,8 @@ impl Crash {
     }
 }
 
-/// Where an unmodified program crashes. For a file operation, `after` is 0 to crash just before it, and 1 to crash just
-/// after it.
+/// Where an unmodified program crashes. For a specific file operation, set [`Crash::after`] to 0 to crash just before
+/// the operation, or to 1 to crash just after it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum CrashPoint {
@@ -59,7 +59,7 @@ pub enum CrashPoint {
     Fsync,
 }
 
-/// The evidence that an unmodified program has crashed. It is in the last record of the fault.
+/// Evidence of where an unmodified program crashed, stored in the fault's last record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CrashPointHit {
     /// The node that crashed.
@@ -70,8 +70,8 @@ pub struct CrashPointHit {
 }
 
 impl CrashPointHit {
-    /// Returns the `point` and `after` values that target this crash point by its file operation, or `None`
-    /// if it is adjacent only to frequent operations.
+    /// Returns the [`Crash::point`] and [`Crash::after`] values that reproduce this crash. Returns `None` unless the
+    /// crash was next to a rename, unlink or truncation, because other operations are too frequent to identify it.
     pub fn aim(&self) -> Option<(CrashPoint, u64)> {
         let text = self.point.as_deref()?;
         for (name, point) in [

@@ -17,14 +17,15 @@ pub struct Custom {
     pub name: String,
     /// The nodes to apply the fault to.
     pub targets: Targets,
-    /// How many times to repeat a one-off event in quick succession, after it first takes effect.
+    /// For a fault that is an [event](CustomKind::is_event), how many more times to run it in quick succession after it
+    /// first takes effect.
     #[serde(default, skip_serializing_if = "crate::fault::parts::is_zero")]
     pub repeats: u64,
 }
 
 impl Custom {
-    /// The number of repeats in a burst. Many bugs appear only when a later operation undoes an earlier one, such as
-    /// moving a shard back.
+    /// The value of `repeats` when an event runs in a burst. Repeating helps because many bugs appear only when a later
+    /// operation undoes an earlier one, such as moving a shard back.
     pub(crate) const BURST_REPEATS: u64 = 6;
 }
 

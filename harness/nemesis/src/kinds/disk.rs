@@ -1,8 +1,7 @@
 //! Disks are slow, full or corrupt.
 //!
-//! A slow disk blocks a node in the middle of a step. After an I/O error, a node may exit, but must not
-//! respond as if the write had succeeded. If its data is corrupt, it may refuse to start, but must not serve
-//! incorrect data.
+//! A slow disk blocks a node while it is handling an input. After an I/O error, a node may exit, but must not respond
+//! as if the write had succeeded. If its data is corrupt, it may refuse to start, but must not serve incorrect data.
 //!
 //! A persistent error barely exercises error handling, because the node is restarted before the disk works again. A
 //! *transient* error clears early in the fault, so a retry succeeds and the process continues in whatever state the
@@ -94,7 +93,8 @@ impl DiskFault {
     }
 }
 
-/// The exclusive upper bound on the calls that succeed before a transient error. A commit rarely needs more.
+/// The exclusive upper bound on `skip`, the number of calls that succeed before a transient error. A commit rarely
+/// makes more calls than this, so the error can hit any of them.
 const SKIPPED_CALLS: usize = 4;
 
 /// Creates a variant whose error clears by itself.
@@ -102,7 +102,7 @@ const fn transient(name: &'static str, about: &'static str) -> Variant {
     Variant { needs_files: true, needs_durability: true, ..Variant::new(name, 1, about) }
 }
 
-/// Creates a variant that corrupts data. A majority must stay intact, unless the target specifies otherwise.
+/// Creates a variant that corrupts data. It requires three nodes, because by default a majority must stay intact.
 const fn damage(name: &'static str, needs_files: bool, about: &'static str) -> Variant {
     Variant { lasting: true, needs_files, ..Variant::new(name, 3, about) }
 }
@@ -149,13 +149,13 @@ pub(crate) const INFO: KindInfo = KindInfo {
         weighted("restart", 1, 500, 2500),
         weighted("full", 2, 600, 2500),
         weighted("full", 1, 100, 300),
-        // Rare, because the node stays down for the rest of the test.
+        // Give this a low weight, because the node may stay down for the rest of the test.
         weighted("flip", 1, 100, 1000),
         weighted("error", 0, 200, 1500),
         weighted("truncate", 0, 100, 1000),
         weighted("wipe", 0, 100, 1000),
         weighted("rollback", 0, 1000, 2500),
-        // The error occurs early, and the remaining time shows whether the node has recovered.
+        // These errors occur early in the fault. The long duration leaves time to see whether the node recovers.
         weighted("failed-write", 0, 1000, 2000),
         weighted("failed-sync", 0, 1000, 2000),
         weighted("brief-full", 0, 1000, 2000),

@@ -1,9 +1,9 @@
 //! One type of peer message is held back while all others are delivered.
 //!
-//! A single late message, such as an old vote or a response from an earlier term, is less common than a slow
-//! link and is rarely tested. The type is specified by index, because schedules are independent of a target's
-//! messages, so rare types are held as often as frequent ones. In the simulator, the fault record includes
-//! the type's name.
+//! A single late message, such as an old vote or a response from an earlier term, is less common than a slow link and
+//! is rarely tested. Schedules do not know a target's message types, so the type is specified by index. Choosing among
+//! types rather than messages also gives infrequent types a good chance of being held. In the simulator, the fault
+//! record includes the type's name.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};

@@ -1,7 +1,7 @@
 //! Processes are killed with SIGKILL.
 //!
-//! Killing all nodes simultaneously exposes entries that were acknowledged too early. A node that was down for a long
-//! time needs a snapshot, and joins elections with a stale log.
+//! Killing all nodes simultaneously exposes writes that were acknowledged before they were durable. Keeping one node
+//! down for a long time makes it catch up from a snapshot, and take part in elections with a stale log.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};

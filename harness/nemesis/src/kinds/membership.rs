@@ -20,8 +20,8 @@ use crate::{Fault, Injection, Roles, Targets};
 pub struct Membership {
     /// The nodes to remove, in the order in which they rejoin.
     pub targets: Targets,
-    /// Whether only the first node is removed initially. Each subsequent node is replaced by its predecessor
-    /// when that node rejoins.
+    /// Whether the nodes are removed one at a time instead of all together. Each node then leaves when the previous one
+    /// rejoins.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replaces: bool,
 }

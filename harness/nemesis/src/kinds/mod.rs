@@ -36,8 +36,8 @@ pub use upgrade::{ShutdownMoment, Version};
 use crate::fault::definition::{Definition, KindInfo};
 use crate::{Link, Targets};
 
-/// Defines [`FaultKind`] and [`Fault`] for all kinds, in display and sampling order. Each kind specifies the
-/// field that holds the affected nodes or links.
+/// Defines [`FaultKind`] and [`Fault`] from a list of kinds, whose order is used for display and sampling. `hits` names
+/// the field that holds a kind's target nodes, and `changes` names the field that holds its links.
 macro_rules! kinds {
     ($($module:ident::$name:ident $(hits $targets:ident)? $(changes $links:ident)?,)+) => {
         $(pub use $module::$name;)+

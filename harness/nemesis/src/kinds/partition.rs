@@ -55,8 +55,7 @@ ordalia_node::named! {
         Star = "star",
         /// The leader isolated from the rest. The leader is resolved when the fault starts.
         Leader = "leader",
-        /// One active link: the reverse direction of a message that was just sent. The link is resolved when the fault
-        /// starts.
+        /// A single link that is in use: the fault waits for a message, and then cuts the link back to its sender.
         Busy = "busy",
     }
 }
@@ -123,7 +122,8 @@ pub(crate) const INFO: KindInfo = KindInfo {
 };
 
 impl Partition {
-    /// Returns true if the links depend on the leader. If they are listed, an earlier run has already resolved them.
+    /// Returns true if the links must be derived from the leader when the fault starts. Explicitly listed links are
+    /// used as they are.
     fn waits_for_leader(&self) -> bool {
         self.links.is_empty() && self.shape.can_follow_leader()
     }
@@ -187,7 +187,7 @@ impl PartitionShape {
         matches!(self, Self::Leader | Self::Halves | Self::Majority | Self::Minority)
     }
 
-    /// The number of nodes on the leader's side, for a shape that follows the leader in a cluster of `size` nodes.
+    /// Returns the number of nodes on the leader's side of the partition, in a cluster of `size` nodes.
     pub(crate) fn smaller_side(self, size: usize) -> usize {
         match self {
             Self::Halves => size / 2,
@@ -219,8 +219,8 @@ impl PartitionShape {
 
 /// Arranges the nodes in a ring. Each reaches only as many neighbours on either side as it needs for a majority.
 ///
-/// With three nodes, that would cut nothing, so a chain is used instead: its two ends and its middle see three
-/// different majorities.
+/// With three nodes, that would cut nothing, so the ring is broken into a chain instead, in which each node still sees
+/// a different majority.
 fn majorities_ring(ring: &[NodeId]) -> Vec<Link> {
     let count = ring.len();
     let reach = (count / 2).div_ceil(2);

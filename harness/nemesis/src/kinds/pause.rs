@@ -57,7 +57,8 @@ pub(crate) const INFO: KindInfo = KindInfo {
         weighted("minority", 2, 300, 2500),
         weighted("majority", 1, 300, 1000),
         weighted("all", 1, 300, 1000),
-        // Just below and just above the minimum and the maximum election timeout.
+        // These durations straddle the minimum and maximum election timeouts, so that the node resumes around the start
+        // of an election.
         swept("leader", 3, 270, 330).by_election(),
         swept("leader", 2, 560, 640).by_election(),
         swept("one", 2, 270, 640).by_election(),

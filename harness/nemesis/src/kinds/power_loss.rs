@@ -1,7 +1,7 @@
 //! Machines lose power: processes die and unsynced data is lost.
 //!
-//! After a plain kill, the operating system still has everything that the process wrote, so a missing `fsync`
-//! is harmless. In a replicated system, it is exposed only when a majority loses power simultaneously.
+//! After a plain kill, the operating system still has everything that the process wrote, so a missing `fsync` goes
+//! unnoticed. A replicated system reveals that bug only when a majority loses power simultaneously.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
@@ -40,8 +40,8 @@ pub enum UnsyncedDataLoss {
     Torn,
     /// A random half of the blocks.
     Blocks,
-    /// Data appended to each file, while later overwrites of existing data survive. The fault first waits up to a few
-    /// seconds for a sync of a file that has both.
+    /// Appended data is lost, while overwrites of existing data survive. Before cutting the power, the fault waits up
+    /// to a few seconds for a node to start syncing a file that has both kinds of unsynced write.
     Growth,
 }
 
@@ -96,7 +96,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
                 )
             }
         };
-        // A write is lost only if every copy is, so `all` spans every group.
+        // A write is lost only if all of its copies are lost, so make `all` target the nodes of every group.
         let is_all = selection == NodeSelection::All && sampler.groups.len() > 1;
         let targets = if is_all { Targets::Nodes(sampler.nodes.clone()) } else { sampler.targets(selection) };
         PowerLoss { targets, loses, directories: (variant == "directories").then_some(true) }.into()

@@ -26,13 +26,14 @@ pub struct Upgrade {
     pub when: Option<ShutdownMoment>,
 }
 
-/// A rarely tested point at which to shut a node down. Clients pause until the node is ready again.
+/// An unusual moment at which to shut a node down. Clients stop sending requests until the node is ready again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ShutdownMoment {
-    /// While the node is idle, and again after the restart, before it receives any request.
+    /// The node is shut down twice: once while it is idle, and again right after it restarts, before it receives any
+    /// request.
     Idle,
-    /// As soon as the node has recovered from being killed.
+    /// The node is first killed and restarted, and then shut down as soon as it has recovered.
     AfterRecovery,
 }
 

@@ -26,9 +26,9 @@ impl ClusterView {
         self.claimants().max_by_key(|(_, term)| *term)
     }
 
-    /// Returns the leader elected after `before`. Without terms, a deposed leader may still claim leadership
-    /// at the same time. The `co_leaders` from an earlier view are not considered
-    /// successors.
+    /// Returns the leader that was elected after `before`, if any. If the system has no terms, any other node that
+    /// claims leadership qualifies, even while `before` still claims it too. `co_leaders` lists nodes that already led
+    /// other shards, and so do not count as successors.
     pub fn successor(&self, before: Option<Leader>, co_leaders: &[Leader]) -> Option<Leader> {
         let elected =
             self.claimants().filter(|leader| is_new_leader(before, *leader) && !co_leaders.contains(leader));
@@ -75,7 +75,8 @@ impl ClusterView {
         self.last.values().all(|status| status.as_ref().is_some_and(|status| status.leader.is_none()))
     }
 
-    /// Iterates over the nodes whose status matches this trigger, if it is visible in the status.
+    /// Iterates over the nodes whose status shows this trigger. Yields nothing if the trigger cannot be detected from a
+    /// status.
     pub fn at(&self, trigger: &FaultTrigger) -> impl Iterator<Item = NodeId> {
         let is_there = |status: &Status| trigger.in_status.is_some_and(|is_there| is_there(status));
         self.last

@@ -8,7 +8,8 @@
 //! [`Input::Start`]. It writes the returned records, performs the [`NemesisAction`], and passes the result to the next
 //! step. Steps for different faults may interleave freely. Times are in nanoseconds since the start of the load.
 //!
-//! A [series of rounds](crate::Series) is driven through its first fault, whose steps start and heal all the others.
+//! For a [series of rounds](crate::Series), the driver only needs to step the first fault. Those steps also start and
+//! heal the other faults in the series.
 
 pub(crate) mod cluster_view;
 mod progress;
@@ -48,7 +49,7 @@ pub struct Nemesis {
     polling: PollingConfig,
 }
 
-/// When a scheduled fault needs its first step. A driver may also start all faults up front.
+/// When the driver must send [`Input::Start`] to a scheduled fault. Sending it earlier is also allowed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FaultStartTime {
     /// At this time since the start of the load, in milliseconds.
@@ -72,8 +73,8 @@ impl PollingConfig {
     /// Polling slows down after waiting this long for a new leader.
     const SLOW_ELECTION_NS: u64 = 3_000_000_000;
 
-    /// Returns the polling interval after waiting `waited_ns` for a new leader. Leadership persists, so slower polling
-    /// misses nothing, and it extends the wait by at most 2%.
+    /// Returns the polling interval after waiting `waited_ns` for a new leader. A new leader stays visible once
+    /// elected, so slower polling does not miss it, and lengthens the wait by at most 2%.
     fn election_interval_ns(&self, waited_ns: u64) -> u64 {
         if waited_ns < Self::SLOW_ELECTION_NS {
             return self.interval_ns;
@@ -185,7 +186,8 @@ pub struct Listener {
     pub timed: TimedFault,
     /// The names of the triggers that the driver must report.
     pub triggers: Vec<String>,
-    /// When the fault started waiting, in nanoseconds since the start of the load. Events caused earlier are ignored.
+    /// When the fault started waiting, in nanoseconds since the start of the load. Triggers caused by earlier activity,
+    /// such as a write invoked before this time, do not count.
     pub since_ns: u64,
 }
 
@@ -229,7 +231,7 @@ impl Nemesis {
         (0..self.planned).map(FaultHandle)
     }
 
-    /// Returns the latest point at which a scheduled fault needs its first step.
+    /// Returns when the driver must send [`Input::Start`] to a scheduled fault, at the latest.
     ///
     /// # Panics
     /// Panics if the handle belongs to another nemesis.
@@ -317,8 +319,8 @@ impl Nemesis {
         own.into_iter().chain(round_triggers.iter().copied())
     }
 
-    /// Returns true if a handle represents a series of rounds. The driver should not wait for the cluster when it
-    /// injects or heals those faults.
+    /// Returns true if a handle represents a series of rounds. Rounds must follow each other without a pause, so the
+    /// driver should inject and heal their faults without waiting for the cluster.
     pub fn is_series(&self, handle: FaultHandle) -> bool {
         self.series.contains_key(&handle)
     }
@@ -328,8 +330,8 @@ impl Nemesis {
         self.faults[handle.0].timed.leader
     }
 
-    /// Retargets the stage that starts with this fault at the actual leader. Call this before [`Input::Recovered`]
-    /// opens the stage.
+    /// Swaps the assumed leader with the actual `leader` in every fault of the stage that starts with this fault. Call
+    /// this before sending [`Input::Recovered`], which opens the stage.
     pub fn follow_leader(&mut self, handle: FaultHandle, leader: NodeId) {
         let Some(assumed) = self.assumed_leader(handle) else { return };
         for position in handle.0..self.planned {
@@ -340,8 +342,8 @@ impl Nemesis {
         }
     }
 
-    /// Responds to [`NemesisAction::CheckRecovery`] based only on a cluster view, and retargets the stage at that
-    /// view's leader.
+    /// Builds the response to [`NemesisAction::CheckRecovery`] from a cluster view alone. If the cluster has recovered,
+    /// this also calls [`Self::follow_leader`] with the view's leader.
     pub fn prepare_stage(&mut self, handle: FaultHandle, view: &ClusterView) -> Input {
         if view.settled()
             && let Some(leader) = view.roles().leader
@@ -351,8 +353,8 @@ impl Nemesis {
         Input::Recovered(view.settled())
     }
 
-    /// Returns the group that a fault targets. Views for this fault must come from the group's
-    /// [voters](ordalia_node::NodeGroup::electing_for).
+    /// Returns the group that a fault targets. When the driver builds a [`ClusterView`] for this fault, it must poll
+    /// the [nodes that elect that group's leader](ordalia_node::NodeGroup::electing_for).
     pub fn group(&self, handle: FaultHandle) -> Option<&str> {
         self.faults[handle.0].timed.group.as_deref()
     }
@@ -362,8 +364,8 @@ impl Nemesis {
         Some(self.faults.get(handle.0)?.timed.id)
     }
 
-    /// Returns the latest end time of a fault whose stage is open, in milliseconds since the start of the
-    /// load.
+    /// Returns the time by which a fault will be healed, in milliseconds since the start of the load. The result is
+    /// only valid once the fault's stage has opened.
     pub fn end_ms(&self, handle: FaultHandle) -> u64 {
         let fault = self.current(handle);
         fault.start_ms.saturating_add(fault.timed.for_ms)
@@ -374,7 +376,8 @@ impl Nemesis {
         !self.listening.is_empty()
     }
 
-    /// Returns the faults that are waiting for this trigger, and were already waiting when it was caused at `cause_ns`.
+    /// Returns the faults that are waiting for this trigger. Faults that started waiting after `cause_ns`, the time of
+    /// the activity that caused the trigger, are excluded.
     pub fn listeners(&self, trigger: &str, cause_ns: u64) -> Vec<FaultHandle> {
         let mut listeners = Vec::new();
         for (&handle, &since_ns) in &self.listening {
@@ -407,8 +410,8 @@ impl Nemesis {
     /// Adds a fault whose `at_ms` is the current time.
     pub fn add_timed(&mut self, timed: TimedFault) -> FaultHandle {
         let at_ms = timed.at_ms;
-        // A stage may have opened ahead of its planned time. Sort after every started fault, so that those keep their
-        // ids.
+        // A stage can open early, so a fault that has already started may have an `at_ms` in the future. Place the new
+        // fault after all started faults, so that their ids do not change.
         let planned = &self.faults[..self.planned];
         let begun = planned.iter().filter(|fault| !fault.is_held() && !fault.is_scheduled());
         let planned_ms = begun.map(|fault| fault.timed.at_ms).fold(at_ms, u64::max);

@@ -20,8 +20,9 @@ pub(super) struct Progress {
     /// The outcome of the fault's wait for recovery, if it had one.
     waited: Option<RecoveryWaitOutcome>,
     state: State,
-    /// The leader in the last view before the fault began, if the cluster was polled. The first view afterwards may be
-    /// too late: the poll blocks on a paused leader, and then shows its successor.
+    /// The leader just before the fault began, or `None` if the cluster was not polled then. New leaders are detected
+    /// by comparison with it. The first poll after the fault begins cannot serve as that baseline, because it may block
+    /// on a paused leader until a successor has been elected.
     leader_before: Option<Option<Leader>>,
     /// The leaders of other shards, which must not be mistaken for a successor.
     co_leaders: Vec<Leader>,

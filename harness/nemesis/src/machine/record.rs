@@ -59,7 +59,7 @@ impl FaultRecord {
         Event::new(0, time, process, kind, f, value)
     }
 
-    /// Converts records to fault windows, with the nodes, effects and times that a history shows.
+    /// Returns the time window in which each fault was active, exactly as it would be derived from the history.
     pub fn windows(records: &[Self]) -> Vec<FaultWindow> {
         let mut windows = FaultWindowTracker::default();
         for record in records {

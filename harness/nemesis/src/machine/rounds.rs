@@ -1,7 +1,7 @@
 //! Executes a [series of rounds](crate::round) as a sequence of tasks.
 //!
-//! The driver addresses the series through its first fault. Each fault keeps its own state and records, but the series
-//! decides when it starts and ends.
+//! The driver steps the whole series through the handle of its first fault. Each fault keeps its own state and records,
+//! but the series decides when each one starts and ends.
 
 use std::collections::VecDeque;
 
@@ -15,11 +15,12 @@ use crate::{
     UnsyncedDataLoss, all_links,
 };
 
-/// The pseudo fault id used to hold all links between two rounds. It produces no records.
+/// The fault id for the injection that holds all traffic between two rounds. That injection is not in the schedule, and
+/// produces no records.
 const HOLD: u64 = u64::MAX - 2;
 
-/// A round stops waiting for an election, or for its first disk write, after this many acknowledged writes. Its quorum
-/// is evidently working, so the event was either missed or is not observable in this system.
+/// After this many acknowledged writes, a round that is still waiting for an election or a first disk write ends
+/// anyway. The cluster is evidently working, so the event was either missed or is not observable in this system.
 const SETTLED_WRITES: u64 = 3;
 
 /// One step in a series. Faults are identified by their index in the schedule.
@@ -56,11 +57,12 @@ pub(super) struct SeriesProgress {
     is_holding: bool,
     /// The view used to find this round's leader. Faults reuse it to avoid another poll.
     view: Option<ClusterView>,
-    /// The action that the round's partition requested after it started.
+    /// The wait or poll that the round's partition requested when it started, deferred until [`Task::WaitForEvent`].
     first_wait: NemesisAction,
     /// The action that heals the round's partition, deferred until all links are held.
     postponed_end: Option<NemesisAction>,
-    /// The latest alarm. A driver may be unable to cancel earlier ones.
+    /// The time and reason of the most recently requested alarm. A driver may be unable to cancel older alarms, so any
+    /// alarm that arrives before this time is ignored.
     alarm: (u64, WakeReason),
     /// The number of writes that were acknowledged in the current round.
     writes: u64,
@@ -236,7 +238,7 @@ impl SeriesProgress {
         input: Input,
         context: &mut Context<'_>,
     ) -> Option<NemesisAction> {
-        // The partition never started if it targets the leader and there was none.
+        // Skip the wait if the partition never started, which happens if it targets the leader and there was none.
         context.faults[position].in_force()?;
         let next = match input {
             Input::Start => {
@@ -296,7 +298,8 @@ fn tasks(series: &Series, first: usize, faults: &[TimedFault]) -> Vec<Task> {
     for round in &series.rounds {
         let partition = round.partition;
         tasks.push(Task::FollowLeader { partition, previous });
-        // Only a write in progress can be torn, which requires open links and a client request.
+        // Start torn-write faults last. Only a write in progress can be torn, and none can start until the links are
+        // released and the clients have sent requests.
         let (tearing, early): (Vec<usize>, Vec<usize>) =
             round.companions.iter().partition(|position| tears_a_write(&faults[**position].fault));
         tasks.extend(early.into_iter().map(Task::Begin));

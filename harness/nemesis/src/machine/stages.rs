@@ -1,4 +1,5 @@
-//! Delays the faults that follow a [`WaitCondition`] until their stage opens.
+//! Postpones faults until a [`WaitCondition`] is met. A *stage* is a fault with such a condition, plus all later faults
+//! up to the next condition. Its faults are *held* until the condition is met, which *opens* the stage.
 
 use super::progress::Progress;
 use super::{Input, NemesisAction, WakeReason};
@@ -86,11 +87,13 @@ impl Stages {
             Decision::Hold(NemesisAction::Wait(now_ns.saturating_add(wait_ns), WakeReason::Due))
         };
         if position != stage.first {
-            // No fault in a closed stage can be due until the gap has elapsed.
+            // Even if the stage opened right now, its faults would not be due until after the gap, so wait that long
+            // before checking again.
             return retry_after(stage.gap_ms.saturating_mul(NANOS_PER_MS).max(poll_interval_ns));
         }
         if !is_next {
-            // The previous stage has not opened yet, so at least its gap must still elapse.
+            // The previous stage has not opened yet, and this one cannot open until that stage's gap has elapsed, so
+            // wait that long before checking again.
             let earlier_gap_ms = self.0[index - 1].gap_ms;
             return retry_after(earlier_gap_ms.saturating_mul(NANOS_PER_MS).max(poll_interval_ns));
         }
@@ -188,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_opening_stage_is_retargeted() {
+    fn follow_leader_leaves_later_stages_unchanged() {
         let recovery = Some(WaitCondition::Recovery { limit_ms: 1_000 });
         let first = TimedFault { leader: Some(NodeId::new(1)), ..kill(0, 10, recovery) };
         let schedule = Schedule::new(3, None, vec![first, kill(20, 10, None), kill(40, 10, recovery)]);

@@ -235,7 +235,7 @@ fn heal_trigger_respects_its_node_and_delay() {
 }
 
 #[test]
-fn fault_heals_on_time_if_its_trigger_never_fires() {
+fn fault_heals_at_its_end_time_if_its_trigger_never_fires() {
     for trigger in [TimedFault::NEW_LEADER, "append", "election"] {
         let mut driver = Driver::new(pause_until(HealTrigger::at(NodeId::new(2), trigger)));
         assert_eq!(driver.set(2, "leader", 1).run_until(999).log, ["100 begin n1", "190 end n1"]);
@@ -245,7 +245,7 @@ fn fault_heals_on_time_if_its_trigger_never_fires() {
 }
 
 #[test]
-fn successor_in_the_first_poll_heals_the_fault() {
+fn leader_elected_before_the_first_poll_heals_the_fault() {
     let until = HealTrigger::new(TimedFault::NEW_LEADER);
     let mut driver = Driver::new(pause_until(until));
     let before = driver.set(1, "leader", 1).view.clone();

@@ -9,8 +9,8 @@ use super::Cluster;
 use super::cluster::without;
 use crate::{CutMode, Fault, Link, Partition, PartitionShape, TimedFault};
 
-/// The longest faults can last at least this long, in milliseconds, because sessions and leases outlast many short
-/// elections.
+/// A lower limit on the maximum fault duration, in milliseconds. Even if the election timeout is short, some faults
+/// must last long enough for sessions and leases to expire.
 pub const MIN_LONGEST_MS: u64 = 6_000;
 
 /// A time interval within the load phase.
@@ -39,7 +39,7 @@ impl Span {
     }
 }
 
-/// Accumulates the faults for one burst of moves.
+/// Accumulates the faults for one *burst*: a sequence of consecutive *steps*, in each of which one or more moves run.
 pub struct MoveBuilder<'a> {
     pub cluster: &'a Cluster,
     pub rng: ChaCha8Rng,
@@ -47,11 +47,11 @@ pub struct MoveBuilder<'a> {
     fixed_actor: Option<NodeId>,
     /// A node that is often chosen as the actor, so that several moves hit the same node.
     focus: NodeId,
-    /// The probable leader.
+    /// The node that is expected to be the leader at this point in the burst, or `None` if it is unknown.
     pub leader: Option<NodeId>,
-    /// The node that this step's moves will elect, if they last long enough.
+    /// The only node that can be elected during the current step, if one of the step's moves ensures that.
     pub(super) favourite: Option<NodeId>,
-    /// Whether partitions hold or discard messages.
+    /// Whether this burst's partitions hold messages or reset connections.
     mode: CutMode,
     faults: Vec<TimedFault>,
 }
@@ -94,7 +94,7 @@ impl<'a> MoveBuilder<'a> {
     /// Samples a step duration: shorter than an election, long enough for one, or longer than most timeouts.
     pub fn length_ms(&mut self) -> u64 {
         let election_ms = self.cluster.election_ms;
-        // Non-voting nodes usually hold sessions, which only expire during long faults.
+        // Use more long steps if there are non-voting nodes: they usually hold sessions, which are slow to expire.
         let long_share = if self.cluster.non_voters().is_empty() { 0.04 } else { 0.2 };
         let sampled: f64 = self.rng.random();
         if sampled < 0.25 {
@@ -132,14 +132,15 @@ impl<'a> MoveBuilder<'a> {
         if voters.contains(&actor) { Some(actor) } else { self.one_of(voters) }
     }
 
-    /// Randomly decides whether a move targets the leader by role, which is only needed if the leader is unknown.
+    /// Randomly decides whether a move targets whichever node is the leader at run time, instead of the actor. Always
+    /// false if the leader is already known, because the actor can then be the leader itself.
     pub(super) fn targets_leader_role(&mut self) -> bool {
         let is_unknown =
             self.leader.is_none() && self.fixed_actor.is_none() && !self.cluster.voters.is_empty();
         is_unknown && self.rng.random_bool(0.35)
     }
 
-    /// Samples a trigger that marks a protocol step, such as an election or a restart.
+    /// Samples a trigger that fires at a protocol event, such as an election or a restart.
     pub(super) fn step_trigger(&mut self) -> &'a str {
         let mut names = vec![TimedFault::NEW_LEADER];
         names.extend(

@@ -21,13 +21,13 @@ impl MoveBuilder<'_> {
         let reign_ms = self.log_between(self.cluster.percent(3), self.cluster.percent(60));
         let until = HealTrigger::new(TimedFault::NEW_LEADER);
 
-        // At first the leader still receives forwarded requests, which lengthen its log.
+        // At first, cut only the leader's outgoing links, so that forwarded requests still lengthen its log.
         let cut_ms = span.start_ms + self.cluster.percent(80);
         self.block(span.start_ms..cut_ms + self.cluster.percent(10), one_way(&[leader], &followers));
         let isolated = Span { start_ms: cut_ms, length_ms: span.length_ms * 2 / 3 };
         let timed = isolated.with(cut(both_ways(&[leader], &followers), CutMode::Reject));
-        // If the target has no leader, the faults that wait for an election are dropped, and only the first cut
-        // remains.
+        // This cut and the next depend on an election. For a leaderless target, both are filtered out later, which
+        // leaves only the one-way cut above.
         self.add(timed.until(HealTrigger { delay_ms: reign_ms + self.cluster.percent(20), ..until.clone() }));
 
         let successor = Partition { shape: PartitionShape::Leader, ..cut(Vec::new(), CutMode::Reject) };
@@ -43,7 +43,8 @@ impl MoveBuilder<'_> {
         let slow = Bandwidth { links: links.clone(), bytes_per_s: TRANSFER_RATE, jam_ms: 0 };
         self.add(Span::between(return_ms, span.end_ms()).with(slow));
 
-        // Senders back off from an unreachable peer, so the transfer may begin late.
+        // Interrupt well after the follower returns: senders back off from an unreachable peer, so the transfer may
+        // begin late.
         let length_ms = self.cluster.percent(20);
         let break_ms = return_ms + self.rng.random_range(span.length_ms / 4..=span.length_ms * 9 / 20);
         if self.rng.random() {
@@ -61,7 +62,7 @@ impl MoveBuilder<'_> {
             self.add(span.with(Kill { targets: Targets::Nodes(nodes.to_vec()) }));
         } else {
             self.lose_messages(span, nodes);
-            // A paused node starts no elections, so its return does not depose the leader.
+            // Sometimes also pause the nodes, so that they start no elections and do not depose the leader on return.
             if self.rng.random() {
                 self.add(span.with(Pause::new(Targets::Nodes(nodes.to_vec()))));
             }

@@ -5,11 +5,12 @@ use ordalia_node::{NodeGroup, NodeId};
 use crate::system::timing::ELECTION_MS;
 use crate::{AllowedFaults, ClusterUnderTest, SystemTiming, TimedFault};
 
-/// The bounds on the election timeout, in milliseconds. They keep its fractions above zero and its multiples from
-/// overflowing.
+/// The election timeout is clamped to these bounds, in milliseconds, so that durations derived from it neither round to
+/// zero nor overflow.
 const MIN_ELECTION_MS: u128 = 30;
 const MAX_ELECTION_MS: u128 = 3_600_000;
-/// A leaderless external system fails over instantly, but faults that last a few milliseconds would test nothing.
+/// A higher minimum for external systems. A leaderless one fails over instantly, but scaling its faults down to a few
+/// milliseconds would test nothing.
 const MIN_EXTERNAL_ELECTION_MS: u128 = 120;
 
 /// A test's nodes, and the faults that they tolerate.
@@ -22,7 +23,7 @@ pub struct Cluster {
     pub voters: Vec<NodeId>,
     /// The election timeout in milliseconds, to which most fault durations are scaled.
     pub election_ms: u64,
-    /// The time that a restarted node needs to recover, or 0 if unknown.
+    /// The time in milliseconds that a restarted node needs to recover, or 0 if unknown.
     pub recovery_ms: u64,
     /// True if the system is known to continue without its leader.
     pub fails_over: bool,
@@ -78,7 +79,8 @@ impl Cluster {
         self.triggers.iter().any(|trigger| trigger == name)
     }
 
-    /// Returns the leader that a burst's first moves assume. The engine swaps it with the actual leader.
+    /// Returns the node that a burst's first moves assume to be the leader. At run time, the nemesis swaps it with the
+    /// actual leader in the burst's faults.
     pub fn assumed_leader(&self) -> Option<NodeId> {
         self.voters.first().copied()
     }

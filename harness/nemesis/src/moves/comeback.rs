@@ -5,11 +5,11 @@
 //! 1. The *leader* is elected.
 //! 2. It replicates entries to a minority, the *holders*. Meanwhile, the *voters* elect a *rival*, which
 //!    overwrites those entries in the leader's log and is then isolated.
-//! 3. The voters re-elect the leader, and the holders' responses from its earlier term are redelivered. Some
-//!    voters are immediately cut off, so its new entries have a majority only if it counts the holders.
-//! 4. The nodes that lack those entries elect another leader, whose clients do not see them.
+//! 3. The voters re-elect the leader, and the holders' responses from its earlier term are redelivered. Some voters are
+//!    immediately cut off, so the leader can commit new entries only by wrongly counting the holders.
+//! 4. The nodes that lack the new entries elect another leader, so clients observe that those entries are lost.
 //!
-//! As in [Figure 8](super::figure_8), only the hub of a star can be elected in each step.
+//! As in [Figure 8](super::figure_8), each step cuts links so that only the intended node can be elected.
 
 use rand::RngExt;
 
@@ -19,7 +19,7 @@ use crate::{HealTrigger, Replay, TimedFault, both_ways, one_way};
 impl MoveBuilder<'_> {
     pub(super) fn comeback(&mut self, span: Span) {
         let order = self.voters_from_leader();
-        // In a smaller cluster, the leader and one holder would not leave a majority behind.
+        // Fall back to Figure 8 if the cluster is too small for the leader and a holder to be a minority.
         if order.len() < 5 {
             return self.figure_8(span);
         }

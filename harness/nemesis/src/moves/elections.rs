@@ -25,12 +25,13 @@ impl MoveBuilder<'_> {
         let first = Span { length_ms: span.length_ms / 2, ..span };
         self.add(first.with(cut.clone()).until(until.clone()));
 
-        // The first successor replicates nothing.
+        // Cut off the first successor as soon as it is elected, so that it replicates nothing.
         let waiting = Span::between(span.start_ms + 1, span.end_ms());
         self.add(waiting.with(cut.clone()).on(TimedFault::NEW_LEADER, 0).until(until.clone()));
 
-        // The old leader has the longest log, so it tends to be re-elected. Give it a few round trips to replicate part
-        // of that log. If its identity is unknown, start waiting once the successor has probably been elected.
+        // The second successor tends to be the original leader, which has the longest log. Give it a few round trips to
+        // replicate part of that log before cutting it off. If the original leader is unknown, the trigger cannot name
+        // it, so skip the first election by starting to wait later.
         let waiting = if self.leader.is_some() {
             waiting
         } else {
@@ -52,8 +53,9 @@ impl MoveBuilder<'_> {
         let (left, right) = sides.split_at(sides.len() / 2);
         self.cut(span, PartitionShape::Bridge, both_ways(left, right));
 
-        // Both sides start their election timers together, ahead of the voter. The voter's responses are delayed, so
-        // the second vote request reaches it before any message from the winner.
+        // Restart both sides together and the voter later, so that the sides time out first and campaign
+        // simultaneously. Delay the voter's responses, so that the second vote request reaches it before any message
+        // from the winner.
         let half_ms = self.cluster.election_ms / 2;
         let delay_ms = self.cluster.election_ms * 9 / 10;
         let slow = Span::between(span.start_ms + half_ms, span.end_ms());

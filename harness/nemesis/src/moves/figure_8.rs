@@ -7,14 +7,16 @@
 //!    off before it can replicate it.
 //! 3. The holders and the *adopters* re-elect the first leader. The adopters now receive the entry too, so a majority
 //!    has it. The holders must not receive any entry from the new term, or they would not vote for the second leader.
-//! 4. The holders and the *others* re-elect the second leader, because its last entry has a later term than theirs. It
-//!    overwrites the entry on all of them.
-//!    theirs. It overwrites the entry on all of them.
+//! 4. The holders and the remaining nodes, the *others*, re-elect the second leader, because its last entry has a later
+//!    term than theirs. It overwrites the entry on all of them.
 //!
 //! In each step, only the hub of a star partition can reach a majority, so only it can be elected. Some links must be
-//! cut between an election and the new leader's first entry. Those faults wait for the election, and link delays give
-//! them time to start. Each step allows for the slowest election, assuming timeouts of up to twice the minimum. The
-//! constants are percentages of that minimum.
+//! cut between an election and the arrival of the new leader's first entry. Those cuts are triggered by the election,
+//! and the links are delayed so that the cuts take effect in time.
+//!
+//! The constants are percentages of the minimum election timeout. They are not round numbers because they were chosen
+//! in milliseconds, for the default timeout of 300 ms. Each step allows for the slowest election: a timeout of twice
+//! the minimum (200%), plus up to 40% per delayed message. The rest is a safety margin.
 
 use ordalia_node::NodeId;
 use rand::RngExt;
@@ -22,13 +24,14 @@ use rand::RngExt;
 use super::{MoveBuilder, Span};
 use crate::{both_ways, one_way};
 
-/// How much longer the second leader hears from the first than its voters do. They vote only for a node whose log is at
-/// least as complete as their own.
+/// How much longer the second leader stays connected to the first leader than its voters do (80 ms by default). This
+/// keeps its log at least as complete as theirs, without which they would not vote for it.
 const HEAD_START: u64 = 27;
-/// Time until the second leader is elected: its head start, the maximum timeout, and two slow replies.
+/// The time allowed for electing the second leader (1,030 ms by default): its head start (27), the maximum timeout
+/// (200), two delayed messages (80), and a margin.
 const SECOND_ELECTION: u64 = 343;
-/// Time until the first leader is re-elected and has the adopters' responses: one election, plus four delayed messages
-/// to or from the holders.
+/// The time allowed for re-electing the first leader and replicating its entry to the adopters (1,450 ms by default):
+/// the maximum timeout (200), four delayed messages to or from the holders (160), and a margin.
 const REELECTION: u64 = 483;
 
 /// The part that each node plays. See the module documentation.
@@ -41,8 +44,8 @@ struct NodeRoles {
 }
 
 impl NodeRoles {
-    /// Assigns roles to the nodes in this order. Returns `None` for six nodes or fewer than five, where the second
-    /// leader could not regain a majority.
+    /// Assigns roles to the nodes in this order. Returns `None` if there are fewer than five nodes, which leaves no
+    /// holders, or exactly six, where the second leader could not regain a majority.
     fn new(order: &[NodeId]) -> Option<Self> {
         let count = order.len();
         let quorum = order.len() / 2 + 1;
@@ -70,6 +73,7 @@ impl MoveBuilder<'_> {
         match NodeRoles::new(&self.voters_from_leader()) {
             Some(roles) => self.exact_figure_8(span, &roles),
             None => {
+                // The exact scenario is impossible at this cluster size, so approximate it with short-lived leaders.
                 self.latency(span);
                 self.succession(span);
             }
@@ -80,10 +84,13 @@ impl MoveBuilder<'_> {
         let NodeRoles { first_leader, holders, adopters, others, second_leader } = roles;
         let first_leader = &[*first_leader];
         let second_leader = &[*second_leader];
+        // Steps 2, 3 and 4 start at these times. Step 1 is the normal replication that precedes the first cut.
         let second_ms = span.start_ms;
         let third_ms = second_ms + self.cluster.percent(SECOND_ELECTION);
         let overwrite_ms = third_ms + self.cluster.percent(REELECTION);
         let end_ms = span.end_ms();
+        // The link delay (100 to 120 ms by default) leaves time to cut a link while a message is in flight. A round
+        // trip takes at most 80% of the timeout, so an election can still complete.
         let delay_ms = self.cluster.percent(self.rng.random_range(33..=40));
 
         let minority = join(&[first_leader, holders]);
@@ -95,15 +102,15 @@ impl MoveBuilder<'_> {
         );
         self.star(second_ms..third_ms, &electors);
         self.delay(second_ms..third_ms, delay_ms, one_way(second_leader, adopters));
-        // The adopters have voted, and the second leader's first entry is in flight to them.
+        // Cut these links as soon as the second leader is elected, while its first entry is still in flight.
         self.block_after_election(second_ms..end_ms, 0, one_way(second_leader, adopters));
 
         let majority = join(&[&minority, adopters]);
         self.block(third_ms..overwrite_ms, both_ways(&join(&[others, second_leader]), &majority));
         self.star(third_ms..overwrite_ms, &join(&[holders, adopters]));
         self.delay(third_ms..overwrite_ms, delay_ms, both_ways(first_leader, holders));
-        // The first leader needs one delay to find where the holders' logs match its own. After three delays, they
-        // would have its next entries.
+        // The first leader's first message, which finds where the holders' logs match its own, arrives after one delay.
+        // Its next entries would be sent after two delays and arrive after three, so cut the links after 1.5.
         self.block_after_election(third_ms..end_ms, delay_ms * 3 / 2, one_way(first_leader, holders));
 
         let majority = join(&[holders, others, second_leader]);
@@ -157,6 +164,7 @@ mod tests {
         for nodes in [5, 7, 8, 9] {
             let schedule = figure_8(nodes);
             let at_ms = schedule.faults[0].at_ms;
+            // The first fault elects the first leader. With a 300 ms election timeout, one percent is 3 ms.
             let steps = [0, schedule.faults[0].for_ms, 3 * SECOND_ELECTION, 3 * REELECTION];
             let mut middle_ms = at_ms + 500;
             let elected = steps.map(|step_ms| {

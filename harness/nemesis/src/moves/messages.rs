@@ -9,7 +9,8 @@ use crate::{
     both_ways, one_way,
 };
 
-/// The message types to hold, indexed by first appearance on a link. Most links carry only two types.
+/// The message types to hold, numbered in order of first appearance on a link. Types 0 and 1 are listed twice to make
+/// them more likely, because most links carry only two types.
 const HELD_TYPES: [u8; 6] = [0, 0, 1, 1, 2, 3];
 
 impl MoveBuilder<'_> {
@@ -92,7 +93,8 @@ impl MoveBuilder<'_> {
 
     pub(super) fn replay_at_step(&mut self, span: Span) {
         let trigger = self.step_trigger();
-        // A link captures only its first few messages, so starting at a trigger captures that protocol step's messages.
+        // A link captures only its first few messages. Sometimes start at a trigger, to capture the messages around
+        // that event.
         let begins_at = if self.rng.random() { Some(self.step_trigger()) } else { None };
         let span = Span { length_ms: span.length_ms + self.cluster.election_ms * 2, ..span };
         let delay_ms = if self.rng.random() { 0 } else { self.log_between(1, self.cluster.election_ms / 2) };
@@ -115,7 +117,7 @@ impl MoveBuilder<'_> {
         let actor = self.actor();
         let links = self.links_of(actor);
 
-        // Starting early also captures messages from the previous step.
+        // Sometimes start early, to also capture messages from the previous step.
         let early_ms = if self.rng.random() { self.log_between(1, self.cluster.election_ms) } else { 0 };
         let copying = Span::between(span.start_ms.saturating_sub(early_ms), span.end_ms());
         let timed = copying.with(Replay { links, probability: 1.0 });

@@ -26,45 +26,49 @@ pub(crate) use single::SingleFaults;
 /// [`MoveBuilder`] selects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Move {
-    /// The actor restarts so quickly that it stays in its term.
+    /// The actor is killed, and restarts before the other nodes can start an election.
     Restart,
     /// The actor is killed.
     Kill,
-    /// The actor crashes between two of its next writes or messages.
+    /// The actor crashes after a few more writes or messages, possibly in the middle of handling an event.
     Crash,
     /// The actor restarts several times in a row.
     Flicker,
-    /// When a node takes a protocol step, either that node or the leader is killed.
+    /// Waits for a protocol event, such as an election or a restart, and then kills either the node at which it
+    /// occurred or the leader.
     KillAtStep,
-    /// The actor restarts. A node that fires a target-defined trigger in the meantime is killed or, in a built-in
-    /// target, sometimes paused.
+    /// Restarts the actor to provoke one of the target's own triggers, and kills the node that fires it. In a built-in
+    /// target, that node is sometimes paused instead.
     AtTrigger,
     /// The actor is paused.
     Pause,
-    /// The leader is paused. When it resumes, it receives client requests before peer messages.
+    /// The leader is cut off and paused. When it resumes, it handles the queued client requests before the peer
+    /// messages that would tell it about a successor.
     Freeze,
-    /// The next leader fails within its first few messages.
+    /// The next leader to be elected is killed or cut off within its first few messages.
     Depose,
     /// Members are removed, and later added back.
     Remove,
 
     /// All nodes lose power, or sometimes only a random subset.
     Blackout,
-    /// All nodes lose power; the actor does so slightly later, and restarts last.
+    /// All nodes lose power. The actor stays up slightly longer than the others, and restarts last.
     Stagger,
-    /// Each node crashes at its next rare file operations.
+    /// Each node crashes at an infrequent file operation, such as a rename.
     CrashAtRarePoints,
     /// The actor is killed, and crashes again while it recovers or catches up.
     CrashInRecovery,
 
     /// The leader is cut off.
     CutLeader,
-    /// Two sides campaign at once, and the only node that reaches both crashes just after its vote.
+    /// The voters are split into two sides that campaign simultaneously. Only the actor reaches both. It crashes just
+    /// after voting for one side, so it may also vote for the other if it forgets its vote.
     SplitVote,
 
-    /// The largest minority is cut off.
+    /// Half of the voters, rounded down, are cut off from the others.
     Split,
-    /// The actor's incoming messages are held. It then receives the backlog, but its outgoing messages are held.
+    /// A one-way cut changes direction. First the actor's incoming messages are held. Then it receives them, but its
+    /// outgoing messages are held, including its responses to that backlog.
     Reverse,
     /// The actor is cut off.
     Isolate,
@@ -76,17 +80,21 @@ pub enum Move {
     CutLink,
     /// Non-voting nodes are cut off from the voters.
     CutNonVoters,
-    /// Non-voting nodes can reach only a deposed leader, which is slow to notice that it was replaced.
+    /// The leader and the non-voting nodes can no longer send to the other voters. Responses to the leader are delayed
+    /// more and more beforehand, so that it is slow to notice that it has been replaced.
     Strand,
-    /// Only the actor reaches a majority.
+    /// Links are cut so that only the actor reaches a majority, and no other node can be elected.
     Elect,
-    /// A bare majority that excludes the leader stays connected, so it needs the actor's vote.
+    /// The actor and just enough voters for a majority are cut off from the rest, including the leader. They can elect
+    /// a new leader only with the actor's vote.
     Decide,
     /// The actor and the leader are cut off together.
     WithLeader,
-    /// The leader needs the actor to commit, and then the actor switches sides.
+    /// Two successive majorities overlap only in the actor: it completes the leader's quorum, then joins the other side
+    /// of the partition.
     Pivot,
-    /// The actor is cut off from the leader. Once a successor is elected, the old leader is cut off from all voters.
+    /// A minority that includes the actor loses its links to the leader, but can still campaign among the other voters.
+    /// Once a successor is elected, the old leader is cut off from all voters.
     Challenge,
 
     /// All links have a constant latency, which widens the windows between the steps of a protocol.
@@ -95,36 +103,40 @@ pub enum Move {
     Lag,
     /// All messages get a random delay, so that two nodes can campaign simultaneously.
     Slow,
-    /// The leader's messages stop getting through, and its last responses arrive late.
+    /// Messages to the leader are delayed, and then its outgoing links are cut. It therefore keeps receiving old
+    /// responses after its followers have stopped hearing from it.
     Stale,
-    /// The actor sends a message, and receives no responses from then on.
+    /// The actor's incoming links are cut, if possible just after it sends a message, so that no response arrives.
     Unanswered,
     /// Messages of one type are held.
     Hold,
-    /// Messages arrive twice.
+    /// Messages arrive twice, usually only on the actor's links.
     Duplicate,
-    /// Messages are redelivered much later, possibly once the actor is the leader or has restarted.
+    /// Messages are captured and redelivered much later, sometimes at the moment when the actor becomes the leader or
+    /// restarts.
     Replay,
     /// All messages arrive twice.
     DuplicateAll,
-    /// Each voter receives old messages again when it takes a protocol step.
+    /// Old messages are redelivered to each voter just after a protocol event occurs there, such as its election or
+    /// restart.
     ReplayAtStep,
-    /// Half of the messages are lost.
+    /// Half of the messages are lost, usually only on the actor's links.
     Loss,
 
-    /// Steps of up to three random moves each.
+    /// A sequence of steps, each of which runs up to three randomly chosen moves concurrently.
     Random,
-    /// An entry of an old term reaches a majority, and is then overwritten.
+    /// An entry from an old term reaches a majority, and is then overwritten (Figure 8 of the Raft paper).
     Figure8,
     /// A deposed leader is re-elected, and receives responses from its earlier term.
     Comeback,
     /// An isolated leader is asked to remove all other members.
     LoneLeader,
-    /// Two leaders in a row each remove a different member.
+    /// Two successive leaders each remove a different member, the second without knowing about the first change.
     CompetingChanges,
-    /// A member restarts, and then reaches only nodes that were removed.
+    /// Some members are removed. A remaining member then restarts, and can reach only the removed nodes.
     RestartedMember,
-    /// The leader builds up an uncommitted log, and returns when its successor has committed a little and is cut off.
+    /// The leader is cut off, and accumulates entries that it cannot commit. Shortly after a successor is elected, the
+    /// successor is cut off in turn, and the old leader rejoins with its conflicting log.
     Overtake,
     /// A follower that is far behind catches up over a slow link, and the transfer is interrupted.
     InterruptTransfer,

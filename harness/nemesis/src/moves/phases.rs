@@ -9,8 +9,8 @@ use crate::{CutMode, Delay, Fault, FaultKind, Link, Partition, PartitionShape, T
 
 /// Phases overlap by this percentage of the election timeout, so that no held message is delivered between them.
 const OVERLAP: u64 = 7;
-/// The time until a star's hub becomes the leader, as a percentage of the election timeout. The old leader steps down
-/// after the maximum timeout, and the election takes another.
+/// The time allowed for the hub of a star partition to become the leader, as a percentage of the election timeout. The
+/// old leader may take the maximum timeout (200%) to step down, and the election may take as long again.
 const STAR_ELECTION: u64 = 500;
 
 impl MoveBuilder<'_> {
@@ -29,7 +29,8 @@ impl MoveBuilder<'_> {
         end_ms
     }
 
-    /// Cuts the links among these nodes, so that only a node outside them reaches them all.
+    /// Creates a star partition by cutting all links among `nodes`. Only a node outside that list, the *hub*, can still
+    /// reach them all.
     pub(super) fn star(&mut self, time: Range<u64>, nodes: &[NodeId]) {
         let cut = Partition { shape: PartitionShape::Star, ..cut(all_links(nodes), CutMode::Drop) };
         self.add(self.phase(time, cut));

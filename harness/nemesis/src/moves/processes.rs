@@ -68,7 +68,8 @@ impl MoveBuilder<'_> {
         self.kill(Span { length_ms: span.length_ms / 2, ..span });
 
         let targets = Targets::Role(Role::Trigger);
-        // Never pause an external system: its test has only a few of these faults, and a pause would not test recovery.
+        // Always kill the nodes of an external system instead of pausing them. Its tests have time for only a few of
+        // these faults, so each one should exercise crash recovery.
         let allowed = &self.cluster.allowed;
         let pauses = !allowed.capabilities.is_external
             && allowed.claimed.contains(&FaultKind::Pause)
@@ -116,7 +117,7 @@ impl MoveBuilder<'_> {
         } else {
             Kill { targets: Targets::Role(Role::Leader) }.into()
         };
-        // The fault waits for the election, which may take longer than the step.
+        // Allow extra time, because the fault waits for an election, which may take longer than `span`.
         let length_ms = span.length_ms + election_ms * 3;
         let delay_ms = self.log_between(1, election_ms / 3) - 1;
         self.add(Span { length_ms, ..span }.with(fault).on(TimedFault::NEW_LEADER, delay_ms));
@@ -126,7 +127,7 @@ impl MoveBuilder<'_> {
         let Some(actor) = self.voter() else { return };
         let voters = &self.cluster.voters;
 
-        // The actor either leaves first or does not leave at all.
+        // Half of the time, remove the actor first. Otherwise, remove only other voters.
         let mut removed = without(voters, &[actor]);
         removed.shuffle(&mut self.rng);
         if self.rng.random() {

@@ -54,7 +54,7 @@ impl MoveBuilder<'_> {
         let actor = self.actor();
         let others = self.others(actor);
         let turn_ms = span.start_ms + self.rng.random_range(span.length_ms / 6..=span.length_ms * 2 / 5);
-        // The cuts overlap and hold their messages, so that the actor's responses to its backlog cannot escape.
+        // Overlap the two cuts by 5 ms, so that the outgoing links are already cut when the actor receives its backlog.
         let deaf = (Span::between(span.start_ms, turn_ms + 5), one_way(&others, &[actor]));
         let mute = (Span::between(turn_ms, span.end_ms()), one_way(&[actor], &others));
         for (span, links) in [deaf, mute] {
@@ -123,7 +123,7 @@ impl MoveBuilder<'_> {
             start_ms += self.cluster.election_ms;
         }
 
-        // The cut must outlast the non-voters' sessions.
+        // Make the cut long enough for the non-voters' sessions to expire.
         let mut stranded = self.cluster.non_voters();
         stranded.push(leader);
         let length_ms = self.log_between(MIN_LONGEST_MS / 3, MIN_LONGEST_MS);
@@ -141,7 +141,7 @@ impl MoveBuilder<'_> {
         let Some(actor) = self.voter() else { return };
         let majority = self.majority_with(actor);
         self.split_voters(span, &majority);
-        // Half of the time, the actor cannot win and must vote for another node.
+        // Half of the time, ensure that only another node can win, so that the actor has to vote for it.
         if majority.len() > 2 && self.rng.random() {
             self.favour(span, &majority, majority[1]);
         }
@@ -162,7 +162,8 @@ impl MoveBuilder<'_> {
         }
     }
 
-    /// The leader keeps a bare majority, so it may still consider itself the leader after the actor is elected.
+    /// Cuts the leader off from a minority that includes the actor, and from all voters once a successor is elected.
+    /// The leader keeps a bare majority until then, so it has no reason to step down.
     pub(super) fn challenge(&mut self, span: Span) {
         let Some(mut challenger) = self.voter() else { return };
         let Some(leader) = self.leader.or_else(|| self.voter()) else { return };
@@ -187,8 +188,8 @@ impl MoveBuilder<'_> {
         self.add(cut_off(PartitionShape::One, &followers).on(TimedFault::NEW_LEADER, 0));
     }
 
-    /// Forms two consecutive majorities that share only the actor. Everything that the first committed then depends on
-    /// what the actor tells the second.
+    /// Forms two consecutive majorities that share only the actor. The second majority can then learn what the first
+    /// one committed only from the actor.
     pub(super) fn pivot(&mut self, span: Span) {
         let election_ms = self.cluster.election_ms;
         let Some(actor) = self.voter() else { return };
@@ -203,7 +204,8 @@ impl MoveBuilder<'_> {
         let mut first_side = rest;
         first_side.push(leader);
 
-        // The first majority commits either before this step or during it.
+        // Sometimes form the first majority before `span` starts, so that the actor can switch sides right at the
+        // start.
         let is_early = self.rng.random();
         let early_ms = if is_early { self.log_between(election_ms / 3, election_ms) } else { 0 };
         let start_ms = span.start_ms.saturating_sub(early_ms);
@@ -218,7 +220,7 @@ impl MoveBuilder<'_> {
             (Span::between(switch_ms, span.end_ms()), both_ways(&[pivot], &first_side)),
         ];
         for (span, links) in cuts {
-            // Reset the connections, because held messages would repair the second side.
+            // Reset the connections, because delivering held messages would let the second side catch up.
             self.add(span.with(Partition {
                 shape: PartitionShape::Minority,
                 links,

@@ -42,7 +42,7 @@ const RANDOM: &[(Move, u32)] = &[
     (Move::Reverse, 2),
 ];
 
-/// The moves that may last through all steps.
+/// The moves that may also run in the background, from the first step to the last.
 const BACKGROUND: &[Move] = &[Move::ReplayAtStep, Move::DuplicateAll, Move::Slow];
 
 impl MoveBuilder<'_> {
@@ -80,7 +80,7 @@ impl MoveBuilder<'_> {
         if self.rng.random_ratio(1, 4) {
             start_ms += self.rng.random_range(0..=step.length_ms.min(2 * self.cluster.election_ms));
         }
-        // Without an overlap, held messages would be delivered between two steps.
+        // Overlap the next step by at least 1 ms, so that held messages are not released in the gap.
         let overlap_ms = if self.rng.random_ratio(1, 4) { self.length_ms() } else { 1 };
         Span::between(start_ms, step.end_ms() + overlap_ms)
     }

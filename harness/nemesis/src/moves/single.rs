@@ -70,8 +70,8 @@ impl<'a> SingleFaults<'a> {
         }
     }
 
-    /// Samples a fault from this row. Variants that damage nodes permanently are withdrawn before they can affect a
-    /// majority.
+    /// Samples a fault from this row. Variants that damage nodes permanently are removed from the table once another
+    /// such fault could affect a majority.
     fn sample_fault(&mut self, kind: FaultKind, row: TableRow) -> Fault {
         let info = kind.info();
         let is_lasting = info.variants.iter().any(|variant| variant.name == row.variant && variant.lasting);

@@ -1,9 +1,11 @@
 //! [Moves](super::Move) that change the membership during a partition.
 //!
-//! A change is safe only if two sides can never both have a majority, whichever configuration each one uses. Each move
-//! partitions the cluster so that both sides do if a particular rule is broken (Ongaro's dissertation, chapter 4). As
-//! in [Figure 8](super::figure_8), the intended leader is the hub of a star partition, and each step allows for the
-//! slowest election, assuming timeouts of up to twice the minimum. The constants are percentages of that minimum.
+//! A membership change is safe only if the two sides of a partition can never both have a majority, whichever
+//! configuration each one uses. Each move targets one safety rule from chapter 4 of Ongaro's dissertation: if the
+//! system breaks that rule, both sides get a majority.
+//!
+//! As in [Figure 8](super::figure_8), links are cut so that only the intended node can be elected. The constants are
+//! percentages of the minimum election timeout, and allow for timeouts of up to twice that minimum.
 
 use ordalia_node::NodeId;
 
@@ -12,13 +14,15 @@ use crate::{Kill, Membership, Targets, both_ways, one_way};
 
 /// Time for a healthy leader to remove some nodes.
 const REMOVAL: u64 = 100;
-/// How much longer the second leader hears from the first than its voters do, so that its log is complete.
+/// How much longer the second leader stays connected to the first leader than its voters do. This keeps its log at
+/// least as complete as theirs.
 const HEAD_START: u64 = 27;
 /// How long an isolated leader still receives messages, so that any node can forward a change to it.
 const FORWARD: u64 = 40;
 /// The delay on a new leader's first entry, which leaves time to cut the link.
 const TRANSIT: u64 = 37;
-/// Time until the second leader is elected: its head start, the maximum timeout, and two slow replies.
+/// The time allowed for electing the second leader: its head start, the maximum timeout, two delayed messages, and a
+/// margin.
 const SECOND_ELECTION: u64 = 367;
 /// Time for both sides to have a leader, and for clients to use both.
 const SPLIT: u64 = 567;
@@ -40,9 +44,10 @@ impl MoveBuilder<'_> {
 
     /// Two consecutive leaders each remove a different one of four members (Ongaro, raft-dev, July 2015).
     ///
-    /// The first leader removes the follower, but is cut off. The voter and the follower elect the second leader, which
-    /// removes the first. If it does so before committing an entry from its own term, it needs only the follower.
-    /// Meanwhile, the first leader and the voter form a majority of the first leader's configuration.
+    /// The members are two leaders, `first` and `second`, plus `voter` and `follower`. `first` starts to remove
+    /// `follower`, but is cut off. `voter` and `follower` then elect `second`, which removes `first`. If `second` does
+    /// so before committing an entry from its own term, it needs only `follower` for a majority. Meanwhile, `first` and
+    /// `voter` form a majority of the configuration that `first` uses.
     pub(super) fn competing_changes(&mut self, span: Span) {
         let [first, second, voter, follower, ref rest @ ..] = self.voters_from_leader()[..] else {
             return self.lone_leader(span);
@@ -66,7 +71,7 @@ impl MoveBuilder<'_> {
     }
 
     /// A member restarts, and can then reach only removed nodes. Together they are a majority of the initial
-    /// configuration, so the member must not revert to it.
+    /// configuration, so they can elect a second leader if the member reverts to that configuration.
     pub(super) fn restarted_member(&mut self, span: Span) {
         let order = self.voters_from_leader();
         if order.len() < 5 {
@@ -74,7 +79,7 @@ impl MoveBuilder<'_> {
         }
         let (others, side) = order.split_at((order.len() - 1) / 2);
         let (member, removed) = side.split_at(1);
-        // Leave time before the cut for the change to reach the member's snapshot.
+        // Delay the cut and the restart, so that the member has time to include the removals in a snapshot.
         let cut_ms = span.start_ms + self.cluster.percent(REMOVAL + SECOND_ELECTION);
         self.remove_each(span, removed);
         self.block(cut_ms..span.end_ms(), both_ways(side, others));

@@ -15,11 +15,11 @@ const LOSSES: [UnsyncedDataLoss; 5] = [
     UnsyncedDataLoss::Torn,
     UnsyncedDataLoss::Suffix,
 ];
-/// In a staggered power loss, how long the last node outlives the others, in milliseconds. It uses that time to
-/// acknowledge the writes that they confirmed.
+/// In a staggered power loss, how much longer the last node stays up than the others, in milliseconds. This gives it
+/// time to acknowledge writes to clients that the other nodes confirmed but may have lost.
 const STAGGER_MS: u64 = 80;
-/// The exclusive upper bound on the rare crash points skipped before a crash. Replacing two files takes about this
-/// many.
+/// A node passes fewer than this many [rare crash points](CrashPoint::Rare) before it crashes. Replacing two files
+/// involves about this many, so the crash can land anywhere in that sequence.
 const RARE_POINTS: u64 = 10;
 
 impl MoveBuilder<'_> {
@@ -75,12 +75,12 @@ impl MoveBuilder<'_> {
                 .with(Kill { targets: Targets::Nodes(vec![actor]) }),
         );
         let after = self.rng.random_range(0..RARE_POINTS / 2);
-        // Without a specific crash point, the node is killed eventually even if it stores nothing.
+        // Name no crash point, so that the node is killed eventually even if it performs no file operations.
         self.crash_at(span, actor, None, after);
     }
 
-    /// Crashes a node, sometimes with a power loss if the target tolerates one. Built-in nodes ignore `point` and only
-    /// count effects.
+    /// Crashes a node, sometimes with a power loss if the target tolerates one. `point` applies only to external
+    /// systems. A built-in node crashes once it has performed `after` more writes or sends.
     pub(super) fn crash_at(&mut self, span: Span, node: NodeId, point: Option<CrashPoint>, after: u64) {
         let mut crash = Crash::new(Targets::Nodes(vec![node]), after);
         if self.cluster.allowed.capabilities.is_external {

@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Fault, Schedule, TimedFault};
 
-/// A fault's part in a series of rounds. Only the first fault in a series starts at its `at_ms`; the other start times
-/// are estimates.
+/// A fault's part in a series of rounds. Only the first fault in a series starts at its `at_ms`. The others start when
+/// their round does, so their `at_ms` is an estimate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RoundPart {
@@ -59,8 +59,9 @@ impl Series {
 }
 
 impl Schedule {
-    /// Groups the faults into series. A wait or a gap in the planned times starts a new series. A companion or
-    /// background fault without a round belongs to no series, and runs at its own `at_ms`.
+    /// Groups the faults into series. A new series starts at a fault that has a [wait](TimedFault::wait), or that is
+    /// planned to start after all earlier rounds have ended. A companion or background fault without a round belongs to
+    /// no series, and runs at its own `at_ms`.
     pub fn series(&self) -> Vec<Series> {
         let mut all = Vec::new();
         let mut series = Series::default();

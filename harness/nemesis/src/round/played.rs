@@ -88,7 +88,8 @@ fn companion(injection: Injection) -> String {
     }
 }
 
-/// Describes a round's extra requests, if they go to a leader that cannot commit them.
+/// Describes the extra client requests sent at the start of a round. Returns `None` unless there are several and they
+/// go to a leader in the minority, which cannot commit them.
 fn backlog(partition: &TimedFault, cut: &[Link]) -> Option<String> {
     let leader = partition.leader?;
     let [_, excluded] = sides_by_size(cut)?;

@@ -128,7 +128,7 @@ fn all_links_are_held_between_two_rounds() {
 }
 
 #[test]
-fn round_ends_after_the_trigger_count() {
+fn round_ends_once_its_trigger_has_fired_enough_times() {
     let mut driver = Driver::start(vec![round(3, writes(2))]);
     driver.injections();
     driver.fire(5, TimedFault::ACKNOWLEDGED, 1);
@@ -168,7 +168,7 @@ fn round_ends_early_once_its_quorum_serves_writes() {
 }
 
 #[test]
-fn acknowledgements_do_not_interrupt_a_disk_write_count() {
+fn acknowledged_writes_do_not_end_a_round_that_is_counting_disk_writes() {
     let until = HealTrigger { count: 5, ..HealTrigger::new(TimedFault::DISK_WRITE) };
     let mut driver = Driver::start(vec![round(3, until)]);
     driver.injections();
@@ -198,7 +198,7 @@ fn a_disk_write_reveals_a_new_leader_before_the_next_poll() {
 }
 
 #[test]
-fn crash_heals_during_the_round_and_pause_after_it() {
+fn crashed_node_restarts_mid_round_but_paused_node_resumes_at_the_end() {
     let crash = PowerLoss { targets: only(2), loses: UnsyncedDataLoss::Everything, directories: None };
     let mut driver =
         Driver::start(vec![round(1, writes(1)), companion(crash), companion(Pause::new(only(1)))]);

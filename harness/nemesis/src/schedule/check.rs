@@ -114,7 +114,7 @@ pub enum ValidationError {
     Damage {
         /// The id of the first fault that exceeds the limit.
         id: u64,
-        /// The node counts.
+        /// How many nodes would be corrupted, and how many are allowed.
         why: CorruptionLimitError,
     },
     /// A fault targets the node that fired its trigger, but has no trigger.

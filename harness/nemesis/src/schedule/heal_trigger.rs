@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 /// The trigger that heals a fault: `{"trigger":"new-leader","node":"n2","delay_ms":5}`. If it never fires,
 /// the fault lasts for its full duration.
 ///
-/// Fixed timing rarely delivers an old message at exactly the harmful moment, such as when its receiver is
-/// re-elected.
+/// This lets a fault release held messages at exactly the moment when they can do harm, such as when their receiver is
+/// re-elected. A fixed duration would rarely hit that moment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct HealTrigger {

@@ -1,7 +1,7 @@
 //! Adapts a schedule to the actual leader.
 //!
-//! Most faults refer to specific nodes, but matter because of those nodes' roles. Another real run may elect
-//! a different leader, so the same node ids would amount to a different test.
+//! Most faults name specific nodes, but their effect depends on which of those nodes is the leader. A rerun with real
+//! processes may elect a different leader, so the same node ids would amount to a different test.
 //!
 //! Shrinking can also change the leader by removing earlier faults, so a shrunk schedule records the leader that it
 //! assumes. The runner swaps that node with the actual leader (`Schedule::led_by`). Applying the same swap to every

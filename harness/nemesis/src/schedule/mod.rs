@@ -16,10 +16,9 @@ use crate::{Fault, FaultRequest, HealTrigger, Injection, Role, RoundPart};
 
 /// A fault with its timing.
 ///
-/// Most faults begin at `at_ms`. A fault with a trigger waits for it to fire, and then for `trigger_delay_ms`:
-/// `{"id":3,"at_ms":2480,"for_ms":2400,"trigger":"new-leader","trigger_delay_ms":150,…}` begins at 2630 ms or later. It
-/// ends by `at_ms + for_ms`, and is skipped if it has not begun by then. Its role is resolved when the trigger fires,
-/// so `leader` means the new leader.
+/// Most faults begin at `at_ms`. A fault with a trigger instead starts waiting at `at_ms`, and begins
+/// `trigger_delay_ms` after the trigger fires. It still ends by `at_ms + for_ms`, and is skipped if it has not begun by
+/// then. Its role is resolved when the trigger fires, so with the `new-leader` trigger, `leader` means the new leader.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TimedFault {
     /// The fault's zero-based position in the schedule, in chronological order.
@@ -35,13 +34,13 @@ pub struct TimedFault {
     /// The fault's part in a series of rounds. Absent if the fault is not in a round.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub round: Option<RoundPart>,
-    /// The leader that this stage's faults assume. If a different node is the leader when the wait for
-    /// recovery ends, the two are swapped in all of those faults. Ignored without such a [wait](Self::wait), except in the
-    /// partition of a [round](RoundPart::Next).
+    /// The node that the faults in this [stage](crate::WaitCondition) assume to be the leader. If another node is the
+    /// leader when the wait for recovery ends, the two nodes are swapped in all of those faults. This field applies
+    /// only to a fault that [waits](Self::wait) for recovery, or that is a [round's partition](RoundPart::Next).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<NodeId>,
-    /// The number of extra operations that clients send to the [leader](Self::leader) when this round begins. Always 0
-    /// unless the fault is a round's partition.
+    /// The number of extra operations that clients send to the [leader](Self::leader) when the fault begins. Always 0
+    /// unless the fault is a [round's partition](RoundPart::Next).
     #[serde(default, skip_serializing_if = "is_zero")]
     pub requests: u64,
     /// The trigger to wait for: a built-in one such as [`TimedFault::NEW_LEADER`], or one that the target declares.
@@ -65,8 +64,8 @@ pub struct TimedFault {
     /// kind were requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub variant: Option<String>,
-    /// The source location of a handwritten fault, such as `faults.toml:7`. Every event that such a fault
-    /// waits for is required to occur.
+    /// The source location of a fault from a script, such as `faults.toml:7`. Unlike the triggers of a generated fault,
+    /// the triggers of a scripted fault are required to fire.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<String>,
     /// The fault's kind, targets and parameters.
@@ -88,9 +87,9 @@ pub struct Schedule {
     /// swapped in all faults; see [`Schedule::led_by`]. Absent if node ids are used literally.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<NodeId>,
-    /// In a real run, how long the load continues after the last fault, in milliseconds. If set, the time limit is only
-    /// an estimate, and the load is extended while coverage requirements are unmet. If absent, the load stops at the
-    /// time limit.
+    /// In a real run, how long the client load continues after the last fault, in milliseconds. If set, the test's time
+    /// limit is only an estimate, and the load is extended while coverage requirements are unmet. If absent, the load
+    /// stops at the time limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tail_ms: Option<u64>,
     /// What the schedule was generated to test. Absent for handwritten and shrunk schedules, and for faults that the
@@ -102,29 +101,30 @@ pub struct Schedule {
 }
 
 impl TimedFault {
-    /// A trigger available in any cluster with a leader: a node becomes the leader in a higher term than any
-    /// leader had at `at_ms`.
+    /// A trigger that fires when a node becomes the leader in a higher term than any leader had at `at_ms`. Available
+    /// in any cluster with a leader.
     pub const NEW_LEADER: &str = "new-leader";
 
-    /// A trigger available for all targets with real processes: a node unaffected by faults has served many
-    /// consecutive requests, including a write.
+    /// A trigger that fires when a node that no fault affects has served many consecutive requests, including a write.
+    /// Available for all targets that run as real processes.
     pub const SERVED: &str = "served";
 
-    /// A trigger available for all targets: a node acknowledges a write that was invoked after the fault began to wait.
+    /// A trigger that fires when a node acknowledges a write that was invoked after the fault began to wait. Available
+    /// for all targets.
     pub const ACKNOWLEDGED: &str = "acknowledged";
 
-    /// A trigger available for simulated and local nodes: a node sends its first message after a disk write, such as a
-    /// vote or an acknowledgement.
+    /// A trigger that fires when a node writes to disk and then sends a message, such as a vote or an acknowledgement.
+    /// Available for simulated nodes and local processes.
     pub const DISK_WRITE: &str = "disk-write";
 
     /// The triggers that can be [counted](HealTrigger::count).
     pub const COUNTED_TRIGGERS: [&str; 2] = [Self::ACKNOWLEDGED, Self::DISK_WRITE];
 
-    /// A trigger available for all simulated targets: a message is sent. For a link fault, the message's
-    /// response must use one of the affected links; for other faults, an affected node must be the sender.
+    /// A trigger that fires when a message is sent. For a link fault, the response to the message must travel over an
+    /// affected link; for other faults, an affected node must be the sender. Available only in the simulator.
     pub const MESSAGE: &str = "message";
 
-    /// A trigger available for all simulated targets: a node has restarted.
+    /// A trigger that fires when a node has restarted. Available only in the simulator.
     pub const RESTART: &str = "restart";
 
     /// The triggers that are available only in the simulator.
@@ -204,8 +204,7 @@ impl TimedFault {
         }
     }
 
-    /// Returns simpler faults that may cause the same failure: without a trigger, on fewer links, or earlier
-    /// in a step.
+    /// Returns simpler faults for the shrinker to try, such as the same fault without its trigger or on fewer links.
     pub fn simpler(&self) -> Vec<Self> {
         let can_begin = self.trigger.is_some() && self.fault.role() != Some(Role::Trigger);
         let immediate = can_begin.then(|| Self {
@@ -214,7 +213,7 @@ impl TimedFault {
             trigger_delay_ms: 0,
             ..self.clone()
         });
-        // A round without its trigger would be a different test, rather than a simpler one.
+        // Keep a round's heal trigger: without it, the round would be a different test rather than a simpler one.
         let full_duration =
             (self.until.is_some() && self.round.is_none()).then(|| Self { until: None, ..self.clone() });
         let faults = self.fault.definition().simpler().into_iter();

@@ -11,7 +11,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{FaultKind, Injection, Role, Roles, Schedule, TimedFault};
 
-/// The maximum number of nodes to remove, one at a time, when the leader is unknown.
+/// If a target does not identify its leader, nodes are taken down one at a time to force a failover. This is the
+/// maximum number of nodes to try.
 pub const MAX_SUSPECTS: usize = 7;
 
 /// What a generated schedule is meant to test.
@@ -24,8 +25,8 @@ pub struct FaultRequest {
     /// The faults that the test must contain. Empty if they were sampled.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<RequestedFault>,
-    /// The groups that must fail over. `None` means the main leader, or whichever node is in charge if the target does
-    /// not identify a leader.
+    /// The names of the node groups that must fail over during the test. A `None` entry stands for the cluster's main
+    /// leader, even if the target does not report which node that is.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub failovers: Vec<Option<String>>,
     /// At least one of these triggers must start a fault. Empty unless the `triggers` preset was requested.
@@ -90,7 +91,7 @@ impl fmt::Display for RequestedFault {
     }
 }
 
-/// How a node's peers experience its removal. Many systems detect the two cases with different mechanisms, and at
+/// How a node's outage appears to its peers. Many systems detect the two cases with different mechanisms, and at
 /// different speeds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -101,17 +102,18 @@ pub enum Outage {
     Silence,
 }
 
-/// A node whose removal may cause a failover.
+/// A node that may be the leader, so that taking it down may cause a failover.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PossibleLeader {
     /// The current leader among these nodes.
     Leader(Vec<NodeId>),
-    /// A serving node of a system that does not identify its leader.
+    /// A node that serves clients, in a system that does not identify its leader.
     Node(NodeId),
 }
 
 impl PossibleLeader {
-    /// Returns the nodes that must each be removed to guarantee a failover of `group`, or of the main leader.
+    /// Returns the nodes to take down, one at a time, to force a failover of `group`, or of the main leader if `group`
+    /// is `None`.
     pub fn all(groups: &[NodeGroup], group: Option<&str>) -> Vec<Self> {
         let electing = NodeGroup::electing_for(groups, group);
         if !electing.is_empty() {
@@ -122,7 +124,7 @@ impl PossibleLeader {
 }
 
 impl TimedFault {
-    /// Returns how this fault removes its nodes, or `None` if they remain reachable.
+    /// Returns the kind of outage that this fault causes, or `None` if it does not keep its nodes unreachable.
     pub fn outage(&self) -> Option<Outage> {
         let effects = self.fault.effects();
         if effects.contains(&FaultEffect::KeepsDown) {
@@ -132,7 +134,7 @@ impl TimedFault {
         is_silent.then_some(Outage::Silence)
     }
 
-    /// Returns true if this fault is planned to remove only `suspect` from a cluster with these groups.
+    /// Returns true if this fault, as scheduled, takes down or isolates `suspect` and no other node.
     pub fn removes(&self, suspect: &PossibleLeader, groups: &[NodeGroup]) -> bool {
         if self.outage().is_none() || self.trigger.is_some() {
             return false;
@@ -157,8 +159,8 @@ impl TimedFault {
 }
 
 impl Schedule {
-    /// Returns the faults that wait for a [requested trigger](FaultRequest::triggers), or for the `only`
-    /// trigger if specified.
+    /// Returns the faults that wait for a [requested trigger](FaultRequest::triggers). If `only` is given, other
+    /// triggers are ignored.
     pub fn triggered_faults(&self, only: Option<&str>) -> Vec<&TimedFault> {
         let Some(request) = &self.request else { return Vec::new() };
         let is_requested =

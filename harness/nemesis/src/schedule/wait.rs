@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// A condition that must be met before a fault's delay starts to elapse.
+/// A condition that postpones a fault, and all later faults, until it is met.
 ///
 /// A waiting fault starts a *stage*, which contains all faults up to the next one that waits. The times in a
 /// schedule assume that waits are instantaneous. In a real run the whole stage is shifted, so its faults keep
@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 pub enum WaitCondition {
     /// All earlier faults have been healed, possibly early by a trigger: `"earlier-faults"`.
     EarlierFaults,
-    /// All earlier faults have been healed, and the cluster is healthy and has since acknowledged a write:
-    /// `{"recovery":{"limit_ms":30000}}`. On a schedule's first fault, this waits for the first write.
+    /// All earlier faults have been healed, the cluster is healthy, and it has acknowledged a write since then:
+    /// `{"recovery":{"limit_ms":30000}}`. On a schedule's first fault, this waits for the first acknowledged write.
     Recovery {
         /// The maximum wait in milliseconds, after which the stage starts regardless.
         limit_ms: u64,

@@ -6,8 +6,8 @@ use serde_json::Value;
 use crate::{Fault, Schedule, TimedFault};
 
 impl Schedule {
-    /// Removes a node from the schedule. The last node takes over its id, so all other nodes keep their
-    /// faults. Faults left with no nodes or links are dropped.
+    /// Removes a node from the schedule. The highest-numbered node takes over the freed id, so no other node is
+    /// renumbered. Faults left with no nodes or links are dropped.
     #[must_use]
     pub fn without_node(&self, node: NodeId) -> Self {
         let last = NodeId::new(self.nodes);

@@ -204,7 +204,7 @@ fn make_fault(step: &ScriptStep, name: &FaultName<'_>, sampler: &mut FaultSample
     sampler.custom = name.custom.cloned().into_iter().collect();
     let mut fault = (info.sample)(variant, sampler);
 
-    // A script author expects a plain partition or power loss, not a randomly sampled mode.
+    // Reset the randomly sampled mode, because a script author expects a plain partition or power loss.
     match &mut fault {
         Fault::Partition(partition) => partition.mode = plain_mode(step.round),
         Fault::PowerLoss(loss) if !["torn", "blocks", "growth"].contains(&variant) => {
@@ -218,8 +218,8 @@ fn make_fault(step: &ScriptStep, name: &FaultName<'_>, sampler: &mut FaultSample
 
 /// Rejects a step that selects its nodes in two ways, because one would be ignored.
 fn require_one_target(step: &ScriptStep, name: &FaultName<'_>) -> Result<(), String> {
-    // A node selection always selects nodes. A partition shape or `one-way` selects links, which conflicts only with
-    // `nodes`.
+    // Whether the variant name already determines the affected nodes. Names such as `leader` or `all` always do. A
+    // partition shape or `one-way` only describes links, so it conflicts only with the `nodes` key.
     let is_choice = |variant: &str| {
         NodeSelection::ALL.iter().any(|selection| selection.name() == variant)
             || !step.nodes.is_empty() && (name.kind == FaultKind::Partition || variant == "one-way")
@@ -244,7 +244,7 @@ fn require_one_target(step: &ScriptStep, name: &FaultName<'_>) -> Result<(), Str
     }
 }
 
-/// Points the fault at the nodes that the step selects. A group without a selection means all of its nodes.
+/// Sets the fault's targets to the nodes that the step selects. Naming only a group selects all of its nodes.
 fn choose_nodes(
     fault: &mut Fault,
     step: &ScriptStep,

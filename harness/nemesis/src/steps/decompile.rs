@@ -16,14 +16,14 @@ impl Schedule {
     /// Returns steps that produce the same faults in a cluster with these groups, using roles instead of
     /// nodes and links where possible.
     ///
-    /// Every trigger in a script is required to fire. If a run's `records` show that a round's trigger did not, that
-    /// step gets the round's actual duration instead of the trigger.
+    /// Every trigger in a script is required to fire. So if a run's `records` show that a round's trigger never fired,
+    /// the step for that round uses the observed duration instead of the trigger.
     pub fn to_steps(&self, groups: &[NodeGroup], records: &[FaultRecord]) -> Vec<ScriptStep> {
         let mut steps = Vec::new();
         let mut previous_ms = 0;
         let mut end_ms = 0;
         for (timed, continues_series) in self.in_script_order() {
-            // The schedule's assumed leader is only reliable until the first fault.
+            // Use the schedule's assumed leader only for the first step, because any fault may change the leader.
             let leader = if steps.is_empty() && timed.round.is_none() { self.leader } else { None };
             let mut step = describe(&timed, groups, leader, self.nodes);
             if let Some(played_ms) = length_without_event(&timed, records) {
@@ -31,7 +31,8 @@ impl Schedule {
                 step.for_ms = Some(played_ms);
             }
             if continues_series {
-                // A crash keeps its duration. The other companions end with their round.
+                // Omit `for` if the fault simply ends with its round, or if it is a crash with the default duration of
+                // 1 ms.
                 if timed.round == Some(RoundPart::Same)
                     && (timed.for_ms == 1 || !timed.fault.kind().crashes())
                 {
@@ -54,8 +55,9 @@ impl Schedule {
         steps
     }
 
-    /// Orders the faults so that each series is contiguous, and flags those that continue a series. A fault whose
-    /// series is gone, for example after shrinking, becomes an ordinary fault.
+    /// Orders the faults so that each series of rounds is contiguous. The flag is true for every fault in a series
+    /// except the first. A fault that no longer belongs to a series, for example after shrinking, becomes an ordinary
+    /// fault.
     fn in_script_order(&self) -> Vec<(TimedFault, bool)> {
         let all_series = self.series();
         let mut faults = Vec::new();
@@ -139,7 +141,8 @@ fn describe(
     for member in ["targets", "links", "hub"] {
         step.settings.remove(member);
     }
-    // Keep a shape that determines which other nodes are on the leader's side.
+    // Keep `shape` only for a partition around the leader, where it determines which other nodes are on the leader's
+    // side.
     let has_own_shape = matches!(&timed.fault, Fault::Partition(own) if own.shape != PartitionShape::Leader);
     if !has_own_shape || timed.fault.role().is_none() {
         step.settings.remove("shape");

@@ -33,8 +33,8 @@ pub struct ScriptStep {
     pub requests: u64,
     /// The delay before the fault begins, in milliseconds.
     pub after_ms: u64,
-    /// The duration in milliseconds, or the maximum duration if the step has a trigger. The default outlasts a
-    /// failover.
+    /// The duration in milliseconds, or the maximum duration if the step has a trigger. If `None`, the fault lasts long
+    /// enough for a failover to complete.
     pub for_ms: Option<u64>,
     /// The trigger to wait for, and the delay after it in milliseconds.
     pub on: Option<(String, u64)>,

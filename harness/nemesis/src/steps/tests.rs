@@ -63,7 +63,7 @@ fn conflicting_node_selections_are_rejected() {
 }
 
 #[test]
-fn round_all_requires_a_following_round() {
+fn background_step_requires_a_following_round() {
     let delay = ScriptStep { round: Some(RoundPart::All), ..step("delay") };
     assert!(compile(&[delay, step("partition")]).unwrap_err().why.contains("round = \"next\""));
 }
@@ -86,11 +86,11 @@ fn pause_in_a_round_cannot_set_a_duration() {
 }
 
 #[test]
-fn round_all_delay_defaults_to_all_links() {
+fn background_delay_defaults_to_all_links() {
     let delay = ScriptStep { round: Some(RoundPart::All), ..step("delay") };
     let round = ScriptStep { round: Some(RoundPart::Next), ..step("partition") };
     let steps = [delay, round];
-    // A sampled delay sometimes covers all links anyway, so one seed would prove nothing.
+    // Try several seeds, because a sampled delay may cover all links by chance.
     for seed in 0..20 {
         let schedule = Schedule::from_steps(&steps, &cluster(), &[], &SystemTiming::default(), seed).unwrap();
         assert_eq!(schedule.faults[0].fault.links().len(), 4 * 3, "seed {seed}");

@@ -188,8 +188,8 @@ impl AllowedFaults {
         FaultKind::Byzantine.is_within(&self.assumes)
     }
 
-    /// Returns true if `all` includes this kind. Client cuts are excluded so that a real run's schedule can also be
-    /// simulated.
+    /// Returns true if `--faults all` includes this kind. It excludes client cuts, which the simulator does not
+    /// support, so that a real run's schedule can also be simulated.
     pub(crate) fn is_in_all(&self, kind: FaultKind) -> bool {
         kind != FaultKind::ClientCut
             && !self.capabilities.on_request.contains(&kind)
@@ -197,7 +197,7 @@ impl AllowedFaults {
             && (kind != FaultKind::Byzantine || self.tolerates_byzantine())
     }
 
-    /// Returns true if sweeps use this kind by default.
+    /// Returns true if sweeps (simulations of many seeds) of this target use this kind by default.
     pub fn sweeps(&self, kind: FaultKind) -> bool {
         kind.is_swept() || self.capabilities.swept.contains(&kind)
     }
@@ -258,8 +258,8 @@ impl AllowedFaults {
         if is_over { Err(self.too_many()) } else { Ok(()) }
     }
 
-    /// Built-in targets support disk faults only if they are durable, but a target file must claim durability
-    /// explicitly.
+    /// Checks that the target claims durability. A target file must claim it explicitly. Built-in targets always pass,
+    /// because they support disk faults only if they are durable.
     fn check_durability(&self) -> Result<(), UnsupportedFaultError> {
         let is_claimed = self.capabilities.declared.iter().any(|kind| kind.is_of_disks());
         if is_claimed || self.is_beyond || !self.capabilities.is_external {
@@ -486,7 +486,7 @@ mod tests {
     }
 
     #[test]
-    fn damaged_nodes_limits_nodes_but_not_faults() {
+    fn damaged_nodes_setting_allows_repeated_damage_to_the_same_nodes() {
         for (nodes, damaged_nodes) in [(1, 1), (5, 3)] {
             let default_variants = [(FaultKind::Disk, vec!["flip", "truncate"])].into();
             let allowed = real().supporting(FaultCapabilities {
@@ -512,7 +512,7 @@ mod tests {
     }
 
     #[test]
-    fn a_first_group_without_replicas_is_not_damaged() {
+    fn unreplicated_database_node_is_never_damaged() {
         let (database, clients) = NodeId::all(3).into_iter().partition(|node| node.number() == 1);
         let groups = vec![NodeGroup::new("db", database), NodeGroup::new("app", clients)];
         let cluster = crate::ClusterUnderTest { groups, ..crate::ClusterUnderTest::new(3) };

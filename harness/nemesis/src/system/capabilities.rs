@@ -8,30 +8,32 @@ use crate::{CustomKind, FaultKind, SupportedFaultVariants};
 /// running as real processes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FaultCapabilities {
-    /// The kinds that `all` excludes.
+    /// The kinds that must be requested by name, because `--faults all` excludes them.
     pub on_request: Vec<FaultKind>,
-    /// The kinds that the target explicitly claims to tolerate. Both its default faults and `all` include them.
+    /// The kinds that the target explicitly claims to tolerate. They are used by default, and by `--faults all`.
     pub declared: Vec<FaultKind>,
     /// The version changes that the target supports.
     pub versions: UpgradeSupport,
     /// The target's custom faults.
     pub custom: Vec<CustomKind>,
-    /// The variants to sample when a kind is listed without one, for kinds that override the default.
+    /// Per kind, the variants to sample when `--faults` names only the kind. Kinds without an entry use their usual
+    /// variants.
     pub default_variants: BTreeMap<FaultKind, Vec<&'static str>>,
-    /// How many nodes may have their data corrupted, any number of times each. If `None`, the number of
-    /// corruption faults is limited so that they never affect a majority.
+    /// The maximum number of distinct nodes whose data may be corrupted. Each of them may be corrupted repeatedly. If
+    /// `None`, the number of corruption faults is limited instead, so that they never affect a majority.
     pub damaged_nodes: Option<u16>,
-    /// Whether disks store records rather than files.
+    /// Whether the target runs in the simulator, whose disks store records rather than files.
     pub is_simulated: bool,
-    /// Whether the nodes are unmodified programs, which crash at [points](crate::CrashPoint) between their system calls.
+    /// Whether the nodes are unmodified programs, which crash at [points](crate::CrashPoint) between their system
+    /// calls.
     pub is_external: bool,
-    /// Whether Ordalia does not start the nodes' processes itself, and so cannot intercept their system calls.
+    /// True if the nodes' processes are not started by Ordalia, which therefore cannot intercept their system calls.
     pub is_unsupervised: bool,
     /// The partition and power-loss variants that can be injected.
     pub variants: SupportedFaultVariants,
-    /// The kinds that sweeps use by default in addition to the usual ones.
+    /// Additional kinds that sweeps (simulations of many seeds) use by default for this target.
     pub swept: Vec<FaultKind>,
-    /// The suffix for the unsupported-kind error, if the reason is the same for all kinds.
+    /// The hint to append to every "not supported by this target" error. If `None`, the hint depends on the fault kind.
     pub missing_kind_hint: Option<&'static str>,
 }
 

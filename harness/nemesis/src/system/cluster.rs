@@ -9,8 +9,8 @@ use ordalia_node::{NodeGroup, NodeId};
 pub struct ClusterUnderTest {
     /// The groups of the cluster's nodes. Each node is in one group.
     pub groups: Vec<NodeGroup>,
-    /// Whether a partition may split just the first of several groups. This has no effect on the system if that group's
-    /// members exchange no messages.
+    /// Whether a partition may be confined to the first group, if there are several. False if that group's members
+    /// exchange no messages, because splitting them would have no effect.
     pub within_first: bool,
     /// The names of the triggers that faults may wait for.
     pub triggers: Vec<String>,

@@ -58,7 +58,8 @@ fn is_over(earlier: &[TimedFault], fault: &TimedFault, limit: CrashLimit) -> boo
     fault.fault.kind().crashes() && nodes_hit(recent) > usize::from(limit.nodes)
 }
 
-/// Counts the distinct nodes that these faults target. A role could resolve to any node, so each one adds one.
+/// Counts the distinct nodes that these faults target. A role could resolve to any node, so each fault that targets a
+/// role counts as an additional node.
 fn nodes_hit<'a>(faults: impl Iterator<Item = &'a TimedFault>) -> usize {
     let mut named = BTreeSet::<NodeId>::new();
     let mut roles = 0;
@@ -71,9 +72,9 @@ fn nodes_hit<'a>(faults: impl Iterator<Item = &'a TimedFault>) -> usize {
     named.len() + roles
 }
 
-/// Removes one node from a fault's targets. Returns false unless the fault lists several nodes.
+/// Removes one node from a fault's targets, if it lists more than one. Returns whether a node was removed.
 fn remove_one_target(fault: &mut TimedFault) -> bool {
-    // Pick the node by start time, so that it is not always the last one.
+    // Use the start time as a pseudo-random index, so that different faults lose different nodes.
     let choice = fault.at_ms as usize;
     let Some(Targets::Nodes(nodes)) = fault.fault.targets_mut() else { return false };
     let has_several = nodes.len() > 1;

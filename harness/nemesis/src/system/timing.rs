@@ -1,4 +1,7 @@
 //! A system's timing, which determines fault durations and the gaps between faults.
+//!
+//! Each kind in `kinds/` has a *fault table* that lists durations for a system that fails over quickly. This module
+//! scales those durations for slower systems.
 
 /// The minimum election timeout that the fault tables assume, in milliseconds.
 pub(crate) const ELECTION_MS: u64 = 300;
@@ -77,8 +80,9 @@ impl SystemTiming {
 
     /// Scales a duration from the fault tables to this system.
     ///
-    /// The mapping is piecewise linear, and a duration stays on the same side of the failover time. The longest
-    /// duration maps to just over twice the failover time, because proportional scaling would make it last minutes.
+    /// The mapping is piecewise linear, so that a fault that outlasts a failover in the tables also outlasts one in
+    /// this system, and a shorter fault does not. The longest duration maps to just over twice the failover time,
+    /// because proportional scaling would make it last minutes.
     pub(crate) fn stretched_ms(&self, table_ms: u64) -> u64 {
         let unit_ms = self.unit_ms();
         if table_ms <= MAX_UNSCALED_MS {
@@ -111,8 +115,8 @@ impl SystemTiming {
         700 + self.unit_ms() / 20
     }
 
-    /// Returns the time allowed for recovery. It includes a margin, because even the slowest measured recovery is only
-    /// a sample.
+    /// Returns the time that a schedule allows for recovery. It includes a margin, because a recovery may take longer
+    /// than the slowest one that was measured.
     pub fn planned_recovery_ms(&self) -> u64 {
         self.recovery_ms.saturating_add((self.recovery_ms / 2).min(2_000))
     }
@@ -146,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn stretching_preserves_order_relative_to_failover() {
+    fn slow_system_scales_durations_to_its_failover_time() {
         let timing = failing_over_in(20_000);
         let stretched = [200, 450, 600, 1_500, 3_000].map(|table_ms| timing.stretched_ms(table_ms));
         assert_eq!(stretched, [200, 10_150, 20_000, 28_175, 41_800]);

@@ -78,7 +78,7 @@ impl<'a> Audit<'a> {
             return;
         };
 
-        // A definite rejection is a well-formed response too, although it has no result.
+        // A definite rejection has no result, but it is well-formed, so record it as a response too.
         if OpError::is_refusal(&error.kind) {
             self.record_response(job, &Value::Null, now_ns);
             return;
@@ -99,7 +99,8 @@ impl<'a> Audit<'a> {
         }
     }
 
-    /// Aborts the run if a suspect's request type has never worked. Weaker suspicions are left for the judge.
+    /// Aborts the run if any suspect's request type has never received a well-formed response. The remaining suspects
+    /// are left for the judge.
     pub(crate) fn end_final_phase(&self) {
         let never_worked = Some(SuspectedConfigError::NeverFitted);
         if let Some(suspect) = self.suspects.iter().find(|suspect| self.suspicion(suspect) == never_worked) {
@@ -152,8 +153,8 @@ impl<'a> Audit<'a> {
     /// Returns why the setup may be to blame for an error, or `None` if the responses so far show that it works.
     fn suspicion(&self, Suspect { job, error }: &Suspect) -> Option<SuspectedConfigError> {
         if error.kind == MALFORMED_RESPONSE {
-            // The same form of response must have been parsed. For example, parsing a value does not show that the
-            // client can parse the response for a missing key.
+            // Only a parsed response of the same form clears this error. For example, parsing a value does not show
+            // that the client can parse the response for a missing key.
             self.parsed.doubt(job.op.f, job.op.key.as_ref(), job.invoked_ns)
         } else if self.parsed.has_response(job.op.f) {
             // Any well-formed response to this request type shows that the credentials and the client program work.

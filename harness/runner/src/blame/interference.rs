@@ -1,4 +1,5 @@
-//! Checks whether any supervisor exposed its node to behaviour that is impossible on a real machine.
+//! Checks whether the harness interfered with a node: that is, whether the node's supervisor exposed it to behaviour
+//! that is impossible on a real machine.
 
 use std::collections::BTreeMap;
 

@@ -13,7 +13,7 @@ use tokio::time::sleep;
 
 use crate::{Recorder, lock};
 
-/// How long the task sleeps between wake-ups.
+/// How long the meter's background task sleeps between wake-ups.
 const PERIOD_NS: u64 = 20_000_000;
 /// The minimum delay that is recorded as a stall. Shorter delays are normal scheduling jitter.
 const MIN_STALL_NS: u64 = 50_000_000;
@@ -41,7 +41,7 @@ impl StallMeter {
         let shared = Arc::clone(&log);
         let clock = Arc::clone(recorder);
         let mut task = JoinSet::new();
-        // A separate task waits in the same queue as the client and proxy tasks.
+        // Measure in a spawned task, so that it sees the same scheduling delays as the client and proxy tasks.
         task.spawn(async move {
             loop {
                 lock(&shared).wake(clock.now_ns());

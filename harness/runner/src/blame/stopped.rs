@@ -17,7 +17,8 @@ use crate::lock;
 use crate::target::{ClientKind, Target};
 use crate::world::World;
 
-/// A signal takes a moment to reach all threads and children of a process, so earlier requests prove nothing.
+/// Requests sent within this period after a node is stopped are ignored, because a signal takes a moment to reach all
+/// of a process's threads and children.
 pub(crate) const GRACE: Duration = Duration::from_millis(100);
 
 /// How long a node must stay stopped to guarantee that it is probed.
@@ -28,7 +29,7 @@ const PROBE_DEADLINE: Duration = GRACE.saturating_mul(3);
 struct ResponseCounts {
     /// Requests and probes that this node definitely responded to.
     attributed: u64,
-    /// Requests for which a client program may have asked another node.
+    /// Responses that may have come from another node, because a client program can choose which node to contact.
     unattributed: u64,
 }
 
@@ -47,7 +48,8 @@ pub(crate) struct StoppedNodes {
     survivors: Arc<Mutex<BTreeSet<NodeId>>>,
     /// The nodes that a client program might contact instead of its assigned node.
     alternatives: Vec<NodeId>,
-    /// Only external nodes are tracked. Built-in nodes report their PID, so a wrapper cannot hide them.
+    /// Whether the nodes are external programs. If not, nothing is tracked: built-in nodes report their PID, so they
+    /// cannot be hidden behind a wrapper.
     is_external: bool,
 }
 
@@ -73,7 +75,7 @@ impl StoppedNodes {
 
     /// Records that a node has just responded to a request sent at `sent`.
     pub(crate) fn note_response(&self, node: NodeId, request: &Body, sent: Instant) {
-        // The harness responds to a repeated topology request on a Maelstrom program's behalf.
+        // Ignore `topology` requests, because the harness responds to repeated ones on a Maelstrom program's behalf.
         if !self.is_external || request.kind() == "topology" {
             return;
         }
@@ -132,8 +134,8 @@ impl World<'_> {
         }
     }
 
-    /// Call this before starting or resuming a node. Returns the number of requests that it responded to
-    /// while stopped.
+    /// Stops tracking a killed or paused node, and returns the number of requests that it responded to while stopped.
+    /// Call this before restarting or resuming the node.
     pub(crate) async fn end_stop(&self, node: NodeId) -> u64 {
         // A short fault can end before any request tests it. If the port is still open, allow time for a probe.
         if let Some(remaining) = self.stopped.time_until_probed(node, Instant::now())
@@ -192,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn extends_only_short_stops_of_external_nodes() {
+    fn waits_for_probe_only_after_recent_stop_of_external_node() {
         let external = StoppedNodes { is_external: true, ..StoppedNodes::default() };
         let built_in = StoppedNodes::default();
         external.begin(ONE);

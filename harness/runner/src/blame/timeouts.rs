@@ -25,15 +25,17 @@ use crate::load::clients::Job;
 use crate::target::Client;
 use crate::world::World;
 
-/// An early retry costs no time, because the run continues concurrently.
+/// The timeout for a read that is retried during the load. It can be very long, because nothing waits for the retry.
 const EARLY_RETRY_TIMEOUT: Duration = Duration::from_secs(3_600);
 
-/// The last timed-out request per node and operation type, unless a later one received a response.
+/// Tracks timed-out requests, so that they can be retried. Keeps the latest one per node and operation type, and
+/// forgets it if a later request of that type gets a response from that node.
 #[derive(Debug)]
 pub(crate) struct Timeouts {
     timeout: Duration,
     requests: BTreeMap<(NodeId, &'static str), Body>,
-    /// The first request that received a response, per node and operation type.
+    /// The first request that received a response, per node and operation type. It is resent as a control, to check
+    /// whether the node still responds at all.
     controls: BTreeMap<(NodeId, &'static str), Body>,
     /// At most one retry per node, for a read that timed out after the node's last response.
     early: BTreeMap<NodeId, EarlyRetry>,
@@ -49,7 +51,7 @@ enum EarlyRetry {
 }
 
 impl EarlyRetry {
-    /// Collects the result, if any. Returns false if the retry finished without a response.
+    /// Stores the retry's result if it has finished. Returns false if it finished without a response.
     fn update(&mut self) -> bool {
         let Self::InFlight(task) = self else { return true };
         if !task.is_finished() {

@@ -16,7 +16,7 @@ use crate::world::POLL_INTERVAL;
 
 /// The progress of a calibration.
 pub(crate) struct Calibration {
-    /// The timeout for each recovery.
+    /// How long to wait for the cluster to recover from each fault.
     limit: Duration,
     /// The number of faults recorded so far.
     begun: Cell<u64>,
@@ -71,7 +71,7 @@ impl FaultInjector<'_> {
         if let Some(calibration) = &self.calibration
             && !calibration.has_missed_recovery.get()
         {
-            // The result is not needed, because a timeout is evident from the duration of the load phase.
+            // Ignore the result: a timeout can be inferred later from the duration of the load phase.
             self.wait_for_recovery(calibration.limit, stop).await;
         }
     }

@@ -21,7 +21,8 @@ use crate::world::World;
 
 /// How often to check whether a node has stopped at its crash point.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
-/// How long to wait for a ready node to reach any crash point, if it never reached a rare one.
+/// If a node never reached an infrequent file operation during the fault, any crash point is accepted instead. This is
+/// how long to wait for one, once the node is ready.
 const FALLBACK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The state of an active crash fault.
@@ -29,7 +30,7 @@ const FALLBACK_TIMEOUT: Duration = Duration::from_secs(1);
 struct ArmedCrash {
     /// The nodes that have not yet reached a crash point.
     waiting: Vec<NodeId>,
-    /// Whether to fall back to any crash point when the fault ends.
+    /// Whether nodes that are still waiting when the fault ends should crash at any point that they reach.
     takes_any_point: bool,
     loses: Option<UnsyncedDataLoss>,
     outcomes: Vec<Outcome>,
@@ -106,7 +107,7 @@ impl<'a> CrashPoints<'a> {
     /// because a starting node may not reach a crash point for a long time.
     async fn next_stopped_or_timeout(&self, fault: u64) -> Option<CrashPointHit> {
         let expired = async {
-            // A failed start is reported by the fault that started the node.
+            // Ignore errors here: a failed start is reported by the fault that started the node.
             join_all(self.waiting(fault).into_iter().map(|node| self.world.wait_ready(node))).await;
             sleep(FALLBACK_TIMEOUT).await;
         };
@@ -153,7 +154,8 @@ impl<'a> CrashPoints<'a> {
         }
         let mut outcomes = Vec::new();
         if self.armed.borrow().get(&fault).is_some_and(|armed| armed.takes_any_point) {
-            // Successive faults cycle through the steps of a typical append: write, sync and send.
+            // Vary `skip` with the fault number, so that successive faults crash at each step of a typical append in
+            // turn: write, sync and send.
             let anywhere =
                 SyscallFault::Stop(CrashCountdown { points: CrashPointFilter::All, skip: fault % 3 });
             outcomes.push(supervised::begin(self.world, fault, &self.waiting(fault), anywhere).await);

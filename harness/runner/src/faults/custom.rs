@@ -1,9 +1,10 @@
 //! Custom faults, which a target defines using commands.
 //!
-//! A successful command does not show that the fault took effect. That requires the proof probe, which must
-//! pass after the fault starts but not before. For a one-off event, the proof may still pass because of the
-//! previous occurrence, in which case its response must be stable before the fault starts and different
-//! afterwards. For a failpoint that terminates its node, the exit itself is the evidence.
+//! A successful command does not show that the fault took effect, so a fault also defines a probe, called its *proof*.
+//! The proof must fail before the fault starts and pass afterwards. There are two exceptions:
+//! - For a one-off event, the proof may still pass because of the previous occurrence. Its response must then be stable
+//!   before the fault starts, and different afterwards.
+//! - For a failpoint that terminates its node, the exit itself is the evidence.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,8 +27,8 @@ use crate::world::World;
 /// How long a fault may take to show its effect.
 const EFFECT_LIMIT: Duration = Duration::from_secs(3);
 
-/// How long an already passing proof must be stable before the fault starts, and how long it may take to
-/// change afterwards. This exceeds one second because a response may contain a time in seconds.
+/// If a proof already passes before its fault starts, its response must stay the same for this long beforehand, and
+/// change within this long afterwards. This exceeds one second because a response may contain a time in seconds.
 const STABILITY_WINDOW: Duration = Duration::from_millis(1100);
 
 /// How often to poll the proof probe.
@@ -45,9 +46,9 @@ const MAX_QUOTED_CHARS: usize = 200;
 /// The state of a test's custom faults.
 #[derive(Debug, Default)]
 pub(super) struct CustomFaultInjector {
-    /// The number of the active fault, keyed by fault name and node.
+    /// The ID of each active fault, keyed by fault name and node.
     active: Mutex<BTreeMap<(String, NodeId), u64>>,
-    /// The faults whose proof is known to be stable while the fault is inactive.
+    /// The names of the faults whose proof is known to return an unchanging response while the fault is inactive.
     stable_proofs: Mutex<BTreeSet<String>>,
 }
 
@@ -69,7 +70,7 @@ impl CustomFaultInjector {
         let Some(faults) = world.target.custom_faults() else {
             return Outcome::failed("this target defines no faults");
         };
-        // Skip this burst if a slow earlier one is still running, because overlapping could change its proof.
+        // Skip this burst of events if an earlier one is still running, because it could alter this burst's proof.
         if repeats > 0 && lock(&self.active).keys().any(|(active, _)| active == name) {
             return Outcome::gather(
                 nodes.iter().map(|node| superseded(*node, "an earlier burst is in progress")).collect(),
@@ -83,14 +84,14 @@ impl CustomFaultInjector {
                 Entry::Vacant(free) => free.insert(fault),
                 Entry::Occupied(_) => return superseded(node, "already has this fault"),
             };
-            // A miss is not a failure, because another fault may have interfered. If no fault with this name takes
-            // effect, the verdict is unknown.
+            // If the fault has no visible effect, record why but do not fail, because another fault may have
+            // interfered. If no fault with this name ever takes effect, the verdict is unknown.
             let missed = |why| Outcome { error: Some(format!("{node}: {why}")), ..Outcome::default() };
             let instance = FaultInstance { world, faults, name, node };
             if faults.shape(name) == CustomFaultEffect::Exit {
                 world.note_death(node).await;
                 world.holds.excuse(fault, &[node]);
-                // The command may report an error because it terminated the node.
+                // Do not fail on an error, because the command may report one simply because it terminated the node.
                 return instance.run_start().await.map_or_else(missed, |()| Outcome::default());
             }
             match instance.before(&self.stable_proofs).await {
@@ -175,7 +176,7 @@ impl FaultInstance<'_> {
 
     /// Runs the proof before the fault starts, as a baseline. Fails if the proof cannot detect the fault's effect.
     async fn before(&self, stable_proofs: &Mutex<BTreeSet<String>>) -> Result<FaultProbeResult, TargetError> {
-        // A starting node fails every proof, so its result would be a misleading baseline.
+        // Require the node to be ready. A starting node fails every proof, which would be a misleading baseline.
         self.world
             .is_ready(self.node)
             .await
@@ -232,7 +233,7 @@ impl FaultInstance<'_> {
             if begun.elapsed() > BURST_LIMIT || self.world.placement.pid(self.node).is_none() {
                 return;
             }
-            // The system may reject an operation while the previous one is in progress.
+            // Ignore errors, because the system may reject an operation while the previous one is in progress.
             let _ = self.run_start().await;
         }
     }
@@ -242,8 +243,8 @@ impl FaultInstance<'_> {
         Ok(Outcome::observed(false, EvidenceItem::CustomStopped { node: self.node, stopped: true }))
     }
 
-    /// A node restart may already have ended the fault, causing the command to fail. Only the proof matters,
-    /// therefore, and it is ignored for a node that is down or starting.
+    /// Runs the stop command once, and checks that the proof no longer passes. The command itself may fail, because a
+    /// restart may already have ended the fault. A failing proof counts only if the node is ready.
     async fn try_to_stop(&self) -> Result<(), TargetError> {
         let Self { world, node, .. } = *self;
         let will_start = world.info.has_watchdog || world.holds.is_down(node) || world.holds.is_excused(node);
@@ -253,7 +254,8 @@ impl FaultInstance<'_> {
         }
         let stopped = self.run_stop().await.map_err(|why| TargetError::caused(format!("stop: {why}"), why));
         if pid.is_none() {
-            // The node stays down until the heal phase, and its exit is judged separately.
+            // Nothing will restart the node before the heal phase, so treat the fault as ended. The judge considers the
+            // node's exit separately.
             return Ok(());
         }
         let ready = world.is_ready(node).await;
@@ -274,7 +276,7 @@ impl FaultInstance<'_> {
         let processes = Processes::new(self.world);
         let node = self.node;
         let exit = self.world.placement.try_exit(node).filter(|exit| !exit.asked);
-        // The command may fail because the node has exited.
+        // Ignore errors, because the command may fail if the node has already exited.
         let _ = self.run_stop().await;
         let restarted = processes.restart_now(fault, &[node]).await;
         let exited = Outcome::observed(exit.is_some(), EvidenceItem::CustomExit { node, exit });

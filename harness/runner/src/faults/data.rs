@@ -42,7 +42,8 @@ pub(super) async fn check_exclusive(world: &World<'_>) -> Result<(), RunError> {
     Ok(())
 }
 
-/// Returns the canonical path of a node's data directory. Fails if it contains the target file, the run or a `foreign` path.
+/// Returns the canonical path of a node's data directory. Fails if that directory contains the target file, the run
+/// directory or one of the `foreign` paths.
 async fn resolve(world: &World<'_>, node: NodeId, mut foreign: Vec<PathBuf>) -> io::Result<PathBuf> {
     match world.environment(node).uploads() {
         Some(uploads) => foreign.push(uploads),
@@ -56,8 +57,8 @@ async fn resolve(world: &World<'_>, node: NodeId, mut foreign: Vec<PathBuf>) -> 
     }
 }
 
-/// Replaces the custom data directories with copies if the test's faults could damage existing data. Returns notes for
-/// the user. No node may have started yet.
+/// Replaces data directories outside the run directory with copies if the test's faults could damage existing data.
+/// Returns notes for the user. Must be called before any node starts.
 ///
 /// # Errors
 /// Fails if a directory cannot be replaced, unless the user has consented to damage.
@@ -65,7 +66,7 @@ pub(crate) async fn protect_existing(
     world: &World<'_>,
     settings: &TestSettings,
 ) -> Result<Vec<String>, RunError> {
-    // The deterministic engine keeps all writes in memory.
+    // The deterministic engine needs no copies, because it keeps all writes in memory.
     if settings.plan.is_deterministic() || !is_at_risk(world, &settings.schedule) {
         return Ok(Vec::new());
     }

@@ -5,9 +5,9 @@
 //! Only the corruption itself is undone, because restoring an older copy of the files would discard the
 //! node's later writes.
 //!
-//! # A node that may not have recovered from a transient error is restarted
-//! The node may legitimately have stopped writing, even if it still serves requests by forwarding them. An unnecessary
-//! restart is harmless, whereas a node left in that state would later be blamed for it.
+//! # After a transient error, a node is restarted unless it has clearly recovered
+//! After an I/O error, a node may legitimately stop writing, even if it still serves requests by forwarding them. An
+//! unnecessary restart is harmless, whereas a node left in that state would later be blamed for not recovering.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -26,7 +26,7 @@ use crate::world::World;
 /// How long a short-write fault lasts.
 const SHORT_WRITES: Duration = Duration::from_millis(250);
 
-/// The number of syncs of new data after an error that shows a node is working again, not just cleaning up.
+/// How many times a node must sync new data after an error to count as recovered. Fewer syncs may just be cleanup.
 const SYNCS_AFTER_RECOVERY: u64 = 5;
 
 /// Returns whether a node has served clients within the given period before now.
@@ -205,7 +205,8 @@ async fn damage_one(
     Ok(Outcome::observed(true, EvidenceItem::Damage { node, damaged: DamageSite { file, offset } }))
 }
 
-/// Starts nodes with corrupt data. A node may legitimately reject the data, which is then repaired.
+/// Starts nodes whose data has been corrupted. If a node refuses to run, which is legitimate, undoes the corruption and
+/// starts it again.
 async fn start_damaged(processes: &Processes<'_>, fault: u64, nodes: &[NodeId]) -> Outcome {
     let world = processes.world;
     let start = async |node: NodeId| {

@@ -1,12 +1,14 @@
-//! Converts the supervisor's reports to fault evidence. The patterns are exhaustive, so that a new field cannot be forgotten.
+//! Converts the supervisor's reports to fault evidence. Each report is destructured exhaustively, so that adding a
+//! field causes a compile error here.
 
 use ordalia_nemesis::{ActivitySinceError, EvidenceItem, LostData};
 use ordalia_node::NodeId;
 use ordalia_supervisor::{EntryChange, PowerLossReport, SinceError, SyscallFaultEffect};
 
-/// `restarted` is present only after a transient disk error.
+/// Describes a system call fault's effect. `restarted` says whether the node was restarted after a transient disk
+/// error, and is `None` for other faults.
 pub(super) fn syscalls(node: NodeId, effect: &SyscallFaultEffect, restarted: Option<bool>) -> EvidenceItem {
-    // A crash point is recorded as a separate item.
+    // Ignore `point`, because crash points are recorded as separate evidence items.
     let SyscallFaultEffect { calls, read_ms, ahead_ms, since_error, point: _ } = *effect;
     let since_error =
         since_error.map(|SinceError { elapsed_ms, syncs }| ActivitySinceError { elapsed_ms, syncs });

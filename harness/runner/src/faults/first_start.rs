@@ -30,13 +30,14 @@ const MAX_POINTS: u64 = 16;
 const START_LIMIT: Duration = Duration::from_secs(8);
 /// How long to watch a process after it opens its port. Many servers listen before they read their data.
 const GRACE: Duration = Duration::from_millis(200);
-/// The grace period to use until we know when the node first accesses its data.
+/// Used instead of [`GRACE`] until we know how long the node takes to first access its data.
 const LONG_GRACE: Duration = Duration::from_secs(1);
-/// The maximum time charged to a single poll. If the controller is suspended or overloaded, the node probably is too.
+/// The most that a single poll counts against a timeout. A longer poll means that the machine was suspended or
+/// overloaded, so the node probably did not run either.
 const MAX_POLL_TIME: Duration = Duration::from_millis(500);
 /// The number of extra restarts allowed for a node that relies on a watchdog.
 const WATCHDOG_RETRIES: usize = 3;
-/// The fault number. Each supervisor in this module injects only one fault.
+/// The fault ID sent to the supervisor. A constant suffices, because each supervisor here injects only one fault.
 const FAULT: u64 = 0;
 
 /// The result of crashing a node during its first start.
@@ -142,7 +143,8 @@ impl FirstStart {
             Err(error) => Err(error),
         };
         remove(&self.launch.data_directory)?;
-        // A node that has registered with an outside service needs the data from that registration to start again.
+        // If the node will not start empty a second time, it has probably registered with an external service. Restore
+        // the data from its first start, so that the test can still run.
         if matches!(report, Err(SkipReason::RejectsEmptyData)) {
             fs::rename(&saved, &self.launch.data_directory)?;
         }
@@ -164,7 +166,7 @@ impl FirstStart {
     async fn try_points(&self) -> Result<FirstStartReport, SkipReason> {
         let mut report = FirstStartReport::default();
         let mut grace = LONG_GRACE;
-        // Skip point 0, because nothing has been written before the first step.
+        // Start at 1, because nothing has been written yet at crash point 0.
         let mut untried = Vec::from_iter(1..=MAX_POINTS);
         while !untried.is_empty() && report.points < ATTEMPTS {
             // Try the earliest point first, to find out whether the node reaches any.
@@ -233,8 +235,8 @@ impl FirstStart {
         fs::create_dir_all(&self.launch.data_directory)?;
         let placement = LocalPlacement::new()?;
         placement.entrance(self.node, &self.launch).map_err(io::Error::other)?;
-        // A new supervisor treats each new file operation as rare. This filter excludes sends, which a launcher may
-        // make in large numbers.
+        // `Rare` selects file operations that the supervisor has seldom seen, which for a new supervisor is every new
+        // one. Unlike `All`, it excludes network sends, which a launcher may make in large numbers.
         let stop = SyscallFault::Stop(CrashCountdown { points: CrashPointFilter::Rare, skip });
         placement.send_request(self.node, MachineRequest::Disturb(FAULT, stop)).await?;
         placement.start(self.node, &self.launch).await?;
@@ -280,7 +282,8 @@ fn remove(directory: &Path) -> io::Result<()> {
     }
 }
 
-/// Returns whether a shell script starts the node. Such scripts usually install the system and are not under test.
+/// Returns whether a shell script starts the node. Such scripts usually install the system, so crashing them would not
+/// test the system itself.
 fn uses_shell(launch: &LaunchSpec) -> bool {
     let program = launch.program.to_string_lossy();
     let path = if program.contains('/') {

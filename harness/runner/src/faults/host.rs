@@ -1,4 +1,5 @@
-//! Faults that a built-in node injects into itself: clock skew, and a crash between two effects.
+//! Faults that a built-in node injects into itself: clock skew, and a crash between two side effects, such as a disk
+//! write and a send.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -60,11 +60,11 @@ use crate::{RunError, TestSettings, lock};
 /// The timeout for status requests that determine the nodes' roles.
 const ROLE_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// The role timeout for remote nodes, where a request may need several round trips. It also applies to local
-/// nodes if no leader responded in time: on a busy machine, the leader is the slowest node.
+/// Used instead of [`ROLE_TIMEOUT`] for remote nodes, where a request may need several round trips. Local nodes are
+/// also retried with it if no leader responded in time, because on a busy machine the leader is the slowest node.
 const LONG_ROLE_TIMEOUT: Duration = Duration::from_millis(400);
 
-/// How early a fault takes its first step, so that its start time is set by the fault's timer.
+/// How long before its start time a fault is handed to the nemesis, which then sets a timer for the exact start.
 const LEAD_TIME: Duration = Duration::from_millis(10);
 
 /// Installs the launch hooks that the scheduled faults need. Fails if the faults could damage files other than the
@@ -80,14 +80,14 @@ pub(crate) async fn prepare(world: &mut World<'_>, settings: &TestSettings) -> R
     }
     let mut intercept = supervised::intercept_options(schedule, world);
     if settings.plan.capture && world.info.site.is_here() {
-        // Intercepting steps makes writes visible to the capture, and never modifies a file.
+        // The capture needs to see the nodes' writes, so enable `steps`, which observes them without modifying files.
         intercept.get_or_insert_default().steps = true;
     }
     if data::is_modified(world, schedule) {
         data::check_exclusive(world).await?;
     }
     if intercept.is_some() {
-        // A supervisor keeps unsynced files open.
+        // Raise the open file limit, because a supervisor keeps unsynced files open.
         allow_many_files();
         launch_hooks.push(Box::new(move |_, launch| launch.intercept = intercept));
     }
@@ -126,7 +126,7 @@ async fn finish_all(
 /// in the deterministic engine, and a fault must not affect earlier events.
 async fn sleep_until_lead_time(load_start: Instant, at_ms: u64) {
     let offset = Duration::from_millis(at_ms).saturating_sub(LEAD_TIME);
-    // Even a sleep that is already due may last until the next millisecond.
+    // Skip the sleep if the offset is zero, because even an expired timer may not fire until the next millisecond.
     if !offset.is_zero() {
         sleep_until(load_start + offset).await;
     }
@@ -139,12 +139,12 @@ pub(crate) struct FaultInjector<'a> {
     pub nemesis: RefCell<Nemesis>,
     journal: &'a Journal,
     start: Instant,
-    /// A cluster is considered recovered if it works at both the start and the end of this interval.
+    /// How long the cluster must keep working to count as recovered. It is checked at the start and end of this period.
     pub steady_time: Duration,
     /// How long recovery waits for a node that accepted writes before the first fault but no longer does.
     pub rejoin_time: Duration,
-    /// Whether the cluster failed to recover before the latest series of rounds. That decides the verdict, so later
-    /// faults are skipped rather than waiting just as long again.
+    /// Whether the cluster failed the recovery check that precedes a series of rounds. If so, the verdict is already
+    /// decided, and the remaining faults are skipped so that each does not wait for recovery again.
     pub has_failed_audit: Cell<bool>,
     /// Present during a calibration.
     pub calibration: Option<Calibration>,
@@ -156,7 +156,7 @@ pub(crate) struct FaultInjector<'a> {
     membership: Membership<'a>,
     restarts: upgrades::Restarts,
     custom: custom::CustomFaultInjector,
-    /// The number of faults that cannot end until the cluster makes progress.
+    /// The number of faults that are waiting for the cluster to make progress before they can end.
     waiting: Cell<usize>,
 }
 
@@ -291,8 +291,8 @@ impl<'a> FaultInjector<'a> {
         loop {
             let wait = self.advance(fault, input).await?.wait;
             let listener = self.nemesis.borrow().listener(fault);
-            // If a fault's trigger fired while no node had the target role, keep listening until the fault
-            // ends.
+            // The fault may still be waiting for a trigger, for example because it fired while no node had the target
+            // role. If the nemesis has set no timer, keep listening until the fault's end time.
             let until_end = Duration::from_millis(self.nemesis.borrow().end_ms(fault))
                 .saturating_sub(self.start.elapsed());
             let Some((wait, alarm)) = wait.or(listener.as_ref().map(|_| (until_end, WakeReason::GiveUp)))
@@ -303,7 +303,7 @@ impl<'a> FaultInjector<'a> {
             input = loop {
                 let reached = tokio::select! {
                     biased;
-                    // The sender outlives the driver, so this returns only when the value is true.
+                    // The sender outlives this future, so `wait_for` returns only once `stop` is true.
                     _ = stop.wait_for(|stop| *stop) => break Input::Stop,
                     () = &mut timer => break Input::Alarm(alarm),
                     Some(fired) = self.fired(listener.as_ref(), &mut events) => break fired,
@@ -314,8 +314,8 @@ impl<'a> FaultInjector<'a> {
         }
     }
 
-    /// Waits until one of a fault's triggers fires. Returns `None` if there is nothing to wait for. `events` holds the
-    /// subscription between calls, so that no counted event is missed.
+    /// Waits until one of a fault's triggers fires. Returns `None` if there is nothing to wait for. `events` keeps the
+    /// event subscription alive between calls, so that a fault that counts events does not miss any.
     async fn fired(
         &self,
         listener: Option<&Listener>,
@@ -346,7 +346,8 @@ impl<'a> FaultInjector<'a> {
             else => return None,
         };
 
-        // Look up the leader only if necessary, because the delay could make the fault miss its moment.
+        // Look up the leader only if necessary, because the lookup delays a fault that should follow its trigger
+        // closely.
         let view = match listener.timed.fault.role() {
             Some(Role::Leader) if receiver.is_none() && listener.timed.round.is_none() => {
                 self.observe(listener.timed.group.as_deref()).await
@@ -376,7 +377,8 @@ impl<'a> FaultInjector<'a> {
             sleep(POLL_INTERVAL).await;
             let mut busy = self.world.network.activity().await;
             busy.retain(|link, count| before.get(link).is_some_and(|earlier| *count > *earlier));
-            // The counters serve as a source of randomness that keeps deterministic runs reproducible.
+            // Choose a link using the traffic counters rather than an RNG, so that deterministic runs stay
+            // reproducible.
             if let Some(index) = busy.values().sum::<u64>().checked_rem(busy.len() as u64) {
                 return Vec::from_iter(busy.into_keys())[index as usize];
             }
@@ -403,11 +405,13 @@ impl<'a> FaultInjector<'a> {
         self.availability.is_some_and(|availability| availability.borrow().serves(node, since_ns))
     }
 
-    /// Whether client responses since `since_ns` show recovery, or there are no clients.
+    /// Returns whether the clients' writes since `since_ns` show that the cluster has recovered. Always true if there
+    /// is no load.
     fn serves_again(&self, since_ns: u64, rejoin_time: Duration) -> bool {
         let Some(availability) = self.availability else { return true };
         let availability = availability.borrow();
-        // Injecting the next fault before a node has rejoined could cost the cluster its quorum.
+        // Wait up to `rejoin_time` for every node to accept writes again. Injecting the next fault before a node has
+        // rejoined could cost the cluster its quorum.
         let waited = self.start.elapsed().saturating_sub(Duration::from_nanos(since_ns));
         if waited < rejoin_time && availability.lacks_writer_since(since_ns) {
             return false;
@@ -426,7 +430,8 @@ impl<'a> FaultInjector<'a> {
             sleep(5 * POLL_INTERVAL).await;
             return false;
         }
-        // A node may pass its probes briefly before it discovers that its data needs repair.
+        // Check again after `steady_time`, because a node may pass its probes briefly before it discovers that its data
+        // needs repair.
         if self.steady_time.is_zero() {
             return true;
         }
@@ -434,8 +439,8 @@ impl<'a> FaultInjector<'a> {
         works(self.world).await
     }
 
-    /// Returns whether the cluster has recovered. If it has, retargets the stage that starts with this fault at the
-    /// current leader.
+    /// Returns whether the cluster has recovered. If it has, remaps the next stage (`fault` and the faults that follow
+    /// it up to the next wait) from the leader that the schedule assumed to the actual leader.
     async fn prepare_stage(&self, fault: FaultHandle, since_ns: u64, rejoin_time: Duration) -> bool {
         if !self.has_recovered(since_ns, rejoin_time).await {
             return false;
@@ -527,7 +532,8 @@ impl<'a> FaultInjector<'a> {
             .unzip()
     }
 
-    /// Records that a fault is starting. Only requests before the first fault show how a healthy cluster behaves.
+    /// Records that a fault is starting. The first call ends the baseline period, whose requests show how the healthy
+    /// cluster behaves.
     fn note_fault(&self) {
         lock(&self.world.followers).freeze();
         if let Some(availability) = self.availability {
@@ -585,8 +591,8 @@ impl<'a> FaultInjector<'a> {
         }
     }
 
-    /// Ends a crash fault and restarts the nodes that crashed. Checks twice, because a node can still crash until it
-    /// rereads its fault file.
+    /// Ends a crash fault and restarts the nodes that crashed. A node can still crash until it rereads its fault file,
+    /// so this waits briefly before it collects the crashed nodes.
     async fn end_crash(&self, fault: u64, nodes: &[NodeId]) -> Result<Outcome, Outcome> {
         self.hosts.end(self.world, fault, nodes).await?;
         sleep(POLL_INTERVAL).await;

@@ -47,7 +47,7 @@ impl<'a> Processes<'a> {
         if !self.hold(node, |holds| add_holder(&mut holds.killed_by, fault)) {
             return superseded(node, "already killed by another fault");
         }
-        // The restarted process will not be paused, so a later pause must signal it again.
+        // A kill ends any pause. Forget the pausing faults, so that a later pause signals the new process.
         self.hold(node, |holds| holds.paused_by.clear());
         self.world.note_death(node).await;
         let stopped = signal.await.inspect(|_| self.world.stopped.begin(node));
@@ -91,8 +91,8 @@ impl<'a> Processes<'a> {
         Outcome { error: ready.err().map(|error| error.to_string()), ..Outcome::default() }
     }
 
-    /// Restarts a node. If the fault `has_more` nodes to restart, waits only briefly, because this node may need them
-    /// to become ready.
+    /// Restarts a node and waits until it is ready. `has_more` means that the fault is still keeping other nodes down.
+    /// The wait is then brief, because this node may need those peers in order to become ready.
     async fn restart_one(&self, fault: u64, node: NodeId, has_more: bool) -> Outcome {
         let mut outcome = self.start(fault, node).await;
         if self.world.holds.is_down(node) {
@@ -200,8 +200,8 @@ pub(super) fn without_proof(killed: Outcome) -> Outcome {
     Outcome { effective: killed.effective.filter(|is| !is), ..killed }
 }
 
-/// Returns the effect at the end of a fault. The signal's effect was recorded at the start, but any response
-/// from the node refutes it.
+/// Returns the outcome for the end of a kill or pause. Whether the fault took effect was recorded at its start, so this
+/// overrides that only if the node responded to requests (`answers`) while it should have been stopped.
 fn ended(node: NodeId, state: &str, answers: u64, effect: Outcome) -> Outcome {
     if answers == 0 {
         return Outcome { effective: None, ..effect };

@@ -20,7 +20,7 @@ impl<'a> RetryTimer<'a> {
         Self { is_disturbed, limit, undisturbed_since: Instant::now() }
     }
 
-    /// Restarts the timer for the next step.
+    /// Restarts the timeout.
     pub(super) fn reset(&mut self) {
         self.undisturbed_since = Instant::now();
     }

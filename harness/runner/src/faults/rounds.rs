@@ -1,4 +1,5 @@
-//! Fault handling for a series of rounds, which audits the cluster first and does not wait on kills or restarts.
+//! Fault handling for a series of *rounds*: partitions that each end at a trigger and are immediately replaced by the
+//! next. Before a series, an *audit* checks that the cluster has recovered. Within one, kills and restarts do not wait.
 
 use std::time::Duration;
 
@@ -26,13 +27,15 @@ impl FaultInjector<'_> {
 
     pub(super) async fn begin_in_round(&self, fault: u64, injection: &Injection) -> Outcome {
         match *injection {
-            // The round has already timed the power loss and its links are held, so there is no write to wait for.
+            // Cut the power immediately instead of waiting for a sync. The round's trigger has already chosen the
+            // moment, and no new write can arrive while traffic is held between rounds.
             Injection::PowerLoss { ref nodes, loses, directories } if loses != UnsyncedDataLoss::Torn => {
                 let directories = supervised::loses_names(directories, &self.world.info.data);
                 supervised::cut_power_now(&self.processes, fault, nodes, (loses, directories)).await
             }
-            // Poll early, because a round's leader may step down before the next regular poll. Both the hold and the
-            // following partition trigger a poll, so the second poll confirms the leader's term.
+            // Poll the nodes' status now, because a round's leader may step down before the next regular poll. This
+            // happens twice per round, when traffic is held and when the partition starts, so the second poll confirms
+            // the leader's term.
             Injection::Links { change: LinkChange::Cut(_), .. } => {
                 let outcome = self.begin(fault, injection).await;
                 self.world.early_poll.notify_one();
@@ -44,7 +47,8 @@ impl FaultInjector<'_> {
 
     pub(super) async fn end_in_round(&self, fault: u64, injection: &Injection) -> Outcome {
         match injection {
-            // Do not wait for readiness, because the round's trigger may fire first. The next audit does the waiting.
+            // Do not wait for the nodes to become ready, because the round's trigger may fire in the meantime. The
+            // audit before the next series waits for them instead.
             Injection::Kill(nodes) | Injection::PowerLoss { nodes, .. } => {
                 Outcome::gather(join_all(nodes.iter().map(|node| self.processes.start(fault, *node))).await)
             }

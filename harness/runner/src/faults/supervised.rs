@@ -16,19 +16,19 @@ use crate::placement::{MachineRequest, MachineResponse};
 use crate::target::DataFaultPolicy;
 use crate::world::{POLL_INTERVAL, World};
 
-/// Syncs stall before a power loss, as they can on a real disk. Power is cut this long after the first sync
-/// blocks, so a node that responds before its sync returns almost always loses an acknowledged write, rather
-/// than only by chance.
+/// How long to wait between blocking a node's first sync and cutting its power. Real disks can stall like this too. A
+/// node that responds before its sync returns then almost always loses an acknowledged write, rather than only by
+/// chance.
 const STALL_BEFORE_CUT: Duration = Duration::from_millis(50);
 
 /// How long to wait for the first sync to block before a power loss.
 const SYNC_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// How long to wait for a file to grow. Databases extend their files in large, infrequent steps, so a randomly timed
-/// power loss would rarely follow one.
+/// How long to wait for a node to extend a file before cutting its power. Databases extend their files in large,
+/// infrequent steps, so a randomly timed power loss would rarely follow one.
 const GROWTH_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// A sync delay that outlasts any kill.
+/// A sync delay long enough that the sync is still blocked when the node is killed.
 const INDEFINITE: Duration = Duration::from_secs(3600);
 
 /// Returns the system calls to intercept for a schedule's faults, or `None` if the nodes need no supervisor. Built-in
@@ -158,7 +158,8 @@ pub(super) async fn cut_power(
         wait_for_hit(world, fault, nodes, GROWTH_TIMEOUT).await;
     }
     let begun = begin(world, fault, nodes, SyscallFault::SlowSyncs(INDEFINITE)).await;
-    // Built-in nodes get no delay: their host sends nothing during a sync, and their events stop when the fault starts.
+    // Do not wait for built-in nodes. They send nothing during a sync, so they cannot acknowledge a write early, and
+    // their recorded events should end when the fault starts.
     if world.is_external() {
         wait_for_hit(world, fault, nodes, SYNC_TIMEOUT).await;
         sleep(STALL_BEFORE_CUT).await;
@@ -239,8 +240,8 @@ pub(super) async fn lose(
     })
 }
 
-/// Explains why a power loss may have preserved unsynced data, if it may have. Such a power loss does not show that the
-/// node syncs correctly.
+/// Returns an explanation if a simulated power loss may have failed to discard some unsynced data. Surviving such a
+/// power loss does not show that the node syncs correctly.
 fn shortcoming(node: NodeId, lost: &PowerLossReport) -> Option<String> {
     if let Some(why) = &lost.unseen {
         return Some(format!(

@@ -74,7 +74,7 @@ impl Restarts {
         nodes: &[NodeId],
         (to, when): (Option<Version>, Option<ShutdownMoment>),
     ) -> Outcome {
-        // Bound the wait, so that restarts do not pile up on a slow system.
+        // Limit the wait for another node's restart, so that restarts do not pile up on a slow system.
         let limit = if to.is_some() { processes.world.info.timing.start } else { Duration::ZERO };
         let mut outcomes = Vec::new();
         for &node in nodes {
@@ -106,8 +106,8 @@ async fn restart_cleanly(processes: &Processes<'_>, fault: u64, node: NodeId) ->
     Outcome::gather(vec![stopped, processes.restart(fault, &[node]).await])
 }
 
-/// Restarts a node, then restarts it again cleanly before it receives any request. The intermediate process has only
-/// recovered data, which it may fail to persist on shutdown.
+/// Restarts a node, then restarts it again cleanly before it receives any request. This tests whether a process that
+/// has only recovered its data, and written nothing new, still preserves that data when it shuts down.
 async fn restart_twice(processes: &Processes<'_>, fault: u64, node: NodeId, when: ShutdownMoment) -> Outcome {
     let _paused = processes.world.pause_load();
     let first = match when {

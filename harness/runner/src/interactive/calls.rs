@@ -36,7 +36,7 @@ impl InteractiveCalls<'_> {
     pub async fn call(&self, node: NodeId, op: &Op) -> Result<Event, InteractiveError> {
         let World { target, info, addresses, for_clients, .. } = self.world;
         let request = self.workload.request(op, 0);
-        // Also require `write`, because data types other than registers support `read` too.
+        // These operations need a register. Other data types support `read` too, so check for `write` as well.
         let is_missing = |kind: &&str| !info.supports.iter().any(|known| known == kind);
         if let Some(kind) = [request.kind(), "write"].into_iter().find(is_missing) {
             let name = &info.settings.name;

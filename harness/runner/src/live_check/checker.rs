@@ -20,8 +20,8 @@ const PREFIX_PERIOD: Duration = Duration::from_millis(500);
 /// The approximate ratio of a history's size in memory to its size on disk.
 const EXPANSION: u64 = 8;
 
-/// Feeds a history to a checker's online form, if it has one. Anything that the online form cannot decide is checked in
-/// successively longer prefixes of the history.
+/// Runs one checker during a test. Operations are fed to the checker's [`OnlineChecker`], if it has one. Whatever
+/// cannot be decided incrementally is covered by running the full checker on ever longer prefixes of the history.
 pub(super) struct LiveChecker<'a> {
     checker: &'a dyn Checker,
     online: Option<Box<dyn OnlineChecker + 'a>>,
@@ -110,7 +110,8 @@ impl<'a> LiveChecker<'a> {
         Ok(())
     }
 
-    /// Reads the events so far that the online checker cannot decide. Returns `None` if they exceed the memory budget.
+    /// Reads the history so far. If there is an online checker, keeps only the keys that it has deferred. Returns
+    /// `None` if the events exceed the memory budget.
     fn read_prefix(&self) -> io::Result<Option<History>> {
         let deferred: HashSet<&Option<Value>> = self.status.deferred.iter().collect();
         let mut tail = Tail::open(self.history)?;

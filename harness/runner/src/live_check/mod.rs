@@ -40,8 +40,8 @@ pub struct LiveCheck {
 /// How much work the live check does.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Effort {
-    /// Runs only online checkers, once per second. Used in the deterministic engine, where each poll costs intercepted
-    /// system calls and virtual time cannot bound a prefix check.
+    /// Runs only online checkers, once per second. Used in the deterministic engine, where every poll makes costly
+    /// intercepted system calls, and where a prefix check would never time out because time is virtual.
     Minimal,
     /// Runs only online checkers.
     Online,

@@ -8,7 +8,7 @@ use ordalia_history::{Event, EventType, Operation, Process, Value, jsonl};
 
 use super::*;
 
-/// A checker that rejects the result `"wrong"`. Its online form decides nothing and defers key 1.
+/// A checker that rejects the result `"wrong"`. Its online checker decides nothing, and leaves key 1 to prefix checks.
 struct RejectsWrong {
     is_online: bool,
 }

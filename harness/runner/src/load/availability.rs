@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use ordalia_generator::{Op, Thread};
 use ordalia_node::NodeId;
 
-/// This many consecutive requests must receive a response. With fewer, a node could appear available while
-/// only some of its keys have a leader.
+/// The minimum number of consecutive requests that a node must respond to in order to count as available. With fewer, a
+/// node could appear available while only some of its keys have a leader.
 const STREAK: usize = 20;
-/// A streak this long is unlikely to be luck, even if a node fails only one request in ten.
+/// The streak length that is always sufficient. It is unlikely to occur by chance, even if a node fails only one
+/// request in ten.
 const LONG_STREAK: usize = 150;
 /// The number of requests retained per node.
 const MAX_RETAINED: usize = 10 * STREAK;
@@ -19,7 +20,7 @@ pub(crate) enum RequestStatus {
     /// The request is in flight or received no response.
     NoResponse,
     Responded,
-    /// The request was a successful write, meaning any operation other than a read.
+    /// The request succeeded and was a write. Any operation other than a read counts as a write.
     Acknowledged,
 }
 
@@ -43,8 +44,8 @@ pub(crate) struct Availability {
 }
 
 impl Availability {
-    /// Records a sent request. A client may be stuck on a request that the system always rejects, so a retry
-    /// counts only if it is served.
+    /// Records a sent request as in flight. A retry is not recorded unless it later gets a response, because a client
+    /// that is stuck on a request that the system always rejects would otherwise break every streak.
     pub(crate) fn note_request(&mut self, thread: Thread, op: &Op, node: NodeId, invoked_ns: u64) {
         if self.previous.insert(thread, op.clone()).as_ref() != Some(op) {
             self.note(node, invoked_ns, op.f, RequestStatus::NoResponse);
@@ -80,9 +81,10 @@ impl Availability {
         if self.writers.is_some() {
             return;
         }
-        // If some nodes rejected all writes, then writing depends on a role that a fault may move permanently, so no
-        // particular node is expected to accept writes. A node with no failures may simply not have received a write
-        // yet.
+        // Expect the nodes that have acknowledged writes to do so again after a fault. The exception is a cluster in
+        // which some node failed requests and never acknowledged a write: writing then depends on a role that a fault
+        // may move, so no particular node is expected to write. A node with neither writes nor failures proves nothing,
+        // because it may not have been sent a write yet.
         let mut writers = Vec::new();
         if self.failing.iter().all(|node| self.last_writes_ns.contains_key(node)) {
             writers.extend(self.last_writes_ns.keys());
@@ -97,7 +99,7 @@ impl Availability {
 
     /// Returns whether a node that is expected to accept writes has acknowledged none since `since_ns`.
     pub(crate) fn lacks_writer_since(&self, since_ns: u64) -> bool {
-        // A lone writer may be a primary whose clients never had to try another node.
+        // Expect nothing if only one node has accepted writes. It may be a primary, whose role a fault can move.
         let Some(writers @ [_, _, ..]) = self.writers.as_deref() else { return false };
         writers.iter().any(|node| self.last_writes_ns.get(node) < Some(&since_ns))
     }
@@ -113,7 +115,7 @@ impl Availability {
         self.requests.keys().copied().find(|node| !affected.contains(node) && self.serves(*node, since_ns))
     }
 
-    /// Whether a node has a streak of responses that is unlikely to be a coincidence.
+    /// Returns whether a node has responded to enough consecutive requests since `since_ns` to count as available.
     ///
     /// A node that fails only some operation types or keys can have short streaks by chance. A short streak must
     /// therefore include every usual operation type, and be much longer than any earlier streak that ended in a

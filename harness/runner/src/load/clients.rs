@@ -56,7 +56,7 @@ pub(crate) struct Clients {
 }
 
 impl Clients {
-    /// Starts one task per thread. `timeout` applies to clients that do not use the long timeout.
+    /// Starts one task per thread. `timeout` is the regular request timeout, which individual jobs may exceed.
     pub(crate) fn start(world: &World<'_>, threads: usize, timeout: Duration) -> Self {
         let (report, results) = mpsc::unbounded_channel();
         let is_ending = watch::Sender::new(false);
@@ -101,8 +101,8 @@ impl Clients {
         is_needed
     }
 
-    /// Records that a request received no reply. A client program is terminated, so that a late response does
-    /// no harm.
+    /// Records that a request received no reply. If the client is a program, it has been terminated so that a late
+    /// reply cannot be misattributed, and must be started again.
     pub(crate) fn note_lost(&mut self, thread: Thread, node: NodeId) {
         if self.with_programs.contains(&node) {
             self.unstarted.insert((thread, node));
@@ -119,7 +119,8 @@ impl Clients {
         let _ = self.tasks[thread].try_send(task);
     }
 
-    /// Limits long-timeout requests to the regular timeout, measured from now.
+    /// Tells the threads that the load is ending. Requests with a longer timeout than the regular one are abandoned
+    /// once the regular timeout has elapsed from now.
     pub(crate) fn cap_long_timeouts(&self) {
         self.is_ending.send_replace(true);
     }
@@ -140,7 +141,7 @@ struct Worker {
     thread: Thread,
     clients: BTreeMap<NodeId, Box<dyn Client>>,
     stopped: StoppedNodes,
-    /// The regular request timeout, as opposed to the long timeout.
+    /// The regular request timeout. A job's own timeout may be longer.
     timeout: Duration,
     is_ending: watch::Receiver<bool>,
 }
@@ -165,8 +166,8 @@ impl Worker {
         }
     }
 
-    /// Runs a job. The load phase waits for all operations in flight, so a long-timeout request is abandoned soon after
-    /// the time limit.
+    /// Runs a job. If its timeout is longer than the regular one, abandons it soon after the load ends, because the
+    /// phase cannot finish while operations are in flight.
     async fn call_with_cap(&mut self, job: &mut Job) -> Option<Reply> {
         if job.timeout <= self.timeout {
             return self.call(job).await;

@@ -48,15 +48,15 @@ pub(crate) struct Load<'a> {
     pub(crate) timeouts: Timeouts,
     /// How long a client waits for a reply.
     pub(crate) timeout: Duration,
-    /// The long-timeout threads, and their timeout. A partitioned node responds to them when the partition
-    /// heals, which is when many systems acknowledge operations that they should not. `None` after the load
-    /// phase.
+    /// The threads that use a longer timeout, and that timeout. Their requests can outlast a partition, which matters
+    /// because many systems wrongly acknowledge operations just as it heals. `None` after the load phase.
     pub(crate) long_timeout: Option<(Range<Thread>, Duration)>,
     /// Operations waiting for their thread's client program to start, each with its target node.
     pub(crate) waiting: BTreeMap<Thread, (Invocation, NodeId)>,
     /// Operations invoked so far, excluding targeted reads.
     pub(crate) invoked: u64,
-    /// Operations so far that specified their node. During the load phase, these are the targeted reads.
+    /// The number of operations so far that named a specific node. During the load phase, these are the *targeted
+    /// reads*, which read recent writes from nodes that may be stale.
     pub(crate) targeted: u64,
     /// The length of the longest string in any acknowledged write so far, in bytes.
     pub(crate) largest_value_bytes: u64,
@@ -170,7 +170,8 @@ impl Load<'_> {
     /// Records an invocation and passes its request to the thread's client.
     fn send(&mut self, invocation: Invocation, node: NodeId) -> io::Result<()> {
         let Invocation { thread, process, op, event, .. } = invocation;
-        // The invocation is recorded before the request is sent, so the operation cannot take effect before its recorded start.
+        // Record the invocation before sending the request, so that the operation cannot take effect before its
+        // recorded start time.
         let invoked_ns = self.recorder.record(Event { node: Some(node.to_string().into()), ..event })?;
         self.availability.borrow_mut().note_request(thread, &op, node, invoked_ns);
         if let Some(reads) = self.interpreter.targeted_reads() {

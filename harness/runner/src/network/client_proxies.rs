@@ -1,7 +1,7 @@
 //! Injects faults into client connections, using a proxy in front of each node.
 //!
-//! The proxies exist only if the test has client faults or enables `capture`. Probes and the preload always connect
-//! directly.
+//! The proxies exist only if the test has client faults or captures traffic. The harness's own requests (status probes
+//! and preloading data) always go directly to the nodes.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -120,7 +120,8 @@ impl ClientProxies {
             return Outcome::failed(&why);
         }
 
-        // A client library that discovers the nodes' real addresses bypasses the proxies, so require traffic.
+        // A client library that discovers the nodes' real addresses bypasses the proxies, so the fault counts as
+        // effective only if clients have sent data through them since the previous fault.
         let is_effective = sent_bytes > 0 && (is_cut || resets > 0);
         Outcome::observed(is_effective, EvidenceItem::ClientTraffic { sent_bytes, resets })
     }

@@ -1,4 +1,5 @@
-//! The network used under the deterministic engine, where this process runs as the first guest.
+//! The network used under the deterministic engine, where this process is the first of the programs that the engine
+//! runs.
 //!
 //! It emulates either the network namespaces (with the same addresses and packet faults) or the proxies (with one
 //! [`Relay`] per proxy), so a test behaves the same with or without the engine.
@@ -24,7 +25,7 @@ use crate::target::{BoxedFuture, Transport};
 pub(crate) struct EmulatedNetwork {
     control: Mutex<Control>,
     links: Vec<Link>,
-    /// Every transport except [`Transport::Packets`] uses relays.
+    /// With [`Transport::Packets`], namespaces are emulated. With any other transport, relays emulate the proxies.
     transport: Transport,
     faults: PacketFaults,
     /// The links affected by each active cut.
@@ -80,7 +81,8 @@ impl EmulatedNetwork {
 
     /// Applies one step of a power loss to each node.
     fn lose_power(&self, nodes: &[NodeId], step: fn(&mut Control, Host) -> io::Result<()>) -> io::Result<()> {
-        // With this transport, connections belong to the harness rather than the system under test.
+        // With this transport, connections belong to the harness rather than the system under test, so leave them
+        // alone.
         if self.transport == Transport::Lines {
             return Ok(());
         }
@@ -200,7 +202,8 @@ impl Network for EmulatedNetwork {
         Box::pin(async {})
     }
 
-    /// Faults are an emulated link's only state, so the link works as soon as the engine has cleared them.
+    /// Returns the links whose faults the last heal failed to clear. No probing is needed, because an emulated link
+    /// works as soon as its faults are cleared.
     fn broken_links(&self) -> BoxedFuture<'_, Vec<Link>> {
         Box::pin(std::future::ready(lock(&self.unhealed).clone()))
     }

@@ -5,8 +5,9 @@
 //! deterministic engine emulates both proxies and namespaces.
 //!
 //! # All link faults go through a `Network`
-//! A `Network` modifies links, heals faults and returns evidence. Only `world/cluster_network.rs` chooses between proxies,
-//! namespaces and the placement's own network. A test without link faults uses an empty proxy network.
+//! A `Network` modifies links, heals faults and returns evidence of their effect. Only `world/cluster_network.rs` knows
+//! whether a test uses proxies, namespaces, or the filters of remote hosts or containers. A test without link faults
+//! uses a proxy network with no links.
 //!
 //! Faults on client connections go through `ClientProxies`, unless the network has a router. A router cuts clients off
 //! directly, which works even if they discover the nodes' real addresses.
@@ -52,8 +53,8 @@ pub trait Network: Send + Sync {
     /// Modifies a node's launch spec so that its processes run in this network.
     fn amend(&self, _node: NodeId, _launch: &mut LaunchSpec) {}
 
-    /// Prepares to inject the given fault kinds once all nodes have started. The error explains why they are
-    /// unsupported.
+    /// Prepares to inject the given fault kinds. Called once all nodes have started. Fails with an explanation if this
+    /// network cannot inject them.
     fn prepare<'a>(&'a self, _kinds: &'a [FaultKind]) -> BoxedFuture<'a, io::Result<()>> {
         Box::pin(async { Ok(()) })
     }
@@ -128,7 +129,7 @@ pub trait Network: Send + Sync {
 }
 
 /// Returns whether a fault was effective, given that it affected `count` of `offered` messages. Returns `None` if it
-/// affected none but there was too little traffic to rule out chance.
+/// affected none, but so few were offered that this could be due to chance.
 fn affected(count: u64, offered: u64) -> Option<bool> {
     const MIN_MESSAGES: u64 = 200;
     match count {

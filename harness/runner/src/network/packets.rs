@@ -150,8 +150,8 @@ impl ActiveFault {
         }
     }
 
-    /// Reads the counters for this fault's paths. Skips the slow read if packets are held, because the rules count held
-    /// packets as passed.
+    /// Reads the counters for this fault's paths. If the fault holds packets, skips this slow read and returns no
+    /// counters: they would be useless as evidence, because they count held packets as passed.
     async fn counters(&self, rules: &dyn PacketRules) -> io::Result<Vec<PacketCounters>> {
         if self.held_by(rules).is_some() {
             return Ok(Vec::new());
@@ -176,8 +176,8 @@ impl ActiveFault {
         Ok(rules.shaped(&links).await?.into_iter().map(count).sum())
     }
 
-    /// Decides whether the fault was effective: a cut must have seen packets and passed none, and a loss must have
-    /// dropped some. `after` and `shaped` are the readings at the end of the fault.
+    /// Decides whether the fault was effective: a cut must have dropped packets and passed none, and packet loss must
+    /// have dropped at least one. `after` and `shaped` are the readings at the end of the fault.
     fn evaluate(&self, after: &[PacketCounters], shaped: u64) -> Outcome {
         let mut all_passed = 0;
         let mut all_dropped = 0;
@@ -240,7 +240,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn cut_is_effective_only_if_it_saw_packets_and_passed_none() {
+    fn cut_is_effective_only_if_it_drops_packets_and_passes_none() {
         let before = vec![PacketCounters { passed: 5, dropped: 1 }];
         let paths = vec![Path(PathEndpoint::Clients, PathEndpoint::Clients)];
         let cut = ActiveFault { paths, change: LinkChange::Cut(CutMode::Drop), before, shaped_before: 0 };

@@ -25,7 +25,7 @@ use crate::placement::LaunchSpec;
 /// All paths that this process is currently watching.
 static WATCHED: Mutex<Vec<WatchedPath>> = Mutex::new(Vec::new());
 
-/// The assertion files written by one program and its descendants. Dropping this stops renaming them.
+/// The assertion files written by one program and its descendants. New files are renamed until this value is dropped.
 #[derive(Debug)]
 pub(super) struct AssertionFiles {
     path: PathBuf,
@@ -70,7 +70,7 @@ impl Drop for AssertionFiles {
         let mut own = watched.swap_remove(at);
         own.rename();
 
-        // All paths in a directory share one watch.
+        // All paths in a directory share one watch, so remove it only when its last user is gone.
         if !watched.iter().any(|other| other.descriptor == own.descriptor)
             && let Some(inotify) = instance()
         {
@@ -117,7 +117,8 @@ fn instance() -> Option<&'static OwnedFd> {
     INSTANCE.get_or_init(start).as_ref().ok()
 }
 
-/// Checks every watched path after each event, so events dropped by the kernel do not matter.
+/// Renames new files as inotify reports them. Any event triggers a check of every watched path, so it does not matter
+/// if the kernel drops some events.
 fn rename_new_files(mut events: File) {
     let mut buffer = [0; 4096];
     loop {

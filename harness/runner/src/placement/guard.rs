@@ -32,7 +32,7 @@ use crate::placement::pid_namespace::PidNamespace;
 /// Without `close_range` (before Linux 5.9), descriptors below this limit are closed one by one.
 const MAX_FILES: i32 = 1 << 16;
 
-/// The PIDs that a guard reports to the controller, which must eventually reap them.
+/// The PIDs that a guard reports to the controller. The controller must eventually reap these processes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SpawnedPids {
     pub node: Pid,
@@ -54,7 +54,7 @@ impl SpawnedPids {
         pipe.write_all(ids.map(i32::to_ne_bytes).as_flattened())
     }
 
-    /// Reaps the init process, which waits until the namespace is empty. Reap the node first, or this blocks forever.
+    /// Reaps the init process, blocking until the namespace is empty. Reap the node first, or this blocks forever.
     pub fn reap_init(self) {
         while self.init.is_some_and(|init| waitpid(init, None) == Err(Errno::EINTR)) {}
     }
@@ -68,7 +68,8 @@ pub(crate) fn install(command: &mut Command, pid_pipe: PipeWriter, with_namespac
         begin_session(controller, Signal::SIGTERM)?;
         prctl::set_child_subreaper(true)?;
         let namespace = with_namespace.then(PidNamespace::create).transpose()?;
-        // A parent outside the namespace has no PID inside it.
+        // The parent PID that the node expects to see. In a PID namespace, `getppid` returns 0, because the guard is
+        // outside the namespace.
         let guard = if with_namespace { Pid::from_raw(0) } else { unistd::getpid() };
         // SAFETY: this process is single-threaded. Both sides make only async-signal-safe calls afterwards.
         match unsafe { unistd::fork() }? {
@@ -76,7 +77,7 @@ pub(crate) fn install(command: &mut Command, pid_pipe: PipeWriter, with_namespac
                 SpawnedPids { node: child, init: namespace.as_ref().map(|namespace| namespace.init) }
                     .write(&pid_pipe)?;
                 // SAFETY: this forked child goes straight to `watch`, which uses no inherited descriptor, never closes
-                // the lifeline, and leaves through `_exit` without running destructors.
+                // `namespace.lifeline`, and calls `_exit` without running destructors.
                 unsafe {
                     match &namespace {
                         Some(namespace) => _ = close_files_except(&namespace.lifeline),
@@ -108,12 +109,12 @@ pub(crate) fn enter(command: &mut Command, namespace: File) {
 fn begin_session(parent: Pid, death_signal: Signal) -> io::Result<()> {
     unistd::setsid()?;
     prctl::set_pdeathsig(death_signal)?;
-    // If the parent died before this call, the signal is never sent.
+    // If the parent has already died, the signal will never be sent, so fail instead.
     if unistd::getppid() == parent { Ok(()) } else { Err(Errno::ESRCH.into()) }
 }
 
-/// The guard's main loop. It runs in the forked child without calling exec, because this crate has no binary to
-/// execute, so it must not allocate or lock.
+/// The guard's main loop. It must not allocate or lock, because it runs in a forked child that never calls exec. (This
+/// crate has no binary that the guard could execute.)
 fn watch(node: Pid, controller: Pid) -> ! {
     let _ = prctl::set_name(c"ordalia-guard");
     // Block both signals before the first check, so that neither can be missed.
@@ -132,7 +133,7 @@ fn watch(node: Pid, controller: Pid) -> ! {
     unsafe { libc::_exit(0) }
 }
 
-/// Moves `kept` to stdin, closes every other descriptor, and returns the new one.
+/// Moves `kept` to stdin, closes every other descriptor, and returns stdin.
 ///
 /// # Safety
 /// The requirements of [`close_files`] apply to all descriptors, including `kept`. The caller must also never close

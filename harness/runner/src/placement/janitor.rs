@@ -1,9 +1,9 @@
-//! A process that outlives the controller to clean up containers and directories, and to heal faults in an already
-//! running system.
+//! A cleanup process that runs even if the controller is killed. It removes containers and directories, and heals
+//! faults in a system that was started externally.
 //!
-//! The janitor is a shell that reads scripts from a pipe and runs the last one when the pipe closes. Commands
-//! with side effects also hold the pipe open, so if the controller is killed with `kill -9`, they finish
-//! first and the script sees their results.
+//! The janitor is a shell that reads scripts from a pipe and runs the last one when the pipe closes. Commands with side
+//! effects also hold the pipe open. If the controller is killed with `kill -9`, the script therefore runs only after
+//! those commands have finished, and can undo what they did.
 
 use std::fs::File;
 use std::io::{self, PipeWriter, Read, Seek, Write};

@@ -47,8 +47,8 @@ pub struct LaunchSpec {
     pub pid_namespace: bool,
     /// Whether to run the program as `nobody` if it would otherwise run as root.
     pub not_as_root: bool,
-    /// What the supervisor, if any, intercepts. The value from a node's first launch applies to all its
-    /// incarnations.
+    /// Which system calls the supervisor intercepts in order to inject faults, or `None` to run without a supervisor.
+    /// Once a node has a supervisor, later launches keep it and ignore this field.
     pub intercept: Option<InterceptOptions>,
 }
 
@@ -60,7 +60,7 @@ impl LaunchSpec {
     }
 
     /// Wraps the program in another command, such as a supervisor. The wrapper receives the original command
-    /// line after its own arguments, and must run it in the foreground. The last wrapper added runs first.
+    /// line after its own arguments, and must run it in the foreground. The last wrapper added is the outermost.
     pub fn wrap(&mut self, wrapper: impl Into<PathBuf>, args: impl IntoIterator<Item = String>) {
         let wrapped = std::mem::replace(&mut self.program, wrapper.into());
         self.args.splice(..0, args.into_iter().chain([wrapped.display().to_string()]));

@@ -54,7 +54,7 @@ pub struct LocalPlacement {
     starting: RwLock<()>,
     spawner: Spawner,
     supervisors: Mutex<BTreeMap<NodeId, Arc<NodeSupervisor>>>,
-    // Dropped after the nodes, which must never see the original directories.
+    // Dropped after the nodes, because dropping a copy restores the original directory, which no node may touch.
     working_copies: Mutex<BTreeMap<NodeId, WorkingCopy>>,
     ports: Vec<PortReservation>,
     blocks: Vec<PortBlock>,
@@ -65,7 +65,7 @@ pub struct LocalPlacement {
 struct Incarnation {
     number: u32,
     process: Arc<NodeProcess>,
-    /// Dropped after the process, which may create a file until it exits.
+    /// Dropped after the process, which may create assertion files until it exits.
     _assertions: AssertionFiles,
 }
 
@@ -317,7 +317,7 @@ impl LaunchSpec {
             guard::enter(&mut command, File::open(namespace).map_err(PlacementError::Controller)?);
         }
         if let Some(working_directory) = &self.working_directory {
-            // Otherwise the error would suggest that the program is missing.
+            // Check the directory now, because the spawn error would misleadingly suggest that the program is missing.
             fs::metadata(working_directory).map_err(|source| PlacementError::WorkingDirectory {
                 node,
                 path: working_directory.clone(),
@@ -328,8 +328,8 @@ impl LaunchSpec {
         Ok((command, assertions))
     }
 
-    /// Builds the command without the program's arguments. `PATH` is searched here, because the spec may come from
-    /// another machine.
+    /// Builds the command, without the program's arguments. The program is looked up in `PATH` at this late stage
+    /// because the spec may have been created on another machine.
     fn program(&self) -> Command {
         let found = |name: &Path| {
             let bare = name.to_str().filter(|name| !name.contains('/'));
@@ -351,8 +351,8 @@ fn connect(command: &mut Command) -> io::Result<Pipes> {
     Ok((input, output))
 }
 
-/// Creates a directory and checks its permissions. Clients and commands start concurrently with each other and with
-/// faults that list the same directory, so the check must not create a file.
+/// Creates a directory and checks that it is writable. The check does not create a test file, because a fault that is
+/// listing the directory at the same time could see that file.
 fn ensure_writable(directory: &Path) -> io::Result<()> {
     fs::create_dir_all(directory)?;
     Ok(faccessat(AT_FDCWD, directory, AccessFlags::W_OK | AccessFlags::X_OK, AtFlags::AT_EACCESS)?)

@@ -45,8 +45,8 @@ pub(crate) fn tail(path: &Path, lines: usize) -> io::Result<Vec<String>> {
     Ok(tail.split_off(tail.len().saturating_sub(lines)))
 }
 
-/// Returns whether a line is part of a backtrace frame in the format of Rust (`  12: main`, `      at src/main.rs:3:5`)
-/// or Java (`  at Main.main(Main.java:3)`).
+/// Returns whether a line is part of a Rust backtrace frame (`  12: main`, `      at src/main.rs:3:5`) or a Java one
+/// (`  at Main.main(Main.java:3)`).
 fn is_frame(line: &str) -> bool {
     let text = line.trim_start();
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());

@@ -24,7 +24,7 @@ const BLOCK: u64 = 128 << 10;
 /// Tracks which parts of one log to keep.
 #[derive(Debug)]
 pub(crate) struct LogCap {
-    /// Everything before this offset has been kept or freed.
+    /// The offset at which trimming continues. Everything before it has either been freed or is kept permanently.
     decided: u64,
     /// Ranges after `decided` that must be kept, in order.
     kept: VecDeque<Range<u64>>,
@@ -42,7 +42,7 @@ impl LogCap {
         self.is_reached
     }
 
-    /// Keeps the lines around a restart at this offset.
+    /// Records a restart at `offset`, so that the lines around it are never freed.
     pub fn keep_restart(&mut self, offset: u64) {
         let block = offset - offset % BLOCK;
         self.kept.push_back(block.saturating_sub(BLOCK)..block + 2 * BLOCK);
@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn capped_copy_keeps_head_restarts_and_tail() {
+    fn capped_log_keeps_head_tail_and_lines_around_restarts() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("log");
         let mut log = File::create(&path).unwrap();

@@ -26,11 +26,12 @@ use crate::recording::capture::FileCapture;
 pub enum MachineRequest {
     /// Treats everything that the node has written so far as synced. Does nothing if there is no supervisor.
     DeclareDurable,
-    /// Calls [`Supervisor::end_first_start`]. Does nothing if there is no supervisor.
+    /// Treats the files written while installing the node as synced; see [`Supervisor::end_first_start`]. Does nothing
+    /// if there is no supervisor.
     EndFirstStart,
     /// Records that the latest process has finished starting. Does nothing if there is no supervisor.
     NoteReady,
-    /// Starts injecting a fault with the given number into the node's system calls.
+    /// Starts injecting a fault into the node's system calls. The number identifies the fault in later requests.
     Disturb(u64, SyscallFault),
     /// Reports the given fault's [`MachineResponse::Effect`] so far.
     Observe(u64),
@@ -38,9 +39,10 @@ pub enum MachineRequest {
     End(u64),
     /// Reports any [`MachineResponse::Interference`] caused by the supervisor.
     AskInterference,
-    /// Drains the node's [`MachineResponse::FileEvents`].
+    /// Returns the file operations captured since the last such request, as [`MachineResponse::FileEvents`].
     TakeFileEvents,
-    /// Undoes unsynced writes of a node that is down, and reports them as [`MachineResponse::Lost`].
+    /// Simulates a power loss on a node that is down by undoing its unsynced writes. Reports them as
+    /// [`MachineResponse::Lost`].
     LosePower {
         /// Which writes are lost.
         loss: DataLossMode,
@@ -49,7 +51,7 @@ pub enum MachineRequest {
         /// The seed for random choices.
         seed: u64,
     },
-    /// Copies the data to this new directory.
+    /// Copies the node's data to a new directory at the given path.
     Copy(PathBuf),
     /// Damages a stopped node's data. Reports [`MachineResponse::Damaged`], unless there is nothing to damage.
     Damage {
@@ -72,10 +74,10 @@ pub enum MachineRequest {
     },
     /// Checks whether a directory has any contents, and reports the result as [`MachineResponse::Holds`].
     HasData(PathBuf),
-    /// Replaces the data directory at this canonical path with a copy, until the placement is dropped. The node must not
-    /// have been started.
+    /// Replaces the data directory at this canonical path with a copy, until the placement is dropped. The node must
+    /// not have been started.
     UseWorkingCopy(PathBuf),
-    /// Replaces the data of a node that is down.
+    /// Empties the data directory of a node that is down, and then creates `files` in it.
     ClearData {
         /// The data directory.
         data: PathBuf,
@@ -131,7 +133,7 @@ pub enum MachineResponse {
 pub(super) struct NodeSupervisor {
     pub supervisor: Supervisor,
     pub capture: FileCapture,
-    /// Damage awaiting a repair attempt, oldest first.
+    /// The damage that the next [`MachineRequest::Repair`] will try to undo, oldest first.
     pub damages: Mutex<Vec<DamageRecord>>,
 }
 
@@ -267,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_without_a_supervisor_is_an_error() {
+    fn injecting_a_syscall_fault_requires_a_supervisor() {
         assert!(MachineRequest::Disturb(0, SyscallFault::FullDisk).execute(None).is_err());
         assert_eq!(MachineRequest::DeclareDurable.execute(None).unwrap(), MachineResponse::Done);
     }

@@ -1,9 +1,9 @@
-//! Where nodes run. A [`Placement`] starts, kills and pauses node processes, and returns evidence for each
-//! action.
+//! Where nodes run. A [`Placement`] starts, kills and pauses node processes, and returns evidence that each action took
+//! effect.
 //!
-//! [`LocalPlacement`] runs nodes as children of the controller. A [`Site`] selects one of the alternatives: `hosts/`
-//! for remote hosts over ssh, `containers/` for a Compose file, or `running/` for a system that was started
-//! externally. This module knows nothing about the programs themselves.
+//! [`LocalPlacement`] runs nodes as children of the controller, the process that runs the test. A [`Site`] selects one
+//! of the alternatives: `hosts/` for remote hosts over ssh, `containers/` for a Compose file, or `running/` for a
+//! system that was started externally. This module knows nothing about the programs that the nodes run.
 //!
 //! # No local process outlives the controller
 //! - Dropping [`LocalPlacement`], even during a panic, kills all processes and waits for them to exit.
@@ -30,9 +30,9 @@
 //!
 //! # The runner controls processes only through a `Placement`
 //! A placement reserves node addresses, starts and signals processes, runs commands alongside them, and
-//! fetches logs for error messages. A `LaunchSpec` is plain data that is passed in on every start, so it can
-//! be sent to another machine. The injectors and the network first amend it with
-//! environment variables, a wrapper command or a namespace.
+//! fetches logs for error messages. A `LaunchSpec` is plain data that is passed in on every start, so it can be sent to
+//! another machine. Before each start, the fault injectors and the network may add environment variables, a wrapper
+//! command or a network namespace to the spec.
 
 mod assertion_files;
 mod containers;
@@ -158,8 +158,8 @@ pub trait Placement: Send + Sync {
         Box::pin(async { Ok(()) })
     }
 
-    /// Returns an error if the placement has lost control of a node. From that point on, nothing may be
-    /// blamed on the system under test.
+    /// Returns an error if the placement has lost control of a node, for example because its host is unreachable. Later
+    /// failures must then not be blamed on the system under test.
     fn failure(&self) -> Option<PlacementError> {
         None
     }

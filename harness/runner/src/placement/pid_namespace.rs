@@ -55,8 +55,8 @@ impl PidNamespace {
     }
 }
 
-/// Calls `unshare`. An unprivileged user falls back to a user namespace with the same IDs. Root does not, because it
-/// would lose access to other users' files and IDs.
+/// Calls `unshare`. If a non-root user lacks permission, retries in a new user namespace with the same user and group
+/// IDs. There is no such fallback for root, which would lose access to other users' files and IDs.
 fn unshare_privileged(flags: CloneFlags) -> io::Result<()> {
     let user = unistd::geteuid();
     let group = unistd::getegid();
@@ -90,7 +90,7 @@ fn run_init(mut guard_socket: UnixStream, guard: Pid) -> ! {
 /// not all be PID 2. Each node therefore reuses its guard's outer PID, which is unique.
 fn prepare(guard: Pid) -> io::Result<()> {
     mount(c"proc", c"/proc", libc::MS_NOSUID | libc::MS_NODEV | libc::MS_NOEXEC)?;
-    // This sysctl applies to the writer's PID namespace.
+    // Make the guard's PID the next one to be allocated. This sysctl affects only our own PID namespace.
     write_setting(c"/proc/sys/kernel/ns_last_pid", format_args!("{}", guard.as_raw() - 1))
 }
 
@@ -100,7 +100,7 @@ fn mount(kind: &CStr, at: &CStr, flags: libc::c_ulong) -> io::Result<()> {
     Ok(Errno::result(result).map(drop)?)
 }
 
-/// The kernel expects the whole value in a single write.
+/// Writes a value to a file in `/proc`. The value is buffered first, because the kernel expects a single write.
 fn write_setting(file: &CStr, value: std::fmt::Arguments<'_>) -> io::Result<()> {
     let mut text = Cursor::new([0; 32]);
     text.write_fmt(value)?;

@@ -37,8 +37,8 @@ pub fn reserve_port() -> io::Result<PortReservation> {
     Ok(PortReservation { addr, _socket: socket })
 }
 
-/// Raises the soft limit on open files as far as permitted. The links in a 25-node cluster need more than the
-/// usual 1,024 descriptors.
+/// Raises the soft limit on open files to the hard limit, up to 65,536. The network links in a 25-node cluster need
+/// more than the usual 1,024 descriptors.
 pub fn allow_many_files() {
     if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
         let _ = setrlimit(Resource::RLIMIT_NOFILE, soft.max(hard.min(65_536)), hard);

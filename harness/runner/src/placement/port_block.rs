@@ -13,8 +13,8 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 
 use socket2::{Domain, Socket, Type};
 
-/// This is below Linux's dynamic port range, so an outgoing connection cannot take a node's port while the node is
-/// down.
+/// The range from which blocks are allocated. It is below Linux's dynamic port range, so an outgoing connection cannot
+/// take a node's port while the node is down.
 const PORTS: Range<u16> = 12_000..32_000;
 
 /// A block of consecutive free ports. No other run on this machine uses them until the block is dropped.
@@ -46,8 +46,8 @@ impl PortBlock {
         let lock =
             UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(format!("ordalia-ports-{first}"))?)?;
         for port in first..first + Self::LENGTH {
-            // Bind without `SO_REUSEADDR`, as the program might. This fails while connections from an earlier run
-            // linger.
+            // Check that the port is free. Do not set `SO_REUSEADDR`, because the program might not either, and its
+            // bind would then fail on a port with lingering connections from an earlier run.
             let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
             socket.bind(&SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, port).into())?;
         }

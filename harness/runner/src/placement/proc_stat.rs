@@ -19,8 +19,8 @@ fn state(stat_file: &str) -> Option<char> {
     parse_state(&fs::read_to_string(stat_file).ok()?)
 }
 
-/// Extracts the third field. The second field is the name in parentheses, which may itself contain spaces and
-/// parentheses.
+/// Extracts the state, the third field of a `stat` file. Searches from the right, because the second field is the
+/// process name in parentheses, which may itself contain spaces and parentheses.
 fn parse_state(stat: &str) -> Option<char> {
     stat.rsplit_once(") ")?.1.chars().next()
 }
@@ -45,7 +45,8 @@ pub(crate) fn programs_of_shell(pid: i32) -> Vec<i32> {
     programs
 }
 
-/// A script's process is named after the script, so this looks at the executable.
+/// Returns whether a process is a shell. Checks the executable rather than the process name, because a shell that runs
+/// a script is named after the script.
 fn is_shell(pid: i32) -> bool {
     fs::read_link(format!("/proc/{pid}/exe"))
         .is_ok_and(|program| SHELLS.iter().any(|name| program.ends_with(name)))

@@ -64,7 +64,7 @@ impl NodeProcess {
             while programs.iter().any(is_running) {
                 sleep(POLL_INTERVAL).await;
             }
-            // The shell has usually exited along with its last program.
+            // Ignore errors, because the shell has usually exited along with its last child.
             let _ = self.handle.signal(SignalTarget::Group, Signal::SIGTERM);
         }
         self.handle.wait().await;
@@ -84,7 +84,8 @@ impl NodeProcess {
     async fn stop_tree(&self, started_at: Instant) -> Result<(), PlacementError> {
         loop {
             let pass = self.handle.stop_next();
-            // A pass can miss a process that is concurrently reparented, so require two identical passes.
+            // A pass over the tree can miss a process that is being reparented, so finish only when two consecutive
+            // passes find the same stopped processes.
             if pass.running.is_empty() && self.handle.stop_next() == pass {
                 return Ok(());
             }

@@ -34,7 +34,8 @@ impl ProcessTree {
             let states = thread_states(process);
             if is_stopped(&states) {
                 if states.contains(&'t') {
-                    // A tracer may be holding the process only briefly. SIGCONT discards a redundant signal.
+                    // A tracer has stopped the process but may release it at any moment, so send SIGSTOP anyway. If the
+                    // signal is still pending when the node is resumed, SIGCONT discards it.
                     let _ = kill(Pid::from_raw(process), Signal::SIGSTOP);
                 }
                 pass.stopped.push(process);
@@ -42,8 +43,8 @@ impl ProcessTree {
                 pass.running.push(process);
                 continue;
             }
-            // We cannot stop another user's process, so skip it. If it responds to a request, the pause is not
-            // considered effective.
+            // The process is either stopped or belongs to another user, so move on to its children. We cannot stop
+            // another user's process; if it responds to a request, the pause is not considered effective.
             waiting.extend(children(process));
         }
         pass

@@ -26,7 +26,7 @@ use crate::placement::process_tree::{Pass, ProcessTree};
 struct ReaperState {
     /// Whether the process may have been reaped, in which case its PID may have been reused.
     reaped: bool,
-    /// Whether the controller killed or terminated it.
+    /// Whether the controller has sent SIGKILL or SIGTERM, in which case the exit is expected.
     asked: bool,
 }
 
@@ -91,7 +91,7 @@ impl ProcessHandle {
 
     /// Waits for the process and all its descendants to exit.
     pub async fn wait(&self) -> Exit {
-        // The reaper always reports a status before it exits, so this is only a fallback.
+        // The reaper thread always reports a status before it exits, so `unknown` should never be returned.
         let unknown = Exit { code: None, signal: None, asked: false };
         self.exit
             .clone()

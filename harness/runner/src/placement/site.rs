@@ -1,4 +1,5 @@
-//! Describes where a test's nodes run. A site is plain data, and contacts nothing until it is opened.
+//! Describes where a test's nodes run. A [`Site`] is plain data: no host or container engine is contacted until it is
+//! opened.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

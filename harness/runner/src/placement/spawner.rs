@@ -28,7 +28,7 @@ struct Request {
     log_file: PathBuf,
     pid_namespace: bool,
     attach_handle: Option<AttachHandle>,
-    /// If the receiver is gone, the process is dropped, which kills it.
+    /// Returns the new process. If the caller is no longer waiting, the handle is dropped, which kills the process.
     reply: oneshot::Sender<io::Result<ProcessHandle>>,
 }
 
@@ -88,7 +88,7 @@ fn serve(inbox: &mpsc::Receiver<Request>) {
             Ok(Request { command, log_file, pid_namespace, attach_handle, reply }) => {
                 let length = log_file.metadata().map_or(0, |log| log.len());
                 caps.entry(log_file).or_insert_with(|| LogCap::new(length)).keep_restart(length);
-                // If the receiver is gone, the process is dropped, which kills it.
+                // If the caller is no longer waiting, the handle is dropped, which kills the process.
                 let _ = reply.send(spawn(command, pid_namespace && has_pid_namespaces(), attach_handle));
             }
             Err(RecvTimeoutError::Timeout) => {}
@@ -97,7 +97,8 @@ fn serve(inbox: &mpsc::Receiver<Request>) {
     }
 }
 
-/// Returns whether this machine allows PID namespaces. The setup cannot be undone, so a throwaway process tests it.
+/// Returns whether this machine allows PID namespaces. A process cannot undo creating one, so the test runs in a
+/// throwaway child.
 fn has_pid_namespaces() -> bool {
     static ALLOWED: OnceLock<bool> = OnceLock::new();
     *ALLOWED.get_or_init(|| {

@@ -1,11 +1,12 @@
 //! Keeps secrets out of a run directory, however the run ends.
 //!
-//! If a target has secrets, no program writes to the run directory. Nodes, commands and log followers write to a private
-//! staging directory with the same layout, and a thread copies the logs into the run through a [`Redactor`] while they
-//! grow. Node data is never copied, because a server may store a password in any form.
+//! If a target has secrets, no program writes directly to the run directory. Nodes, commands and the processes that
+//! stream container logs write to a private staging directory with the same layout. A thread copies the growing logs
+//! from there to the run directory through a [`Redactor`]. Node data is never copied, because a server may store a
+//! password in a form that the redactor would not recognize.
 //!
-//! A pipe from each process would not be enough. It would miss programs that open their log themselves, block a node
-//! while the controller is busy, and break a server that must outlive the controller.
+//! Redacting through a pipe from each process would not work. A pipe would miss programs that open their own log file,
+//! block a node while the controller is busy, and break a server that must outlive the controller.
 
 use std::collections::BTreeMap;
 use std::fs::{self, Permissions};
@@ -25,9 +26,10 @@ use super::janitor::{Janitor, quoted_path};
 use super::log::RESTART_MARK;
 use crate::lock;
 
-/// The interval between copies. If the controller is killed, roughly this much of each log is lost.
+/// The interval between copies. If the controller is killed, the logs lose roughly this last interval of output.
 const COPY_INTERVAL: Duration = Duration::from_millis(50);
-/// The maximum number of chunks per log in a flush. A server that outlives the test may never stop writing.
+/// The maximum number of chunks that a flush copies per log. Without a limit, a server that outlives the test and keeps
+/// logging could prevent the flush from finishing.
 const MAX_FLUSH_CHUNKS: usize = 4096;
 /// The minimum length of a secret to redact in JSON files. A shorter one, such as `true`, could match JSON syntax.
 pub(crate) const MIN_BYTES_IN_JSON: usize = 6;
@@ -51,7 +53,7 @@ impl ScratchDirectory {
             .tempdir()?;
         let janitor = Janitor::start(Path::new("/"))?;
         let path = quoted_path(directory.path())?;
-        // The first attempt fails if a directory is read-only, or if a dying node creates another file.
+        // Retry once, because `rm` fails if a directory is read-only or a dying node creates another file.
         janitor.set(&format!("rm -rf {path} || {{ sleep 1; chmod -R u+rwX {path}; rm -rf {path}; }}"))?;
         Ok(Self { path: directory.keep(), _janitor: janitor })
     }
@@ -150,7 +152,7 @@ impl LogCopier {
     fn advance(&mut self) -> bool {
         self.discover();
         let mut chunks = Vec::new();
-        // A program may have removed the directory.
+        // Ignore errors, because a program may have removed the directory.
         let mut has_more = self.tails.read(&mut chunks).unwrap_or(false);
         for chunk in chunks {
             self.copy(chunk);
@@ -171,7 +173,7 @@ impl LogCopier {
                 let create = || Self::new(&entry.path(), &self.to.join(&name), &self.redactor);
                 self.children.entry(entry.path()).or_insert_with(create);
             } else if name == "log" && !self.streams.contains_key("log") {
-                // Every node that has started has a log, even if it prints nothing.
+                // Create the copy now, so that even a node that prints nothing has a log in the run directory.
                 self.copy(Chunk { name: "log".to_owned(), offset: 0, bytes: Bytes(Vec::new()) });
             }
         }
@@ -185,7 +187,9 @@ impl LogCopier {
             }
             (RedactedStream::new(redactor), 0)
         });
-        // The offset comes from the chunk, because the size cap may have left a hole before it.
+        // Compute where the output goes in the copy. Redaction preserves length, and the output begins with the bytes
+        // that were held back from the previous chunk. `next_offset` cannot be used here, because trimming an oversized
+        // log may have left a hole between the two chunks.
         let offset = offset - stream.held_back().len() as u64;
         let output = stream.push(&bytes.0);
         *next_offset = offset + output.len() as u64;
@@ -207,8 +211,8 @@ impl LogCopier {
         self.write_held_back()
     }
 
-    /// Writes the bytes that each stream is holding back as a possible secret prefix. If the log continues, the next
-    /// chunk overwrites them.
+    /// Writes the bytes that each stream is holding back because they could be the start of a secret. If the log grows
+    /// later, the next chunk overwrites them.
     fn write_held_back(&mut self) -> io::Result<()> {
         for (name, (stream, offset)) in &self.streams {
             let bytes = Bytes(stream.held_back().to_vec());

@@ -23,7 +23,7 @@ const HEADERS: [&str; 6] = [
 /// there is none or the log cannot be read.
 pub fn first_traceback(log: &Path) -> Vec<String> {
     let mut bytes = Vec::new();
-    // What could be read before an error is still worth searching.
+    // Ignore errors, and search whatever could be read.
     let _ = File::open(log).and_then(|file| file.take(SEARCHED_BYTES).read_to_end(&mut bytes));
     let text = String::from_utf8_lossy(&bytes);
     let lines: Vec<&str> = text.lines().collect();
@@ -33,8 +33,8 @@ pub fn first_traceback(log: &Path) -> Vec<String> {
 fn find<'a>(lines: &'a [&'a str]) -> &'a [&'a str] {
     let Some(start) = (0..lines.len()).find(|at| begins_traceback(&lines[*at..])) else { return &[] };
     let lines = &lines[start..lines.len().min(start + MAX_LINES)];
-    // Frames are indented. Go prints up to three lines before the first frame, and Python prints the error after the
-    // last.
+    // Find the last frame. Frames are indented, but allow gaps of up to three unindented lines, which Go prints before
+    // its first frame. Keep one more line after the last frame, because Python prints the error there.
     let mut last_frame = 0;
     while let Some(distance) = lines[last_frame + 1..].iter().take(4).position(|line| is_indented(line)) {
         last_frame += distance + 1;
@@ -42,8 +42,8 @@ fn find<'a>(lines: &'a [&'a str]) -> &'a [&'a str] {
     &lines[..lines.len().min(last_frame + 2)]
 }
 
-/// Returns whether `lines` starts with a traceback. JavaScript prints no header, so also look for a frame on the next
-/// line.
+/// Returns whether `lines` starts with a traceback. JavaScript prints no recognizable header, so any line that is
+/// followed by an `at` frame also counts.
 fn begins_traceback(lines: &[&str]) -> bool {
     let is_rust = lines[0].starts_with("thread '") && lines[0].contains("panicked at");
     let has_frame =

@@ -12,12 +12,12 @@ use std::time::Duration;
 
 use super::janitor::{self, Janitor, quoted_path};
 
-/// The maximum disk usage of a directory that is copied before every test.
+/// The maximum size of a directory, measured as disk usage. It is limited because every test makes a new copy.
 const MAX_BYTES: u64 = 4 << 30;
 const COPY_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// Swaps the directories back. If the controller was killed, the node is being killed too, and must exit first so that
-/// it cannot write to the original. The original is never passed to `rm`.
+/// The script that restores the original directory. If the controller was killed, the node may still be dying, so the
+/// script first waits for it to exit and stop writing. The original is never passed to `rm`.
 const RESTORE: &str = r#"
 for attempt in $(seq 500); do [ -e "/proc/$pid/exe" ] || break; sleep 0.02; done
 if [ -d "$holder/original" ]; then
@@ -66,7 +66,7 @@ impl WorkingCopy {
         Ok(working)
     }
 
-    /// Records the process that uses the copy, or 0 if there is none.
+    /// Tells the restore script which process to wait for. A `pid` of 0 means that no process is using the copy.
     pub(super) fn note_process(&self, pid: i32) -> io::Result<()> {
         let data = quoted_path(&self.data)?;
         let holder = quoted_path(&holder_of(&self.data))?;
@@ -97,7 +97,8 @@ pub(super) fn has_data(data: &Path) -> io::Result<bool> {
     }
     for entry in fs::read_dir(data)? {
         let path = entry?.path();
-        // A new file system has this directory, which usually only root can read.
+        // Ignore `lost+found` if it is empty or unreadable. Even a new file system has one, and usually only root can
+        // read it.
         if !path.ends_with("lost+found") || has_data(&path).unwrap_or(false) {
             return Ok(true);
         }
@@ -125,7 +126,8 @@ fn check_copyable(data: &Path) -> io::Result<()> {
             if bytes > MAX_BYTES {
                 return Err(io::Error::other(format!("it is larger than {} GiB", MAX_BYTES >> 30)));
             }
-            // Restoring a database without its linked write-ahead log, for example, would corrupt it.
+            // Reject links to outside paths, whose targets would not be restored. For example, a database would be
+            // corrupted if its data were rolled back but its linked write-ahead log were not.
             if metadata.is_symlink() && path.canonicalize().is_ok_and(|target| !target.starts_with(data)) {
                 return Err(io::Error::other(format!("{} links to a path outside it", path.display())));
             }

@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn full_log_drops_only_debug_lines() {
+    fn only_debug_lines_are_dropped_at_the_size_limit() {
         let mut filter = RepeatFilter { debug_bytes: MAX_DEBUG_BYTES, ..RepeatFilter::default() };
         let admitted = ["0 DEBUG polled", "0  INFO healing"].map(|line| filter.admits(line, Instant::now()));
         assert_eq!(admitted, [false, true]);

@@ -1,4 +1,5 @@
-//! Removes the holes that size capping leaves in a run's logs, so that the logs stay small when archived.
+//! Compacts a run's logs. A log that exceeds its size limit has holes punched in it, and an archive would expand those
+//! holes to their full size.
 
 use ordalia_node::NodeId;
 use ordalia_store::record::{

@@ -18,7 +18,8 @@ use crate::lock;
 #[derive(Debug)]
 pub struct Recorder {
     start: Instant,
-    /// A panic while writing leaves at most an incomplete line, which readers report.
+    /// The output stream. Poisoning is ignored: a panic while writing leaves at most an incomplete line, which readers
+    /// detect.
     file: Mutex<Stream>,
 }
 

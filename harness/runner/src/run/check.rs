@@ -81,11 +81,13 @@ fn check_fault(target: &TargetInfo, fault: &TimedFault, is_direct: bool) -> Resu
     let triggers = target.triggers();
     let mut observable: Vec<&str> = triggers.iter().map(String::as_str).collect();
     observable.extend([TimedFault::NEW_LEADER, TimedFault::SERVED, TimedFault::ACKNOWLEDGED]);
-    // If disk writes cannot be observed, a round ends at an acknowledged write instead.
+    // Disk writes are observable only on local nodes. A partition round may use the trigger anyway, because it falls
+    // back to acknowledged writes.
     if target.site.is_here() || fault.round.is_some() {
         observable.push(TimedFault::DISK_WRITE);
     }
-    // Real networks only count traffic per link, which is too coarse to trigger a node fault.
+    // Allow the message trigger only for link faults. A real network only reports traffic counts per link, which is too
+    // coarse to time a node fault.
     if kind.is_of_links() {
         observable.push(TimedFault::MESSAGE);
     }

@@ -1,4 +1,4 @@
-//! The driver's engine for native execution.
+//! Implements the driver's [`Engine`] trait for real processes.
 
 use std::time::Duration;
 
@@ -36,7 +36,7 @@ impl<'e, 't, 'a> ProcessEngine<'e, 't, 'a> {
     /// waiting for missing data would use a limit intended for the slowest systems.
     fn shorten_liveness(&mut self) {
         let Some(shortest) = self.test.settings.min_liveness else { return };
-        // The elapsed time includes every failover and recovery so far.
+        // The elapsed time bounds every failover and recovery so far, so three times that is a generous limit.
         let elapsed = Duration::from_secs(self.now_ns().div_ceil(1_000_000_000));
         let plan = &mut self.test.info.plan;
         plan.set_default_liveness(plan.liveness().min(shortest.max(3 * elapsed)));
@@ -84,7 +84,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
     }
 
     fn has_found_violation(&self) -> bool {
-        // With real processes, a test continues after a violation until its wrap-up deadline.
+        // Never stop the driver early. After a violation, the phases continue until `Test::wrap_up_deadline`.
         false
     }
 
@@ -156,7 +156,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         inspect: impl FnOnce(&History) -> T + Send + 'static,
     ) -> Option<T> {
         let file = self.test.directory.history();
-        // The proxies and the monitor share this thread, and must keep running.
+        // Read the history on another thread, because the proxies and the monitor share this one and must keep running.
         let inspected = spawn_blocking(move || Some(inspect(StoredHistory::open(&file).ok()?.whole())));
         inspected.await.ok()?
     }
@@ -166,7 +166,8 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         self.test.note_interrupt();
         self.load.audit.end_final_phase();
         world.check_target()?;
-        // Collect findings now. The target counts requests too, and must not include the probe or the retries.
+        // Collect the target's findings now. They may depend on request counts, which must not include the later probe
+        // or retries.
         self.take_findings();
         self.test.end_records(world, self.load.recorder).await?;
 
@@ -176,7 +177,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         }
         self.test.info.states = states;
         self.test.info.state_error = error;
-        // If the user interrupted the state queries, skip the probe.
+        // Record an interrupt that arrived during the state queries, so that the driver skips the probe phase.
         self.test.note_interrupt();
         Ok(())
     }

@@ -1,10 +1,13 @@
-//! Extends a test without an explicit time limit until it has met its requirements.
+//! Extends a test that has no explicit time limit until it meets its coverage requirements.
 //!
-//! After the last planned fault, the judge reads the records so far. If a requested fault had no effect or no failover
-//! happened, the relevant fault is injected again for twice as long. If there are too few operations, the load
-//! continues. If a failover was due and writes stopped, the fault instead lasts until another node serves clients or
-//! the failover limit expires. The extension has a round limit and a time limit, and stops as soon as the cluster fails
-//! to recover.
+//! After the last planned fault, the judge reads the records so far and reports what evidence is missing:
+//! - If a requested fault had no effect or caused no failover, it is injected again for twice as long.
+//! - If writes stopped and an expected failover did not happen in time, a *failover test* is injected: a fault that
+//!   lasts until another node serves clients or the failover limit expires.
+//! - If there are too few operations, the load simply continues.
+//!
+//! The number of extensions and their total duration are limited, and they stop as soon as the cluster fails to
+//! recover.
 
 use std::io;
 use std::time::Duration;
@@ -25,7 +28,7 @@ use crate::faults::FaultInjector;
 const MAX_ROUNDS: usize = 3;
 /// The minimum duration of a repeated fault.
 const MIN_FAULT_MS: u64 = 1_500;
-/// How long the load runs after a repeated fault. Also the minimum duration of a round without faults.
+/// How long the load runs after a repeated fault. Also the minimum length of an extension that only adds load.
 const ROUND_LOAD: Duration = Duration::from_secs(2);
 
 impl Test<'_> {
@@ -54,7 +57,8 @@ impl Test<'_> {
 
         for round in 0..MAX_ROUNDS {
             let mut shortfall = self.shortfall(injector, recorder, stop).await?;
-            // A randomized test is part of a batch, so other runs can make up for a fault that had no effect twice.
+            // In a randomized test, repeat an ineffective fault only once. The other runs in its batch can supply the
+            // missing evidence.
             if self.settings.plan.randomize && round > 0 {
                 shortfall.faults.clear();
             }
@@ -82,7 +86,7 @@ impl Test<'_> {
         let schedule = injector.nemesis.borrow().schedule();
         let criteria = self.workload.criteria(info.plan.claim.as_deref(), &info.target.options);
 
-        // The clients share this thread, and must not wait while the history is read.
+        // Read the history on another thread, so that the clients on this one are not blocked.
         let found =
             tokio::task::spawn_blocking(move || find_shortfall(&directory, &info, &schedule, &criteria))
                 .await?;
@@ -90,13 +94,13 @@ impl Test<'_> {
         let mut shortfall = found.unwrap_or_default();
         shortfall.faults.retain(|timed| self.can_repeat(timed));
         if self.settings.plan.randomize {
-            // Clock faults have run in the background throughout, so another one would have no effect either.
+            // Do not repeat clock faults. They have run in the background throughout, so one more would not help.
             shortfall.faults.retain(|timed| timed.fault.kind() != FaultKind::Clock);
         }
         for timed in &mut shortfall.faults {
             accept_any_crash_point(timed);
         }
-        // The user's fault duration is kept, even if it is too short.
+        // Skip failover tests if the user has fixed the fault duration, because they would have to run for longer.
         let has_fixed_duration = self.settings.plan.fault_duration.is_some();
         shortfall.failover_tests.retain(|timed| !has_fixed_duration && self.can_repeat(timed));
         Ok(shortfall)
@@ -110,9 +114,9 @@ impl Test<'_> {
         !is_limited && !timed.fault.is_lasting() && !effects.contains(&FaultEffect::ChangesVersion)
     }
 
-    /// Returns the faults to inject in the next round.
+    /// Returns the faults to inject in the next extension.
     fn added_faults(&self, shortfall: &CoverageShortfall) -> Vec<TimedFault> {
-        // Failover tests may decide the verdict, which would make the other faults unnecessary.
+        // Run only the failover tests if there are any. They may decide the verdict, making other faults unnecessary.
         if !shortfall.failover_tests.is_empty() {
             return shortfall.failover_tests.clone();
         }
@@ -124,7 +128,7 @@ impl Test<'_> {
         faults
     }
 
-    /// Runs one round. Returns false if no further round can help.
+    /// Extends the test once. Returns false if a further extension cannot help.
     async fn extend(
         &self,
         injector: &FaultInjector<'_>,

@@ -17,7 +17,8 @@ impl Test<'_> {
     pub(super) fn start_live_check(&mut self, history: &Path) -> Result<(), RunError> {
         let plan = &self.settings.plan;
         let effort = if plan.is_deterministic() {
-            // The check is part of the deterministic execution, which must not depend on `fail_fast`.
+            // Always use the same effort. The check runs inside the deterministic execution, which `fail_fast` must not
+            // alter.
             Effort::Minimal
         } else if plan.fail_fast {
             Effort::Thorough

@@ -72,7 +72,8 @@ struct Test<'a> {
     live_check: Option<watch::Receiver<LiveCheck>>,
     /// Becomes true once all scheduled faults have been healed.
     has_healed: watch::Sender<bool>,
-    /// The liveness violation found by an audit, if any. It ends the test early, like a violation from the live check.
+    /// The outage that was found if the cluster failed to recover before a series of partition rounds. Like a violation
+    /// from the live check, it ends the test early.
     outage: watch::Sender<Option<Finding>>,
 }
 
@@ -145,11 +146,11 @@ pub async fn run_test(
         test.info.ended_early = Some(error.to_string());
     }
 
-    // Report the first error: it may have caused the second.
+    // Finish the record, but report the test's own error first, because it may also have caused these writes to fail.
     let written = test.directory.write_info(&test.info);
     let compacted = compact_logs(&test.directory, test.info.nodes);
     if let Err(RunError::Internal(message)) = outcome {
-        // A batch would record an error as an unknown verdict, and continue.
+        // Panic rather than return an error, which a batch would record as an unknown verdict before continuing.
         resume_unwind(panic.unwrap_or_else(|| Box::new(message)));
     }
     outcome?;
@@ -196,7 +197,7 @@ impl Test<'_> {
         let events = ServiceEvents::default();
         let service = self.start_service(&events).await?;
         let url = service.as_ref().map(|server| format!("http://{}", server.address()));
-        // Creating the world also builds the target, which can take minutes.
+        // Creating the world also builds the target, which can take minutes, so allow it to be interrupted.
         let mut world = tokio::select! {
             biased;
             () = wrap_up::interrupted(self.interrupt.clone()) => {
@@ -213,8 +214,8 @@ impl Test<'_> {
         if let Err(error) = world.placement.release().await {
             self.observer.note(&error.to_string());
         }
-        // Staged nodes keep their data in $TMPDIR. Check for a full disk now, before dropping the world frees the
-        // space.
+        // With a staging directory, the nodes' data is in $TMPDIR. Check whether that disk is full now, before dropping
+        // the world frees the space.
         if world.staging.is_some() {
             let room = DiskFull::check(&std::env::temp_dir());
             room.map_err(|full| RunError::Target(TargetError::other(full)))?;
@@ -267,7 +268,7 @@ impl Test<'_> {
         self.node_events.load_start_ns = ordalia_host::monotonic_ns().saturating_sub(recorder.now_ns());
         write_json(&self.directory.node_events_json(), &self.node_events)?;
         if self.settings.plan.is_deterministic() {
-            // Write the start time now, because the engine's controller needs it even if the engine fails.
+            // Write the start time now, because the process that launched the engine needs it even if the engine fails.
             let load_start_ns = Some(self.node_events.load_start_ns);
             self.info.determinism =
                 Some(DeterministicRunInfo { load_start_ns, ..DeterministicRunInfo::default() });
@@ -310,7 +311,7 @@ impl Test<'_> {
             staging.flush().map_err(recording(self.directory.root()))?;
         }
         merge_node_events(&self.directory, &self.info.deaths)?;
-        // The deterministic engine has no staging directory, so its files are not redacted yet.
+        // Redact the assertions as they are read. A deterministic run has no staging step that would have done so.
         let redactor = world.redactor.with_min_length(MIN_BYTES_IN_JSON);
         let (assertions, violated) =
             read_assertions(&self.directory, self.info.nodes, recorder.now_ns(), &redactor)?;

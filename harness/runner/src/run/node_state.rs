@@ -4,7 +4,7 @@ use ordalia_nemesis::Injection;
 use ordalia_node::{NodeId, Status};
 use serde::{Deserialize, Serialize};
 
-/// A node's health. If several faults apply, the first matching variant is shown.
+/// A node's health. If several faults affect a node, the variant that is declared first is shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Health {
     /// The node is responding.

@@ -14,7 +14,7 @@ use crate::{RunError, lock};
 
 /// The minimum timeout of a preload request. Preloaded values are larger than the workload's.
 const PRELOAD_TIMEOUT: Duration = Duration::from_secs(3);
-/// How long to wait for the first preload write to succeed.
+/// How long a calibrated system may take to accept the first preload write.
 const WARM_UP_LIMIT: Duration = Duration::from_secs(120);
 /// Before the load starts, stop waiting for replication once no new key has arrived for this long.
 const REPLICATION_TIMEOUT: Duration = Duration::from_secs(2);
@@ -27,8 +27,8 @@ impl Test<'_> {
         let plan = &self.settings.plan;
         let Some(PreloadSize(bytes @ 1..)) = plan.preload else { return Ok(Vec::new()) };
         self.observer.phase("loading data");
-        // A calibrated system is known to become available eventually, but may have needed this long during
-        // calibration.
+        // Wait longer for a calibrated system. It is known to become available eventually, and may have needed this
+        // long during calibration.
         let warm_up = if plan.system_timing().is_some() {
             WARM_UP_LIMIT
         } else {
@@ -45,7 +45,8 @@ impl Test<'_> {
             self.info.preload_rate = rate;
         }
 
-        // Continue after a failure, because the load may reveal the cause. The verdict can no longer be valid.
+        // Continue after a failure, because the load may reveal the cause. The recorded error prevents a `valid`
+        // verdict.
         if let Err(error) = written {
             if matches!(error, PreloadError::Stuck(_)) {
                 self.info.findings.push(Finding::violation(
@@ -104,11 +105,11 @@ impl Test<'_> {
         !reads.was_cut_off && reads.nodes.iter().any(|node| node.behind > 0)
     }
 
-    /// Chooses the nodes to read from. A node with damaged data may refuse reads, but the values that it does return
-    /// count, and it may be the only node that serves.
+    /// Chooses the nodes to read from. Nodes with corrupted data are allowed to refuse reads, but are usually still
+    /// read: any values that they return must be correct, and they may be the only nodes serving.
     fn preload_readers(&self, world: &World<'_>) -> Vec<Reader> {
         let must_serve = |node| !world.damages.has(node) && self.must_serve_preload(world, node);
-        // A damaged replica that is allowed to lag need not catch up, provided that an intact one has the data.
+        // Skip corrupted nodes if replicas may lag and an intact node must serve the data. They need not catch up.
         let skips_damaged = self.missing_keys(world) == MissingKeyPolicy::Retried
             && world.for_clients.iter().any(|node| must_serve(*node));
         let mut readers = Vec::new();
@@ -135,8 +136,9 @@ impl Test<'_> {
         !may_refuse && !has_failed_probe
     }
 
-    /// Returns how to treat a missing key under the test's claim. A claim weaker than the workload's default allows a
-    /// client never to see another client's write, and a custom model might too.
+    /// Returns how to treat a missing key under the consistency model being tested (the *claim*). Missing keys are
+    /// allowed if the claim is weaker than the workload's default or the model is custom, because one client might then
+    /// never see another's write.
     fn missing_keys(&self, world: &World<'_>) -> MissingKeyPolicy {
         let criteria = self.workload.criteria(self.settings.plan.claim.as_deref(), &self.info.target.options);
         let is_linearizable = criteria.checkers.iter().any(|checker| checker.name() == "linearizable");
@@ -168,7 +170,7 @@ async fn wait_for_replicas(world: &World<'_>, numbers: &[u64], timeout: Duration
         ReadBack { timeout, progress_timeout: Duration::ZERO, missing_keys: MissingKeyPolicy::Allowed };
     let latest = once.run(&numbers[numbers.len().saturating_sub(SAMPLED_KEYS)..], readers()).await;
 
-    // Some workloads do not read during the load, so this may be the only evidence that followers serve reads.
+    // If every node served these reads, record that now, because some workloads send no reads during the load.
     if latest.nodes.iter().all(|reads| reads.last_error.is_none()) {
         for &node in &world.for_clients {
             lock(&world.followers).note(node, true, true);

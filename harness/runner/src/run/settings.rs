@@ -21,9 +21,11 @@ pub struct TestSettings {
     pub command: String,
     /// True if the user has consented to the [hazards](crate::placement::Site::hazards) of this test.
     pub allows_hazards: bool,
-    /// Whether the fault kinds were sampled from the seed, in which case a kind is allowed to have no effect.
+    /// Whether the fault kinds were chosen at random rather than by the user. If so, a kind that has no effect does not
+    /// prevent the test from passing.
     pub has_sampled_kinds: bool,
-    /// Whether the target declares that it has no failover, regardless of the plan.
+    /// Whether the target declares that it has no failover, or is not replicated. The plan's failover time does not
+    /// affect this.
     pub lacks_failover: bool,
     /// The request types that the target file declares but the workload does not send.
     #[serde(default)]
@@ -32,8 +34,8 @@ pub struct TestSettings {
     /// recover from each fault, and the load phase ends as soon as a wait times out, a node exits or the
     /// preload fails.
     pub is_calibration: bool,
-    /// If set, the liveness limit is only an upper bound, because the system's speed is unknown. Once the system has
-    /// recovered, the limit is scaled to the observed recovery time, but not below this value.
+    /// Set if the system's speed is unknown, so that the plan's liveness limit is only an upper bound. Once the system
+    /// has recovered, the limit is reduced in proportion to the time taken so far, but not below this value.
     #[serde(default)]
     pub min_liveness: Option<Duration>,
 }

@@ -23,10 +23,11 @@ use crate::world::World;
 use crate::world::monitor::SharedView;
 use crate::{NodeState, Progress, Recorder, RunError, lock};
 
-/// Clients briefly avoid a node after a failure, so responses cannot show it rejoining any faster than this.
+/// Recovery times up to this long are too short to wait for every node to rejoin. Clients briefly avoid a node after a
+/// failure, so their responses could not show a faster rejoin.
 const MIN_REJOIN_TIME: Duration = Duration::from_secs(1);
 
-/// The minimum time budget for extending a test. A longer test may be extended by its planned duration.
+/// The minimum time budget for extending a test. If the planned duration is longer, it is used instead.
 const MIN_EXTENSION: Duration = Duration::from_secs(60);
 
 const PROGRESS_PERIOD: Duration = Duration::from_millis(250);
@@ -40,14 +41,14 @@ struct Shutdown {
     end_load: watch::Sender<bool>,
     /// When an interactive command ended the load, if one did.
     user_end_ms: Cell<Option<u64>>,
-    /// When the load ended because the schedule's tail had elapsed, if it did.
+    /// When the load ended, if it did so because the schedule's `tail_ms` had elapsed after the last fault.
     tail_end_ms: Cell<Option<u64>>,
 }
 
 impl Test<'_> {
     /// Returns how long recovery waits for every node to accept writes again.
     fn rejoin_time(&self, world: &World<'_>) -> Duration {
-        // In a system with a leader, a node's status already shows whether it has rejoined.
+        // No wait is needed in a system with a leader, because a node's status already shows whether it has rejoined.
         if !NodeGroup::electing(&world.groups).is_empty() {
             return Duration::ZERO;
         }
@@ -70,7 +71,7 @@ impl Test<'_> {
     ) -> Result<(), RunError> {
         let recorder = Arc::clone(load.recorder);
         let counts = load.counts;
-        // Without a load there is no write to wait for.
+        // Without a load, recovery cannot wait for an acknowledged write, so do not track availability.
         let availability = if self.settings.workload().is_idle() { None } else { Some(load.availability) };
         let plan = &self.settings.plan;
         let history = self.directory.history().path().to_owned();
@@ -145,7 +146,7 @@ impl Test<'_> {
     /// Waits for an interrupt, crash or violation that should end the load.
     async fn wait_for_early_end(&self, injector: &FaultInjector<'_>) {
         let plan = &self.settings.plan;
-        // Poll even if a crash would not end the load, because polling is part of the deterministic execution.
+        // Poll for crashes even if one would not end the load, so that these settings do not alter a deterministic run.
         let crashing = async {
             injector.wait_for_crash().await;
             self.settings.is_calibration || plan.randomize || plan.fail_fast
@@ -176,14 +177,14 @@ impl Test<'_> {
             // The stored schedule must reproduce the run, so omit the faults that were never injected.
             write_json(&self.directory.schedule(), &calibration.injected(&schedule))?;
         } else if schedule.faults.iter().any(|timed| timed.leader.is_some()) {
-            // Some stages were retargeted at the current leader, so store the nodes that they actually affected.
+            // Some faults were remapped to the actual leader, so store the nodes that they really affected.
             write_json(&self.directory.schedule(), &schedule)?;
         }
         self.record_changes(schedule, shutdown.user_end_ms.get())
     }
 
-    /// Runs the schedule. If it has a tail, the load ends that long after the last fault, because the faults' waits
-    /// take an unpredictable amount of time.
+    /// Runs the schedule. If it sets `tail_ms`, the load ends that long after the last fault rather than at a fixed
+    /// time, because waiting for recovery between faults takes an unpredictable amount of time.
     async fn run_faults(
         &self,
         injector: &FaultInjector<'_>,
@@ -329,7 +330,8 @@ impl Test<'_> {
     }
 }
 
-/// Returns whether the schedule needs disk write events. Rounds also use them to check for a new leader.
+/// Returns whether the schedule needs disk write events. Partition rounds always do, because they also use these events
+/// to check for a new leader.
 fn needs_disk_writes(schedule: &Schedule) -> bool {
     let mut triggers = schedule.faults.iter().flat_map(TimedFault::triggers);
     schedule.has_rounds() || triggers.any(|trigger| trigger == TimedFault::DISK_WRITE)

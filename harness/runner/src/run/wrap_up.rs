@@ -26,7 +26,8 @@ pub(super) async fn interrupted(mut interrupt: watch::Receiver<bool>) {
 impl Test<'_> {
     /// Returns a future that completes when the remaining phases must be abandoned.
     pub(super) fn wrap_up_deadline(&self) -> impl Future<Output = ()> + use<> {
-        // Stopping the cluster undoes all faults, except custom faults and faults in a system that keeps running.
+        // Stopping the cluster undoes most faults. Custom faults, and faults in a cluster that outlives the test, must
+        // be healed before the phases can be abandoned.
         let has_custom_faults = self
             .schedule
             .faults

@@ -43,7 +43,7 @@ impl ServiceEvents {
 impl State {
     fn write(&mut self, events: Vec<Event>) {
         let Some(recorder) = &self.recorder else { return self.early.extend(events) };
-        // If the history cannot be written, the load reports the error.
+        // Ignore errors. If the history cannot be written, the load will fail too and report it.
         let written = events.into_iter().try_for_each(|event| recorder.record(event).map(drop));
         let _ = written.and_then(|()| recorder.flush());
     }

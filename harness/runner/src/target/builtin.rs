@@ -144,7 +144,8 @@ impl Target for BuiltInTarget {
             [Injector::BUILT_IN, if has_members { &[Injector::Administrator] } else { &[] }].concat();
         let mut faults = Injector::kinds(&injectors);
         faults.retain(|kind| self.topology.has_records || !kind.is_of_disks());
-        // Proxies cannot find message boundaries in a custom transport.
+        // Choose how link faults are injected. A custom transport needs stream proxies, because its message boundaries
+        // are unknown.
         let (transport, injectors): (_, &[Injector]) = match (self.hosts.is_empty(), self.own_transport) {
             (false, _) => (Transport::Packets, &[Injector::PacketFilter, Injector::PacketQueue]),
             (true, Some(_)) => (Transport::Streams, &[Injector::StreamProxy]),
@@ -152,10 +153,11 @@ impl Target for BuiltInTarget {
         };
         faults
             .retain(|kind| !kind.is_of_links() || injectors.iter().any(|injector| injector.supports(*kind)));
-        // A custom transport's clients derive their port from the node's, so they cannot use a proxy.
+        // Client cuts need a client proxy, which a custom transport cannot use: its clients derive their port from the
+        // node's.
         faults.retain(|kind| *kind != FaultKind::ClientCut || self.own_transport.is_none());
         let support = match self.new_executable {
-            // The other build's claims are unknown.
+            // Declare no extra fault kinds, because the other build may not support them.
             Some(_) => {
                 FaultCapabilities { versions: UpgradeSupport::UpAndDown, ..FaultCapabilities::default() }
             }
@@ -288,7 +290,7 @@ impl BuiltInClient {
             None => WireClient::connect(self.address, self.node, self.name.clone(), timeout).await?,
         };
         let result = connection.call(request, timeout).await;
-        // After any other failure, discard the connection, because a late reply could still arrive on it.
+        // Reuse the connection only if the node replied. Otherwise, a late reply could still arrive on it.
         if matches!(result, Ok(_) | Err(ClientError::Refused(_))) {
             self.connection = Some(connection);
         }

@@ -8,8 +8,8 @@ use ordalia_node::BoxError;
 
 /// Why a system under test could not be configured, started, queried or controlled.
 ///
-/// The message includes the cause, so print it with `{}` and do not append the chain of sources. The underlying error is
-/// available from [`Error::source`].
+/// The message includes the cause, so print it with `{}` and do not append the chain of sources. The underlying error
+/// is available from [`Error::source`].
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum TargetError {

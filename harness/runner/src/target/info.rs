@@ -18,12 +18,12 @@ pub struct TargetInfo {
     pub settings: TargetSettings,
     /// The request types that the target supports.
     pub supports: Vec<String>,
-    /// The names of the target's claims. If a test specifies no claim, it uses the first of these that its
-    /// workload supports.
+    /// The names of the guarantees that the target claims, such as `linearizable`. If a test specifies no claim, it
+    /// uses the first of these that its workload supports.
     pub claims: Vec<String>,
     /// The fault kinds that can be injected into the target.
     pub faults: Vec<FaultKind>,
-    /// How fault kind names are interpreted for this target.
+    /// Target-specific details of what the names in `--faults` mean, such as which kinds `all` includes.
     pub support: FaultCapabilities,
     /// What faults may do to the target's files.
     pub data: DataFaultPolicy,
@@ -50,8 +50,8 @@ pub struct TargetInfo {
     pub skips_calibration: bool,
     /// Whether each client is a separate process, which limits how many clients a test can run.
     pub has_client_programs: bool,
-    /// Whether each run detects which requests followers serve. False if the target declares that followers
-    /// may reject requests.
+    /// Whether each run should infer from the responses before the first fault which requests followers serve. False if
+    /// the target declares that followers may reject requests.
     pub infers_follower_service: bool,
     /// A note to show the user before the run, such as why link faults are unavailable.
     pub note: Option<String>,

@@ -166,7 +166,7 @@ impl CachedConnection {
     }
 }
 
-/// A handle to a helper that runs alongside the nodes until it is dropped.
+/// A handle to a helper started by [`Setup::start_companion`]. The helper runs until the handle is dropped.
 pub type CompanionHandle = Box<dyn Any + Send + Sync>;
 
 /// A function that backs an external service with an installed data store, which keeps its files in the given
@@ -236,12 +236,13 @@ pub trait Target: Send + Sync {
     }
 
     /// Returns the commands that change cluster membership, if any. Without them, a target that supports the
-    /// `membership` fault is sent a [`ReconfigureRequest`](ordalia_node::ReconfigureRequest) request.
+    /// `membership` fault is sent a [`ReconfigureRequest`](ordalia_node::ReconfigureRequest).
     fn administrator(&self) -> Option<&dyn MembershipAdmin> {
         None
     }
 
-    /// Returns the target's custom faults, which are listed in its [`FaultCapabilities`](ordalia_nemesis::FaultCapabilities).
+    /// Returns the target's custom faults, which are listed in its
+    /// [`FaultCapabilities`](ordalia_nemesis::FaultCapabilities).
     fn custom_faults(&self) -> Option<&dyn CustomFaults> {
         None
     }

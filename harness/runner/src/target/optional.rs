@@ -53,10 +53,10 @@ pub trait Setup: Sync {
         Box::pin(async { Ok(()) })
     }
 
-    /// Starts an in-process companion for nodes that do not speak the wire protocol themselves. The companion
-    /// is unaffected by process faults and is dropped after the nodes stop. It can run commands through the
-    /// placement until the run ends. In a dry run there is no placement, and the addresses and files do not
-    /// exist.
+    /// Starts a *companion*: a helper inside the controller's process, for nodes that do not speak Ordalia's wire
+    /// protocol themselves. The companion is unaffected by process faults and is dropped after the nodes stop. It can
+    /// run commands through the placement until the run ends. In a dry run there is no placement, and the addresses and
+    /// files do not exist.
     ///
     /// # Errors
     /// Fails if the operating system cannot provide a resource that the companion requires.

@@ -19,8 +19,8 @@ pub trait System: Debug + Send + Sync {
     /// standard one matches the system's requests.
     fn defaults(&self) -> &TestPlan;
 
-    /// Returns the system as configured by these options, which can change its defaults, roles and requests. Returns `None` if
-    /// `self` already describes that configuration.
+    /// Returns the system as configured by these options, which can change its defaults, roles and requests. Returns
+    /// `None` if `self` already describes that configuration.
     ///
     /// # Errors
     /// Fails if the description is invalid with this combination of options.
@@ -36,13 +36,14 @@ pub trait System: Debug + Send + Sync {
         self.defaults().workload.iter().cloned().collect()
     }
 
-    /// Returns the request types that the description lists explicitly. A search is valid only if it sends them all.
+    /// Returns the request types that the description lists explicitly. A search (a batch of randomized tests) can pass
+    /// only if it sends all of them.
     fn required_requests(&self) -> Vec<String> {
         Vec::new()
     }
 
-    /// Returns whether a search may vary the node count, which requires that the description sets no count
-    /// and passes each node its peers.
+    /// Returns whether randomized tests may vary the node count. This requires that the description does not fix the
+    /// count, and that it tells each node who its peers are.
     fn is_resizable(&self) -> bool;
 
     /// Describes what is missing and how to install it, or returns `None` if the system is installed.
@@ -77,10 +78,10 @@ pub struct SampleRequests {
     pub in_order: Vec<SampleRequest>,
     /// An update request that does not interfere with any other sample.
     pub update: Option<Body>,
-    /// A request and the response expected after a restart if the node kept its data.
+    /// A request to send after a restart, with the response that is expected if the node kept its data.
     pub after_restart: Option<SampleRequest>,
-    /// Updates to a key that no other sample uses, followed by a read of that key. If the read returns the
-    /// expected value, both request definitions are correct.
+    /// A control experiment: updates to a key that no other sample uses, followed by a read of that key. If that read
+    /// succeeds, an outdated reply to another sample is a stale read rather than a mistake in the description.
     pub control: Vec<SampleRequest>,
     /// Suggested additions to the system's description.
     pub advice: Vec<String>,

@@ -20,7 +20,8 @@ pub enum Ports {
     /// One reserved port, which the node binds with `SO_REUSEPORT`.
     #[default]
     Shared,
-    /// The consecutive ports of a [`PortBlock`](crate::placement::PortBlock), which the node binds without `SO_REUSEPORT`.
+    /// The consecutive ports of a [`PortBlock`](crate::placement::PortBlock), which the node binds without
+    /// `SO_REUSEPORT`.
     Block,
     /// Consecutive ports starting at the given port, on an address dedicated to this node.
     Fixed(u16),
@@ -40,7 +41,7 @@ pub struct Wiring {
     pub ports: Ports,
     /// Whether peers use the second port.
     pub has_peer_port: bool,
-    /// Whether peers send messages on every link several times per second, even when idle. If so, a silent
-    /// link has not recovered; otherwise, recovery is verified with a test connection.
+    /// Whether peers send messages on every link several times per second, even when idle. If so, a link counts as
+    /// recovered once it carries traffic again. Otherwise, recovery is verified with a test connection.
     pub sends_when_idle: bool,
 }

@@ -34,7 +34,7 @@ impl ClusterNetwork {
         let nodes = NodeId::all(settings.schedule.nodes);
         let has_router = has_router(target, settings);
 
-        // Behind the router, each node has its own IP address, so no port needs to be reserved.
+        // In network namespaces, each node has its own IP address, so no port needs to be reserved.
         let address = |&node: &NodeId| match wiring.ports {
             ports if !has_router => Ok((node, placement.reserve_address(node, ports, nodes.len())?)),
             Ports::Fixed(port) => Ok((node, (namespaces::address(node), port).into())),
@@ -73,7 +73,8 @@ impl ClusterNetwork {
             {
                 network.open_queue(settings.seed()).map_err(|why| RunError::Settings(why.to_string()))?;
             } else if settings.schedule.has_rounds() {
-                // Rounds also work without the queue. They then drop the packets that it would hold.
+                // Partition rounds use the packet queue to hold packets. If it is unavailable, they drop the packets
+                // instead, so ignore the error.
                 let _ = network.open_queue(settings.seed());
             }
             return Ok(Self { addresses, peers, network: Arc::new(network) });
@@ -127,8 +128,8 @@ fn for_peers(target: &dyn Target, first: SocketAddr) -> SocketAddr {
     target.layout().address_for_peers(first).unwrap_or(default_address)
 }
 
-/// Returns whether the deterministic engine's relays replace the proxies. Relays cannot drop, duplicate or reorder
-/// individual messages.
+/// Returns whether to use the deterministic engine's built-in relays instead of proxies. Relays cannot drop, duplicate
+/// or reorder individual messages, so they are used only if no scheduled fault does that.
 fn has_relays(transport: Transport, settings: &TestSettings) -> bool {
     let mut kinds = settings.schedule.faults.iter().map(|timed| timed.fault.kind());
     settings.plan.is_deterministic()

@@ -18,7 +18,8 @@ use super::World;
 /// The minimum interval between directory listings.
 const PERIOD: Duration = Duration::from_millis(200);
 
-/// The pause after a listing is at least this multiple of its duration, so that large directories stay cheap.
+/// After listing the directories, pause for at least this multiple of the time taken, to limit the overhead for large
+/// directories.
 const PAUSE_FACTOR: u32 = 50;
 
 /// Smaller files are assumed to be lock files or metadata.
@@ -32,7 +33,7 @@ impl World<'_> {
     /// watched.
     pub(crate) fn has_compacted(&self) -> Option<bool> {
         let is_durable = self.info.support.declared.contains(&FaultKind::PowerLoss);
-        // A guest of the deterministic engine must not depend on real inode numbers.
+        // Do not watch files in the deterministic engine, where the run must not depend on real inode numbers.
         (is_durable && self.info.site.is_here() && !self.is_guest)
             .then(|| self.has_seen_compaction.load(Relaxed))
     }

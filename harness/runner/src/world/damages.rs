@@ -18,7 +18,7 @@ pub(crate) struct DamageTracker(Mutex<BTreeMap<NodeId, NodeDamage>>);
 
 #[derive(Debug, Default)]
 struct NodeDamage {
-    /// Whether the node has damage that no repair has been attempted on.
+    /// Whether the node has damage that the runner has not yet tried to repair.
     is_untried: bool,
     /// Whether some damage could not be undone.
     is_permanent: bool,

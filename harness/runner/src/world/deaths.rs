@@ -16,11 +16,11 @@ use crate::lock;
 use crate::placement::{Exit, Site};
 use crate::world::{POLL_INTERVAL, World};
 
-/// How long a node must keep running after it becomes ready for its start to succeed. Many servers open their port
-/// before they read their data or contact their peers.
+/// How long a node must keep running after it becomes ready before its start counts as successful. Many servers open
+/// their port before they read their data or contact their peers.
 const MIN_UPTIME: Duration = Duration::from_millis(500);
 
-/// The maximum number of exits recorded with a log tail. A watchdog may see thousands.
+/// Only this many exits are recorded with a log tail, because a node in a crash loop may exit thousands of times.
 const MAX_LOG_TAILS: usize = 20;
 
 /// Tracks a test's unexpected process exits.
@@ -95,8 +95,9 @@ impl World<'_> {
         self.has_died(node)
     }
 
-    /// Records the exit of a node's latest process, unless a fault explains it. A disk fault explains an exit or an
-    /// abort. Neither a shutdown request nor a membership change explains a crash such as a segmentation fault.
+    /// Records the exit of a node's latest process, unless a fault explains it. After a disk fault, a normal exit or an
+    /// abort is expected. A crash such as a segmentation fault is recorded even during a shutdown or a membership
+    /// change.
     pub(crate) async fn note_death(&self, node: NodeId) {
         let Some(exit) = self.placement.try_exit(node) else { return };
         let signal = exit.signal.as_deref();
@@ -105,7 +106,8 @@ impl World<'_> {
         let is_explained = exit.asked || refuses_data || self.holds.is_excused(node);
         let is_crash =
             matches!(signal, Some("SIGSEGV" | "SIGILL" | "SIGFPE")) && !self.holds.allows_crash(node);
-        // Classify each exit only once, because another fault may keep the node down after its excuse has expired.
+        // Classify each exit only once. The node may stay down after the fault that explained its exit has ended, and
+        // the exit would then look unexpected.
         if !lock(&self.deaths.dead).insert(node) || is_explained && !is_crash {
             return;
         }

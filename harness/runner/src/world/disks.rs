@@ -1,7 +1,7 @@
 //! Counts each node's fsync calls across all of its incarnations.
 //!
-//! A process's counter is lost when it exits, so the runner keeps its latest report, which is at most a fraction of a
-//! second old. A killed node's total is therefore a lower bound, and is marked as such.
+//! A process's counter is lost when it exits, so the runner keeps the last count that it reported, which may be a
+//! fraction of a second out of date. A killed node's total is therefore a lower bound, and is marked as such.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn killed_node_total_is_a_lower_bound() {
+    fn fsync_count_of_killed_node_is_a_lower_bound() {
         let report =
             |pid, fsyncs| NodeReport { pid: Some(pid), fsyncs: Some(fsyncs), status: Status::default() };
         let n1 = NodeId::new(1);

@@ -1,4 +1,4 @@
-//! The events that fire the `acknowledged` and `disk-write` triggers.
+//! Watches the nodes' data directories and fires the `disk-write` trigger.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;

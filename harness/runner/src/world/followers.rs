@@ -1,8 +1,8 @@
 //! Observes whether followers serve clients while the cluster is healthy.
 //!
 //! A target with a leader need not declare whether its followers reject requests. If they all served requests before
-//! the first fault, then a rejection at the end of the run is not due to the node's role: either it has not rejoined,
-//! or it cannot read its data.
+//! the first fault, then a follower that rejects one at the end of the run has either failed to rejoin or cannot read
+//! its data.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +21,7 @@ pub(crate) struct Followers {
 #[derive(Debug, Default)]
 struct Responses {
     serving: BTreeSet<NodeId>,
-    /// Whether a request failed after the cluster started serving, as happens when each node serves only some shards.
+    /// Whether a request failed after some node had served one. This happens if each node serves only some shards.
     has_failures: bool,
 }
 

@@ -29,8 +29,8 @@ pub(crate) async fn heal(world: &World<'_>, limit: Duration) -> Result<HealInfo,
         ready_after = problems.is_empty().then(|| ready_after.unwrap_or_else(|| begun.elapsed()));
         let mut broken = world.network.broken_links().await;
         if !world.info.site.is_here() {
-            // On other sites, testing a link requires both of its nodes. Do not blame the network for a node that is
-            // down.
+            // Unless the nodes are local processes, a link can be probed only while both ends are up. Ignore links to
+            // nodes that are not ready, so that the network is not blamed for them.
             broken.retain(|link| !absent.contains(&link.from) && !absent.contains(&link.to));
         }
         let is_hopeless = !absent.is_empty() && absent.iter().all(|node| world.has_crashed(*node));
@@ -74,7 +74,8 @@ async fn start_all(world: &World<'_>) -> Result<(), RunError> {
 async fn repair_refused(world: &World<'_>) -> Result<(), RunError> {
     for &node in world.nodes.iter().filter(|node| world.has_died(**node) && world.damages.can_repair(**node))
     {
-        // Mark the node first, so that its exit is not recorded as a crash during the repair.
+        // Flag the node as permanently damaged before repairing it. Otherwise the repair would clear its damage, and
+        // its exit would be recorded as an unexplained crash.
         world.damages.keep(node);
         world
             .damages

@@ -4,10 +4,12 @@ use super::World;
 use crate::target::{TargetError, Transport};
 use crate::{NotReadyReason, RunError};
 
-/// Nodes that identify each other by address reject proxied peers, because a proxy's address differs from its node's.
+/// The hint for nodes that may be rejecting their peers. Nodes that identify each other by address do not recognize a
+/// peer behind a proxy.
 const PROXIES: &str = "the nodes reach each other through proxies; if they identify each other by address, set `network \
      = \"userns\"` at the top of the target file or pass --network userns";
-/// The supervisor rejects io_uring because it cannot observe syncs made through it.
+/// The hint for a node that exits under a supervisor. Supervisors reject io_uring, because they cannot observe syncs
+/// made through it.
 const SUPERVISOR: &str = "the node ran under the supervisor for disk and clock faults, which rejects io_uring_setup; if it \
      starts with --faults kill,partition, check whether the system can run without io_uring";
 

@@ -60,8 +60,8 @@ impl Holds {
         }
     }
 
-    /// Returns whether a fault excuses even a crash. A failpoint may crash deliberately, and so may a node with a
-    /// corrupt file.
+    /// Returns whether an active fault allows the node to die from a signal such as SIGSEGV. A failpoint may crash
+    /// deliberately, and so may a node with a corrupt file, but a membership change never justifies a crash.
     pub(crate) fn allows_crash(&self, node: NodeId) -> bool {
         self.change(node, |hold| hold.excused_by.iter().any(|fault| *fault != ADMINISTRATOR))
     }

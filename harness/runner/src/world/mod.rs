@@ -82,7 +82,7 @@ pub(crate) struct World<'t> {
     /// The nodes that serve clients.
     pub(crate) for_clients: Vec<NodeId>,
     pub(crate) network: Arc<dyn Network>,
-    /// Present if the schedule has faults on client connections that the network cannot inject.
+    /// The proxies between the clients and the nodes. Present only if a client fault or the traffic capture needs them.
     pub(crate) client_proxies: Option<ClientProxies>,
     pub(crate) traffic: TrafficCapture,
     /// Whether `traffic` includes the links between nodes.
@@ -95,7 +95,7 @@ pub(crate) struct World<'t> {
     pub(crate) holds: Holds,
     /// The number of faults that are currently pausing the load.
     pub(crate) load_pauses: watch::Sender<usize>,
-    /// The latest signal from a series of rounds to the clients.
+    /// The latest instruction from the fault injector to the clients.
     pub(crate) load_signals: watch::Sender<LoadSignal>,
     /// Makes the monitor poll the nodes immediately.
     pub(crate) early_poll: Notify,
@@ -108,7 +108,7 @@ pub(crate) struct World<'t> {
     seed: u64,
     /// Whether the plan connects the nodes without proxies or a router.
     is_direct: bool,
-    /// Whether this process is the first guest of the deterministic engine.
+    /// Whether this process is running inside the deterministic engine.
     is_guest: bool,
     status_connections: Mutex<BTreeMap<NodeId, CachedConnection>>,
     /// The absolute path of each node's directory on its machine.
@@ -121,7 +121,8 @@ pub(crate) struct World<'t> {
     pub(crate) launch_hooks: Vec<LaunchHook>,
     /// Whether each node runs under a supervisor.
     pub(crate) is_supervised: bool,
-    /// Dropped before the placement, because it may save a log from a working copy that the placement discards.
+    /// The target's in-process helper, if any. It must be dropped before `placement`, because it may still save a log
+    /// from a copied data directory that the placement deletes.
     _companion: Option<CompanionHandle>,
     pub(crate) placement: Arc<dyn Placement>,
     /// Redacts program output that is quoted in messages.
@@ -156,7 +157,8 @@ impl<'t> World<'t> {
             );
             return Err(RunError::Settings(why));
         }
-        // Guests cannot write outside their run, so the engine's controller has already built the target.
+        // In a deterministic run, the target was built before the engine started, because processes inside the engine
+        // cannot write outside the run directory.
         if !settings.plan.is_deterministic() {
             target.setup().build(directory.root()).await.map_err(RunError::Target)?;
         }
@@ -181,7 +183,7 @@ impl<'t> World<'t> {
         if let Some(proxies) = client_proxies.as_ref().filter(|_| settings.plan.capture) {
             proxies.capture(&traffic);
         }
-        // A system that was already running may carry other people's data.
+        // Capture an existing cluster's traffic only on request, because it may contain other people's data.
         let may_capture = settings.plan.capture || !matches!(info.site, Site::Running(_));
         let has_peer_traffic = may_capture && network.capture(&traffic);
         let not_started = RunError::system("cannot start the nodes' companion service");
@@ -292,7 +294,8 @@ impl<'t> World<'t> {
                         why: NotReadyReason::TimedOut { limit, mut last_seen },
                         log_tail,
                     }) => {
-                        // Some nodes become ready only when they have found their peers.
+                        // Add the proxy hint, because some nodes become ready only once they have recognized their
+                        // peers.
                         if let Some(hint) = self.proxy_hint() {
                             last_seen = format!("{last_seen} ({hint})");
                         }
@@ -385,7 +388,7 @@ impl<'t> World<'t> {
         self.deaths.note_start(node);
         self.refresh_port(node);
         lock(&self.status_connections).remove(&node);
-        // Ignore the error if the node has already exited, since it then has no network to apply faults to.
+        // Reapply active link faults to the new process. Ignore a failure if the node has already exited.
         if let Err(error) = self.network.follow_start(node).await
             && !self.dies_soon(node).await
             && self.placement.pid(node).is_some()
@@ -410,8 +413,7 @@ impl<'t> World<'t> {
         lines.into_iter().map(|line| self.redactor.redact(line)).collect()
     }
 
-    /// Waits until the cluster-wide probes pass. If they receive responses but never pass, the target file is
-    /// incorrect.
+    /// Waits until the cluster-wide probes pass. Fails if a node exits or the startup timeout expires.
     async fn wait_healthy(&self, begun: Instant) -> Result<(), RunError> {
         let mut limit = start_limit::StartLimit::new(begun);
         while let Err(why) = self.health().await {
@@ -471,8 +473,8 @@ impl<'t> World<'t> {
         error.map_or(Ok(()), |why| Err(RunError::Target(TargetError::Protocol(why))))
     }
 
-    /// Whether the nodes agree on a leader. A target with probes need not report one, because being healthy
-    /// implies that it has one.
+    /// Returns whether the nodes agree on a leader. Also true if the target has probes and no node names a leader,
+    /// because the probes then show whether the cluster works.
     pub(crate) async fn is_settled(&self) -> bool {
         let view = self.cluster_view().await;
         view.settled() || self.target.probes().is_some() && view.names_no_leader()
@@ -488,7 +490,7 @@ impl<'t> World<'t> {
     pub(crate) async fn group_view(&self, group: Option<&str>, timeout: Duration) -> ClusterView {
         let electing = NodeGroup::electing_for(&self.groups, group);
         let mut addresses = self.addresses.clone();
-        // Waiting for a paused node would delay the view of the others, and so inflate a measured failover.
+        // Skip paused nodes. Waiting for them to time out would delay the result and inflate measured failover times.
         addresses.retain(|node, _| electing.contains(node) && !self.holds.is_paused(*node));
 
         let mut view = ClusterView::default();

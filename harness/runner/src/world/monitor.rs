@@ -67,8 +67,8 @@ impl<'a> Monitor<'a> {
             }
             let begun = Instant::now();
             self.poll().await?;
-            // Back off after an expensive poll, such as one that spawns a process, to leave CPU time for the system. A
-            // poll that was slow because a node did not respond was only waiting.
+            // Back off after an expensive poll, such as one that spawns a process, to leave CPU time for the system. Do
+            // not back off if a node failed to respond, because the time was then spent waiting.
             let have_all_responded = lock(&self.view.statuses).values().all(Option::is_some);
             if have_all_responded && begun.elapsed() > PERIOD / 2 {
                 sleep((2 * begun.elapsed()).min(MAX_PAUSE)).await;
@@ -79,7 +79,7 @@ impl<'a> Monitor<'a> {
     /// Polls each node once.
     pub(crate) async fn poll(&mut self) -> io::Result<()> {
         let world = self.world;
-        // The nodes of an already running system have the placeholder PID 0.
+        // Ignore PID 0, which is a placeholder for nodes that Ordalia did not start.
         let pid_of = |node| world.placement.pid(node).filter(|pid| *pid > 0);
         let before = Vec::from_iter(world.addresses.keys().map(|node| pid_of(*node)));
         let reports = world.reports(&world.addresses, STATUS_TIMEOUT).await;

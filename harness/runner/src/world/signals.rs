@@ -2,7 +2,7 @@
 
 use ordalia_node::NodeId;
 
-/// An instruction from a series of rounds to the clients.
+/// An instruction to the clients, sent before or during a series of partition rounds.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum LoadSignal {
     /// Read back the acknowledged writes, because the cluster has recovered.

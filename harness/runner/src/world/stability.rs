@@ -30,7 +30,7 @@ pub(crate) async fn wait_until_stable(world: &World<'_>, limit: Duration) -> Opt
     let has_health_probe = world.target.probes().is_some_and(|probes| probes.has_health_probe());
     let mut failed_probe = None;
     loop {
-        // A node that stays down is reported separately.
+        // Give up if a node has crashed or has corrupt data. It may never become stable, and is reported separately.
         if world.nodes.iter().any(|node| world.has_crashed(*node) || world.damages.has(*node)) {
             return None;
         }
@@ -55,8 +55,8 @@ pub(crate) async fn wait_until_stable(world: &World<'_>, limit: Duration) -> Opt
     }
 }
 
-/// Returns the watchdog's latest restart as a symptom. Its quiet time exceeds the restart period, so that slow crash
-/// loops are detected too.
+/// Returns the watchdog's latest restart as a symptom. Its quiet time is at least twice the interval between the node's
+/// last two exits, so that slow crash loops are detected too.
 fn last_restart(world: &World<'_>) -> Option<Symptom> {
     let (node, exits) = world.last_restarted()?;
     let period = exits.last_chunk().map_or(Duration::ZERO, |[previous, last]| *last - *previous);

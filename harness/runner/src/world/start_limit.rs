@@ -1,8 +1,8 @@
 //! Determines how long the controller waits for nodes to start.
 //!
-//! A database may take a minute to start, but a misconfigured probe should be reported quickly. A node that
-//! is still starting writes to its log or at least uses CPU time, whereas a started node that is failing a
-//! misconfigured probe does neither.
+//! A database may take a minute to start, but a misconfigured probe should be reported quickly. The timeout is
+//! therefore extended only while the nodes write to their logs or use CPU time. A node that is still starting does at
+//! least one of these, whereas one that has started and is merely failing a misconfigured probe does neither.
 
 use std::time::Duration;
 
@@ -15,8 +15,8 @@ use crate::placement::proc_stat;
 const MAX_EXTENSION: u32 = 6;
 /// How often to check the nodes for progress.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// The nodes are considered busy if this many consecutive checks find one working. A single check may just
-/// catch a probe response.
+/// CPU use counts as progress only if this many consecutive checks find a busy node. A single check may just catch a
+/// node responding to a probe.
 const BUSY_CHECKS: u32 = 6;
 
 /// The timeout for one wait, which may be extended while the nodes make progress.

@@ -75,7 +75,8 @@ impl Target for PeerlessTarget {
     }
 }
 
-/// Idle links must be reported as healed, and the lack of responses must be detected despite short timeouts.
+/// Checks that idle links are not reported as broken after the heal, and that the liveness checker detects the missing
+/// responses even with a short client timeout.
 pub fn unresponsive_cluster_is_detected() {
     let results = tempfile::tempdir().unwrap();
     let target = PeerlessTarget(BuiltInTarget {

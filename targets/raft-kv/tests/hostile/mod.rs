@@ -176,7 +176,7 @@ proptest! {
 }
 
 #[test]
-fn maximum_term_does_not_block_elections() {
+fn message_with_maximum_term_does_not_block_elections() {
     let last = u64::MAX;
     for body in [
         json!({"type": "request_vote", "term": last, "pre": false, "transfer": true, "last_index": last, "last_term": last}),
@@ -206,7 +206,7 @@ fn node_catches_up_after_missing_many_elections() {
 }
 
 #[test]
-fn elect_makes_the_node_leader() {
+fn elect_helper_makes_the_node_leader() {
     let mut victim = Victim::new();
     victim.elect();
     assert!(victim.node.raft().is_leader());

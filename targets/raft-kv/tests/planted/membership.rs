@@ -59,7 +59,7 @@ fn remove_n3_during(other: Option<Fault>) -> (SimRun, TestVerdict) {
     simulate_and_judge(&SimSettings::under(Schedule::new(3, None, faults.collect())))
 }
 
-/// Simulates the first 40 seeds with `bug` enabled, using the faults that the target recommends for it.
+/// Simulates the first 40 seeds with `bug` enabled, under the faults that `RaftKv::SHOWN_UNDER` lists for that bug.
 fn runs_with(bug: &str, level: CheckLevel) -> impl Iterator<Item = (SimRun, TestVerdict)> {
     let (_, faults) = RaftKv::SHOWN_UNDER.iter().find(|(name, _)| *name == bug).unwrap();
     (0..40).map(move |seed| run(seed, faults, &[bug], level))

@@ -1,6 +1,6 @@
-//! Checks that the simulator finds each planted bug within a few seeds, and that the bug violates the expected
-//! invariant. The core's own assertions are reported as `assertions`. Without a bug, reads must be linearizable
-//! even during leadership transfers.
+//! Checks that the simulator detects each planted bug within a few seeds, and that the expected invariant or rule
+//! reports it. A failed assertion inside the Raft node is reported under the name `assertions`. Also checks that
+//! nodes without planted bugs violate nothing, and that their reads are linearizable during leadership transfers.
 
 mod membership;
 mod rotate_leaders;
@@ -55,7 +55,8 @@ fn assert_first(bug: &str, rules: &str, names: &[&str]) {
     assert!(found.as_deref().is_some_and(|found| names.contains(&found)), "{bug}: found {found:?}");
 }
 
-/// Asserts that `bug` violates one of `invariants`. The rules are disabled, because they would end the run first.
+/// Asserts that `bug` violates one of `invariants`. The per-step rule checks are disabled, because a rule violation
+/// would end the run before any invariant failed.
 fn assert_violates(bug: &str, invariants: &[&str]) {
     assert_first(bug, "off", invariants);
 }
@@ -98,18 +99,18 @@ fn reads_are_linearizable_during_leadership_transfer() {
 }
 
 #[test]
-fn forget_vote_violates_term_or_election_safety() {
+fn forget_vote_bug_violates_monotonic_term_or_election_safety() {
     assert_violates("forget-vote", &["monotonic-term", "election-safety"]);
 }
 
 #[test]
-fn quorum_of_alive_violates_safety() {
+fn quorum_of_alive_bug_violates_safety() {
     let invariants = ["committed-on-quorum", "election-safety", "leader-completeness"];
     assert_violates("quorum-of-alive", &invariants);
 }
 
 #[test]
-fn ack_before_commit_commits_without_quorum() {
+fn ack_before_commit_bug_commits_without_quorum() {
     assert_violates("ack-before-commit", &["committed-on-quorum"]);
 }
 
@@ -123,33 +124,33 @@ const COMMITTED: [&str; 5] = [
 ];
 
 #[test]
-fn any_vote_loses_committed_entries() {
+fn any_vote_bug_loses_committed_entries() {
     assert_violates("any-vote", &COMMITTED);
 }
 
 #[test]
-fn forget_log_loses_committed_entries() {
+fn forget_log_bug_loses_committed_entries() {
     assert_violates("forget-log", &[&COMMITTED[..], &["log-matching", "match-index"]].concat());
 }
 
 #[test]
-fn truncate_always_loses_acknowledged_entries() {
+fn truncate_always_bug_loses_acknowledged_entries() {
     assert_violates("truncate-always", &[&COMMITTED[..], &["match-index"]].concat());
 }
 
 #[test]
-fn ignore_term_makes_logs_diverge() {
+fn ignore_term_bug_makes_logs_diverge() {
     assert_violates("ignore-term", &[&COMMITTED[..], &["log-matching", "match-index"]].concat());
 }
 
 #[test]
-fn session_bugs_violate_exactly_once() {
+fn session_bugs_break_exactly_once_semantics() {
     assert_violates("apply-twice", &["exactly-once"]);
     assert_violates("lost-session", &["exactly-once", "replica-consistency"]);
 }
 
 #[test]
-fn snapshot_off_by_one_violates_state_ordering() {
+fn snapshot_off_by_one_bug_violates_state_ordering() {
     assert_violates("snapshot-off-by-one", &["state-ordering"]);
 }
 

@@ -38,7 +38,8 @@ fn final_reads_are_repeated_with_each_node_as_leader() {
         let (one, few) = leaders_and_events(nodes, false);
         let (all, many) = leaders_and_events(nodes, true);
         assert_eq!((one, all), (1, nodes.into()));
-        // Each round reads at least 12 keys, and each read produces an invocation and a completion.
+        // The final reads are repeated under each leader. They cover at least 12 keys, and each read adds two
+        // events: an invocation and a completion.
         assert!(many >= few + usize::from(nodes) * 24, "{few} and {many}");
     }
 }

@@ -1,4 +1,5 @@
-//! Checks that targeted reads expose stale reads that a light load would otherwise miss.
+//! Tests targeted reads, which read a new leader's first writes from every node. They must expose stale reads that
+//! a light load would otherwise miss.
 
 use ordalia_checker::{Budget, Verdict};
 use ordalia_nemesis::{ClusterUnderTest, FaultSelection, generate_for};

@@ -77,7 +77,8 @@ fn node(word: &str) -> NodeId {
     word.parse().unwrap()
 }
 
-/// Advances to the election timer and fires it. Fires it a second time if the first merely re-armed it.
+/// Advances the clock until the election timer is due, and fires it. If the node merely re-arms the timer because
+/// its deadline was extended, this is repeated once.
 fn tick(driver: &mut ScriptedCluster<Kv>, id: NodeId) -> bool {
     for _ in 0..2 {
         driver.cluster.fire_when_due(id, Timer::Election);

@@ -1,5 +1,5 @@
-//! In the absence of faults, every member applies all committed entries (§5.3). Clients cannot detect a
-//! follower that never catches up, as long as a majority is healthy.
+//! In the absence of faults, every member applies all committed entries (§5.3). This needs an invariant because, as
+//! long as a majority is healthy, clients cannot detect a follower that never catches up.
 
 use std::collections::BTreeMap;
 
@@ -14,17 +14,18 @@ const INFO: InvariantInfo = InvariantInfo {
     otherwise: "the cluster tolerates fewer failures than its size implies",
 };
 
-/// A member that has made progress in this many checks is considered slow rather than stuck. With small batches on
-/// slow links, catching up can take minutes.
+/// A member that has made progress in this many checks is considered slow rather than stuck, and is not required to
+/// catch up. With small batches on slow links, catching up can take minutes.
 const MIN_ADVANCES: u32 = 50;
 
 pub(super) fn invariant<N: 'static, S: StateMachine>(
     raft: impl Fn(&N) -> Option<&Raft<S>> + 'static,
 ) -> Invariant<N> {
-    // The leader's term and last index when it was first observed. The goal is fixed because the log may keep
-    // growing.
+    // The current leader's term, and its last index when it was first observed. Members need only reach that index,
+    // because the log may keep growing.
     let mut goal = (0, 0);
-    // Each member's high-water mark, and how many times it has advanced.
+    // For each member, its furthest position so far (last index, then snapshot bytes received), and how many times
+    // that position has advanced.
     let mut progress = BTreeMap::new();
     Invariant::eventually(INFO, move |cluster: &dyn GlobalClusterState<N>| {
         let members = || cluster.nodes().filter_map(|(_, node)| raft(node));
@@ -39,7 +40,8 @@ pub(super) fn invariant<N: 'static, S: StateMachine>(
             *advances += u32::from(now > *furthest && !member.is_leader());
             *furthest = now.max(*furthest);
         }
-        // A slow member may be holding up commits. In that case, the others need only have stored the entries.
+        // A slow member may be holding up commits. In that case, require only that the other members have stored
+        // the entries, not that they have applied them.
         let is_slow = |member: &Raft<S>| progress[&member.id].1 >= MIN_ADVANCES;
         let has_slow_member = members().any(|member| is_slow(member) && member.log.last_index() < goal.1);
         let reached =

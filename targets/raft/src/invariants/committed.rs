@@ -5,13 +5,13 @@ use ordalia_node::NodeId;
 /// The term of each committed entry, and the node on which it was first observed as committed.
 #[derive(Debug, Default)]
 pub(super) struct CommittedEntries {
-    /// Terms by index, starting at 1. A term is 0 if the entry was compacted before any check observed it as
-    /// committed.
+    /// Each committed entry's term, starting with index 1. A term is 0 if the entry was compacted before any check
+    /// observed it as committed.
     terms: Vec<u64>,
-    /// One observation per run of consecutive entries, in index order.
+    /// The observations, in index order. Each covers the entries up to the start of the next one.
     observations: Vec<CommitObservation>,
-    /// Whether some committed entry was never observed in any log. A sole voter can append, commit and compact an
-    /// entry in one step.
+    /// Whether some committed entry was never observed in any log. This happens when a sole voter appends, commits
+    /// and compacts an entry in one step.
     pub has_unobserved: bool,
 }
 

@@ -1,5 +1,6 @@
-//! An entry is committed when a majority has it on disk (§5.3). The check uses a majority of the actual
-//! cluster or of a current configuration, and the actual disk contents, whatever the leader believes.
+//! Checks that committed entries and acknowledged commands are durable on a majority (§5.3). The check does not
+//! trust the leader's bookkeeping: it uses what each node has actually stored, and counts a majority of a current
+//! configuration, or of the whole cluster if there is none.
 
 use ordalia_node::{InvariantInfo, InvariantViolation, NodeId};
 
@@ -23,7 +24,8 @@ pub(super) const ACKNOWLEDGED: InvariantInfo = InvariantInfo {
     otherwise: "losing a few nodes can lose an acknowledged write",
 };
 
-/// Checks this node's commit index if it is the highest so far, and the last command that the node acknowledged.
+/// Checks that two things are durable on a majority: the entry at this node's commit index, if no node has
+/// committed that far before, and the last command that this node acknowledged.
 pub(super) fn check<S: StateMachine>(
     step: &Step<'_, S>,
     committed: &CommittedEntries,
@@ -56,18 +58,21 @@ pub(super) fn check<S: StateMachine>(
         .violated(format!("{node} acknowledged its command {seq}, which is not durable on a majority"))
 }
 
-/// Returns whether a command is durable on a majority. Retries can put the same command in the log more than once.
+/// Returns whether a command is durable on a majority. Retries can put the same command in the log more than once,
+/// in which case one durable copy is enough.
 fn is_durable<S: StateMachine>(
     step: &Step<'_, S>,
     committed: &CommittedEntries,
     entries: &Entries,
     command: CommandId,
 ) -> bool {
-    // The command may be in an unobserved entry, while the observed copies come from a deposed leader.
+    // Skip the check if some committed entry was never observed. The command may be in that entry, even if all of
+    // its observed copies are uncommitted ones from a deposed leader.
     if committed.has_unobserved {
         return true;
     }
-    // Commands are acknowledged soon after they commit, so this search is short.
+    // First search the entries that are not yet known to be committed, of which there are few. Accept the command
+    // if it has no copy there, or if one of those copies is on a majority.
     let mut uncommitted = (committed.last() + 1..=entries.last())
         .flat_map(|index| entries.terms_of(index, command).map(move |term| (index, term)))
         .peekable();
@@ -76,7 +81,8 @@ fn is_durable<S: StateMachine>(
     {
         return true;
     }
-    // If a node commits and compacts an entry in one step, the committed term at that index is unknown.
+    // Otherwise, look for a committed copy. If the committed term at an index is unknown because a node committed
+    // and compacted the entry in one step, accept any copy at that index.
     let is_committed = |index| {
         let mut terms = entries.terms_of(index, command);
         terms.any(|term| committed.term(index).is_none_or(|committed| committed == term))

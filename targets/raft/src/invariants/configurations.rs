@@ -1,6 +1,6 @@
-//! Checks which configuration a node uses (thesis §4.1). Majorities overlap only if each node uses the latest
-//! configuration in its log, including after a restart, after truncation, and after the entry is compacted
-//! into a snapshot.
+//! Checks which configuration a node uses (Ongaro's dissertation §4.1). Majorities overlap only if each node uses
+//! the latest configuration in its log, including after a restart, after truncation, and after the entry is
+//! compacted into a snapshot.
 
 use std::collections::BTreeMap;
 
@@ -31,8 +31,8 @@ pub(super) const ONE_CHANGE: InvariantInfo = InvariantInfo {
 pub(super) struct Configurations(BTreeMap<(u64, u64), Configuration>);
 
 impl Configurations {
-    /// Records the configurations among a node's new entries. They are read directly from the log, regardless
-    /// of how the node interpreted them.
+    /// Records the configurations among a node's new entries. They are read from the entries themselves, because
+    /// the node's own list of configurations is what is being checked.
     pub fn add_new<S: StateMachine>(&mut self, raft: &Raft<S>, before: &NodeSummary, now: &NodeSummary) {
         let known = now.unchanged_since(before, &raft.log);
         for (entry, index) in raft.log.after(known).zip(known + 1..) {
@@ -113,7 +113,8 @@ fn check_latest<S: StateMachine>(
     latest: Option<&Configuration>,
 ) -> Result<(), InvariantViolation> {
     let used = step.raft.log.configuration();
-    // A node may append, commit and compact an entry before any check observes it as committed.
+    // Also accept a newer configuration that has already been compacted, because a node can append, commit and
+    // compact an entry before any check observes it as committed.
     let is_unobserved = |used: &Configuration| {
         used.index <= step.now.base && latest.is_none_or(|latest| latest.index < used.index)
     };

@@ -1,5 +1,5 @@
-//! A command's response remains in the replicated state for as long as its client may retry (thesis §6.3).
-//! Otherwise, a retried command would be applied twice.
+//! A command's response remains in the replicated state for as long as its client may retry (Ongaro's dissertation
+//! §6.3). Otherwise, a retried command would be applied twice.
 
 use ordalia_node::{InvariantInfo, InvariantViolation};
 
@@ -13,8 +13,8 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
     otherwise: "a retried command is applied twice",
 };
 
-/// The number of recently applied entries to check. It is small because a later command can discard an earlier
-/// one's response.
+/// The number of recently applied entries to check. Older entries are skipped, because later commands may
+/// legitimately have caused their responses to be discarded.
 const RECENT_ENTRIES: u64 = 3;
 
 /// Checks the commands that the node applied most recently.

@@ -20,8 +20,8 @@ pub(super) const COMMITTED: InvariantInfo = InvariantInfo {
     otherwise: "an acknowledged command is lost",
 };
 
-/// Checks that the previous last entry and last committed entry are still in the log. By Log Matching, this also
-/// covers all earlier entries.
+/// Checks that the log still contains the entry at the node's previous commit index and, if the node is still the
+/// leader, its previous last entry. By Log Matching, this also covers all earlier entries.
 pub(super) fn check<S: StateMachine>(
     step: &Step<'_, S>,
     committed: &CommittedEntries,

@@ -15,8 +15,8 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
     otherwise: "acknowledged commands are lost",
 };
 
-/// Checks a new leader's log, or a new commit against the latest leader's log. `lookup` returns a node if its state is
-/// currently observable.
+/// Checks that a newly elected leader has all committed entries, and that the latest leader has the entry that this
+/// node has just committed. `lookup` returns a node if its state is currently observable.
 pub(super) fn check<'a, S: StateMachine>(
     step: &Step<'_, S>,
     committed: &CommittedEntries,
@@ -24,12 +24,14 @@ pub(super) fn check<'a, S: StateMachine>(
     lookup: &dyn Fn(NodeId) -> Option<&'a Raft<S>>,
 ) -> Result<(), InvariantViolation> {
     if step.is_elected() {
-        // State Machine Safety already covers the entries up to the node's own commit index.
+        // Start after the node's own commit index, because the State Machine Safety check covers the entries up to
+        // there.
         let from = step.now.commit.max(step.now.base);
         return (from + 1..=committed.last())
             .try_for_each(|index| compare(step.id, step.raft, index, committed));
     }
-    // A deposed leader may commit entries after its successor has been elected.
+    // A deposed leader may commit entries after its successor has been elected, so check that the successor has
+    // them too.
     let latest = leaders.last_key_value().filter(|(term, _)| **term > step.now.term);
     match latest.and_then(|(_, leader)| Some((*leader, lookup(*leader)?))) {
         Some((leader, raft)) if step.now.commit > step.before.commit && raft.is_leader() => {

@@ -36,7 +36,8 @@ impl fmt::Display for CommandId {
     }
 }
 
-/// An entry and its predecessor's term. By induction, two logs match if these agree at every index.
+/// An entry as observed in one node's log, with the preceding entry's term. If all entries with the same index and
+/// term agree on `prev_term` and `command`, Log Matching follows by induction.
 #[derive(Clone, Copy, Debug)]
 struct ObservedEntry {
     term: u64,
@@ -48,7 +49,8 @@ struct ObservedEntry {
 /// Every entry observed in any log.
 #[derive(Debug, Default)]
 pub(super) struct Entries {
-    /// The first entry observed at each index, starting at 1. Most indices never have another.
+    /// The first entry observed at each index, starting at 1. Usually it is the only entry that ever appears at
+    /// that index.
     first: Vec<Option<ObservedEntry>>,
     /// Entries with a different term from the first one observed at their index, keyed by index and term.
     others: BTreeMap<(u64, u64), ObservedEntry>,

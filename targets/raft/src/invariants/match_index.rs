@@ -1,4 +1,5 @@
-//! A leader's match index for each follower is accurate (Figure 2, matchIndex). Leaders rely on it to commit.
+//! Checks that a leader's match index for a follower never exceeds what that follower has stored (`matchIndex` in
+//! Figure 2). Leaders rely on match indices to decide what is committed.
 
 use ordalia_node::{InvariantInfo, InvariantViolation};
 
@@ -19,7 +20,8 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Invariant
         return Ok(());
     }
     for (peer, progress) in &leader.peers {
-        // Skip followers in a later term, where a newer leader may have replaced entries without this one knowing.
+        // Skip followers that are in a later term, because a newer leader may have truncated their logs without
+        // this leader's knowledge.
         let follower = step.nodes.get(peer.index()).filter(|follower| follower.term <= step.now.term);
         if let Some(follower) = follower.filter(|follower| follower.last < progress.match_index) {
             let node = step.id;

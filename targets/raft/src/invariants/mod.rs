@@ -1,10 +1,10 @@
 //! Raft's invariants, with one property or group of properties per file. They cover Figure 3, its
 //! corollaries, and the assumptions that leaders and clients rely on.
 //!
-//! The simulator checks them after every node step. Most steps change nothing relevant, which is detected by
-//! comparing a few numbers ([`NodeSummary`]). Otherwise, each check compares only what has changed with everything
-//! observed on all nodes so far. Only durable state is considered, because an entry that a crashed leader had
-//! not persisted was never acknowledged.
+//! The simulator checks them after every node step. Most steps leave the node's [`NodeSummary`] unchanged and are
+//! skipped. For the other steps, each check looks only at what has changed, and compares it with what has been
+//! observed on all nodes so far. Only durable state is considered, because an entry that a crashed leader had not
+//! persisted was never acknowledged.
 
 mod catch_up;
 mod committed;

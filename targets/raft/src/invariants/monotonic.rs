@@ -1,5 +1,6 @@
-//! Per-node monotonicity: the term and vote never regress, even across a crash, and the commit and applied
-//! indices never decrease while the node is running. The indices must also be correctly ordered.
+//! Per-node monotonicity: the term and vote never regress, even across a crash, and the commit and applied indices
+//! never decrease while the node is running. In addition, compacted ≤ snapshot ≤ applied ≤ commit ≤ last index must
+//! always hold.
 
 use ordalia_node::{InvariantInfo, InvariantViolation};
 

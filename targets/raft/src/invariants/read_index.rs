@@ -1,4 +1,4 @@
-//! A leader serves a read once a majority has acknowledged a message sent after the read arrived (thesis
+//! A leader serves a read once a majority has acknowledged a message sent after the read arrived (Ongaro's dissertation
 //! §6.4). The result therefore reflects everything that any leader committed before the read arrived.
 
 use ordalia_node::{InvariantInfo, InvariantViolation};
@@ -13,12 +13,13 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
     otherwise: "a deposed leader serves stale reads",
 };
 
-/// Tracks one node's reads, sampling one at a time.
+/// Tracks one node's reads. Only one read is tracked at a time, and reads that arrive in the meantime are not
+/// checked.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct ReadTracker {
     /// The cluster-wide commit index when this node was last checked.
     committed: u64,
-    /// The sampled read's number, and the cluster-wide commit index before it arrived.
+    /// The tracked read's number, and the cluster-wide commit index before that read arrived.
     sampled: Option<(u64, u64)>,
 }
 
@@ -29,8 +30,8 @@ impl ReadTracker {
     }
 }
 
-/// Checks the sampled read once it has been served. `committed` is the cluster-wide commit index at this node's
-/// previous check, which preceded any reads that arrived in this step.
+/// Checks the tracked read once it has been served. `committed` is the cluster-wide commit index at this node's
+/// previous check, so any read that arrived in this step must reflect at least that index.
 pub(super) fn check<S: StateMachine>(
     step: &Step<'_, S>,
     reads: &mut ReadTracker,

@@ -44,7 +44,7 @@ pub(super) fn check<'a, S: StateMachine>(
     if position >= replicas.restored.len() {
         replicas.restored.resize(position + 1, false);
     }
-    // After a snapshot is installed, the log starts where the snapshot ends.
+    // Detect a snapshot installation: the snapshot has changed, and the log starts exactly where the snapshot ends.
     let is_installed = step.now.snapshot != step.before.snapshot && step.now.snapshot == step.now.base;
     replicas.restored[position] |= step.restarted() || is_installed;
     if applied == 0 || (applied == step.before.applied && !replicas.restored[position]) {

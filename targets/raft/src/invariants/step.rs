@@ -8,7 +8,7 @@ use crate::role::Role;
 use crate::{Configuration, Log, Raft, StateMachine};
 
 /// A summary of a node's state. It contains only scalars, so irrelevant steps can be skipped with a cheap
-/// comparison. Only durable state is checked, so the summary is also a lower bound on what is on disk.
+/// comparison. A node is checked only when its state is durable, so its disk holds at least what its summary shows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct NodeSummary {
     /// Changes each time the node starts.
@@ -27,8 +27,9 @@ pub(super) struct NodeSummary {
     pub matched: u64,
     /// The sequence number of the last command that this node acknowledged to one of its clients.
     pub acknowledged: u64,
-    /// The number of reads received as leader, and the last one served.
+    /// The number of reads that the node has received as leader.
     pub reads_arrived: u64,
+    /// The highest read number that the node has served. Reads are numbered in arrival order.
     pub read_served: u64,
 }
 
@@ -62,13 +63,15 @@ impl NodeSummary {
             // A restart reloads the whole log from disk.
             _ if before.incarnation != self.incarnation => self.base,
             Some(term) if term == before.last_term => before.last,
-            // Only entries after the commit index can conflict with a new leader's.
+            // The log was truncated or compacted. Fall back to the previous commit index, because committed entries
+            // are never replaced.
             _ => before.commit.max(self.base),
         }
     }
 
-    /// Returns whether the node's disk holds an entry that is or will be committed. If its log has a later
-    /// term there, it was written by a leader that had the entry (Leader Completeness).
+    /// Returns whether the node's disk holds the entry with this index and term, assuming that the entry is or will
+    /// be committed. A log that reaches `index` and ends in a later term also counts, because the leader of that
+    /// term must have had the entry (Leader Completeness).
     pub fn holds(&self, index: u64, term: u64) -> bool {
         self.last >= index && self.last_term >= term
     }
@@ -117,12 +120,12 @@ impl<S: StateMachine> Step<'_, S> {
         self.holders(index, term).filter(|node| voters.contains(node)).count() > voters.len() / 2
     }
 
-    /// Returns whether an entry not yet known to be committed is durable on a majority of a current
-    /// configuration. This node may have learned of the commit second-hand and be several configurations
-    /// behind.
+    /// Returns whether an entry not yet known to be committed is durable on a majority of any configuration under
+    /// which it could have been committed. This node's own configuration is not enough, because a follower that
+    /// learns of the commit may be several configurations behind the leader.
     pub fn is_on_quorum(&self, index: u64, term: u64, committed: &CommittedEntries) -> bool {
-        // Between two checks, a leader may append a configuration, commit under it, and then compact or lose that
-        // entry.
+        // Also try the last configuration that this node appended. Between two checks, a leader may append a
+        // configuration, commit under it, and then compact or lose that entry, so that no check ever observes it.
         let later = self.raft.appended.as_ref().filter(|configuration| configuration.index > index);
         let own = self.raft.log.configuration_at(index).into_iter().chain(later).map(Some);
         self.configurations.current(committed).chain(own).any(|configuration| match configuration {

@@ -124,7 +124,7 @@ impl Cause {
         }
     }
 
-    /// Returns the term, if the cause is a leader's request.
+    /// Returns the message's term if the cause is a request from a leader.
     pub fn leader_term(&self) -> Option<u64> {
         match self {
             Self::Append(Append { term, .. })
@@ -134,7 +134,7 @@ impl Cause {
         }
     }
 
-    /// Returns the term, if the cause is a follower's response.
+    /// Returns the message's term if the cause is a response from a follower.
     pub fn follower_term(&self) -> Option<u64> {
         match self {
             Self::AppendResponse { response: AppendResponse { term, .. }, .. }

@@ -1,5 +1,5 @@
-//! Rules for routing a client's request to the leader and back. Retries mask a dropped request, so clients
-//! would only see a slow cluster.
+//! Rules for routing a client's request to the leader and back. Without these rules, a dropped request would go
+//! unnoticed, because it is retried and the client sees only a delay.
 
 use ordalia_node::{InvariantInfo, InvariantViolation};
 

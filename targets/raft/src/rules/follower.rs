@@ -62,8 +62,8 @@ fn check_heartbeat<S: StateMachine>(
     check_indices(step, step.before.last, commit.min(match_index))
 }
 
-/// Checks the last, commit and applied indices. `known` is the highest index in this log that the message shows to
-/// be committed.
+/// Checks the last, commit and applied indices. `last` is the expected last index, and `known` is the highest index
+/// that the message allows the follower to commit.
 fn check_indices<S: StateMachine>(
     step: &Step<'_, S>,
     last: u64,

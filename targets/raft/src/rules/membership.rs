@@ -33,7 +33,7 @@ pub(super) const LEARNERS: InvariantInfo = InvariantInfo {
 #[derive(Debug)]
 pub(super) struct Members {
     voters: BTreeSet<NodeId>,
-    /// The number of the change that produced `voters`.
+    /// The sequence number of the change that produced `voters`.
     number: u64,
     /// Maps each learner to the leader's last index at the time it became a learner.
     learners: BTreeMap<NodeId, u64>,
@@ -82,7 +82,7 @@ impl Members {
             (before.commit >= before.configuration, "before the previous configuration was committed"),
             (before.commit >= first, "before committing an entry from its own term"),
             (self.voters.symmetric_difference(&new.voters).count() <= 1, "by more than one server at once"),
-            // One request can produce several configurations, which all share its number.
+            // Equal numbers are allowed, because one request can produce several configurations.
             (new.number >= self.number, "for a superseded change"),
         ] {
             ensure!(CHANGE, holds, "changed the membership to {members} {objection}");
@@ -124,8 +124,8 @@ impl Members {
     }
 }
 
-/// A change is acknowledged only once its final configuration is committed, even by a leader that is stepping
-/// down.
+/// Checks that a change is acknowledged only once its final configuration is committed. This also applies to a
+/// leader that steps down in the same step.
 pub(super) fn check_responses<S: StateMachine>(step: &Step<'_, S>) -> Result<(), InvariantViolation> {
     if !matches!(step.cause, Cause::Change) {
         return Ok(());
@@ -155,7 +155,8 @@ mod tests {
     use crate::register::Register;
     use crate::{Cx, Event, Raft, Settings, Timer};
 
-    /// Node n1, the leader of a three-node cluster. The test chooses its actions, so they can be illegal.
+    /// Node n1, the leader of a three-node cluster. Tests choose its membership actions directly, so that they can
+    /// make it break the rules.
     struct TestLeader {
         raft: Raft<Register>,
         monitor: Monitor,

@@ -1,10 +1,11 @@
-//! The rules for servers (Figure 2 and the dissertation's extensions), checked at every step of a node.
+//! Raft's rules for servers (Figure 2, plus the extensions in Ongaro's dissertation), which a monitor checks at
+//! every step of a node.
 //!
 //! An [invariant](crate::invariants) fails only once damage is done, which often requires several faults in a
-//! particular order. A rule fails at the step that makes the damage possible, such as counting a vote from an
-//! old term or confirming a read with an older heartbeat. The monitor independently tracks what the node
-//! received, sent and stored, so it does not depend on the node's own state. It needs no access to other
-//! nodes, so it also works with real processes.
+//! particular order. A rule fails at the step that makes the damage possible, such as counting a vote from an old
+//! term or confirming a read with an older heartbeat. The monitor independently tracks what the node received, sent
+//! and stored, so it does not have to trust the node's own bookkeeping. It needs no access to other nodes, so it
+//! also works with real processes.
 
 /// Returns a violation of `$rule` unless the condition holds. The message completes a sentence whose subject is the
 /// node.

@@ -40,8 +40,8 @@ pub(super) struct ReadContext {
 impl ReadContext {
     fn has_lease<S: StateMachine>(&self, step: &Step<'_, S>) -> bool {
         let settings = &step.raft.settings;
-        // Voters withhold their votes for only one election timeout, however long the leader thinks its lease
-        // lasts.
+        // Cap the lease at the minimum election timeout, because voters withhold their votes only that long,
+        // whatever lease duration the leader has computed.
         let is_recent = |sent| step.now.since(sent) < settings.lease().min(settings.election_timeout);
         settings.reads == crate::Reads::Lease
             && !self.has_sent_timeout_now

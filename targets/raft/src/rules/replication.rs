@@ -158,7 +158,7 @@ fn check_chunk<S: StateMachine>(
     let is_first = peer.chunk.replace((chunk.index, chunk.offset)).is_none();
     let is_needed = !is_first || progress.next_index <= step.after.base;
     ensure!(INFO, is_needed, "sent a snapshot to {id}, although it has the entries");
-    // Chunks are extended to a UTF-8 character boundary, which can add up to three bytes.
+    // Allow three extra bytes, because chunks are extended to a UTF-8 character boundary.
     ensure!(
         INFO,
         bytes < step.raft.settings.chunk_bytes.saturating_add(4),

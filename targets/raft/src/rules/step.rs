@@ -119,7 +119,8 @@ impl<S: StateMachine> Step<'_, S> {
         self.sent().filter(|(to, _)| *to == self.from).map(|(_, message)| message)
     }
 
-    /// Returns the result that the node sent to a leader in its current term.
+    /// Returns the result of the AppendResponse that the node sent back in this step, provided that the response
+    /// carries the node's current term.
     pub fn append_result(&self) -> Option<AppendResult> {
         self.responses().find_map(|message| match message {
             Message::AppendResponse(response) if response.term == self.after.term => Some(response.result),

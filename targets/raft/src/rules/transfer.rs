@@ -32,7 +32,7 @@ struct ActiveTransfer {
 }
 
 impl Transfer {
-    /// Returns whether a TimeoutNow was sent.
+    /// Returns whether the leader has sent a TimeoutNow in this term.
     pub fn has_sent_timeout_now(&self) -> bool {
         self.has_sent_timeout_now
     }

@@ -1,5 +1,5 @@
-//! Tests the core's extension points: node-issued commands, leader-only queries, reporting of served reads, and
-//! custom timers and messages.
+//! Tests the features that a node embedding Raft can use: commands issued by the node itself ("own" commands),
+//! leader-only queries, reporting of served reads, and custom timers and messages.
 
 #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
 

@@ -1,4 +1,4 @@
-//! A node that embeds the Raft core and adds a custom timer, message and command.
+//! A node that embeds a Raft server and adds a custom timer, message and command.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,8 +1,8 @@
 //! Deletes old rounds.
 //!
-//! Recent rounds are retained for sensors that have not yet counted their pass, because a sensor may be partitioned
-//! for several rounds. Each older round is deleted together with its children in one `multi`. A failed deletion is
-//! retried after the next release.
+//! Recent rounds are retained because a sensor needs a round's znode in order to count its pass through that
+//! round's barrier, and it may be partitioned for several rounds before it can do so. Each older round is deleted
+//! together with its children in one `multi`. A failed deletion is retried after the next release.
 
 use ordalia_coordination::client::{CallId, SessionEvent};
 use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, WriteOp};
@@ -10,8 +10,8 @@ use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse
 use crate::paths;
 use crate::sensor::Cx;
 
-/// The number of released rounds to retain. A sensor's pass goes uncounted if it is disconnected for longer than
-/// this.
+/// The number of released rounds to retain. A sensor that is disconnected for more rounds than this can no longer
+/// count its last pass through the barrier.
 const RETAINED_ROUNDS: u64 = 64;
 /// The maximum number of children to delete in one `multi`.
 const MAX_DELETES_PER_MULTI: usize = 500;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ordalia_node::Value;
 use serde_json::json;
 
-/// A round's measurements, stored in tenths so that sums are exact.
+/// A round's measurements, stored as integer tenths (20.1 is stored as 201) so that sums are exact.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Mean {
     pub round: u64,
@@ -42,7 +42,7 @@ impl Mean {
         (!self.values.is_empty()).then(|| sum as f64 / (10.0 * self.values.len() as f64))
     }
 
-    /// Returns the per-sensor measurements, for the history.
+    /// Returns the measurements as a JSON object that maps each sensor's name to its value.
     pub fn readings(&self) -> Value {
         let reading = |(name, tenths): (&String, &i64)| (name.clone(), json!(*tenths as f64 / 10.0));
         Value::Object(self.values.iter().map(reading).collect())

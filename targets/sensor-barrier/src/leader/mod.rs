@@ -25,14 +25,14 @@ use crate::bugs::Bug;
 use crate::paths;
 use crate::sensor::{Cx, EVENTS, LEADER, config};
 
-/// The state of the leader's state machine.
+/// The step that the leader is currently executing.
 #[derive(Debug)]
 enum Step {
-    /// Creating the shared znodes. Contains the outstanding calls.
+    /// Creating the shared znodes. Holds the IDs of the requests that have not completed yet.
     Preparing(Vec<CallId>),
     /// Reading `/leader`.
     ReadingLeader(CallId),
-    /// Setting `/leader`, conditional on this version.
+    /// Writing `/leader`, on the condition that it still has the given version.
     Registering(CallId, u64),
     /// Reading the current round number.
     ReadingCurrent(CallId),
@@ -116,7 +116,7 @@ impl Leader {
         matches!(self.step, Step::Deposed)
     }
 
-    /// Implements a planted bug that keeps the leader running in a new session.
+    /// Implements the `two-leaders` bug, which keeps the leader running in a new session.
     pub fn continue_in_new_session(&mut self, cx: &mut Cx<'_>) {
         self.members = Members::new(paths::SENSORS, cx.session);
         self.cleanup = Cleanup::default();
@@ -260,7 +260,8 @@ impl Leader {
     fn on_leader(&mut self, result: &Result<CoordinationResponse, ErrorReply>, cx: &mut Cx<'_>) {
         let Ok(CoordinationResponse::Got { stat, .. }) = result else { return self.step = Step::Deposed };
         let ops = vec![
-            // No other candidate can be elected while this znode exists.
+            // Register only if this leader's election znode still exists, which guarantees that no other candidate
+            // has been elected.
             WriteOp::Check { path: self.candidate.clone(), version: None },
             WriteOp::Set {
                 path: paths::LEADER.to_owned(),
@@ -471,7 +472,8 @@ impl Leader {
         };
     }
 
-    /// Handles an unexpected read response, which can occur if there is a new leader.
+    /// Handles a read that failed or returned the wrong kind of response. Errors are passed to `on_error`, and any
+    /// other response makes the leader step down.
     fn on_unexpected(&mut self, result: &Result<CoordinationResponse, ErrorReply>, cx: &mut Cx<'_>) {
         match result {
             Err(error) => self.on_error(error, cx),

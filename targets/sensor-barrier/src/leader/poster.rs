@@ -1,7 +1,8 @@
 //! Posts a mean to the API, with one retry.
 //!
-//! Posts cannot be fenced, so they are sent only while the session is live, when no other leader can exist. A post
-//! that is in flight when the leader steps down may still arrive, but the API deduplicates it by round.
+//! Unlike a znode write, an HTTP post cannot be made conditional on still being the leader. Posts are therefore
+//! sent only while the session is live, when no other leader can exist. A post that is in flight when the leader
+//! steps down may still arrive, but the API deduplicates it by round.
 
 use std::time::Duration;
 
@@ -72,8 +73,8 @@ impl Poster {
         })
     }
 
-    /// Handles an HTTP response, and returns `Some` once posting is finished. An error status guarantees that
-    /// nothing was recorded.
+    /// Handles an HTTP response, and returns `Some` once posting is finished. An error status is recorded as a
+    /// definite failure, because it guarantees that the API stored nothing.
     pub fn on_http_reply(
         &mut self,
         call: u64,

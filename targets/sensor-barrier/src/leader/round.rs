@@ -36,7 +36,7 @@ impl Round {
         Self { number, expected, children: Some(children), leftovers, ..Self::default() }
     }
 
-    /// Takes all measurements, so that the planted bug can carry them into the next round.
+    /// Takes all measurements, so that the `mean-of-all` bug can carry them into the next round.
     pub fn leftovers(&mut self) -> BTreeMap<String, i64> {
         let mut measurements = std::mem::take(&mut self.leftovers);
         measurements.append(&mut self.values);

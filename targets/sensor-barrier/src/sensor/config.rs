@@ -13,7 +13,7 @@ use crate::paths;
 
 /// The setting that controls how long a measurement takes, in ms.
 pub(crate) const PERIOD: &str = "sampling_period_ms";
-/// The setting that holds the URL to which means are posted.
+/// The setting that holds the URL to which each round's mean is posted.
 pub(crate) const API_URL: &str = "api_url";
 /// The maximum URL length, in bytes.
 const MAX_URL_BYTES: usize = 2000;
@@ -50,7 +50,7 @@ impl Config {
         self.period.value().copied().unwrap_or(self.default_period_ms)
     }
 
-    /// Returns the URL that means are posted to.
+    /// Returns the URL to which each round's mean is posted.
     pub fn api_url(&self) -> &str {
         self.api.value().unwrap_or(&self.default_api)
     }

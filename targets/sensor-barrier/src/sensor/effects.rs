@@ -1,5 +1,5 @@
-//! A sensor's effect types, timers and history slots. A slot is a logical process with at most one operation in
-//! flight.
+//! A sensor's effect types, timers and history slots. A slot appears in the history as a separate logical process,
+//! with at most one operation in flight.
 
 use std::convert::Infallible;
 
@@ -22,7 +22,7 @@ pub enum Timer {
     Measured,
     /// The backoff before retrying an increment has elapsed.
     Count,
-    /// The barrier timeout, which is set only by a planted bug.
+    /// The wait at the barrier has timed out. Only the `barrier-timeout` bug sets this timer.
     BarrierTimeout,
 }
 

@@ -1,8 +1,9 @@
 //! Increments the shared counter exactly once per barrier pass.
 //!
-//! A single `multi` writes the round's `p-nN` marker and the counter's new value. If an earlier session
-//! counted the pass but the response was lost, the marker already exists. When several sensors read the same
-//! counter value, one succeeds and the rest retry with randomized exponential backoff.
+//! A single `multi` creates a marker znode for this sensor and round (`/rounds/R/p-nN`) and writes the counter's
+//! new value. If an earlier session counted the pass but the response was lost, the marker already exists, so the
+//! retry fails instead of counting the pass twice. When several sensors read the same counter value, one succeeds
+//! and the rest retry with randomized exponential backoff.
 
 use std::time::Duration;
 

@@ -1,8 +1,8 @@
 //! A sensor's session and everything that depends on it.
 //!
-//! A sensor has no durable state. In each session, it joins the sensor group, campaigns for leadership and
-//! takes part in rounds. When the session ends, the sensor starts over in a new session, keeping only its
-//! current settings and any uncounted pass.
+//! A sensor has no durable state. In each session, it joins the sensor group, campaigns for leadership and takes
+//! part in rounds. When the session ends, the sensor starts over in a new session, keeping only its current
+//! settings and any barrier pass that it has not yet added to the shared counter.
 
 pub(crate) mod config;
 mod cx;
@@ -49,7 +49,7 @@ pub struct Sensor {
 }
 
 impl Sensor {
-    /// Starts a sensor. `ensemble` lists the members and must not be empty.
+    /// Starts a sensor. `ensemble` lists the coordination service's nodes and must not be empty.
     pub fn start(
         me: NodeId,
         ensemble: Vec<NodeId>,
@@ -95,7 +95,7 @@ impl Sensor {
             _ => false,
         };
         if !is_own {
-            // A response to an earlier session or incarnation, or an invalid message.
+            // The message is invalid or was meant for an earlier session or incarnation, so drop it.
             out.trace("reject-message", format!("from {from}, not for this session"));
         }
         self.settle(env, out);
@@ -176,7 +176,8 @@ impl Sensor {
 
     /// Drains the session's events, sends its queued messages, and sets its timer.
     fn settle(&mut self, env: &mut Env, out: &mut Out) {
-        // A replacement session can produce events too, so loop until there is one that has not ended.
+        // Replace the session if it has ended. The new session can produce events too, so repeat until the events
+        // are drained and the current session has not ended.
         loop {
             while let Some(event) = self.session.next_event() {
                 self.on_event(&event, env, out);

@@ -51,7 +51,7 @@ pub(crate) struct Participant {
     passed: Option<u64>,
     /// How long the sensor waited at the last barrier that it passed.
     pub last_wait: Option<Duration>,
-    /// A round that the sensor has passed but may not have counted yet.
+    /// A round whose barrier the sensor has passed, but for which it may not have incremented the counter yet.
     uncounted: Option<u64>,
     /// The round to enter next without checking `/current`. Only the `stale-round` bug sets it.
     assumed: Option<u64>,
@@ -103,7 +103,8 @@ impl Participant {
 
     /// Processes a session event.
     pub fn on(&mut self, event: &SessionEvent, is_member: bool, cx: &mut Cx<'_>) {
-        // `/current` does not exist until the first round is opened.
+        // Track the current round number. Errors are ignored, because `/current` does not exist until the first
+        // round is opened.
         if let Some(Ok(CoordinationResponse::Got { value, .. })) = self.current.on(event, cx.session) {
             self.round = value.as_u64().or(self.round);
         }
@@ -154,7 +155,8 @@ impl Participant {
             return;
         }
 
-        // Finish counting the previous pass before checking whether a new round expects this sensor.
+        // Finish incrementing the counter for the previous round before checking whether a new round expects this
+        // sensor.
         if let Some(round) = self.uncounted {
             self.step = Step::Counting(Increment::begin(round, cx));
         } else if let Some(round) = self.assumed.take() {
@@ -240,7 +242,7 @@ impl Participant {
         }
     }
 
-    /// Implements a planted bug that passes the barrier after a timeout.
+    /// Implements the `barrier-timeout` bug, which passes the barrier after a timeout.
     pub fn on_barrier_timeout(&mut self, cx: &mut Cx<'_>) {
         if matches!(self.step, Step::Waiting { .. }) {
             self.pass(cx);

@@ -1,7 +1,7 @@
-//! The unreliable HTTP API that receives the means.
+//! The unreliable HTTP API to which the leader posts each round's mean measurement.
 //!
-//! It records the first post for each `id` and also responds to duplicates with 200, so a post whose response
-//! was lost can safely be retried. A 500 response means that nothing was recorded.
+//! The API records only the first post with a given `id`, but responds to duplicates with status 200 as well, so a
+//! post whose response was lost can safely be retried. Status 500 means that nothing was recorded.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -33,7 +33,7 @@ enum PostOutcome {
     BrokenAfter,
 }
 
-/// The simulated API to which the leader posts the means.
+/// The simulated API to which the leader posts each round's mean.
 #[derive(Debug)]
 pub struct Sink {
     mode: Mode,
@@ -41,8 +41,8 @@ pub struct Sink {
 }
 
 impl Sink {
-    /// Creates an API with the failure mode selected by the target's `api` option. With an unknown mode,
-    /// which the command line rejects, the API never fails.
+    /// Creates an API with the failure mode selected by the target's `api` option. An unknown mode is treated as
+    /// `ok`, which never fails.
     pub fn new(mode: &str) -> Self {
         let mode = match mode {
             "slow" => Mode::Slow,
@@ -111,7 +111,7 @@ impl ExternalService for Sink {
     }
 }
 
-/// The URL path to which means are posted.
+/// The URL path to which each round's mean is posted.
 pub(crate) const PATH: &str = "/means";
 
 /// Returns whether `path` is [`PATH`] or one of its subpaths.

@@ -5,7 +5,7 @@ fn body() -> Value {
 }
 
 fn post(sink: &mut Sink, path: &str, body: &Value, mut rng: u64) -> ExternalServiceReply {
-    // SplitMix64, so that successive numbers are independent.
+    // A simplified SplitMix64 generator, which is enough to make successive numbers look independent.
     sink.post(0, path, body, &mut || {
         rng = rng.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (rng ^ (rng >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

@@ -128,7 +128,8 @@ ordalia_sim::golden_scenarios! { "tests/scenarios", |script| play(script, &[]);
     sensor_pauses
 }
 
-/// Asserts that `text` appears in the transcript only with the bug (if `is_with_bug`), or only without it.
+/// Plays a scenario with and without `bug`, and asserts that `text` appears in exactly one of the two transcripts.
+/// `is_with_bug` selects which.
 fn assert_changes(name: &str, bug: &str, text: &str, is_with_bug: bool) {
     let script = golden::script("tests/scenarios", name);
     let without = play(&script, &[]);

@@ -1,5 +1,5 @@
-//! etcd leases. Each lease stores its data in one key, which etcd deletes when the lease expires or is
-//! revoked.
+//! etcd leases. One key is attached to each lease, and etcd deletes it when the lease expires or is revoked. Reading
+//! the key therefore shows whether the lease still exists.
 
 use ordalia_node::{ErrorCode, ErrorReply, Key};
 use ordalia_vocabulary::lease::{LeaseRequest, LeaseResponse};

@@ -1,9 +1,9 @@
 //! etcd's lock service. Each acquire creates its own lease, and the lock is a key attached to that lease.
 //!
-//! Leases are not renewed, because the workloads hold a lock for much less than the TTL. A lease can still
-//! expire without its holder noticing, even while the holder is waiting for the lock. etcd's documentation
-//! therefore requires holders to check their key in every transaction that relies on the lock. A fenced
-//! client does so on acquire and on release, whereas an unfenced client trusts the lock service.
+//! Leases are not renewed, because the workloads hold a lock for much less than the TTL. A lease can still expire
+//! without its holder noticing, even while the holder is waiting for the lock. etcd's documentation therefore requires
+//! holders to check that their key still exists in every transaction that relies on the lock. By default, this client
+//! is *fenced*: it checks on acquire and on release. With `unfenced_locks`, it trusts the lock service instead.
 
 use ordalia_node::{ErrorCode, ErrorReply, Key, Value};
 use ordalia_vocabulary::lock::{LockRequest, LockResponse};
@@ -52,8 +52,8 @@ impl Etcd {
         self.request_ok("/v3/lock/lock", &json!({"name": encode_key(key), "lease": granted["ID"]})).await
     }
 
-    /// Returns the revision that created a lock's key. Holders acquire the lock in this order, so the revision serves
-    /// as a fencing token.
+    /// Returns the revision that created a lock's key. Successive holders have increasing revisions, so the revision
+    /// serves as a fencing token.
     async fn create_revision(&mut self, held: &Value) -> Result<u64, Failure> {
         let range = self.request_ok("/v3/kv/range", &json!({"key": held})).await?;
         let pair =
@@ -61,8 +61,8 @@ impl Etcd {
         Ok(field(pair, "create_revision")?)
     }
 
-    /// Deletes a lock's key and returns whether the lock was still held. Without a token it always returns true,
-    /// because the lock service responds identically in both cases.
+    /// Deletes a lock's key and returns whether the lock was still held. Without a fencing token, this always returns
+    /// true, because the unlock endpoint does not report whether the key existed.
     async fn unlock(&mut self, held: &Value, token: Option<u64>) -> Result<bool, Failure> {
         let Some(token) = token else {
             return self.request_ok("/v3/lock/unlock", &json!({"key": held})).await.map(|_| true);

@@ -60,7 +60,8 @@ pub(super) const SPEC: ProtocolSpec = ProtocolSpec {
     set_up: None,
 };
 
-/// The messages for missing or invalid credentials. Their gRPC codes are shared with other errors.
+/// etcd's error messages for missing or invalid credentials. They are matched by text, because other errors use the
+/// same gRPC codes.
 const DENIED: [&str; 4] =
     ["user name is empty", "authentication failed", "authentication is not enabled", "permission denied"];
 
@@ -198,8 +199,8 @@ impl Etcd {
                     .insert(member["ID"].to_string(), member["name"].as_str().unwrap_or_default().to_owned());
             }
         }
-        // Fail if the leader is unknown, because a term without a leader would look like an election. Member names
-        // need not match our node IDs, in which case neither leader nor term is reported.
+        // Fail if the node knows no leader, because reporting a term without one would look like an election. If the
+        // leader's member name is not one of our node IDs, report neither the leader nor the term.
         let leader =
             self.names.get(&leader_id).ok_or_else(|| io::Error::other("it has no leader"))?.parse().ok();
         let rename_field =
@@ -337,8 +338,8 @@ fn decode_value(pair: &Value) -> io::Result<Value> {
     read.ok_or_else(|| malformed(format!("the value is not JSON: {pair}")))
 }
 
-/// Converts an error based on its gRPC code (`google.rpc.Code`). Only errors raised before the proposal and
-/// out-of-range revisions are definite.
+/// Converts an error based on its gRPC code (`google.rpc.Code`). Only `INVALID_ARGUMENT` (3), which is raised before
+/// the request is proposed to Raft, and `OUT_OF_RANGE` (11) are definite failures.
 fn refusal(status: i64, response: &Value) -> ErrorReply {
     let code = match response["code"].as_u64() {
         Some(3) => ErrorCode::MalformedRequest,

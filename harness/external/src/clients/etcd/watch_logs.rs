@@ -1,8 +1,8 @@
-//! Requests for the `watch` workload, which was designed for persistent watches on tree nodes.
+//! Requests for the `watch` workload, which expects ZooKeeper-style persistent watches.
 //!
-//! An etcd watch ends when its connection closes, and the client resumes it from a revision. Each owner's log
-//! is therefore kept here, and each request resumes the watch until it has reported the latest change to the
-//! key.
+//! An etcd watch ends when its connection closes, so this module emulates a persistent one. It remembers the events
+//! that each owner has seen. Every `watch_log` request resumes the watch after the last of them, and reads until it has
+//! caught up with the key's latest change.
 
 use ordalia_node::{Key, Value};
 use ordalia_vocabulary::coordination::{CoordinationResponse, Stat};

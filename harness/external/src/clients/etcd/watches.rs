@@ -64,7 +64,7 @@ impl Etcd {
             step.0 == KeyChangeKind::Put
                 || response["responses"][at]["response_delete_range"].get("deleted").is_some()
         };
-        // If nothing changed, the revision in the response belongs to an earlier change.
+        // Report a missing key if nothing changed, because the response's revision then belongs to an earlier change.
         if !txn.iter().enumerate().any(has_changed) {
             return Err(Failure::Refused(ErrorReply::new(ErrorCode::KeyDoesNotExist, "no such key")));
         }
@@ -73,7 +73,7 @@ impl Etcd {
 
     /// Opens a watch and waits until the server confirms it. `create` is the body of the create request.
     pub(super) async fn open_watch(&mut self, create: &Value, asks_progress: bool) -> Result<Watch, Failure> {
-        // The only way to cancel the watch is to close its connection.
+        // Do not reuse this connection, because closing it is the only way to cancel the watch.
         self.is_retired = true;
         let progress = if asks_progress { r#"{"progress_request":{}}"# } else { "" };
         let body = format!("{}{progress}", json!({"create_request": create}));
@@ -85,7 +85,8 @@ impl Etcd {
                 Message::Events(_) => {
                     return Err(malformed("a watch reported events before it was created").into());
                 }
-                // A progress notification may arrive before the watch exists, in which case it does not apply.
+                // Ignore a progress notification that arrives before the watch exists, since it does not cover the
+                // watch.
                 Message::Progress(_) => {}
             }
         }

@@ -50,7 +50,7 @@ impl Mysql {
     }
 }
 
-/// Passes the certificate files to the library, which cannot use an existing TLS stream.
+/// Builds the TLS options from the certificate files, because the library cannot use a TLS stream that we open.
 fn tls_options(spec: &TlsSpec, member: &Member) -> SslOpts {
     let identity = spec.certificate.as_ref().zip(spec.key.as_ref()).map(|(certificate, key)| {
         ClientIdentity::new(member.path(certificate).into(), member.path(key).into())

@@ -102,7 +102,8 @@ impl Database for Postgres {
                 Ok(messages) => return Ok(Ok(messages.iter().filter_map(columns).collect())),
                 Err(error) => error,
             };
-            // At a higher severity, the server closes the connection, possibly in the middle of a commit.
+            // Treat a `FATAL` or `PANIC` error as a lost connection, because the server disconnects, possibly in the
+            // middle of a commit.
             match error.as_db_error().filter(|error| error.parsed_severity() == Some(Severity::Error)) {
                 Some(error) => Ok(Err(SqlError(error.code().code().to_owned(), error.message().to_owned()))),
                 None => Err(io::Error::other(describe(&error))),

@@ -1,5 +1,5 @@
-//! Transactions on a single SQL table, `kv (k, v)`, with two text columns. A list is stored with a comma
-//! before each element.
+//! Transactions on a single SQL table, `kv (k, v)`, with two text columns. A list is stored with a comma before each
+//! element, as in `,1,2,3`.
 
 use std::io;
 

@@ -42,7 +42,8 @@ impl Writer {
         self
     }
 
-    /// Writes a byte string. If it is too long, the server rejects the message based on its total length.
+    /// Writes a length-prefixed byte string. Its length is not checked here, because the server rejects oversized
+    /// messages.
     pub fn bytes(&mut self, value: &[u8]) -> &mut Self {
         self.int(i32::try_from(value.len()).unwrap_or(i32::MAX));
         self.0.extend_from_slice(value);
@@ -98,8 +99,8 @@ impl<'a> Reader<'a> {
         String::from_utf8(self.bytes()?.to_vec()).map_err(|_| MalformedMessage)
     }
 
-    /// Reads a list of strings. Each occupies at least four bytes, so an invalid count fails at the end of
-    /// the message.
+    /// Reads a list of strings. The count needs no upper bound: each string occupies at least four bytes, so an
+    /// inflated count soon runs into the end of the message.
     pub fn texts(&mut self) -> Result<Vec<String>, MalformedMessage> {
         let count = self.int()?.max(0);
         (0..count).map(|_| self.text()).collect()

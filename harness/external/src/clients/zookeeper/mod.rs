@@ -1,7 +1,7 @@
 //! An Apache ZooKeeper client for register workloads.
 //!
-//! The existing crate is unsuitable because it reconnects automatically and its errors do not indicate
-//! whether a request was sent. This client does not support access control or read-only servers.
+//! The client is implemented here because the existing ZooKeeper crate reconnects automatically, and its errors do not
+//! indicate whether a request was sent. Access control and read-only servers are not supported.
 
 mod connection;
 pub mod jute;

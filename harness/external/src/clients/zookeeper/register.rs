@@ -20,7 +20,7 @@ const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 const WRITE_ATTEMPTS: usize = 3;
 
 /// A znode that never exists, because keys cannot contain slashes. Deleting it changes nothing, but the failed delete
-/// is still committed by a quorum, so it acts as a read barrier. ZooKeeper's `sync` would not do: it involves no
+/// is still committed by a quorum, so it acts as a read barrier. ZooKeeper's `sync` is not sufficient: it involves no
 /// quorum, and on the leader it does not even wait for earlier commits to be applied.
 const BARRIER: &str = "/ordalia/barrier";
 
@@ -34,7 +34,7 @@ pub fn client(server: SocketAddrV4, confirms_reads: bool) -> Box<dyn Client> {
 #[derive(Debug)]
 pub(crate) struct Registers {
     pub(crate) server: SocketAddrV4,
-    /// Whether each read waits for a write to the [`BARRIER`].
+    /// Whether each read is preceded by a delete of [`BARRIER`], which makes the read linearizable.
     pub(crate) confirms_reads: bool,
     pub(crate) connection: Option<Connection>,
 }

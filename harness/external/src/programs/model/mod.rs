@@ -1,13 +1,11 @@
 //! Runs the linearizability checker against a model implemented as an external program.
 //!
-//! The searches see only integer IDs: [`Table`] interns states and operations, and caches every transition
-//! that the program computes. A round trip to the program costs as much as a hundred search steps, so
-//! [`prefetch`] requests most transitions in advance.
+//! The linearizability searches see only integer IDs: [`Table`] interns states and operations, and caches every
+//! transition that the program computes. A round trip to the program costs as much as a hundred search steps, so
+//! [`prefetch`] requests most transitions in advance, in batches.
 //!
-//! # The search sees the model as a lookup table
-//! Each transition is requested once, usually in advance and in batches. A step cannot return an error, so
-//! once the program fails, every step is treated as illegal and the search result is discarded
-//! (`Checker::failure`).
+//! [`Model::step`] cannot return an error. Once the program fails, every step is therefore treated as illegal, the
+//! search result is discarded, and [`Checker::failure`] reports the cause.
 
 mod prefetch;
 mod table;
@@ -48,8 +46,8 @@ pub struct CustomModelChecker {
 #[derive(Default)]
 struct SharedTable {
     table: Mutex<Option<Table>>,
-    /// Why the table stopped, if it has. Every later step is illegal, so the searches finish quickly and their result
-    /// is discarded.
+    /// Why the table can no longer provide transitions. Once this is set, every step is illegal, so the searches finish
+    /// quickly and their result is discarded.
     stop: OnceLock<StopReason>,
 }
 
@@ -86,7 +84,7 @@ impl CustomModelChecker {
         Self { program, search: Linearizable::new(CachedModel(Arc::clone(&shared))), shared }
     }
 
-    /// Checks the operations. Returns `None` if the table stops.
+    /// Checks the operations. Returns `None` if the program fails or the table exceeds the memory budget.
     fn try_examine(
         &self,
         operations: Operations<'_>,
@@ -117,7 +115,8 @@ impl CustomModelChecker {
                 never
             );
             finding.message.extend(hint.parts);
-            // One of those operations may have taken effect, so the system cannot be blamed.
+            // An operation that the model wrongly disallowed may explain the violation, so downgrade the verdict to
+            // unknown.
             for finding in &mut judgement.findings {
                 finding.valid = Verdict::Unknown;
             }
@@ -186,7 +185,7 @@ impl LinearizabilityChecker for CustomModelChecker {
         budget: &Budget,
     ) -> Option<ShrunkHistory> {
         let shrunk = self.search.shrink(history, found, budget);
-        // The table may have stopped during the search, and then the result cannot be trusted.
+        // Discard the result if the table stopped during the search, because every later step was treated as illegal.
         if self.shared.stop.get().is_some() { None } else { shrunk }
     }
 

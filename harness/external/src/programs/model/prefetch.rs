@@ -12,14 +12,14 @@ use std::sync::Arc;
 
 use super::table::{CachedTransition, Call, StateId, Step, StopReason, Table};
 
-/// The number of calls in the first window, and in each later window.
+/// Calls are prefetched in windows. These are the sizes of the first window and of each later one.
 const WINDOW_SIZES: (usize, usize) = (128, 2_048);
 
 /// The maximum number of round trips per window.
 const MAX_ROUNDS: usize = 32;
 
-/// The maximum number of states to which one call is applied. At 12, a register with five busy clients
-/// appeared not to converge.
+/// The maximum number of states to which one call is applied. A limit of 12 was too low for a register with five busy
+/// clients: prefetching gave up as if the states did not converge.
 const MAX_STATES: usize = 32;
 
 /// The maximum distance, in invocation order, between a call and its successors.

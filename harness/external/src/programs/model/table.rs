@@ -25,7 +25,7 @@ const NEIGHBOURS: usize = 3;
 /// Limits for the determinism check: the number of steps to re-evaluate, and the total size of their states in bytes.
 const RECHECK_LIMITS: (usize, usize) = (2_000, 4 << 20);
 
-/// The memory used by a transition, or by a state excluding its text.
+/// The estimated memory used by one transition, or by one state excluding its text.
 const ENTRY_BYTES: usize = 48;
 
 /// The ID of an interned state.
@@ -52,7 +52,7 @@ pub(super) type Step = (StateId, OpId);
 pub(super) enum CachedTransition {
     Illegal,
     Next(StateId),
-    /// The program raised an error. The step is requested again if the traceback is needed.
+    /// The program raised an error. The traceback is not cached, so the step is requested again to obtain it.
     Failed,
 }
 

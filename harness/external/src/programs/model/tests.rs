@@ -125,7 +125,7 @@ fn verdict_is_unknown_if_model_hangs() {
 
 #[needs("python3")]
 #[test]
-fn error_in_unused_step_is_ignored() {
+fn model_error_is_ignored_if_search_never_needs_that_step() {
     let step = format!(
         r#"{{"error": "too early"}} if op["f"] == "add" and op["value"] == 3 and state == 0 else {COUNTER}"#
     );

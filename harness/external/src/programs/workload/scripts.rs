@@ -46,7 +46,7 @@ pub(super) struct Scripts {
     worker: Worker,
     /// The state of each thread's script.
     states: Vec<State>,
-    /// The rate limiter. Each operation that it yields gives one script a turn.
+    /// The rate limiter, which yields dummy operations. Each one allows one script to invoke its real operation.
     turns: Box<dyn Generator>,
     /// The time of the last [`Generator::next`] call, in nanoseconds since the load phase started.
     now_ns: u64,

@@ -15,8 +15,7 @@ use crate::programs::channel::Channel;
 /// The maximum number of operations per response, and the number to prefetch.
 const BATCH: usize = 256;
 
-/// A program may return only a few operations at a time. It is polled for this long before the results are
-/// passed to the load.
+/// How long one fetch may keep requesting operations to fill a batch, since a program may return only a few at a time.
 const FETCH_TIME: Duration = Duration::from_millis(5);
 
 /// A generator that buffers the program's operations until a thread is free.
@@ -66,7 +65,7 @@ impl Generator for Stream {
         let Some(op) = self.buffered.pop_front() else {
             return NextOp::Pending { until: Some(context.time.saturating_add(POLL_NS)) };
         };
-        // Threads prefer different nodes, so distribute operations round-robin.
+        // Each thread prefers a particular node, so assign operations round-robin to spread them across the nodes.
         let thread = context.free.iter().copied().find(|free| *free >= self.turn).unwrap_or(context.free[0]);
         self.turn = thread + 1;
         NextOp::Op { op, thread, intended: context.time }

@@ -1,8 +1,8 @@
 //! The thread that talks to a workload program.
 //!
-//! A test's clients, proxies and faults share one thread. If that thread blocked on a program, requests would
-//! time out and links would go silent. It therefore only submits requests to this worker and polls for the
-//! responses later.
+//! A test's clients, proxies and faults all run on the main thread. If that thread blocked on a program, requests would
+//! time out and links would go silent. The main thread therefore only submits requests to this worker, and polls for
+//! the responses later.
 
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::sync::{Arc, OnceLock};
@@ -11,7 +11,7 @@ use ordalia_runner::target::TargetError;
 
 use crate::programs::channel::Channel;
 
-/// The interval at which the load polls for the program's response, in nanoseconds.
+/// The interval at which the load generator polls for the program's response, in nanoseconds.
 pub(super) const POLL_NS: u64 = 1_000_000;
 
 type Job = Box<dyn FnOnce(&mut Channel) -> Result<(), TargetError> + Send>;

@@ -189,7 +189,7 @@ fn shortfall_retests_every_node_if_the_leader_is_unknown() {
 }
 
 #[test]
-fn misses_with_different_causes_add_up() {
+fn misses_after_crashes_and_pauses_are_counted_together() {
     let pause = |at_s: u64| TimedFault::new(at_s * 1_000, 9_000, Pause::new(LEADER));
     let silent = with_failover_time(vec![pause(10)], &[(1, 1)]);
     let silent_failover =
@@ -230,7 +230,7 @@ fn a_slow_failover_does_not_excuse_frequent_misses() {
 }
 
 #[test]
-fn run_with_failing_operations_is_thin_only_if_a_fault_explains_them() {
+fn failed_operations_count_as_missing_evidence_only_during_a_fault() {
     let is_thin = |fault_s| {
         let responses = CoverageEntry::new(Requirement::Responses("write".to_owned()), RequirementScope::Run);
         let run = Run {

@@ -14,7 +14,7 @@ use ordalia_history::verdict::wording::{at, describe, node};
 use ordalia_history::verdict::{Judgement, WRITING_TXN, is_read_step, message, operation_kind, rows_read};
 use ordalia_history::{Operation, Outcome, Value};
 
-/// The minimum number of consecutive missed writes that replication lag cannot explain.
+/// How many writes in a row reads must miss before the check fails. Fewer may just be replication lag.
 const MIN_MISSED_WRITES: usize = 10;
 
 /// A read or write of one key by an operation.
@@ -25,7 +25,8 @@ struct Access<'a> {
 }
 
 impl Access<'_> {
-    /// Returns the completion's history index, or `u64::MAX` if the outcome is unknown.
+    /// Returns the history index at which the operation completed. An operation with an unknown outcome may take effect
+    /// at any later time, so it gets `u64::MAX`, which sorts after every index.
     fn end(&self) -> u64 {
         if self.operation.outcome != Outcome::Ok {
             return u64::MAX;
@@ -39,7 +40,8 @@ impl Access<'_> {
 enum AccessKind {
     Read,
     Write,
-    /// A compare-and-set. It can hide a write from the next read, but does not show that plain writes are stored.
+    /// A compare-and-set. It may overwrite a write before any read sees it, which excuses that write. Observing its
+    /// value does not show that plain writes are stored.
     Replace,
     Delete,
 }
@@ -122,8 +124,8 @@ impl<'a> Accesses<'a> {
         accesses
     }
 
-    /// If `read` found its key absent, returns the latest completion index of any delete that could explain it.
-    /// Otherwise 0.
+    /// If `read` found its key absent, returns the latest completion index among the deletes that could explain that.
+    /// Otherwise, or if there is no such delete, returns 0, which makes the result look older than every write.
     fn deleted(&self, read: &Access<'a>) -> u64 {
         if !read.value.is_null() {
             return 0;
@@ -152,7 +154,8 @@ type Replica<'a> = (&'a Value, Option<&'a str>);
 /// An index of which writes the reads observed.
 struct Observations<'a> {
     observed: HashSet<(&'a Value, &'a Value)>,
-    /// The reads of each replica, as `(invocation index, latest completion index of the update that was observed)`.
+    /// The reads of each replica, as `(invocation index, completion index of the update that produced the result)`. The
+    /// second index is 0 if no single update did, and `u64::MAX` if that update's outcome is unknown.
     reads: HashMap<Replica<'a>, Vec<(u64, u64)>>,
 }
 
@@ -168,8 +171,9 @@ impl<'a> Observations<'a> {
         for read in accesses.reads.iter().filter(|read| is_included(read.operation)) {
             let Access { operation, key, value } = read;
             observations.observed.extend(observed_values(value).iter().map(|element| (*key, element)));
-            // A list matches no single write, so it gets index 0. That is safe, because later appends cannot hide an
-            // element.
+            // Find when the update that produced this result completed. An initial value or a list has no such update,
+            // so use 0, which is older than every write. For a list this is correct: appends never remove elements, so
+            // a read that lacks an acknowledged element has missed it.
             let written = ends.get(&(*key, *value)).copied().unwrap_or(0).max(accesses.deleted(read));
             observations
                 .reads
@@ -192,8 +196,8 @@ impl<'a> Observations<'a> {
         next.is_some_and(|(_, written)| *written <= write.operation.invoke_index)
     }
 
-    /// Looks at the writes after the last observed one. If reads missed enough of them, returns the first and their
-    /// count.
+    /// Finds the writes that come after the last observed one and that a read missed. If there are at least
+    /// [`MIN_MISSED_WRITES`], returns the earliest of them and how many there are.
     fn missed_tail<'w>(&self, writes: &[&'w Access<'a>]) -> Option<(&'w Operation, usize)> {
         let tail = writes.iter().rev().take_while(|write| !self.shows(write));
         let missed: Vec<_> = tail.filter(|write| self.missed(write)).collect();
@@ -213,7 +217,8 @@ impl<'a> Observations<'a> {
 fn judge_late_writes(operations: &[Operation], judgement: &mut Judgement) {
     let accesses = Accesses::new(operations);
     let observations = Observations::new(&accesses, |_| true);
-    // Either reads and writes use different value formats, or another rule has reported that nothing was observed.
+    // Skip this check if no write was ever observed: either read and written values are not comparable, or another rule
+    // already reports it.
     if !accesses.writes.iter().any(|write| observations.shows(write)) {
         return;
     }
@@ -361,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn a_store_that_begins_to_drop_writes_is_unknown() {
+    fn verdict_is_unknown_if_the_store_starts_dropping_writes() {
         for verb in ["w", "append"] {
             assert_eq!(findings(verb, |_| true), []);
             assert_eq!(findings(verb, |number| number < 55), [], "replication may lag");
@@ -371,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn deleted_or_replaced_write_is_not_missed() {
+    fn write_hidden_by_a_later_delete_or_cas_is_excused() {
         let verdict = |round: [&str; 3]| {
             let first = [("write", json!(0)), ("read", json!(0))];
             let value = |f, number: i64| match f {

@@ -1,9 +1,9 @@
 //! Finds the part of a history that the late-write check needs, without loading the whole history.
 //!
 //! The check examines several sequences of writes: all writes, overwrites, and each node's writes. In each, only the
-//! *tail* matters, which starts at the last observed write. A single pass that remembers just the latest write per key
-//! finds an observed write in each sequence, though not necessarily the last one. Usually, too few writes follow it to
-//! fail the check. Otherwise, the check runs on all operations that access a key written in a tail.
+//! *tail* matters, which starts at the last write that a read observed. This module estimates the tails in a single
+//! pass that remembers just the latest write per key, so it may overestimate their length. Usually, every tail is still
+//! too short to fail the check. Otherwise, the full check runs on the operations that access a key written in a tail.
 
 use std::collections::BTreeMap;
 

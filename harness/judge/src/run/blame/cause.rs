@@ -18,9 +18,9 @@ use ordalia_store::record::{CLIENT_ENDED, Retry, RunInfo};
 pub const CONTROLLER_STALLED: &str = "controller-stalled";
 
 const MS: u64 = 1_000_000;
-/// A stall explains failures in a time span of up to this multiple of its duration.
+/// A controller stall explains the failures in a time span only if it covers at least `1 / STALL_REACH` of that span.
 const STALL_REACH: u64 = 4;
-/// Shorter stalls occur on any busy machine, so nodes must meet their deadlines despite them.
+/// The minimum stall that can excuse a missed deadline. Shorter stalls occur on any busy machine.
 const LONG_STALL_NS: u64 = 1_000 * MS;
 
 /// Why the system is not to blame.
@@ -186,7 +186,8 @@ impl<'a> CauseEvidence<'a> {
     /// Returns a cause that explains any missing response after healing. The affected node may be the leader
     /// or be required for a quorum.
     pub fn lasting_fault(&self) -> Option<Cause> {
-        // A proxied link also looks cut if the system simply sends nothing over it.
+        // Trust a report of a cut link only for nodes that are not local processes and are not proxied. A proxied link
+        // also looks cut if the system simply sends nothing over it.
         let is_tested = self.info.placed.is_some() && !self.info.proxied;
         let is_cut =
             is_tested && self.info.heal.as_ref().is_some_and(|heal| !heal.network_problems.is_empty());
@@ -221,15 +222,16 @@ impl<'a> CauseEvidence<'a> {
         let retry = at_node().find(|retry| op.f == retry.f)?;
         let is_slow = self.is_late_response(retry)
             || at_node().any(|retry| retry.early && self.is_late_response(retry));
-        // Timed-out requests pile up in a slow server, so the retry may also time out. The only evidence that
-        // the timeout was ever long enough is an earlier response, either to this request type or to another
-        // that now times out as well.
+        // A retry that also times out does not prove a hang, because timed-out requests pile up in a slow server. Blame
+        // the node only if the timeout is known to have been long enough before: either this request type received a
+        // response earlier, or another type did and now times out as well.
         let has_stopped =
             self.has_response(&op.f) || at_node().any(|retry| !retry.answered && self.has_response(&retry.f));
         (is_slow || !has_stopped).then_some(Cause::ShortTimeout)
     }
 
-    /// Whether `nodes` is non-empty and every node responded late to a retry.
+    /// Returns whether every node responded to a retried request, but only after the client timeout. False if
+    /// `nodes` is empty.
     pub fn are_slow(&self, nodes: &[String]) -> bool {
         let is_slow = |node: &String| {
             self.info.retries.iter().any(|retry| retry.node == *node && self.is_late_response(retry))

@@ -35,8 +35,8 @@ enum Basis {
     Recovery,
 }
 
-/// Replaces each timing finding that the record explains. Simulated runs have no stalls, and have retries
-/// only for async services.
+/// Replaces each timing finding that the run record explains. Simulated runs have no stalls, so they are skipped unless
+/// they retried requests that timed out, which happens only for async services.
 pub(super) fn withdraw_explained(
     run: &StreamedRun<'_>,
     checkers: &[Box<dyn Checker>],
@@ -125,8 +125,8 @@ fn review(
     }
 }
 
-/// Returns a finding's external cause, if any. The flag is true if there is none and most operations without
-/// a response timed out.
+/// Returns a finding's external cause, if any, and whether to add a hint about `--client-timeout`. The hint is needed
+/// if there is no such cause and most of the operations without a response timed out.
 fn explain(finding: &Finding, basis: Basis, evidence: &CauseEvidence<'_>) -> (Option<Cause>, bool) {
     match basis {
         Basis::Heal => (evidence.explain_heal(finding.kind == SETTLED_LATE), false),
@@ -151,8 +151,8 @@ fn explain(finding: &Finding, basis: Basis, evidence: &CauseEvidence<'_>) -> (Op
     }
 }
 
-/// Attributes a finding to slow nodes based on the retries. The probe's requests are not in the history, so nothing
-/// else can explain its findings.
+/// Blames the client timeout if the finding's nodes responded when requests were retried with a longer one. The
+/// liveness probe's requests are not in the history, so these retries are the only evidence for its findings.
 fn explain_by_retries(
     finding: &Finding,
     missing_responses: &MissingResponses,

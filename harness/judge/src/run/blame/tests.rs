@@ -128,7 +128,7 @@ fn missing_data_is_excused_only_if_a_stall_prevented_recovery() {
 }
 
 #[test]
-fn data_that_was_still_arriving_is_not_lost() {
+fn missing_data_is_excused_if_final_reads_were_cut_off() {
     let final_reads =
         Some(ordalia_history::verdict::FinalReadResults { was_cut_off: true, ..Default::default() });
     let info = RunInfo { final_reads, ..info(10_100, &[]) };
@@ -137,7 +137,7 @@ fn data_that_was_still_arriving_is_not_lost() {
 }
 
 #[test]
-fn node_is_blamed_if_previously_served_requests_also_time_out() {
+fn node_is_blamed_if_a_request_type_that_used_to_work_also_times_out() {
     let mut events = history("timeout", 1_000).events;
     events[0].f = "write".into();
     events[1].f = "write".into();

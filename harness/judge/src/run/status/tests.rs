@@ -165,7 +165,7 @@ fn data_loss_fault_does_not_excuse_later_violations() {
 }
 
 #[test]
-fn leader_without_a_term_is_unknown() {
+fn verdict_is_unknown_if_a_leader_reports_no_term() {
     let info = reporting(&[ReportedStatusField::Term]);
     let mut judge = StatusJudge::new(&info, Vec::new());
     for (node, term) in [(1, Some(1)), (2, None)] {
@@ -188,7 +188,7 @@ fn pauses_and_unrelated_exits_do_not_excuse_a_decrease() {
 }
 
 #[test]
-fn term_that_is_never_reported_is_unknown() {
+fn verdict_is_unknown_if_no_node_reports_a_term() {
     let judgement = judged(&reporting(&[ReportedStatusField::Term]), &[], &[(1, 1, None)]);
     assert_eq!((judgement.valid, judgement.findings.len()), (Verdict::Unknown, 1));
 }

@@ -25,7 +25,8 @@ const RECOVERY_NS: u64 = 1_000_000_000;
 /// The minimum overlap with a fault for an operation to count as stalled by it.
 const STALL_NS: u64 = 100_000_000;
 
-/// The number of consecutive messages that one operation may plausibly wait for.
+/// The maximum number of sequential messages that one operation plausibly waits for. This limits how much latency a
+/// network delay can explain.
 const MAX_MESSAGE_DELAYS: u64 = 16;
 
 /// A run's faults, as candidate causes for a finding.
@@ -146,8 +147,8 @@ impl<'a> SuspectFaults<'a> {
         2 * outgoing.max(incoming) >= usize::from(self.nodes)
     }
 
-    /// Returns whether a fault can explain an operation's duration. Small network delays, clock skew and duplicates
-    /// cannot.
+    /// Returns whether a fault can explain why an operation took `duration_ns`. Small network delays, clock skew and
+    /// duplicated messages cannot.
     fn can_stall(&self, fault: &FaultWindow, duration_ns: u64) -> bool {
         match self.injection_of(fault) {
             Some(Injection::Links { change: LinkChange::Delay { delay_ms, .. }, .. }) => {
@@ -180,7 +181,8 @@ impl<'a> SuspectFaults<'a> {
     }
 }
 
-/// Returns the latest process or disk fault on a node that failed during the fault or just after it.
+/// Returns the latest fault that killed one of the finding's nodes or disturbed its disk, provided that the node failed
+/// during the fault or just after it.
 fn suspect_for_failed_node<'a>(candidates: &[&'a FaultWindow], finding: &Finding) -> Option<Suspect<'a>> {
     let time_ns = finding.time_ns()?;
     let fault = candidates.iter().rfind(|fault| {

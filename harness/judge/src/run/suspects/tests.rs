@@ -137,7 +137,7 @@ fn disk_fault_that_failed_the_sync_is_suspected() {
 }
 
 #[test]
-fn first_lossy_majority_power_loss_is_suspected_without_a_capture() {
+fn without_a_capture_the_first_majority_data_loss_is_suspected() {
     let faults = Faults::default().power_loss(200..250, &["n1"], 7).power_loss(300..350, ALL, 0);
     let faults = faults.power_loss(400..450, ALL, 7).power_loss(500..550, ALL, 7);
     assert_eq!(faults.suspects_in(&Scenario::default()), [(2, FaultEvidence::DiscardedData)]);

@@ -66,8 +66,8 @@ impl<'a> TrailAnalysis<'a, '_> {
         self.candidates.iter().copied().filter(move |fault| fault.overlaps(seen_ns, u64::MAX))
     }
 
-    /// Returns the disk fault or power loss that was active at the last step matching `matches_step`. Returns `None` if a
-    /// majority stored the value anyway, or if the node had a durable copy besides the discarded one.
+    /// Returns the disk fault or power loss that was active at the last step matching `matches_step`. Returns `None`
+    /// if a majority stored the value anyway, or if the node had a durable copy besides the discarded one.
     fn at_step(&self, matches_step: impl Fn(&TrailEvent) -> bool) -> Option<&'a FaultWindow> {
         let step = self.trail.steps.iter().rfind(|step| matches_step(&step.event))?;
         let mut keepers = self.trail.keepers();
@@ -119,7 +119,8 @@ impl<'a> TrailAnalysis<'a, '_> {
     fn confining_value(&self) -> Option<&'a FaultWindow> {
         let followed = &self.trail.followed;
         let completed_ns = followed.completed_ns();
-        // Without a full traffic capture, the value may have been replicated as soon as the partition healed.
+        // Without a full traffic capture, require the partition to be active when the write completed. If it healed
+        // earlier, the value may have been replicated unseen.
         let since_ns =
             if self.trail.traffic == Visibility::Complete { followed.write.invoked_ns } else { completed_ns };
         let mut partitions =
@@ -150,7 +151,7 @@ impl<'a> TrailAnalysis<'a, '_> {
             let blocks = fault.has(FaultEffect::KeepsDown)
                 || self.holds_messages(fault, read.invoked_ns.saturating_sub(followed.write.invoked_ns));
             let is_isolated = match self.trail.traffic {
-                // A paused node's kernel still receives the bytes.
+                // Ignore `has_arrived` for a pause, because a paused node's kernel still receives the bytes.
                 _ if fault.has(FaultEffect::Pauses) => is_recent,
                 Visibility::Complete => blocks && !has_arrived,
                 _ => blocks && !has_arrived && is_recent,

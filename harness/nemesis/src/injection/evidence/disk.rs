@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 
 /// The unsynced data that one node lost. Paths are relative to the node's data directory.
 ///
-/// The runner converts this from the supervisor's `PowerLossReport`, because the `supervisor` crate depends on no other.
+/// This mirrors the `supervisor` crate's `PowerLossReport`. That crate has no dependencies on other Ordalia crates, so
+/// the runner converts between the two types.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct LostData {
@@ -15,25 +16,25 @@ pub struct LostData {
     pub bytes: u64,
     /// The number of files that lost data.
     pub files: u64,
-    /// The number of bytes lost by the most affected files, keyed by path.
+    /// The files that lost the most data, as a map from path to bytes lost.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub largest: BTreeMap<String, u64>,
-    /// The offsets that the unsynced writes spanned in each file of `largest`. Memory-mapped files have no entry.
+    /// For each file in `largest`, the byte range that its unsynced writes covered. Memory-mapped files have no entry.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub ranges: BTreeMap<String, Range<u64>>,
     /// The number of writes that were only partly kept.
     pub torn: u64,
     /// The number of creations, renames and removals that were undone.
     pub names: u64,
-    /// A noun such as `creation` for some of the changes in `names`, keyed by path.
+    /// Some of the undone changes that `names` counts, as a map from path to the type of change, such as `creation`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub entries: BTreeMap<String, String>,
     /// The number of writes observed after startup. Zero means that the node stores its data elsewhere.
     pub writes_seen: u64,
-    /// Why a system call could not be inspected, and was therefore treated as syncing everything.
+    /// If a system call could not be inspected, the reason. Such a call is assumed to have synced everything.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unseen: Option<String>,
-    /// Why each of these files may have kept unsynced data, keyed by path.
+    /// The files that may have kept unsynced data, as a map from path to the reason.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub unfollowed: BTreeMap<String, String>,
     /// Unsynced changes that could not be undone, such as `the truncation of journal`.

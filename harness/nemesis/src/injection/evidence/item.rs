@@ -10,10 +10,10 @@ use super::disk::{ActivitySinceError, DamageSite, LostData};
 use super::process::{Exit, PauseEvidence, StartEvidence, StopEvidence};
 use crate::{CrashPointHit, LinkChange, RecoveryWaitOutcome, Version};
 
-/// One piece of [`Evidence`](crate::Evidence). Reports display its field names.
+/// One piece of [`Evidence`](crate::Evidence). Its field names are shown to users in reports.
 ///
-/// Items are stored without a tag, and load as the first variant whose required fields are present. A new variant therefore
-/// needs a distinctive required field, and a sample in the tests of the `evidence` module.
+/// Items are stored without a tag, and load as the first variant whose required fields are present. A new variant
+/// therefore needs a distinctive required field, and a sample in the tests of the `evidence` module.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum EvidenceItem {
@@ -43,14 +43,14 @@ pub enum EvidenceItem {
     Stop(StopEvidence),
     /// A process was paused or resumed.
     Pause(PauseEvidence),
-    /// A node responded while it should have been killed or paused, which refutes the fault.
+    /// A node responded while it should have been killed or paused, which shows that the fault did not take effect.
     Responded {
         /// The node that responded.
         node: NodeId,
         /// The number of requests that it responded to.
         answered: u64,
     },
-    /// A node that cannot report its version was restarted with another program.
+    /// A node was restarted with the other version's executable. Used if the node cannot report its version.
     ProgramChange {
         /// The restarted node.
         node: NodeId,
@@ -82,7 +82,7 @@ pub enum EvidenceItem {
     Syscalls {
         /// The supervised node.
         node: NodeId,
-        /// The number of calls that were delayed, failed, were short, or used the skewed clock.
+        /// The number of affected calls: those that were delayed, made to fail, cut short, or given a skewed time.
         calls: u64,
         /// The last skewed time that the node read, in milliseconds since the Unix epoch.
         #[serde(skip_serializing_if = "Option::is_none")]
@@ -117,29 +117,29 @@ pub enum EvidenceItem {
     DamageDetected {
         /// The node that detected the damage.
         node: NodeId,
-        /// Always true.
+        /// Always true. The field identifies this variant in the untagged JSON.
         refused: bool,
         /// Whether the damage could be undone.
         repaired: bool,
     },
 
-    /// A custom fault's proof started to pass.
+    /// A custom fault took effect: its `proof` check, defined in the target file, now passes.
     CustomStarted {
         /// The probed node.
         node: NodeId,
-        /// The proof's response before the fault, possibly truncated.
+        /// The output of the `proof` check before the fault, possibly truncated.
         before: String,
-        /// The proof's response during the fault, possibly truncated.
+        /// The output of the `proof` check during the fault, possibly truncated.
         after: String,
     },
-    /// A custom fault's proof no longer passes.
+    /// A custom fault was healed: its `proof` check no longer passes.
     CustomStopped {
         /// The probed node.
         node: NodeId,
-        /// Always true.
+        /// Always true. The field identifies this variant in the untagged JSON.
         stopped: bool,
     },
-    /// A custom fault that should terminate its node has ended.
+    /// The result of a custom fault that is meant to make its node exit, for example at a failpoint.
     CustomExit {
         /// The node with the failpoint.
         node: NodeId,
@@ -178,7 +178,7 @@ pub enum EvidenceItem {
         /// The counters per link.
         links: Vec<LinkPacketCounts>,
     },
-    /// A cut queued packets instead of dropping them.
+    /// A partition held packets in a queue instead of dropping them.
     HeldPackets {
         /// The number of queued packets.
         packets_held: u64,
@@ -190,7 +190,7 @@ pub enum EvidenceItem {
     },
     /// The counters of the proxies between the clients and the nodes.
     ClientTraffic {
-        /// The number of bytes that the clients sent through the proxies since the previous such fault.
+        /// The number of bytes that the clients sent through the proxies since the previous `client-cut` fault.
         sent_bytes: u64,
         /// The number of connections that were reset.
         resets: u64,
@@ -214,7 +214,7 @@ pub enum EvidenceItem {
     Unknown(Value),
 }
 
-/// The nodes that a fault affected, by what happened to them.
+/// The nodes that a fault affected. The variant says what happened to them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum AffectedNodes {

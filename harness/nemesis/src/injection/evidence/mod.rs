@@ -1,4 +1,5 @@
-//! The evidence that injectors record about a fault. All engines write these types, and the judge and reports read them.
+//! The evidence that injectors record about a fault. All engines write these types, and the judge and reports read
+//! them.
 
 pub(crate) mod disk;
 pub(crate) mod item;
@@ -21,7 +22,7 @@ use crate::{CrashPointHit, RecoveryWaitOutcome};
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Evidence {
     items: Vec<EvidenceItem>,
-    /// Whether a single item is stored in an array.
+    /// Whether to serialize as an array even if there is only one item.
     is_array: bool,
 }
 
@@ -50,8 +51,8 @@ impl Evidence {
         })
     }
 
-    /// Returns whether the fault's [`HealTrigger`](crate::HealTrigger) fired. Only the `heal` record of a fault with such
-    /// a trigger has this evidence.
+    /// Returns whether the fault's [`HealTrigger`](crate::HealTrigger) fired. Only the `heal` record of a fault with
+    /// such a trigger has this evidence.
     pub fn trigger_fired(&self) -> Option<bool> {
         self.items.iter().find_map(|item| match item {
             EvidenceItem::HealTrigger { trigger_fired, .. } => Some(*trigger_fired),
@@ -125,7 +126,8 @@ impl fmt::Display for Evidence {
     }
 }
 
-// Going through `Value` compiles the derived code for the items once, instead of in every crate that handles records.
+// Convert through `Value`, so that the derived serde code for the items is compiled once, here, instead of in every
+// crate that handles fault records.
 impl Serialize for Evidence {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         self.to_json().serialize(serializer)

@@ -14,7 +14,7 @@ pub struct Exit {
     /// The signal name, such as `SIGKILL`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub signal: Option<String>,
-    /// Whether the controller killed or terminated the process.
+    /// Whether the harness killed or terminated the process. False if it exited on its own.
     pub asked: bool,
 }
 

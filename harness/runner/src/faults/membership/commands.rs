@@ -54,7 +54,8 @@ pub(super) struct MembershipCommands<'a> {
     processes: Processes<'a>,
     administrator: &'a dyn MembershipAdmin,
     retry_timer: RetryTimer<'a>,
-    /// Whether a removal, or an addition, has ever succeeded, which shows that its command is correct.
+    /// Whether any removal has succeeded, which shows that the command is correct. `has_added` is the same for
+    /// additions.
     has_removed: bool,
     has_added: bool,
 }
@@ -80,8 +81,8 @@ impl<'a> MembershipCommands<'a> {
     pub(super) async fn remove(&mut self, node: NodeId, members: &[NodeId]) -> Result<(), TargetError> {
         let world = self.processes.world;
         let administrator = self.administrator;
-        // Many programs exit when they are removed, so excuse any exit other than a crash such as a segmentation fault.
-        // Record an earlier exit first, because the excuse would hide it.
+        // Many programs exit when they are removed, so allow the node to exit, though not to crash with a signal such
+        // as SIGSEGV. If it has already exited, record that first, or the exit would be excused too.
         world.note_death(node).await;
         world.holds.excuse(ADMINISTRATOR, &[node]);
         let removed =
@@ -124,7 +125,7 @@ impl<'a> MembershipCommands<'a> {
             administrator.add(node, via).await
         };
         self.change(node, members, true, add).await?;
-        // The node may exit repeatedly while it cannot reach the other members.
+        // Keep restarting the node until it stays up, because it may exit while it cannot reach the other members.
         let start = async |_| {
             keep_running(world, node).await?;
             expect_membership(administrator, node, &[node], true).await?;
@@ -144,8 +145,8 @@ impl<'a> MembershipCommands<'a> {
         Ok(())
     }
 
-    /// Runs a command on each member in turn until the node's membership matches `is_member`. A member's view may be
-    /// stale, so a single confirmation suffices only after a command has succeeded. Otherwise, all members must agree.
+    /// Runs `command` on each member in turn until the node's membership matches `is_member`. If the command succeeds,
+    /// one member's confirmation is enough. If it fails, all members must confirm, because one view may be stale.
     async fn change(
         &mut self,
         node: NodeId,

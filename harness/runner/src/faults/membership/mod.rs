@@ -1,9 +1,9 @@
 //! Membership changes.
 //!
-//! Faults only specify which nodes should be absent. A single task then sends requests until the membership
-//! consists of the remaining nodes. A change may have to wait for a partition to heal, and a request that
-//! received no response may still take effect. A requested change is therefore always completed, even if its
-//! fault has already ended.
+//! Faults only specify which nodes should be absent. A single task, the *administrator*, then sends requests until
+//! exactly the other nodes are members. A change may have to wait for a partition to heal, and a request that received
+//! no response may still take effect. A requested change is therefore always completed, even if its fault has already
+//! ended.
 
 mod commands;
 
@@ -35,15 +35,15 @@ pub(super) struct Membership<'a> {
     /// The nodes that are eligible for membership: those in the first replica set.
     nodes: Vec<NodeId>,
     state: Mutex<State>,
-    /// Wakes the administrator task when a change is requested. With polling, later faults would affect the earlier
-    /// part of a deterministic run.
+    /// Wakes the administrator task when a change is requested. The task must not poll instead: in a deterministic run,
+    /// scheduling a membership fault would then alter the events that precede it.
     changed: Notify,
 }
 
 #[derive(Debug, Default)]
 struct State {
     absences: RemovedMembers,
-    /// The sequence numbers of the latest requested and latest completed changes to the set of absent nodes.
+    /// The sequence number of the latest requested change. `complete` is the number of the latest completed one.
     wanted: u64,
     complete: u64,
     /// The nodes that are confirmed not to be members.
@@ -216,7 +216,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn commands_keep_two_members_in_larger_clusters() {
+    fn removal_by_command_leaves_two_members_in_larger_clusters() {
         assert_eq!([1, 2, 3, 5].map(|nodes| max_absent(nodes, true)), [0, 1, 1, 3]);
         assert_eq!([1, 2, 3, 5].map(|nodes| max_absent(nodes, false)), [0, 1, 2, 4]);
     }

@@ -76,7 +76,8 @@ impl<'w> Preloader<'w> {
         first.call(&write(SHORT_KEY), RETRY_LIMIT, is_ok).await?;
         first.call(&read(SHORT_KEY), RETRY_LIMIT, |reply| has_value(reply, SHORT_KEY)).await?;
         self.acknowledged.borrow_mut().push(SHORT_KEY);
-        // Track the number only if it round-trips. A client that returns numbers as strings would make it look corrupt.
+        // Check the numeric key at the end only if it reads back correctly now. A client that returns numbers as
+        // strings would otherwise make it look corrupt.
         if first.call(&read(NUMBER_KEY), Duration::ZERO, |reply| has_value(reply, NUMBER_KEY)).await.is_ok() {
             self.acknowledged.borrow_mut().push(NUMBER_KEY);
         }
@@ -85,11 +86,11 @@ impl<'w> Preloader<'w> {
         let Err(error) = self.write_large(&mut first, bytes, limit).await else {
             return Ok((bytes as f64 / begun.elapsed().as_secs_f64()) as u64);
         };
-        // The watchdog is not running yet, so even a node that relies on it stays down.
+        // Report any exit, even if the target has a watchdog. The watchdog is not running yet, so the node stays down.
         if let Some(node) = self.world.nodes.iter().find(|node| self.world.has_died(**node)) {
             return Err(PreloadError::Exited(*node));
         }
-        // A system that refuses large values still serves other requests.
+        // Distinguish a system that rejects large values, which still serves a small read, from one that is stuck.
         match first.call(&read(SHORT_KEY), limit, Reply::is_handled).await {
             Ok(()) => Err(error),
             Err(exited @ PreloadError::Exited(_)) => Err(exited),
@@ -117,7 +118,7 @@ impl<'w> Preloader<'w> {
             while taken.get() < last {
                 let number = taken.get() + 1;
                 taken.set(number);
-                // The cluster may be electing a leader, so these writes get more time than the first one.
+                // Allow the full `limit` for these writes, because the cluster may hold an election partway through.
                 writer.call(&write(number), limit, is_ok).await?;
                 self.acknowledged.borrow_mut().push(number);
             }

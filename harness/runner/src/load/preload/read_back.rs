@@ -1,7 +1,7 @@
 //! Reads back the preloaded data from every serving node after the faults have healed.
 //!
-//! If the claim allows replicas to lag, a missing key is reread until it appears or the cluster stops making progress.
-//! An incorrect value is final, so that a later successful read cannot hide it.
+//! If the consistency model under test allows replicas to lag, a missing key is reread until it appears or the cluster
+//! stops making progress. A key with an incorrect value is never reread, so that a later read cannot hide the error.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -51,11 +51,11 @@ pub(crate) struct ReadBack {
 /// How to treat a missing key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum MissingKeyPolicy {
-    /// The claim allows the key to stay missing.
+    /// The consistency model allows the key to stay missing.
     Allowed,
-    /// The key may be late, so it is read again.
+    /// The key may not have been replicated yet, so it is read again.
     Retried,
-    /// The claim forbids stale reads, or the replica has had enough time to catch up, so a missing key is a violation.
+    /// A missing key is a violation, because stale reads are forbidden or the replica has had enough time to catch up.
     Forbidden,
 }
 
@@ -104,8 +104,8 @@ impl Reader {
         Self { node, client, must_serve, found: BTreeMap::new(), last_read: 0, last_error: None }
     }
 
-    /// Reads each unresolved key once. The round ends early once failed reads have taken a full timeout, and the next
-    /// round resumes from there.
+    /// Reads each unresolved key once. Returns early once the total time spent on failed reads reaches the read
+    /// timeout, in which case the next round resumes at the following key.
     async fn read_round(&mut self, settings: ReadBack, last_progress: &Cell<Instant>) {
         let mut open = Vec::from_iter(
             self.found.keys().copied().filter(|number| !settings.is_final(self.found[number])),
@@ -235,13 +235,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn late_key_is_not_lost() {
+    async fn key_that_appears_on_retry_is_not_lost() {
         let late = |reads| if reads == 0 { absent(reads) } else { intact(reads) };
         assert_eq!(second_node(late, true, Duration::from_secs(3_600)).await.lost, None);
     }
 
     #[tokio::test]
-    async fn late_key_is_lost_if_stale_reads_are_forbidden() {
+    async fn missing_key_is_not_retried_if_stale_reads_are_forbidden() {
         let late = |reads| if reads == 0 { absent(reads) } else { intact(reads) };
         let hour = Duration::from_secs(3_600);
         let settings =

@@ -1,16 +1,16 @@
 //! Link faults in a network that Ordalia did not create, such as between hosts or containers.
 //!
-//! Each node has a *filter*: an Ordalia process in the node's network namespace that drops, delays and counts
-//! packets arriving from other nodes. Filtering at the sender would make its `sendto` calls fail, which never
-//! happens on a real network.
+//! Each node has a *filter*: an Ordalia process in the node's network namespace that drops, delays and counts packets
+//! arriving from other nodes. Packets are filtered at the receiver, because dropping them at the sender would make its
+//! `sendto` calls fail, which never happens on a real network.
 //!
-//! A filter creates two nftables tables and touches no others. Both are owned by netlink sockets, so the
-//! kernel removes them however the filter exits. The filter exits when its standard input is closed.
+//! A filter creates two nftables tables and touches no others. Both are owned by netlink sockets, so the kernel removes
+//! them even if the filter is killed. The filter exits when its standard input is closed.
 //!
 //! # Only affected packets leave the kernel
-//! An nft rule marks the packets on delayed links, and only marked packets pass through the controller's
-//! queue. If the queue is full, packets bypass it, because unscheduled packet loss could make a correct
-//! system appear faulty.
+//! An nft rule marks the packets on delayed links, and only marked packets pass through the filter's user-space queue.
+//! If the queue is full, packets bypass it rather than being dropped, because unscheduled packet loss could make a
+//! correct system appear faulty.
 
 mod network;
 mod nft;

@@ -27,7 +27,8 @@ pub(crate) enum Lifetime {
     Incarnation,
 }
 
-/// Filters are started lazily, so a test without link faults needs no network privileges.
+/// A [`Network`] with one filter per node. Filters are started lazily, so a test without link faults needs no network
+/// privileges.
 pub(crate) struct FilterNetwork {
     start: FilterFactory,
     lifetime: Lifetime,
@@ -206,7 +207,7 @@ impl Network for FilterNetwork {
             let clear = Vec::from_iter(
                 self.filtered_links().await.iter().map(|link| (path(link), LinkState::default())),
             );
-            // If this fails, `broken_links` detects the links that are still cut.
+            // Errors can be ignored, because `broken_links` detects the links that are still cut.
             drop(self.set(&clear).await);
         })
     }

@@ -1,5 +1,5 @@
-//! A long-lived `nft -i` session. A table with the `owner` flag can be modified only by the process that
-//! created it.
+//! A long-lived `nft -i` session. One process must run all commands, because a table with the `owner` flag can be
+//! modified only by the process that created it.
 
 use std::io::{self, BufRead, BufReader, PipeReader, Write};
 use std::process::{Child, Command, Stdio};
@@ -30,7 +30,7 @@ impl Nft {
     /// Runs a script as a single transaction and returns its output.
     pub(super) fn run(&mut self, script: &str) -> io::Result<String> {
         let input = self.child.stdin.as_mut().ok_or(io::ErrorKind::BrokenPipe)?;
-        // If the write fails, nft's own output explains more than the broken pipe does.
+        // Ignore write errors: nft's output, which is read below, explains a failure better than "broken pipe".
         let _ = writeln!(input, "{}\n{}", script.trim_end().replace('\n', " ; "), MARK.0);
         let mut output = String::new();
         let mut line = String::new();

@@ -59,7 +59,7 @@ fn permission_error(last_line: &str) -> io::Error {
 impl Pipes {
     fn call(&mut self, request: &Request) -> io::Result<Reply> {
         let input = self.child.stdin.as_mut().ok_or(io::ErrorKind::BrokenPipe)?;
-        // If the write fails, the child's own output explains more than the broken pipe does.
+        // Ignore write errors: the child's output, which is read below, explains a failure better than "broken pipe".
         let _ = writeln!(input, "{}", serde_json::to_string(request)?);
         let mut last_line = String::new();
         // Lines that are not JSON come from sudo or nsenter.

@@ -198,7 +198,7 @@ impl Network for NamespaceNetwork {
         // A cancelled update may still have taken effect, so invalidate the cache to force all rules to be rewritten.
         lock(&self.rules).extend(self.links.iter().map(|link| (path(link), Rule::Drop)));
         let clear = Vec::from_iter(self.links.iter().map(|link| (path(link), LinkState::default())));
-        // If nft fails, `broken_links` detects the links that are still cut.
+        // Errors can be ignored, because `broken_links` detects the links that are still cut.
         Box::pin(async move { drop(self.set(&clear).await) })
     }
 

@@ -1,4 +1,5 @@
-//! Buffers a link's packets during a `Stall`, `Discard` or `Abandon` cut. Partition rounds use these modes.
+//! Buffers a link's packets during a `Stall`, `Discard` or `Abandon` cut. These modes are used for partition rounds,
+//! which are brief partitions in rapid succession.
 //!
 //! TCP retransmits a dropped packet only after a backoff of at least 200 ms, which is longer than many rounds. A held
 //! packet, by contrast, arrives as soon as the link is restored. Holding also avoids updating the router's rules, which
@@ -39,11 +40,12 @@ impl Hold {
         self.mode.is_some()
     }
 
-    /// Starts, changes or ends the cut. The outgoing mode determines what happens to the packets held so far.
+    /// Starts, changes or ends the cut. The previous mode determines what happens to the packets held so far.
     pub(super) fn set(&mut self, mode: Option<CutMode>, now: Duration) {
         match std::mem::replace(&mut self.mode, mode) {
             previous if previous == mode => return,
-            // Late requests do the most damage just before a cut, when the sender has no time to correct them.
+            // A new cut is starting, so deliver the late packets now. Stale requests do the most damage just before a
+            // cut, when the sender has no time to correct their effect.
             None => self.deliver_late(),
             Some(CutMode::Discard) => {
                 let lost = self.reset_connections(true);
@@ -94,8 +96,8 @@ impl Hold {
         self.due.extend(take(&mut self.late).into_iter().map(PacketAction::Pass));
     }
 
-    /// Resets every connection that has held data, at the sender and optionally at the receiver. Removes and returns
-    /// the packets of those connections, along with all datagrams.
+    /// Resets each connection for which data is being held, at the sender and optionally at the receiver. Removes and
+    /// returns the held packets of those connections, along with all held non-TCP packets.
     fn reset_connections(&mut self, resets_receiver: bool) -> Vec<Packet> {
         // For each flow with data, its first data segment and its last packet.
         let mut flows = BTreeMap::<Flow, (&Packet, &Packet)>::new();

@@ -7,9 +7,9 @@
 //! n2: 10.77.2.2 ── veth ──┘
 //! ```
 //!
-//! Using a router rather than a bridge lets a single nft transaction update all links, and allows packets to
-//! be rejected as well as dropped. As a consequence, multicast does not reach other nodes. Delayed, held and
-//! duplicated packets pass through a queue in this process.
+//! Using a router rather than a bridge lets a single nft transaction update all links, and allows packets to be
+//! rejected as well as dropped. The drawback is that multicast does not reach other nodes. Delayed, held and duplicated
+//! packets pass through a queue in this process.
 //!
 //! The namespaces are anonymous and are not mounted. Each is destroyed along with its last process or open
 //! file, so none is left behind.

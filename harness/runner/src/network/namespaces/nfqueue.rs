@@ -1,8 +1,8 @@
 //! The kernel's `nfnetlink_queue` packet queue, which hands packets to this process and holds each one until
 //! it receives a verdict.
 //!
-//! The message layout follows `linux/netfilter/nfnetlink_queue.h`. Existing crates either cannot wait for a
-//! packet with a timeout or depend on the C library.
+//! The message layout follows `linux/netfilter/nfnetlink_queue.h`. The protocol is implemented here because existing
+//! crates either cannot wait for a packet with a timeout or depend on a C library.
 
 use std::io::{self, Read};
 

@@ -1,5 +1,5 @@
-//! Delays, holds, reorders and duplicates packets in user space, for the router or a node's filter. `tc netem` would
-//! require a module that many kernels lack.
+//! Delays, holds, reorders and duplicates packets in user space, for the router or a node's filter. We avoid `tc netem`
+//! because it requires a module that many kernels lack.
 //!
 //! Only links that need it are routed through this queue. All other packets stay in the kernel.
 
@@ -34,7 +34,7 @@ pub(crate) struct PacketQueue {
 #[derive(Debug)]
 struct Shared {
     shapers: Mutex<BTreeMap<Link, TrafficShaper<Packet>>>,
-    /// Each link's packets go through its shaper first, and then its hold.
+    /// The packets that cuts are holding back, per link. Packets pass through the link's shaper before they get here.
     holds: Mutex<BTreeMap<Link, Hold>>,
     /// Receives an event for each packet that carries data.
     watcher: OnceLock<mpsc::UnboundedSender<Traffic>>,

@@ -12,8 +12,9 @@ use crate::network::namespaces::router::{address, router_address};
 
 const TABLE: &str = "inet ordalia";
 
-/// The mark for queued packets, which is also the queue number. The queue's rule follows this table's rules.
-/// Other software on a host often uses small numbers, or single bits from 0x4000 upwards.
+/// The netfilter mark for packets that must go through the packet queue, also used as the queue number. The rule that
+/// queues marked packets runs after this table's rules. The value is chosen to avoid clashes with other software, which
+/// often uses small numbers, or single bits from 0x4000 upwards.
 pub(super) const QUEUED: u16 = 0x0da1;
 
 /// A sender or receiver of packets.
@@ -73,8 +74,8 @@ impl Path {
         format!("{}_{}", self.0, self.1)
     }
 
-    /// Returns a script that creates this path's chain and counters, and sends it the packets in `hook` that match
-    /// `packets`.
+    /// Returns a script that creates this path's chain and counters. Packets in the `hook` chain that match the
+    /// `packets` expression jump to the new chain.
     fn script(self, hook: &str, packets: &str) -> String {
         let name = self.name();
         format!(
@@ -95,7 +96,8 @@ pub(crate) fn table(nodes: &[NodeId]) -> String {
         let end = PathEndpoint::Node(node);
         let own = address(node);
         script += &Path(end, PathEndpoint::Clients).script("input", &format!("ip saddr {own}"));
-        // The router also emits duplicates of packets between nodes, but those keep the original source address.
+        // Match the source address too, to exclude the duplicates of node-to-node packets that the router injects.
+        // Those keep the original sender's address.
         let from_clients = format!("ip saddr {} ip daddr {own}", router_address(node));
         script += &Path(PathEndpoint::Clients, end).script("output", &from_clients);
         for &peer in nodes.iter().filter(|peer| **peer != node) {

@@ -21,7 +21,7 @@ pub(crate) fn run(name: &str, args: &[&str], input: &str) -> io::Result<String> 
     let mut command = Command::new(find(name)?);
     let mut child =
         command.args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
-    // If the write fails, the program's stderr explains more than the broken pipe does.
+    // Ignore write errors: the program's stderr explains a failure better than "broken pipe".
     let _ = child.stdin.take().map(|mut stdin| stdin.write_all(input.as_bytes()));
     let output = child.wait_with_output()?;
     if !output.status.success() {

@@ -40,13 +40,15 @@ pub(super) async fn deliver_late(
     }
     prepare_close(link, CloseReason::Abandoned, &[&from]);
     drop(from);
-    // The sender may be in the middle of a request, and a graceful close would make that request look complete.
+    // Make the eventual close of `to` a reset. The data may end in the middle of a request, which a graceful close
+    // would make look complete.
     prepare_close(link, CloseReason::Broken, &[&to]);
     if queued.is_empty() {
         return;
     }
 
-    // Late requests do the most damage just before the next cut, when the sender has no time to correct them.
+    // Wait for the link to be restored, then for the next cut or `MAX_LATENESS`. Stale requests do the most damage just
+    // before a cut, when the sender has no time to correct their effect.
     if rules.wait_until_blocked(false).await.is_err() {
         return;
     }

@@ -19,7 +19,7 @@ impl Bucket {
     /// zero; otherwise, it has no tokens until `jam` has elapsed.
     pub fn new(rate: u64, jam: Duration, now: Instant) -> Self {
         let mut bucket = Self { rate, tokens: 0.0, refilled_at: now };
-        // Model a jam as a token debt that takes exactly `jam` to repay.
+        // Model the initial stall as a token debt that takes exactly `jam` to repay.
         bucket.tokens = if jam.is_zero() { bucket.burst() } else { -(rate as f64) * jam.as_secs_f64() };
         bucket
     }
@@ -44,7 +44,7 @@ impl Bucket {
 
     /// Returns when tokens will be available for `wanted` bytes or half a burst, whichever is less.
     pub fn ready_at(&self, wanted: usize) -> Instant {
-        // Waking at half a burst leaves headroom, so a late timer does not waste tokens.
+        // Wake when the bucket is half full, so that it does not overflow and waste tokens if the timer fires late.
         let target = (wanted as f64).min(self.burst() / 2.0).max(1.0);
         let missing = (target - self.tokens).max(0.0);
         self.refilled_at + Duration::from_secs_f64(missing / self.rate as f64)

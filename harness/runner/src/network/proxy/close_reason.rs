@@ -7,12 +7,12 @@ pub(crate) enum CloseReason {
     Closed,
     /// One side reset the connection, so the other side is reset too.
     Broken,
-    /// The rule resets connections.
+    /// The link's rule rejects connections, or a reset was requested explicitly.
     Rejected,
     /// The sender is reset, and the receiver gets the held requests later.
     Abandoned,
     /// The receiver could not be reached.
     Unreachable,
-    /// The network was dropped.
+    /// The network is shutting down, because its `Proxies` handle was dropped.
     Shutdown,
 }

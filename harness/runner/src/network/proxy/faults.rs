@@ -21,7 +21,7 @@ use crate::target::{BoxedFuture, Transport, Wiring};
 /// The timeout for probing an idle link with a test connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// The active faults by ID, each with its change and its links' counters when it started.
+/// The active faults by ID. Each entry holds the fault's change, and its links' counters at the start of the fault.
 type Changes = BTreeMap<u64, (LinkChange, BTreeMap<Link, LinkCounters>)>;
 
 /// A link's counters at the start and end of a fault.
@@ -55,18 +55,20 @@ impl ProxyNetwork {
         self.proxies.counters(link.from, link.to).unwrap_or_default()
     }
 
-    /// A link has no proxy if its sender never connects to its receiver.
+    /// Whether the link has a proxy. It has none if its sender never connects to its receiver.
     fn has_proxy(&self, link: Link) -> bool {
         self.proxies.address(link.from, link.to).is_ok()
     }
 
-    /// Whether nodes respond on the request's connection. Those bytes belong to the reverse link.
+    /// Whether nodes respond on the connection that carried the request. If so, B's responses to A pass through the A →
+    /// B proxy, but are subject to the faults on the B → A link.
     fn has_responses(&self) -> bool {
         self.wiring.transport == Transport::Streams
     }
 
-    /// Returns the counters for everything that `link.from` has sent to `link.to`; `returned_bytes` counts
-    /// its responses to that node, and `connections_accepted` includes the connections that carry them.
+    /// Returns the counters for everything that `link.from` has sent to `link.to`. This includes responses on
+    /// connections that `link.to` opened: they are counted in `returned_bytes`, and those connections in
+    /// `connections_accepted`.
     fn sent(&self, link: Link) -> LinkCounters {
         let reverse =
             if self.has_responses() { self.counters(link.reversed()) } else { LinkCounters::default() };
@@ -116,7 +118,8 @@ impl ProxyNetwork {
     /// Resets or abandons a link's connections when a `Discard` or `Abandon` cut ends.
     fn end_connections(&self, link: Link, change: LinkChange) -> Result<(), ProxyError> {
         match change {
-            // Only the system's own TCP connections can be abandoned. With other transports, messages just arrive late.
+            // An `Abandon` cut abandons connections only with `Transport::Streams`, where they belong to the system
+            // under test. With `Transport::Lines`, the held messages simply arrive late.
             _ if !self.has_proxy(link) || self.wiring.transport == Transport::Datagrams => Ok(()),
             LinkChange::Cut(CutMode::Discard) => self.proxies.reset_connections(link.from, link.to),
             LinkChange::Cut(CutMode::Abandon) if self.has_responses() => {
@@ -155,7 +158,7 @@ impl ProxyNetwork {
             state.cut = Some(CutMode::Drop);
         }
         if self.wiring.transport == Transport::Datagrams && state.cut.is_some() {
-            // A cut must lose datagrams, but a stalled proxy would buffer them until the heal.
+            // Model the cut as 100% loss: datagrams must be lost, but a stalled proxy would buffer them until the heal.
             state.cut = None;
             state.loss = 1.0;
         }
@@ -211,7 +214,8 @@ impl Network for ProxyNetwork {
         Box::pin(async {})
     }
 
-    /// A link works if it has delivered data since the heal. If peers may be idle, a test connection is enough.
+    /// A link is considered working once it has delivered data since the heal. If the nodes do not send messages when
+    /// idle, a successful test connection also suffices.
     fn broken_links(&self) -> BoxedFuture<'_, Vec<Link>> {
         let test = move |link: Link| async move {
             if self.proxies.is_passable(link.from, link.to, CONNECT_TIMEOUT).await.unwrap_or(false) {
@@ -280,8 +284,8 @@ fn rule(state: &LinkState) -> Rule {
     }
 }
 
-/// Uses the counters to decide whether a fault was effective: a cut must have blocked all delivery, a loss must have
-/// dropped a message, and so on. The result is unknown if there was too little traffic to tell.
+/// Uses the counters to decide whether a fault was effective: a cut must have blocked all delivery, message loss must
+/// have dropped at least one message, and so on. The result is unknown if there was too little traffic to tell.
 fn evaluate(change: LinkChange, transport: Transport, measurements: &[Measurement]) -> Outcome {
     // A counter's increase during the fault, summed over all links.
     let increase = |counter: fn(&LinkCounters) -> u64| -> u64 {
@@ -295,11 +299,11 @@ fn evaluate(change: LinkChange, transport: Transport, measurements: &[Measuremen
     let is_unused = |measurement: &Measurement| measurement.after.connections_accepted == 0;
 
     let (name, effective) = match change {
-        // Messages that were delayed before the cut still arrive.
+        // Messages that were delayed before the cut still arrive, so deliveries do not prove that it failed.
         LinkChange::Cut(_) if transport == Transport::Datagrams => {
             ("cut", (delivered == 0 || increase(|counters| counters.dropped_messages) > 0).then_some(true))
         }
-        // The nodes may be bypassing the proxies.
+        // No connection has ever used these proxies. The nodes may be bypassing them, so the effect is unknown.
         LinkChange::Cut(_) if transport == Transport::Streams && measurements.iter().all(is_unused) => {
             ("cut", None)
         }
@@ -316,7 +320,7 @@ fn evaluate(change: LinkChange, transport: Transport, measurements: &[Measuremen
         LinkChange::Replay(_) => {
             ("replayed", affected(increase(|counters| counters.duplicated_messages), offered))
         }
-        // A rare message type may not have been sent during the fault.
+        // If nothing was held, the effect is unknown: the selected message type may simply not have been sent.
         LinkChange::Hold(_) => (
             "held",
             measurements.iter().any(|measurement| measurement.after.held_messages > 0).then_some(true),

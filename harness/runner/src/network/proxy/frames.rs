@@ -24,10 +24,10 @@ const REORDER_TIMEOUT: Duration = Duration::from_millis(50);
 /// The maximum number of held messages. Further messages are forwarded.
 const MAX_HELD: usize = 4096;
 
-/// Copies are saved for replay only while fewer than this many messages are held, so the earliest ones are replayed.
+/// No more copies are saved for replay once this many messages are held, so only the earliest messages are replayed.
 const MAX_REPLAYED: usize = 16;
 
-/// The body of a ping, which hosts send to keep an idle link alive.
+/// The body of a ping, which a node's runtime sends to keep an idle link alive. Pings are never held by type.
 const PING: &[u8] = br#"{"type":"ping"}"#;
 
 /// Counts the message terminators (newlines) in `bytes`.
@@ -162,8 +162,8 @@ impl Frames {
         queue.push(due, message);
     }
 
-    /// Queues the held messages once the rule stops holding them. If an oversized message is partly forwarded, they
-    /// stay held until the next rule change.
+    /// Queues the held messages; called when the rule stops holding them. If the stream is in the middle of a message,
+    /// inserting them would corrupt it, so they stay held until the next rule change.
     pub fn release_held(&mut self, due: Instant, queue: &mut Queue) {
         if !self.is_inside_message {
             self.types.clear();
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn certain_reordering_swaps_every_pair() {
+    fn reorder_probability_of_one_swaps_every_pair() {
         let rule = Rule { reorder: 1.0, ..Rule::pass() };
         assert_eq!(split(&mut Frames::default(), &[(b"1\n2\n3\n4\n", rule)]), b"2\n1\n4\n3\n");
     }

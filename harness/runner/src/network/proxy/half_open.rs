@@ -1,8 +1,8 @@
 //! Keeps a connection half-open after one of its nodes has lost power.
 //!
-//! A rebooted machine resets an old connection when any segment arrives for it. That includes keepalive
-//! probes, which the kernel handles without waking the proxy, so the proxy watches its socket's segment
-//! counter instead of the data.
+//! A rebooted machine resets an old connection when any segment arrives for it, even a keepalive probe. The kernel
+//! handles probes without waking the proxy, so the proxy polls its socket's segment counter in addition to waiting for
+//! data.
 
 use std::time::Duration;
 

@@ -1,8 +1,8 @@
 //! Lets TCP keepalive detect a cut.
 //!
-//! A node's keepalive probes end at the proxy's socket, where the kernel acknowledges them. So during a cut,
-//! an idle socket drops all segments. A busy socket does not, because the sender would back off
-//! exponentially, and the cut would effectively last up to twice as long as its schedule says.
+//! A node's keepalive probes reach only the proxy's socket, whose kernel would acknowledge them even during a cut. To
+//! prevent that, the proxy makes idle sockets drop all incoming segments during a cut. Busy sockets are exempt: their
+//! senders would back off exponentially, which could make the cut last up to twice as long as scheduled.
 
 use std::convert::Infallible;
 use std::sync::atomic::AtomicBool;
@@ -23,7 +23,7 @@ const IDLE: Duration = Duration::from_secs(1);
 /// The proxy's socket for one of a connection's two nodes.
 pub(super) struct Endpoint {
     pub stream: TcpStream,
-    /// Whether the other node has lost power. This node must discover that on its own.
+    /// Whether the node at the other end of the connection has lost power. This endpoint's node is not notified.
     is_half_open: AtomicBool,
 }
 
@@ -36,7 +36,8 @@ impl Endpoint {
         self.is_half_open.load(Relaxed)
     }
 
-    /// Marks the connection half-open and stops probing the node, whose responses would trigger the reset.
+    /// Marks the connection half-open and stops sending keepalive probes. The node's replies to them would count as
+    /// traffic from the node, and so cause the connection to be reset.
     pub fn leave_half_open(&self) {
         self.is_half_open.store(true, Relaxed);
         self.stop_probing();
@@ -71,8 +72,9 @@ impl Endpoint {
         true
     }
 
-    /// Sends a keepalive probe, in case the node's reset was dropped. Otherwise, the proxy would acknowledge the
-    /// other node's probes forever, on behalf of a socket that no longer exists.
+    /// Sends a keepalive probe after a cut, to detect whether the node gave up on the connection while its segments
+    /// (including its RST) were being dropped. Otherwise, the proxy would acknowledge the other node's probes forever,
+    /// on behalf of a socket that no longer exists.
     async fn probe(&self, rules: &mut Rules) {
         if self.is_half_open() {
             return;

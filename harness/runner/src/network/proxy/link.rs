@@ -183,7 +183,8 @@ pub(crate) async fn serve(link: Arc<Link>, listener: Arc<Listener>, mut rules: R
             changed = rules.requests.changed() => if changed.is_err() { return },
             accepted = listener.accept() => match accepted {
                 Ok(from) => {
-                    // The sender may have just started, and may ask its peer to connect back.
+                    // If the sender's own port was last seen closed, probe it again: the sender may have just started,
+                    // and may ask its peer to connect back.
                     link.origin.refresh_if_down();
                     link.requests.counters.accepted.fetch_add(1, Relaxed);
                     tokio::spawn(handle(Arc::clone(&link), from, rules.clone()));
@@ -230,15 +231,15 @@ async fn handle(link: Arc<Link>, from: TcpStream, mut rules: Rules) {
     let mut resets = link.resets.subscribe();
     let mut undelivered = Vec::new();
     let reason = tokio::select! {
-        // Handle resets, and stop dropping segments after a heal, before forwarding any more data.
+        // Poll in order, so that resets and rule changes take effect before any more data is forwarded.
         biased;
         reason = next_reset(&mut resets) => reason,
         Err(reason) = from.follow_cuts(rules.clone()), if link.carries_streams() => reason,
         Err(reason) = to.follow_cuts(rules.clone()), if link.carries_streams() => reason,
         reason = relay(&link, rules.clone(), &from, &to, &mut undelivered) => reason,
     };
-    // Nothing arrives late after a power loss: the sender's unsent data died with it, and a rebooted receiver no longer
-    // knows the connection.
+    // Skip late delivery after a power loss: a sender would have lost its unsent data, and a rebooted receiver would no
+    // longer know the connection.
     if reason == CloseReason::Abandoned && !from.is_half_open() && !to.is_half_open() {
         return abandoned::deliver_late(&link, rules, from.stream, to.stream, undelivered).await;
     }
@@ -278,7 +279,7 @@ async fn forward(
     tokio::select! {
         biased;
         reason = other_direction => reason,
-        // A node that has closed both directions responds to further data with a reset.
+        // If the source has closed its socket completely, it responds to further data with a reset. Pass that on.
         _ = source.stream.ready(Interest::ERROR) => CloseReason::Broken,
     }
 }
@@ -303,7 +304,8 @@ async fn relay(
     let Some(survivor) = Survivor::new(&endpoint.stream) else { return forwarding.await };
     endpoint.leave_half_open();
     if rules.is_blocked() {
-        // Data held by a cut models the sender's unsent buffer, so it is lost. A shutdown is detected below.
+        // Do not resume forwarding: data held by a cut stands for the sender's unsent buffer, which is lost with the
+        // power. An error here means that the network was dropped, which the `select!` below detects.
         let _ = rules.wait_until_blocked(false).await;
     } else if let reason @ (CloseReason::Rejected | CloseReason::Shutdown) = forwarding.await {
         return reason;
@@ -344,7 +346,8 @@ async fn connect(link: &Link) -> Result<TcpStream, CloseReason> {
     })
 }
 
-/// Counts the close and, unless it is graceful, configures the streams to send a reset when they are dropped.
+/// Updates the link's counters for a closing connection. Unless the close is graceful, also configures the streams to
+/// send a reset when they are dropped.
 pub(super) fn prepare_close(link: &Link, reason: CloseReason, streams: &[&TcpStream]) {
     match reason {
         CloseReason::Rejected | CloseReason::Abandoned => {

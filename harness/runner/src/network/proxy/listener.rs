@@ -82,7 +82,8 @@ impl Listener {
     }
 
     fn apply(&self, state: &mut State) -> io::Result<()> {
-        // A dropping link would also drop the receiver's refusal, so dropping takes precedence.
+        // If the link is dropping and the receiver is down, ignore connection attempts instead of refusing them,
+        // because a real cut would also drop the refusal.
         let is_dropping = state.mode == Mode::Drop;
         if state.mode == Mode::Reject || (state.is_upstream_down && !is_dropping) {
             if let Some(socket) = state.socket.take() {

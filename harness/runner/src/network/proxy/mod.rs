@@ -9,8 +9,8 @@
 //! opposite direction are responses, which [`Proxies::set_rules`] can slow down or block separately. Each
 //! direction is closed separately too, so a node can still receive after `shutdown(SHUT_WR)`.
 //!
-//! If the connections belong to the system under test ([`Proxies::carry_streams`]), the proxy also imitates a
-//! firewall: `connect` fails across a cut or to a closed port, and keepalive probes detect a cut. Otherwise,
+//! If the connections belong to the system under test ([`Proxies::carry_streams`]), the proxy also imitates a firewall:
+//! `connect` fails across a cut or to a closed port, and keepalive probes detect a cut. If they belong to the harness,
 //! a link models a one-way message channel, and its port always accepts connections.
 //!
 //! | module | contents |

@@ -59,7 +59,7 @@ impl Entry {
             return Ok(());
         }
 
-        // A handshake needs both directions.
+        // A TCP handshake needs both directions, so the listener accepts connections only if both rules allow it.
         let for_handshake = |rule: Rule| match rule.mode {
             Mode::Drop if rule.accepts_connections => Mode::Pass,
             mode => mode,
@@ -138,8 +138,9 @@ impl Proxies {
         }
     }
 
-    /// Probes a node's port, and makes the stream links to that node accept or refuse connections accordingly.
-    /// Otherwise, they would not notice a closed port until the next connection attempt.
+    /// Probes a node's port, and makes the links to that node accept or refuse connections accordingly. Without this
+    /// call, a link would not notice a closed port until the next connection attempt. Has an effect only after
+    /// [`carry_streams`](Self::carry_streams).
     pub fn refresh_upstream(&self, node: NodeId) {
         if let Some(upstream) = self.upstreams.get(&node) {
             upstream.refresh();
@@ -196,7 +197,8 @@ impl Proxies {
         let Rule { accepts_connections, delay, jitter, bandwidth, jam, .. } = responses;
         let mode = match (rule.mode, responses.mode) {
             (Mode::Reject, _) => Mode::Reject,
-            // A firewall reports a rejected response only to its sender, so `from` observes silence.
+            // A firewall notifies only the sender of a rejected packet, which for a response is `to`. To `from`, the
+            // response appears to be dropped.
             (_, Mode::Reject) => Mode::Drop,
             (_, mode) => mode,
         };
@@ -250,7 +252,7 @@ impl Proxies {
     /// Sets all links to [`Rule::pass`].
     pub fn heal(&self) {
         for entry in self.links.values() {
-            // `is_passable` will detect that the link is still closed.
+            // Logging is enough, because `is_passable` will detect that the link is still closed.
             if let Err(error) = entry.apply(Rule::pass(), Rule::pass()) {
                 tracing::warn!(%error, "cannot heal a link");
             }

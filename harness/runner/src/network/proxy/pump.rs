@@ -171,8 +171,8 @@ impl Pump<'_> {
         Ok(())
     }
 
-    /// Returns whether more bytes may be read. A plain rule bypasses the queue, so the queue must drain first to
-    /// preserve order.
+    /// Returns whether more bytes may be read. Under a [plain](Rule::is_plain) rule, new bytes bypass the queue, so the
+    /// queue must drain first to preserve order.
     fn has_room(&self, rule: &Rule) -> bool {
         if rule.is_plain() {
             self.queue.is_empty()
@@ -188,7 +188,8 @@ impl Pump<'_> {
         self.frames.flush(now + rule.delay, &mut self.queue);
     }
 
-    /// Handles `count` newly read bytes: writes them immediately under a plain rule, and queues them otherwise.
+    /// Handles `count` newly read bytes: writes them immediately if the rule neither alters messages nor limits
+    /// bandwidth, and queues them otherwise.
     fn accept(&mut self, count: usize, rule: &Rule, now: Instant) -> Result<(), CloseReason> {
         let bytes = &self.buffer[..count];
         let counters = &self.direction.counters;

@@ -42,8 +42,8 @@ pub struct Rule {
     pub bandwidth: Option<u64>,
     /// How long a bandwidth-limited link initially stalls, measured from its first message.
     pub jam: Duration,
-    /// A bit mask of message types to hold until a later rule clears this field. Bit n refers to the nth type
-    /// seen on a connection, counting from 0.
+    /// A bit mask of message types to hold until a later rule clears this field. Each connection numbers the types from
+    /// 0 in order of first appearance, and bit n selects type n.
     pub held_types: u16,
     /// The probability that a copy of a message is saved, to be delivered when a later rule clears this
     /// field. Each connection saves only a few copies.

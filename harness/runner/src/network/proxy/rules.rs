@@ -1,4 +1,4 @@
-//! The current rules of a link, as its connections watch them.
+//! Lets a connection watch its link's rules for changes.
 
 use tokio::sync::watch;
 

@@ -16,8 +16,8 @@ const SEGMENTS_IN: usize = 35;
 /// Sets whether the kernel silently drops all segments that arrive for a socket. Accepted sockets inherit this
 /// setting from their listener.
 ///
-/// This works by demanding the highest possible TTL (RFC 5082). A socket filter would be more direct, but
-/// recent kernels do not let ordinary users attach one to a TCP socket.
+/// This works by requiring incoming packets to have a TTL of 255 (RFC 5082), which ordinary packets do not have. A
+/// socket filter would be more direct, but recent kernels do not let ordinary users attach one to a TCP socket.
 pub(super) fn set_dropping(socket: &impl AsRawFd, is_dropping: bool) {
     let min_ttl: libc::c_int = if is_dropping { 255 } else { 0 };
     // SAFETY: the pointer and length describe `min_ttl`, which the kernel only reads.
@@ -30,7 +30,7 @@ pub(super) fn set_dropping(socket: &impl AsRawFd, is_dropping: bool) {
             size_of_val(&min_ttl) as libc::socklen_t,
         )
     };
-    // In a sandbox that lacks this option, a cut still blocks all data.
+    // Some sandboxes lack this option. That is not fatal, because a cut still blocks all data.
     if let Err(error) = Errno::result(result) {
         tracing::debug!(%error, "cannot set IP_MINTTL");
     }

@@ -1,4 +1,4 @@
-//! A node's real port. While that port refuses connections, so do the links that lead to it.
+//! Tracks whether a node's real port is open. While it refuses connections, so do the proxies that lead to it.
 
 use std::io;
 use std::net::SocketAddr;
@@ -12,8 +12,8 @@ use tokio::time::timeout;
 use crate::lock;
 use crate::network::proxy::listener::Listener;
 
-/// The poll interval is the time since the port closed divided by this. Polling backs off because some nodes never
-/// listen.
+/// A closed port is polled at an interval of (time since it closed) / `INTERVAL_DIVISOR`. Polling backs off because
+/// some nodes never listen.
 const INTERVAL_DIVISOR: u32 = 100;
 const MIN_INTERVAL: Duration = Duration::from_millis(2);
 const MAX_INTERVAL: Duration = Duration::from_millis(50);
@@ -70,7 +70,7 @@ impl Upstream {
             while self.is_down() {
                 let interval = (since.elapsed() / INTERVAL_DIVISOR).clamp(MIN_INTERVAL, MAX_INTERVAL);
                 match timeout(interval, self.refreshed.notified()).await {
-                    // The node may have been restarted.
+                    // The node may have been restarted, so reset the backoff.
                     Ok(()) => since = Instant::now(),
                     Err(_) => self.update_mirrors(),
                 }
@@ -95,15 +95,15 @@ impl Upstream {
         for mirror in &state.mirrors {
             if let Err(error) = mirror.set_upstream_down(is_refused) {
                 tracing::warn!(address = %mirror.address(), %error, "cannot listen");
-                // The next poll tries again.
+                // Mark the port as down, so that polling continues and retries this.
                 state.is_down = true;
             }
         }
     }
 }
 
-/// Tests a local port without blocking. The node sees no connection, because the last segment of the handshake
-/// is delayed and then replaced by a reset.
+/// Tests whether a local port is open, without blocking. The node never sees a connection: disabling quick ACKs delays
+/// the handshake's final ACK, and closing the socket sends a reset in its place.
 fn probe(address: SocketAddr) -> io::Result<()> {
     let socket = Socket::new(Domain::for_address(address), Type::STREAM.nonblocking(), None)?;
     socket.set_tcp_quickack(false)?;

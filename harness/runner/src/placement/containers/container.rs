@@ -106,7 +106,7 @@ impl Container {
         launch
     }
 
-    /// Starts the next incarnation. Compose has already started the first one, so that one is only adopted.
+    /// Starts the next incarnation. The first call only attaches to the container, which Compose has already started.
     pub(super) async fn start(&self, log_file: &Path) -> Result<StartEvidence, PlacementError> {
         let node = self.node;
         let mut is_paused = self.paused_lock.lock().await;
@@ -117,8 +117,9 @@ impl Container {
         let mut follow = vec!["logs".to_owned(), "--follow".to_owned()];
         if number > 1 {
             self.complete_log().await;
-            // Use our own clock, which the engine shares, because it records the start time only after the first log
-            // lines.
+            // Follow the log from now on, to skip earlier incarnations' output. The engine's recorded start time would
+            // be too late, because the first lines can precede it. Our clock is safe to use, because the engine runs on
+            // this machine.
             let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
             follow.push(format!("--since={}.{:09}", now.as_secs(), now.subsec_nanos()));
             self.run(&["start"]).await?;
@@ -146,7 +147,7 @@ impl Container {
         self.set_asked(true);
         let signalled = match grace {
             Some(grace) => self.run(&["stop", "-t", &grace.as_secs().to_string()]).await,
-            // Some engines do not kill a paused container.
+            // Some engines refuse to kill a paused container, so unpause it and retry if the kill fails.
             None => match self.run(&["kill"]).await {
                 Err(_) if *is_paused => self.run(&["unpause"]).await.and(self.run(&["kill"]).await),
                 killed => killed,

@@ -62,7 +62,7 @@ impl State {
     }
 }
 
-/// A handle to the container engine that owns one project's containers. Dropping it removes them.
+/// A handle to the container engine for one project. Dropping it removes the project's containers.
 #[derive(Debug)]
 pub(super) struct Engine {
     /// `docker` or `podman`.
@@ -76,7 +76,7 @@ pub(super) struct Engine {
 }
 
 impl Engine {
-    /// Creates and starts the containers, and waits for all jobs to finish. Errors suggest a fix where possible.
+    /// Creates and starts the containers, and waits for setup jobs to finish. Errors suggest a fix where possible.
     pub(super) async fn up(project: &Project, logs: PathBuf) -> Result<Self, TargetError> {
         project.subnet.check_unused()?;
         let choice = project.settings.engine;
@@ -127,7 +127,7 @@ impl Engine {
         for original in &copies.originals {
             let Some(copy) = copies.copy_of(original) else { continue };
             if !original.exists() {
-                // Compose would also create a missing source as a directory.
+                // The source does not exist, so use an empty directory, as Compose would.
                 std::fs::create_dir(&copy).map_err(failed)?;
                 continue;
             }
@@ -192,7 +192,8 @@ impl Engine {
             let [a, b, c, d] = attachment.address.octets();
             let mac_address = format!("02:42:{a:02x}:{b:02x}:{c:02x}:{d:02x}");
             let mut connect = vec!["network", "connect", "--ip", &address];
-            // Docker either derives the same MAC address itself or announces the new one.
+            // Keep the MAC address stable across restarts, so that peers' ARP entries stay valid. Only Podman needs
+            // this: Docker either derives the same MAC address from the IP address or announces the new one.
             if self.program == "podman" {
                 connect.extend(["--mac-address", mac_address.as_str()]);
             }
@@ -211,7 +212,8 @@ impl Engine {
             if state.status == "created" {
                 return Err(TargetError::Command(format!("cannot start the {service} service{stderr}")));
             }
-            // The gateway address exists only while a container is running.
+            // Check that the network is on this machine by binding its gateway address. That address exists only while
+            // a container is running, so ignore a failure if this container has already exited.
             if project.address(service).is_some()
                 && UdpSocket::bind((project.subnet.gateway(), 0)).is_err()
                 && self.state(&project.container(service)).await?.is_alive()
@@ -229,8 +231,8 @@ impl Engine {
     /// Returns a script that removes all of the project's resources. It retries, because the daemon may still be
     /// creating something on behalf of a killed command.
     ///
-    /// Services create files as root or as their own user, so the script falls back to deleting those from inside a
-    /// container.
+    /// Services may create files in the copied bind mounts as root or as another user. If the script cannot delete
+    /// those files, it deletes them from inside a container instead.
     fn cleanup_script(&self, file: &Path, copies: &Path) -> String {
         let copies = quoted(&[copies.display().to_string()]);
         let engine = self.program;

@@ -16,7 +16,7 @@ const HOST_CAPABILITIES: [&str; 7] =
 /// Hostnames that resolve to the host machine from inside a container.
 const HOST_NAMES: [&str; 2] = ["host.docker.internal", "host.containers.internal"];
 
-/// Keys that, whenever set, give a service access to something outside the project, each with a description.
+/// Service keys that grant access to something outside the project, each paired with a description of what it exposes.
 const HOST_KEYS: [(&str, &str); 6] = [
     ("privileged", "all devices on this machine"),
     ("devices", "devices on this machine"),

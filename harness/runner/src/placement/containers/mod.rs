@@ -1,9 +1,9 @@
 //! Runs the services in a Compose file as nodes, using the Docker or Podman CLI.
 //!
-//! Compose resolves the file and creates and starts a [`Project`]'s containers, so it handles builds and
-//! volumes. Kills, pauses and restarts use engine commands, and link faults use
-//! [filters](crate::network::filter). A [`Janitor`] removes the containers, volumes and network, even if the
-//! controller is killed with `kill -9`.
+//! Compose resolves the file and creates and starts a [`Project`]'s containers, including building images and creating
+//! volumes. Kills, pauses and restarts use `docker` or `podman` commands, and link faults use
+//! [filters](crate::network::filter). A [`Janitor`] removes the containers, volumes and network, even if the controller
+//! is killed with `kill -9`.
 //!
 //! A restarted container has a new network namespace. It keeps its IP and MAC addresses, so its peers' ARP
 //! entries remain valid, and a new filter reapplies the active faults.
@@ -47,8 +47,8 @@ use crate::network::Network;
 use crate::network::filter::{Filter, FilterNetwork, FilterProcess, Lifetime};
 use crate::target::{BoxedFuture, Ports, TargetError};
 
-/// A [`Placement`] that runs the first nodes in containers, and any remaining nodes as local processes. Dropping it
-/// removes the containers.
+/// A [`Placement`] that runs the nodes listed in the project in containers, and any additional nodes as local
+/// processes. Dropping it removes the containers.
 pub(super) struct Containers {
     containers: Arc<BTreeMap<NodeId, Container>>,
     others: LocalPlacement,
@@ -87,12 +87,13 @@ impl Containers {
         })
     }
 
-    /// Fails if a presumed sidecar turned out to be a job, because its changes to the data must not be blamed on the
-    /// nodes.
+    /// Fails if a service that we assumed to be long-running has exited like a one-off job. Such a job may have
+    /// modified the data during the test, and those changes must not be blamed on the nodes.
     async fn check_for_late_jobs(&self) -> Result<(), PlacementError> {
         for name in &self.guessed_sidecars {
             let state = self.engine.state(&self.project.container(name)).await;
-            // A sidecar may legitimately crash when a node fails, so an error status alone does not indicate a job.
+            // A sidecar may legitimately crash when a node fails, so a non-zero exit status counts only if the service
+            // already looked like a job.
             let is_possible_job = self.project.services[name].role == Role::PossibleJob;
             if state.is_ok_and(|state| !state.is_alive() && (state.exit_code == 0 || is_possible_job)) {
                 let why = format!(

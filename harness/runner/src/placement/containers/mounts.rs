@@ -32,7 +32,7 @@ impl<'a> Mount<'a> {
             return Some(Self { source, is_bind, is_read_only: entry["read_only"] == true });
         };
         let (source, rest) = text.split_once(':')?;
-        // In `/data:ro` the first part is the target.
+        // Skip an anonymous volume with options, such as `/data:ro`, whose first part is the target, not a source.
         if !rest.starts_with('/') {
             return None;
         }
@@ -44,8 +44,8 @@ impl<'a> Mount<'a> {
         list(service, "volumes").iter().filter_map(Self::parse).collect()
     }
 
-    /// Returns a bind mount's absolute path, with symbolic links resolved. `directory` contains the Compose
-    /// file.
+    /// Returns a bind mount's absolute path, with symbolic links resolved. A relative source is resolved against
+    /// `directory`, the Compose file's directory.
     pub(super) fn path(&self, directory: &Path) -> PathBuf {
         let source = self.source.replace("$$", "$");
         let written = match Path::new(&source).strip_prefix("~") {
@@ -132,7 +132,8 @@ pub(crate) struct PrivateCopies {
 
 impl PrivateCopies {
     /// Plans a copy of every path that a service can write to, and rewrites all mounts under those paths to use the
-    /// copies. Services that share a directory therefore share its copy. `base` contains the Compose file.
+    /// copies. Services that share a directory therefore share its copy. `base` is the Compose file's directory, and
+    /// `directory` is where the copies will be created.
     pub(super) fn redirect(services: &mut Map<String, Value>, base: &Path, directory: PathBuf) -> Self {
         let mut writable = BTreeSet::new();
         for service in services.values() {
@@ -143,7 +144,7 @@ impl PrivateCopies {
             }
         }
         let mut copies = Self { directory, originals: Vec::new() };
-        // A directory sorts before its contents.
+        // A directory sorts before its contents, so nested paths are covered by its copy and are skipped.
         for path in writable {
             if copies.can_copy(&path) && copies.copy_of(&path).is_none() {
                 copies.originals.push(path);
@@ -158,7 +159,7 @@ impl PrivateCopies {
         copies
     }
 
-    /// Special files cannot be copied, and neither can a directory that contains the destination.
+    /// Returns false for special files, and for a directory that would have to be copied into itself.
     fn can_copy(&self, path: &Path) -> bool {
         !is_special(path) && !self.directory.starts_with(path)
     }

@@ -88,8 +88,8 @@ impl Restart {
     }
 }
 
-/// Guesses whether a service is a one-off job, since Compose has no key for that. It must show no sign of being
-/// long-running, and must either depend on another service or mention a node.
+/// Guesses whether a service is a one-off job, since Compose has no key for that. A job has no ports, health check or
+/// always-restart policy, and either depends on another service or mentions a node's name.
 pub(super) fn looks_like_a_job(service: &Value, node_names: &[&str]) -> bool {
     let serves = !list(service, "ports").is_empty()
         || !list(service, "expose").is_empty()

@@ -18,7 +18,8 @@ use crate::target::TargetError;
 /// The overall timeout for starting all services and finishing all jobs.
 const START_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// A possible job is assumed to be a worker if it is still running this long after the last service started.
+/// How long to wait for a [`Role::PossibleJob`] after the last service has started. If it is still running then, it is
+/// assumed to be a long-running worker.
 const POSSIBLE_JOB_TIMEOUT: Duration = Duration::from_secs(60);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
@@ -145,8 +146,8 @@ impl<'a> Startup<'a> {
     /// Docker. Also fails if the container's state cannot be read.
     async fn is_healthy(&self, name: &str) -> Result<bool, TargetError> {
         if self.engine.program == "podman" {
-            // Podman relies on systemd timers to run health checks, and systemd may be absent, so run one here. The status of
-            // the command is ignored, because the result is read from the container's state below.
+            // Podman relies on systemd timers to run health checks, and systemd may be absent, so run a check here.
+            // Ignore the command's status, because the result is read from the container's state below.
             let _ = self.engine.run(&["healthcheck", "run", &self.project.container(name)]).await;
         }
         let state = self.state(name).await?;
@@ -162,8 +163,8 @@ impl<'a> Startup<'a> {
             "" => Err(TargetError::Unavailable(format!(
                 "a service is waiting for {name} to become healthy, but {name} has no `healthcheck`"
             ))),
-            // With Podman, each poll runs a check regardless of `interval`. This can use up the `retries` while the service
-            // is still starting, so "unhealthy" is not final there.
+            // With Podman, each poll runs a check regardless of `interval`. This can use up the `retries` while the
+            // service is still starting, so "unhealthy" is fatal only with Docker.
             "unhealthy" if self.engine.program != "podman" => {
                 Err(self.failure(name, &format!("the {name} service is unhealthy")).await)
             }
@@ -171,8 +172,9 @@ impl<'a> Startup<'a> {
         }
     }
 
-    /// Sleeps for one poll interval, or fails with `obstacle` if startup has timed out. Also restarts nodes that have
-    /// exited, because their restart policy was removed and the watchdog is not running yet.
+    /// Sleeps for one poll interval, or fails with the message `obstacle` if startup has timed out. Also restarts
+    /// exited nodes that had a restart policy: we removed that policy from the Compose file, and the runner does not
+    /// take over restarts until startup has finished.
     async fn wait(&self, obstacle: &str) -> Result<(), TargetError> {
         if self.started_at.elapsed() > START_TIMEOUT {
             return Err(TargetError::Unavailable(format!("{obstacle} after {} s", START_TIMEOUT.as_secs())));

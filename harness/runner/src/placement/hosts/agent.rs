@@ -1,5 +1,5 @@
-//! The Ordalia agent on a remote host. It runs one node and executes commands from standard input for as long
-//! as it holds a lease.
+//! The Ordalia agent on a remote host. It runs one node and executes the controller's requests, which arrive on
+//! standard input. It exits if no message arrives within the [`LEASE`].
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, Permissions};
@@ -75,7 +75,7 @@ struct Agent {
     local: LocalPlacement,
     /// The node that this agent runs, and a socket that locks the host against other agents.
     claim: OnceLock<(NodeId, UnixDatagram)>,
-    /// Listens on the node's first port until the controller has proved that it can connect.
+    /// Listens on the node's first port until the controller has checked that the port is reachable.
     first_port: Mutex<Option<TcpListener>>,
     filter: OnceLock<FilterProcess>,
     tails: Mutex<Tails>,
@@ -114,7 +114,7 @@ impl Agent {
             exit: self.local.try_exit(*node),
         };
         let process = self.claim.get().map(process).unwrap_or_default();
-        // If the output is broken, the input will close too and end the main loop.
+        // Ignore errors: if stdout is broken, stdin will close too, which ends the main loop.
         let _ = self.responses.send(AgentResponse { id, result, process, chunks });
     }
 
@@ -164,8 +164,8 @@ impl Agent {
         }
     }
 
-    /// Claims the host for a node. Only one agent may run per host, because concurrent runs would suffer each other's
-    /// faults.
+    /// Claims the host for a node. Only one agent may run per host, because one run's faults would otherwise affect the
+    /// other runs.
     fn claim_host(&self, &Hello { node, address, port }: &Hello) -> Result<Welcome, String> {
         let connection = std::env::var("SSH_CONNECTION").unwrap_or_default();
         let mut server_side = connection.split(' ').skip(2);

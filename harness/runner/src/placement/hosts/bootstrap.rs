@@ -11,8 +11,8 @@ use super::LEASE;
 use crate::placement::LaunchSpec;
 use crate::target::TargetError;
 
-/// The binary is sent in blocks of this size. Each must arrive within the lease, so that the script still cleans up if
-/// the connection stalls.
+/// The binary is sent in blocks of this size. The bootstrap script waits at most one [`LEASE`] for each block, so that
+/// it exits and cleans up if the connection stalls.
 const BLOCK: usize = 1 << 20;
 
 /// Prefix of the line in which the script reports the host's platform. The login shell may print other lines first.
@@ -35,8 +35,8 @@ pub(super) fn program() -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Builds the `ssh` command that runs the script on a host. Local and remote errors go to `ssh.log` in
-/// `records`.
+/// Builds the `ssh` command that runs the bootstrap script on a host. `bytes` is the size of the binary. Local and
+/// remote errors go to `ssh.log` in the `records` directory.
 pub(super) fn ssh(destination: &str, records: &Path, bytes: usize) -> LaunchSpec {
     // There is no terminal, so ssh must not prompt.
     let options = format!("-T -o BatchMode=yes -o ConnectTimeout={} --", LEASE.as_secs());
@@ -52,7 +52,7 @@ pub(super) fn ssh(destination: &str, records: &Path, bytes: usize) -> LaunchSpec
 }
 
 /// Builds the bootstrap script. It is a single line without single quotes, so that any login shell passes it through
-/// unchanged. It defaults to `/var/tmp`, because `/tmp` is often a tmpfs.
+/// unchanged. Unless `$TMPDIR` is set, the script uses `/var/tmp`, because `/tmp` is often a tmpfs.
 fn script(bytes: usize) -> String {
     let blocks = bytes / BLOCK;
     let lease = LEASE.as_secs();
@@ -92,7 +92,7 @@ pub(super) async fn send(
         }
     }
 
-    // The last blocks may still be in flight.
+    // Use a longer timeout, because the last blocks may still be in flight.
     let status = timeout(4 * LEASE, line_after(COPIED, output)).await.ok().flatten();
     match status.as_deref() {
         Some("0") => Ok(()),

@@ -28,10 +28,11 @@ use crate::target::{BoxedFuture, TargetError};
 /// The interval between log polls, which also renew the lease and refresh the node's state.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The maximum number of requests per log catch-up. A node may write faster than the link can carry.
+/// The maximum number of `Tail` requests in one [`Connection::catch_up`] call. Without a limit, the call might never
+/// return if a node logs faster than the connection can transfer.
 const MAX_TAILS: usize = 64;
 
-/// Number of `ssh` log lines to include in an error. This is enough for its changed host key warning.
+/// Number of `ssh` log lines to include in an error. This is enough to show ssh's warning about a changed host key.
 const SHOWN_LINES: usize = 14;
 
 /// A connection to an agent. Dropping it kills `ssh`, so the agent sees EOF and cleans up.
@@ -157,7 +158,7 @@ impl Connection {
 
 async fn write(mut input: Sender, mut calls: UnboundedReceiver<Option<Call>>) {
     while let Some(Ok(line)) = calls.recv().await.flatten().map(|call| serde_json::to_string(&call)) {
-        // The reader task reports the cause.
+        // Just stop on an error. The reader task detects the disconnection and reports its cause.
         if input.write_all((line + "\n").as_bytes()).await.is_err() {
             return;
         }
@@ -191,7 +192,7 @@ impl Shared {
         let is_command = matches!(request, Request::Exec(_));
         lock(&self.pending).insert(id, reply);
         let _pending = PendingRequest { shared: self, id, is_command };
-        // If the writer task has exited, the reader will exit too and wake us below.
+        // Ignore errors: if the writer task has exited, the reader task will soon signal `disconnect`.
         let _ = self.calls.send(Some(Call::Ask(id, Box::new(request))));
         let result = tokio::select! {
             biased;
@@ -286,7 +287,7 @@ impl Filter for Weak<Connection> {
     fn call(&self, request: filter::Request) -> BoxedFuture<'_, io::Result<filter::Reply>> {
         Box::pin(async move {
             let connection = self.upgrade().ok_or(io::ErrorKind::NotConnected)?;
-            // Unwrap the error, because `FilterNetwork` adds the host's name itself.
+            // Keep only the cause and drop the host's name, because `FilterNetwork` adds the name itself.
             connection.call(Request::Filter(request)).await.map_err(|error| match error {
                 PlacementError::Failed { why, .. } => io::Error::other(why),
                 other => io::Error::other(other),

@@ -47,7 +47,7 @@ impl Tails {
         self.tails.entry(LOG.to_owned()).or_insert_with(|| Tail { path: path.to_owned(), read, written: 0 });
     }
 
-    /// Appends the next chunk of each log that has grown. Returns whether there may be more.
+    /// Pushes the next chunk of each log that has grown onto `chunks`. Returns whether there may be more to read.
     pub(crate) fn read(&mut self, chunks: &mut Vec<Chunk>) -> io::Result<bool> {
         for entry in fs::read_dir(&self.directory)? {
             let entry = entry?;

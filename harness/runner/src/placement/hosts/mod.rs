@@ -15,13 +15,13 @@
 //! cleanup.
 //!
 //! # An agent is a local placement behind a pipe
-//! A target describes where its nodes run as plain data (`Site`), so a dry run can print it. Everything that
-//! a fault does to a supervisor or a file is a [`MachineRequest`](super::MachineRequest), which is also plain data. Injectors
-//! therefore do not need to know whether a node is remote.
+//! A target describes where its nodes run as plain data (`Site`), so a dry run can print it. Everything that a fault
+//! does to a supervisor or a file is a [`MachineRequest`](super::MachineRequest), which is also plain data. Fault
+//! injectors therefore do not need to know whether a node is remote.
 //!
 //! # Losing a host aborts the run without a verdict
-//! `Placement::failure` is polled ten times per second. Otherwise, the unreachable node would be blamed on
-//! the system under test.
+//! The runner polls `Placement::failure` ten times per second, so that it notices a lost host and does not blame the
+//! unreachable node on the system under test.
 
 mod agent;
 mod bootstrap;
@@ -173,8 +173,9 @@ impl Host {
     }
 }
 
-/// Checks that clients, which run on this machine, can reach the node's port. A firewall would make the node appear
-/// never to start. The agent confirms the connection, because another machine may have the same address.
+/// Checks that clients, which run on this machine, can reach the node's port. Without this check, a firewall would look
+/// like a node that never starts. The agent must confirm that it received the connection, because a different machine
+/// with the same address could have accepted it.
 async fn check_reachable(
     connection: &Connection,
     welcome: &Welcome,
@@ -236,7 +237,8 @@ impl Placement for Hosts {
     ) -> BoxedFuture<'a, Result<(StartEvidence, Option<Pipes>), PlacementError>> {
         Box::pin(async move {
             let started = self.call(node, Request::Start(spec.clone())).await?;
-            // Fetch the restart marker now, or a log probe could match lines from the previous incarnation.
+            // Fetch the restart marker now, so that a search of the log cannot mistake the previous incarnation's
+            // output for this one's.
             self.connection(node)?.catch_up().await?;
             Ok((started, None))
         })

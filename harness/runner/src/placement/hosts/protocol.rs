@@ -1,4 +1,5 @@
-//! The messages between the controller and an agent. Each is one line of JSON. Both sides are the same build.
+//! The messages between the controller and an agent. Each is one line of JSON. Both sides run the same binary, so the
+//! protocol needs no versioning.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
@@ -12,7 +13,8 @@ use serde_json::Value;
 use crate::network::filter;
 use crate::placement::{Exit, LaunchSpec, MachineRequest, PlacementError};
 
-/// The maximum file chunk size per message, in bytes. Even a slow link can transfer this much within a lease.
+/// The maximum file chunk size per message, in bytes. Even a slow connection can transfer this much before the agent's
+/// [`LEASE`](super::LEASE) expires.
 pub(super) const CHUNK: u64 = 256 << 10;
 
 /// A run's temporary directory on a remote host, which is removed when the run ends.
@@ -83,7 +85,7 @@ pub(super) struct Hello {
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Welcome {
     pub address: Ipv4Addr,
-    /// The host's port for this ssh connection.
+    /// The ssh server's port, which partitions must leave open.
     pub ssh_port: u16,
     pub directory: HostDirectory,
 }

@@ -16,7 +16,7 @@ use crate::target::BoxedFuture;
 /// A [`Network`] that cuts and heals links by running user-supplied commands.
 pub(super) struct CommandNetwork {
     shell: Arc<Shell>,
-    /// The lock also serializes the commands.
+    /// The links that faults have cut. Holding the lock also serializes the `cut` and `heal` commands.
     cuts: Mutex<Cuts>,
 }
 
@@ -69,8 +69,8 @@ impl CommandNetwork {
             let test = quoted(&self.commands(*link)?.reaches);
             return Err(io::Error::other(format!("`{test}` still succeeds after cutting {link}")));
         }
-        // If another fault has stopped a node in the meantime, `reaches` fails regardless of the cut and proves
-        // nothing.
+        // Count a link as evidence only if both of its nodes are up. If another fault has stopped one in the meantime,
+        // `reaches` fails whether or not the cut worked.
         let is_shown = |link: &&Link| !self.shell.is_stopped(link.from) && !self.shell.is_stopped(link.to);
         let shown = Vec::from_iter(open.iter().filter(is_shown).map(Link::to_string));
         Ok(Outcome::observed(!shown.is_empty(), EvidenceItem::CutLinks { no_longer_reached: shown }))

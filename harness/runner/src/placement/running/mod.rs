@@ -41,7 +41,7 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
 /// The timeout for probing a node's port.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The nodes of a running system, and the commands for its faults. Each command is a list of words.
+/// The nodes of a running system, and the commands for its faults. Each command is a program and its arguments.
 #[derive(Clone, Debug, Default)]
 pub struct ExistingClusterPlan {
     /// The nodes, in order.
@@ -83,11 +83,11 @@ pub(super) struct RunningSystem {
     port_timeout: Duration,
     /// Each node's incarnation number. The lock also serializes that node's commands.
     incarnations: BTreeMap<NodeId, tokio::sync::Mutex<u32>>,
-    /// Nodes that their `start` command has successfully restarted at least once.
+    /// The nodes for which the `start` command has worked at least once.
     restarted: Mutex<BTreeSet<NodeId>>,
     /// For each stopped node, the other nodes that were accepting connections before it was stopped.
     bystanders: Mutex<BTreeMap<NodeId, Vec<NodeId>>>,
-    /// The first sign that a user-supplied command is misbehaving, which aborts the run.
+    /// The first error that suggests that a user-supplied command is incorrect. Setting it aborts the run.
     command_error: OnceLock<String>,
     commands: LocalPlacement,
 }
@@ -131,8 +131,8 @@ impl Shell {
             active.stopped.iter().filter_map(|node| Some(&self.node(*node).ok()?.stop_and_start.as_ref()?.1));
         let heals = heals
             .map(|words| format!("timeout {} {} || status=1\n", COMMAND_TIMEOUT.as_secs(), quoted(words)));
-        // A `start` command may stay in the foreground, so run it in the background and report the cleanup as
-        // unconfirmed.
+        // A `start` command may never exit, so run it in the background. Its result is then unknown, so the script
+        // reports failure.
         let starts = starts.map(|words| format!("setsid {} & status=1\n", quoted(words)));
         self.janitor.set(&format!("status=0\n{}exit $status", String::from_iter(heals.chain(starts))))
     }
@@ -251,7 +251,8 @@ impl RunningSystem {
             .collect()
     }
 
-    /// Aborts the run if a `stop` command also took down other nodes. The janitor restarts those at the end.
+    /// Aborts the run if a `stop` command also took down any of the nodes in `before`, which were up when it ran. The
+    /// janitor restarts those nodes at the end.
     async fn check_bystanders(&self, mut before: Vec<NodeId>, stop: &[String]) -> io::Result<()> {
         before.retain(|node| !self.shell.is_stopped(*node));
         let serving = self.serving().await;
@@ -265,9 +266,9 @@ impl RunningSystem {
         Ok(())
     }
 
-    /// Rechecks a node's bystanders once all nodes should be up again. The first check can miss a process whose port
-    /// stays open a little longer than the target's. We wait until no fault is active, because a system may close its
-    /// ports while it lacks a quorum.
+    /// Checks again, after `node` has restarted, that its `stop` command did not take down other nodes. The first check
+    /// can miss a node whose port took longer to close than `node`'s. This check is skipped while any fault is active,
+    /// because a system may close its ports while it lacks a quorum.
     async fn check_bystanders_again(&self, node: NodeId, stop: &[String]) -> io::Result<()> {
         let bystanders = lock(&self.bystanders).remove(&node).unwrap_or_default();
         let is_fault_free = || lock(&self.shell.active).is_empty();

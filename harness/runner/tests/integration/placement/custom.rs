@@ -1,4 +1,5 @@
-//! Tests that `Placement` can be implemented outside the crate, and that it receives amended launch specs.
+//! Tests that `Placement` can be implemented outside the crate, and that the launch specs it receives include the
+//! runner's modifications.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -130,7 +131,7 @@ impl Target for RemoteTarget {
 }
 
 #[tokio::test]
-async fn run_uses_the_custom_placement_with_amended_launch_specs() {
+async fn run_uses_the_custom_placement_with_modified_launch_specs() {
     let results = tempfile::tempdir().unwrap();
     let kill = TimedFault::new(50, 50, Kill { targets: Targets::Nodes(vec![NODE]) });
     let settings = settings(results.path(), Schedule::new(1, None, vec![kill]));

@@ -48,9 +48,10 @@ fn assertion_files(spec: &LaunchSpec) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn processes_do_not_truncate_each_others_assertions() {
+async fn processes_do_not_truncate_each_others_assertion_files() {
     let root = tempfile::tempdir().unwrap();
-    // Each step truncates the file, as the Go SDK does at startup, and waits for it to be renamed.
+    // Each iteration truncates the file, as the Antithesis Go SDK does at startup, and then waits for the placement to
+    // rename it.
     let text = r#"file=$ANTITHESIS_SDK_LOCAL_OUTPUT
         for who in parent child; do printf $who > "$file"; while [ -e "$file" ]; do sleep 0.01; done; done"#;
     // Like a node and its client, the two programs have separate placements but share a directory.

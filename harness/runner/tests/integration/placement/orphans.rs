@@ -69,8 +69,8 @@ fn all_processes_exit_promptly_when_the_controller_is_killed() {
     assert!(killed.elapsed() < Duration::from_secs(2), "took {:?}", killed.elapsed());
 }
 
-/// Returns a node that starts a daemon in a PID namespace. Under root, it switches to `nobody`, which clears the
-/// parent-death signal.
+/// Returns a node that runs in a PID namespace and starts a daemon. When run as root, the node switches to the `nobody`
+/// user, which clears its parent-death signal.
 fn isolated(root: &Path, node: NodeId) -> (NodeId, LaunchSpec) {
     let is_root = nix::unistd::geteuid().is_root();
     let user = if is_root { "setpriv --reuid 65534 --regid 65534 --clear-groups" } else { "" };
@@ -202,7 +202,7 @@ fn node_outlives_the_thread_that_started_it() {
         (cluster, node, nix::unistd::gettid())
     });
     let (cluster, node, thread) = starter.join().unwrap();
-    // Any parent-death signal is sent before the thread's `/proc` entry disappears.
+    // Once the thread's `/proc` entry has disappeared, any parent-death signal has already been sent.
     eventually("the thread is gone", || !fs::exists(format!("/proc/self/task/{thread}")).unwrap());
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     // Pausing would fail if the process had received SIGKILL.

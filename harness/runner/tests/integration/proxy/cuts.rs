@@ -211,7 +211,7 @@ async fn a_connection_to_an_unreachable_receiver_is_reset() {
     assert_dial_is_reset(address).await;
     let unreachable = |from, to| net.network.counters(from, to).unwrap().connections_unreachable;
     assert_eq!(unreachable(FROM, TO), 1);
-    // The address of n1 was not set.
+    // A receiver whose address was never set (n1) is unreachable too.
     let address = net.network.address(TO, FROM).unwrap();
     assert_dial_is_reset(address).await;
     assert_eq!(unreachable(TO, FROM), 1);
@@ -337,7 +337,7 @@ async fn a_keepalive_probe_detects_a_half_open_connection() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stalled_link_opens_connections_but_holds_their_data() {
+async fn a_stalled_link_accepts_connections_but_holds_their_data() {
     let mut net = test_network().await;
     net.network.carry_streams();
     net.set(Rule { accepts_connections: true, ..Rule::drop() });

@@ -263,7 +263,7 @@ fn connect_is_refused_after_the_server_has_exited() {
 
 #[needs("namespaces ip nft")]
 #[test]
-fn a_cut_hides_that_the_server_is_down() {
+fn connect_to_a_closed_port_hangs_during_a_cut() {
     on_both_networks(async |pair| {
         pair.cut(&[BACKWARD], CutMode::Drop).await;
         assert!(is_silent(pair.dial()).await);
@@ -289,7 +289,7 @@ fn a_one_way_cut_delivers_the_request_and_holds_the_response() {
 
 #[needs("namespaces ip nft")]
 #[test]
-fn a_half_close_crosses_a_cut_only_after_the_heal() {
+fn half_close_during_a_cut_is_delivered_after_the_heal() {
     on_both_networks(async |pair| {
         let (mut client, mut server) = pair.connect().await;
         pair.cut(&[FORWARD], CutMode::Drop).await;

@@ -80,7 +80,7 @@ async fn message_loss_is_determined_by_the_seed() {
 }
 
 #[tokio::test]
-async fn loss_spares_messages_that_span_a_rule_change() {
+async fn messages_that_span_a_rule_change_are_not_dropped() {
     let net = test_network().await;
     let mut connection = net.connect().await;
     connection.send("half a me").await;

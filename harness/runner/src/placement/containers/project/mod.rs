@@ -2,7 +2,7 @@
 //!
 //! A run must not disturb the user's containers or other runs, and each node must keep its address. The rewritten file
 //! therefore uses run-specific names, publishes no ports, puts all services on one new network, and replaces writable
-//! bind mounts with copies. Only faults and the watchdog restart nodes.
+//! bind mounts with copies. It also removes the nodes' restart policies, so that only the runner restarts nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -24,8 +24,8 @@ use crate::target::TargetError;
 pub struct NodeService {
     /// The service's name in the Compose file, or `NAME-1`, `NAME-2` and so on for replicas.
     pub service: String,
-    /// The client port inside the container. If unset, the node is assigned an address on the controller's
-    /// machine, where a companion accepts requests on its behalf.
+    /// The client port inside the container. If unset, the node is assigned an address on the controller's machine
+    /// instead, where a helper started by the target accepts requests on the node's behalf.
     pub port: Option<u16>,
 }
 
@@ -36,7 +36,7 @@ pub struct ProjectSettings {
     pub file: PathBuf,
     /// The override file that Compose merged into the project, if any.
     pub override_file: Option<PathBuf>,
-    /// The services that act as the first nodes, in node order.
+    /// The services that act as nodes, in node order. Any further nodes run as local processes.
     pub nodes: Vec<NodeService>,
     /// The services that must run to completion before the test starts. If unset, they are inferred from the
     /// service definitions.
@@ -176,14 +176,15 @@ impl Project {
         format!("{}-{service}", self.name)
     }
 
-    /// Builds the file passed to Compose: the user's file, with these services and without user-defined
-    /// names.
+    /// Builds the file that is passed to Compose. It is the user's file with its services replaced by `services`, and
+    /// without any explicit names that could collide with the user's own containers, volumes or images.
     fn isolate(&self, original: &Value, mut services: Map<String, Value>) -> Value {
         self.rename_built_images(&mut services);
         let mut networks = json!({"default": {"external": true, "name": self.name}});
         for (name, service) in &mut services {
             let mut joined = vec!["default".to_owned()];
-            // A second shared network would let nodes bypass link faults.
+            // Do not attach nodes to external networks, where they could reach each other and bypass link faults. A
+            // single node is exempt, because it has no peers.
             if !self.settings.is_node(name) || self.settings.nodes.len() == 1 {
                 for key in external_networks(service, original) {
                     let declared = &original["networks"][key];
@@ -215,8 +216,8 @@ impl Project {
     }
 
     fn isolate_service(&self, name: &str, service: &mut Map<String, Value>, networks: &[String]) {
-        // `labels` could make the user's reverse proxy send real traffic here, and `logging` could write to the user's
-        // files.
+        // Among these keys, `labels` is removed because it could make the user's reverse proxy send real traffic here,
+        // and `logging` because it could write to the user's files.
         for key in ["ports", "networks", "mac_address", "depends_on", "profiles", "labels", "logging"] {
             service.remove(key);
         }
@@ -232,8 +233,8 @@ impl Project {
         }
     }
 
-    /// Renames locally built images, because building would otherwise move the user's tags. The new names are stable
-    /// across runs, so images do not accumulate.
+    /// Renames locally built images, so that building them does not overwrite the user's own image tags. The new names
+    /// are stable across runs, so images do not accumulate.
     fn rename_built_images(&self, services: &mut Map<String, Value>) {
         let own_name = |original: &str| {
             let digest = crc32fast::hash(format!("{}:{original}", self.settings.file.display()).as_bytes());

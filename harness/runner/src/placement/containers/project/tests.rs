@@ -39,7 +39,7 @@ fn writable_bind_mount_is_copied_and_is_not_a_hazard() {
 }
 
 #[test]
-fn a_build_does_not_move_the_users_tag() {
+fn built_image_does_not_overwrite_the_users_tag() {
     let services = json!({"db": {"build": ".", "image": "app:prod"}, "web": {"image": "app:prod"}});
     let project = project(&json!({ "services": services })).unwrap();
     let services = &project.document["services"];

@@ -84,8 +84,8 @@ impl TestNetwork {
         Connection { sender, receiver: self.accept().await }
     }
 
-    /// Exchanges 100 messages over another link, which gives the link under test time to deliver data if it wrongly
-    /// lets any through.
+    /// Sends 100 messages over another link. This gives the link under test time to deliver any data that it should
+    /// have blocked.
     pub async fn wait_a_while(&mut self) {
         for _ in 0..100 {
             self.other.send("other\n").await;
