@@ -149,7 +149,7 @@ impl Access {
 }
 
 /// Returns the secrets that can be read before a deployment exists, when only the nodes' IDs are known. `common`
-/// contains the options and `{directory}`.
+/// holds the placeholder values shared by all nodes: the target's options and `{directory}`.
 pub(crate) fn early_secrets(file: &TargetFile, common: &Values) -> Vec<String> {
     let Some(secret) = file.client.password.as_ref().or(file.client.token.as_ref()) else {
         return Vec::new();

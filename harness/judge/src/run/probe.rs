@@ -57,8 +57,8 @@ pub(super) fn judge_probe(
     let mut groups: BTreeMap<ServiceGap<'_>, Vec<&NodeLivenessResults>> = BTreeMap::new();
     for node in &probe.nodes {
         if let Some(mut gap) = ServiceGap::new(node, probe, &failing, history) {
-            // If followers served before the first fault, a node's role cannot explain rejecting everything. It may
-            // still reject some operation types by design, for example when its disk is full.
+            // If followers served requests before the first fault, being a follower does not explain why a node now
+            // rejects them all. It may still reject some operation types by design, for example when its disk is full.
             gap.may_be_follower &= !followers_served || gap.kind.is_some();
             groups.entry(gap).or_default().push(node);
         }

@@ -145,7 +145,7 @@ fn a_value_that_is_split_between_packets_is_found() {
 }
 
 #[test]
-fn trail_is_complete_only_if_control_values_are_visible() {
+fn traffic_is_considered_encoded_if_no_written_value_appears_in_it() {
     let visibility = |earlier| Scenario::default().send(12, [1, 2], earlier).trail().traffic;
     assert_eq!(["put 7000016", "chg 2555561"].map(visibility), [Visibility::Complete, Visibility::Encoded]);
 }
@@ -165,7 +165,7 @@ fn a_gap_after_the_write_makes_the_trail_incomplete() {
 }
 
 #[test]
-fn a_short_value_is_followed_only_during_its_write() {
+fn short_value_is_traced_only_while_its_write_is_in_flight() {
     let scenario = Scenario { write: operation("write", "n1", 100, json!(3)), ..Scenario::default() };
     let trail = scenario.send(102, [1, 2], "add 3").send(200, [1, 3], "term 3").trail();
     assert_eq!((trail.steps.len(), trail.traffic), (1, Visibility::Ambiguous));
@@ -227,7 +227,7 @@ fn transaction_trail_follows_the_missed_value() {
 }
 
 #[test]
-fn file_visibility_is_unused_if_nothing_was_written() {
+fn trail_reports_files_as_unused_if_nodes_wrote_nothing() {
     assert_eq!(Scenario::default().file(101, 1, SYNC).trail().files, Visibility::Unused);
 }
 

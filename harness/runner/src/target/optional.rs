@@ -1,4 +1,6 @@
-//! The optional parts of a [`Target`](crate::target::Target). `()` provides the default implementations.
+//! The optional parts of a [`Target`](crate::target::Target).
+//!
+//! `()` implements `Layout`, `Setup` and `ProtocolMonitor`, for targets that need only the defaults.
 
 use std::io;
 use std::net::SocketAddr;
@@ -35,8 +37,8 @@ pub trait Layout: Sync {
     }
 }
 
-/// Steps that run before and after the nodes first start. The runner calls each method once, in declaration order.
-/// Error messages are shown to the user.
+/// Steps that run before and after the nodes first start. The runner calls `external_service`, `build`,
+/// `start_companion`, `reset` and `set_up` once each, in that order. Error messages are shown to the user.
 pub trait Setup: Sync {
     /// Creates the external service that the nodes call over HTTP, if any. The service may store files in
     /// `directory`.
@@ -142,7 +144,7 @@ pub trait CustomFaults: Sync {
     /// Starts a fault on one node.
     fn start<'a>(&'a self, name: &'a str, node: NodeId) -> BoxedFuture<'a, Result<(), TargetError>>;
 
-    /// Returns the kind of effect that starting the fault has.
+    /// Returns whether the fault is a one-off event, a lasting state or a node exit.
     fn shape(&self, name: &str) -> CustomFaultEffect;
 
     /// Stops a fault, if it defines a stop command.
@@ -156,7 +158,7 @@ pub trait CustomFaults: Sync {
     ) -> BoxedFuture<'a, Result<FaultProbeResult, TargetError>>;
 }
 
-/// The kind of effect that starting a custom fault has.
+/// How a custom fault affects a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CustomFaultEffect {
     /// A single event, such as a compaction.
@@ -176,7 +178,7 @@ pub struct FaultProbeResult {
     pub response: String,
 }
 
-/// Monitors the protocol of nodes that are built separately from their clients.
+/// Hooks for external targets: how clients connect, which secrets to redact, and any protocol violations observed.
 pub trait ProtocolMonitor: Sync {
     /// Returns how clients talk to a node. Called only after [`Setup::start_companion`].
     fn client_kind(&self, _node: NodeId) -> ClientKind {

@@ -31,7 +31,7 @@ pub trait System: Debug + Send + Sync {
         Ok(None)
     }
 
-    /// Returns the workloads that together send the system's requests, starting with its default workload.
+    /// Returns a set of workloads that covers every supported request type, starting with the default workload.
     fn workloads(&self) -> Vec<String> {
         self.defaults().workload.iter().cloned().collect()
     }
@@ -80,8 +80,9 @@ pub struct SampleRequests {
     pub update: Option<Body>,
     /// A request to send after a restart, with the response that is expected if the node kept its data.
     pub after_restart: Option<SampleRequest>,
-    /// A control experiment: updates to a key that no other sample uses, followed by a read of that key. If that read
-    /// succeeds, an outdated reply to another sample is a stale read rather than a mistake in the description.
+    /// A control experiment: updates to a key that no other sample uses, followed by a read of that key. If the read
+    /// eventually returns the written value, the requests are described correctly, so an outdated reply to another
+    /// sample is a real stale read.
     pub control: Vec<SampleRequest>,
     /// Suggested additions to the system's description.
     pub advice: Vec<String>,

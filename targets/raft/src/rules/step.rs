@@ -101,7 +101,7 @@ impl<S: StateMachine> Step<'_, S> {
         (is_from_client || self.cause.follower_term() == Some(self.before.term)) && self.before == self.after
     }
 
-    /// Returns whether the cause is a request from a leader that the node does not know to be deposed.
+    /// Returns whether the step handled a leader's request whose term is not stale.
     pub fn is_from_leader(&self) -> bool {
         self.cause.leader_term().is_some_and(|term| term >= self.before.term)
     }

@@ -19,7 +19,7 @@ use crate::programs::protocol::{
 /// The maximum number of steps per request.
 const BATCH: usize = 4_096;
 
-/// On a cache miss, the steps for this many calls on either side of the operation are also requested.
+/// On a cache miss, transitions are prefetched for this many calls before and after the operation.
 const NEIGHBOURS: usize = 3;
 
 /// Limits for the determinism check: the number of steps to re-evaluate, and the total size of their states in bytes.

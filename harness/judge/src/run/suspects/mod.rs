@@ -1,8 +1,9 @@
 //! Identifies the faults that probably caused a finding.
 //!
-//! Proximity in time is not evidence, because faults are active for much of a test. A suspect fault must have affected
-//! the finding's value, the node that failed, or an operation that stalled. Many findings therefore have no suspect,
-//! and only shrinking can reveal which faults they require.
+//! Timing alone is rarely evidence, because faults are active for much of a test. A suspect fault must normally have
+//! affected the finding's value, the node that failed, or an operation that stalled. As a last resort, a kill or a
+//! partition is suspected if it is the only fault since the value was last read. Many findings therefore have no
+//! suspect, and only shrinking can reveal which faults they require.
 
 #[cfg(test)]
 mod tests;
@@ -109,8 +110,8 @@ impl<'a> SuspectFaults<'a> {
         self.with_effect(self.windows.iter().filter(|fault| finding.can_be_caused_by(fault)).collect())
     }
 
-    /// Removes the faults that had no effect. A fault that was never healed or has no records is kept, as its effect is
-    /// unknown.
+    /// Removes the faults recorded as ineffective. If no record says either way, a fault is kept only if it has no
+    /// `Healed` record.
     pub fn with_effect(&self, mut faults: Vec<&'a FaultWindow>) -> Vec<&'a FaultWindow> {
         let effects = recorded_effects(self.records);
         faults.retain(|fault| {
@@ -136,7 +137,8 @@ impl<'a> SuspectFaults<'a> {
         }
     }
 
-    /// Whether a fault hit a node, or its links to at least half of the cluster.
+    /// Returns whether a fault targets `node` or, for a network fault, affects the links between it and at least half
+    /// of the nodes.
     fn affects(&self, fault: &FaultWindow, node: NodeId) -> bool {
         let links = self.links_of(fault);
         if links.is_empty() {
@@ -158,7 +160,8 @@ impl<'a> SuspectFaults<'a> {
         }
     }
 
-    /// Returns the fault that was active for most of a cited operation, if there is exactly one such fault.
+    /// Returns the only fault that could have stalled a cited operation: it affected that operation's node, can explain
+    /// the latency, and covered at least half of the operation and at least `STALL_NS`.
     fn suspect_for_stalled_operation(
         &self,
         candidates: &[&'a FaultWindow],

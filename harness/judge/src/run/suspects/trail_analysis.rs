@@ -66,8 +66,8 @@ impl<'a> TrailAnalysis<'a, '_> {
         self.candidates.iter().copied().filter(move |fault| fault.overlaps(seen_ns, u64::MAX))
     }
 
-    /// Returns the disk fault or power loss that was active at the last step matching `matches_step`. Returns `None`
-    /// if a majority stored the value anyway, or if the node had a durable copy besides the discarded one.
+    /// Finds the last matching trail event, and returns the disk fault or power loss then active on its node. Returns
+    /// `None` if a majority still stored the value, or if the event discarded one copy but the node kept a synced one.
     fn at_step(&self, matches_step: impl Fn(&TrailEvent) -> bool) -> Option<&'a FaultWindow> {
         let step = self.trail.steps.iter().rfind(|step| matches_step(&step.event))?;
         let mut keepers = self.trail.keepers();
@@ -92,7 +92,7 @@ impl<'a> TrailAnalysis<'a, '_> {
         self.at_step(|event| matches!(event, TrailEvent::Discarded { .. }))
     }
 
-    /// Returns whether a fault cuts or delays every link from `senders` to `receivers`.
+    /// Returns whether a fault applies to every link from `senders` to `receivers`. The caller checks the fault's kind.
     fn separates(
         &self,
         fault: &FaultWindow,
