@@ -45,12 +45,22 @@ pub fn max_file_bytes() -> u64 {
 /// Fails if the file cannot be read, or has more than [`max_file_bytes`].
 pub fn read_bytes(path: &ConfinedPath) -> Result<Vec<u8>, RecordError> {
     let max_bytes = max_file_bytes();
-    let mut text = Vec::new();
-    let read = path.open().and_then(|file| file.take(max_bytes.saturating_add(1)).read_to_end(&mut text));
-    match read.map_err(RecordError::at(path))? {
-        length if length as u64 > max_bytes => Err(too_large(path)),
-        _ => Ok(text),
-    }
+    let read = || {
+        let file = path.open()?;
+        let length = file.metadata()?.len();
+        if length > max_bytes {
+            return Ok(None);
+        }
+        // Read the expected length in one call. In a deterministic run each call takes virtual time, so the number of calls
+        // must not depend on the file's size.
+        let mut bytes = vec![0; length as usize];
+        let mut limited = file.take(max_bytes.saturating_add(1));
+        let count = limited.read(&mut bytes)?;
+        bytes.truncate(count);
+        limited.read_to_end(&mut bytes)?;
+        Ok((bytes.len() as u64 <= max_bytes).then_some(bytes))
+    };
+    read().map_err(RecordError::at(path))?.ok_or_else(|| too_large(path))
 }
 
 /// Reads a user-specified text file.
