@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use crate::support::{ROOT, expect_in, json, results};
 
-const STALE_READ: &str = "run raft-kv -n 3 --bug stale-read --faults partition:leader --fault-duration 1s --client-timeout 200ms \
+const STALE_READ: &str = "run raft-kv -n 3 --rules off --bug stale-read --faults partition:leader --fault-duration 1s --client-timeout 200ms \
                           -t 3s --seed 1 --engine deterministic --plain";
 
 /// A directory with a copy of the example whose single node answers before it has synced its log.

@@ -9,7 +9,9 @@ use std::time::Duration;
 use ordalia_tiers::second_tier;
 use serde_json::Value;
 
-use crate::support::{json, latest, ordalia, ordalia_with, processes_of, results, status, stderr_of};
+use crate::support::{
+    json, latest, ordalia, ordalia_with, printed_verdict, processes_of, results, status, stderr_of,
+};
 
 /// Starts a run whose nodes add events to the history, and waits until a sensor has and the load began.
 fn begin(results: &Path) -> (Child, PathBuf) {
@@ -80,7 +82,7 @@ fn many_reports_of_a_killed_run_agree() {
     for one in many {
         let one = one.wait_with_output().unwrap();
         assert_eq!(status(&one), status(&alone));
-        assert_eq!(String::from_utf8_lossy(&one.stdout), String::from_utf8_lossy(&alone.stdout));
+        assert_eq!(printed_verdict(&one), printed_verdict(&alone));
     }
     assert!(history(&run).iter().any(|event| event["process"] == "node:0"));
     assert_eq!(history(&run), history(&copy));

@@ -10,8 +10,8 @@ use ordalia_tiers::second_tier;
 use serde_json::Value;
 
 use crate::support::{
-    assert_same_verdict_again, eventually, json, latest, ordalia, ordalia_with, processes_of, results,
-    status, stderr_of,
+    assert_same_verdict_again, eventually, json, latest, ordalia, ordalia_with, printed_verdict,
+    processes_of, results, status, stderr_of,
 };
 
 /// The operations of the load in order: kind, key and value of each invocation.
@@ -31,7 +31,7 @@ fn a_run_stores_all_its_files_and_its_verdict() {
     let args = ["run", "-n", "3", "-t", "4s", "-r", "400", "--seed", "7", "--results", directory, "--json"];
     let output = ordalia_with(&args);
     let run = latest(results.path());
-    let verdict: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let verdict = printed_verdict(&output);
     assert_eq!(verdict, json(&run.join("verdict.json")), "{}", stderr_of(&output));
     assert_eq!(verdict["checkers"]["linearizable"]["valid"], true, "{verdict:#}");
     assert_eq!(status(&output), if verdict["valid"] == true { 0 } else { 2 }, "{verdict:#}");

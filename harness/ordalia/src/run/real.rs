@@ -82,6 +82,10 @@ impl RealTest {
         let target = entry.make(&plan)?;
 
         let mut plan = TestPlan { nodes: Some(nodes), ..plan.with_seed(seed) };
+        // Every command records the default engine alike, unless it overrides the target file's engine.
+        if entry.with_defaults(TestPlan { engine: None, ..given.clone() }).engine.is_none() {
+            plan.engine.take_if(|engine| *engine == Engine::Native);
+        }
         choose_claim(catalog, target.as_ref(), &workload, &mut plan)?;
         let cluster = Cluster::real(target.as_ref(), nodes, entry.nodes(), &plan);
         let generator = Generator { cluster: &cluster, is_sampled: has_sampled_kinds };

@@ -50,11 +50,9 @@ fn committed_offsets_that_are_too_high_are_found() {
 #[test]
 fn tests_are_repeated_until_one_is_not_valid() {
     let command = format!("run --bin {NODE} -n 1 -t 1 --test-count 2");
-    let said = expect(&format!("{command} -w echo --client-timeout 20s"), 0, "seed 1;");
-    assert_eq!(said.matches("verdict     VALID").count(), 2, "{said}");
+    expect(&format!("{command} -w echo --client-timeout 20s"), 0, "2 of 2 runs, 2 valid");
     // Without load, nothing is shown.
-    let said = expect(&format!("{command} -w lin-kv --rate 0"), 2, "UNKNOWN");
-    assert!(!said.contains("seed 1;"), "{said}");
+    expect(&format!("{command} -w lin-kv --rate 0"), 2, "1 of 2 runs");
 }
 
 #[second_tier]

@@ -84,6 +84,13 @@ pub fn stderr_of(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
+/// The verdict that `--json` has printed for one run, without the fields that `verdict.json` lacks.
+pub fn printed_verdict(output: &Output) -> serde_json::Value {
+    let mut printed: serde_json::Map<_, _> = serde_json::from_slice(&output.stdout).unwrap();
+    assert!(printed.remove("directory").is_some() && printed.remove("summary").is_some());
+    printed.into()
+}
+
 /// The newest run in a directory of results.
 pub fn latest(results: &Path) -> PathBuf {
     results.join("latest")
