@@ -38,10 +38,20 @@ pub(crate) fn contains(text: &str, part: &str) -> bool {
     if part.is_empty() { text.trim().is_empty() } else { squeezed(text).contains(&squeezed(part)) }
 }
 
+/// Reduces an HTML error page to its text, because the markup would fill the whole excerpt. Other bodies are unchanged.
+fn without_markup(body: &str) -> String {
+    let start = body.trim_start().get(..5).unwrap_or_default();
+    if !start.eq_ignore_ascii_case("<!doc") && !start.eq_ignore_ascii_case("<html") {
+        return body.to_owned();
+    }
+    let texts = body.split('<').filter_map(|tag| Some(tag.split_once('>')?.1));
+    Vec::from_iter(texts.flat_map(str::split_whitespace)).join(" ")
+}
+
 impl fmt::Display for RawResponse {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.number.filter(|number| number.to_string() != self.text) {
-            Some(status) => f.write_str(&excerpt(&format!("HTTP {status} {}", self.text))),
+            Some(status) => f.write_str(&excerpt(&format!("HTTP {status} {}", without_markup(&self.text)))),
             None => f.write_str(&excerpt(&self.text)),
         }
     }
@@ -213,6 +223,13 @@ mod tests {
             Ok(Outcome::Redirect(leader)) => leader,
             Err(_) => "malformed".to_owned(),
         }
+    }
+
+    #[test]
+    fn html_error_page_is_quoted_without_markup() {
+        let page = "<!DOCTYPE HTML>\n<html>\n  <body><p>Unsupported method ('POST').</p></body></html>";
+        let response = RawResponse { number: Some(501), ..RawResponse::error(page.to_owned()) };
+        assert_eq!(response.to_string(), "HTTP 501 Unsupported method ('POST').");
     }
 
     #[test]

@@ -264,7 +264,9 @@ impl RealTest {
                 timing.recovery_time = self.settings().plan.recovery_time;
             }
         }
-        ControllerLog::append(&run, self.target(), &format!("calibrated: {}", lines(&timing).join(", ")));
+        if verdict.valid != Verdict::Invalid {
+            ControllerLog::append(&run, self.target(), &format!("calibrated: {}", lines(&timing).join(", ")));
+        }
         let nodes = self.settings().schedule.nodes;
         let deaths = info_of(&run)?.deaths;
         let has_crashed = !deaths.is_empty();

@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
+use ordalia_nemesis::FaultPhase;
 use ordalia_store::record::FaultRecord;
 
 use crate::{Recorder, lock};
@@ -34,7 +35,14 @@ impl Journal {
         record.time = self.recorder.record(record.event())?;
         self.recorder.flush()?;
         let seconds = record.time as f64 / 1e9;
-        tracing::info!("fault {} at {seconds:.3} s, {:?}: {}", record.fault, record.phase, record.label);
+        let step = match record.phase {
+            FaultPhase::Start => "injecting",
+            FaultPhase::Started => "injected",
+            FaultPhase::Heal => "healing",
+            FaultPhase::Healed => "finished healing",
+        };
+        let error = record.error.as_ref().map(|error| format!("; error: {error}")).unwrap_or_default();
+        tracing::info!("fault {} at {seconds:.3} s: {step} {}{error}", record.fault, record.label);
 
         let mut line = serde_json::to_vec(&record)?;
         line.push(b'\n');

@@ -58,7 +58,7 @@ impl Recorder {
     /// Fails if the file cannot be written.
     pub fn record(&self, mut event: Event) -> io::Result<u64> {
         if let Some((error, node)) = event.error.as_ref().zip(event.node.as_ref()) {
-            tracing::debug!("{} at {node} has not succeeded: {error}", event.f);
+            tracing::debug!("{} at {node} returned an error: {error}", event.f);
         }
         let mut stream = lock(&self.file);
         event.index = stream.next_index;

@@ -103,8 +103,8 @@ pub async fn run_test(
 
     let log = ControllerLog::open(&directory, Redactor::new(target.inspector().secrets()));
     let log = log.map_err(recording(&directory.root().join(ControllerLog::FILE)))?;
-    let observer = &LoggingObserver(observer);
-    tracing::info!("the test is: {}", info.command);
+    let observer = &LoggingObserver::new(observer);
+    log_header(settings, &info);
 
     // Tell the user where the test runs and what it does not cover.
     observer.directory(directory.root());
@@ -142,7 +142,7 @@ pub async fn run_test(
         }
     };
     if let Err(error) = &outcome {
-        tracing::error!("the test has ended early: {error}");
+        tracing::error!("the test was aborted: {error}");
         test.info.ended_early = Some(error.to_string());
     }
 
@@ -156,6 +156,24 @@ pub async fn run_test(
     outcome?;
     written.and(compacted)?;
     Ok(test.directory)
+}
+
+/// Starts the controller log with what a reader needs in order to interpret it.
+fn log_header(settings: &TestSettings, info: &RunInfo) {
+    tracing::info!(
+        "Ordalia {}, target {}; identical DEBUG lines appear at most every 5 s",
+        info.version,
+        settings.plan.target
+    );
+    // The deterministic engine withholds the command, whose length would affect the run.
+    if !info.command.is_empty() {
+        tracing::info!("command: {}", info.command);
+    }
+    if settings.is_calibration {
+        tracing::info!(
+            "this run is a calibration: it injects its own faults, and ends once it has measured the timing"
+        );
+    }
 }
 
 /// Validates a test and creates its run directory with an initial record, so that a record exists even if

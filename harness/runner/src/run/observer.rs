@@ -1,6 +1,8 @@
 //! Reports the progress of a test.
 
 use std::path::Path;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use ordalia_history::verdict::Verdict;
@@ -84,45 +86,62 @@ pub struct NoopObserver;
 
 impl Observer for NoopObserver {}
 
-/// Forwards all calls to another observer, and also writes phases and notes to the controller log.
-pub(super) struct LoggingObserver<'a>(pub &'a dyn Observer);
+/// Forwards all calls to another observer, and also writes phases, notes and operation counts to the controller log.
+pub(super) struct LoggingObserver<'a> {
+    inner: &'a dyn Observer,
+    /// When the counts are next logged, in seconds since the load phase started.
+    next_counts_s: AtomicU64,
+}
+
+impl<'a> LoggingObserver<'a> {
+    const COUNTS_PERIOD_S: u64 = 5;
+
+    pub(super) fn new(inner: &'a dyn Observer) -> Self {
+        Self { inner, next_counts_s: AtomicU64::new(1) }
+    }
+}
 
 impl Observer for LoggingObserver<'_> {
     fn directory(&self, root: &Path) {
-        self.0.directory(root);
+        self.inner.directory(root);
     }
 
     fn secrets(&self, secrets: Vec<String>) {
-        self.0.secrets(secrets);
+        self.inner.secrets(secrets);
     }
 
     fn phase(&self, name: &str) {
         tracing::info!("phase: {name}");
-        self.0.phase(name);
+        self.inner.phase(name);
     }
 
     fn progress(&self, progress: &Progress) {
-        self.0.progress(progress);
+        let Progress { elapsed, ok, fail, info, .. } = progress;
+        if elapsed.as_secs() >= self.next_counts_s.load(Relaxed) {
+            self.next_counts_s.store(elapsed.as_secs() + Self::COUNTS_PERIOD_S, Relaxed);
+            tracing::info!("operations so far: {ok} ok, {fail} failed, {info} indeterminate");
+        }
+        self.inner.progress(progress);
     }
 
     fn shows_live_check(&self) -> bool {
-        self.0.shows_live_check()
+        self.inner.shows_live_check()
     }
 
     fn note(&self, text: &str) {
         tracing::info!("{text}");
-        self.0.note(text);
+        self.inner.note(text);
     }
 
     fn schedule(&self, schedule: &Schedule) {
-        self.0.schedule(schedule);
+        self.inner.schedule(schedule);
     }
 
     fn tested(&self, name: &str, verdict: Verdict, done: u64, total: u64) {
-        self.0.tested(name, verdict, done, total);
+        self.inner.tested(name, verdict, done, total);
     }
 
     fn commands(&self) -> Option<CommandReceiver> {
-        self.0.commands()
+        self.inner.commands()
     }
 }

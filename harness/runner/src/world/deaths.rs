@@ -111,7 +111,7 @@ impl World<'_> {
         if !lock(&self.deaths.dead).insert(node) || is_explained && !is_crash {
             return;
         }
-        tracing::warn!("{node} has ended by itself: {exit}");
+        tracing::warn!("{node} is down, but not because of a fault: it {exit}");
         let is_early = lock(&self.deaths.recorded).len() < MAX_LOG_TAILS;
         let log_tail = if is_early { self.log_tail(node).await } else { Vec::new() };
         let death = NodeDeath { time: 0, node: node.to_string(), how: exit_reason(exit), log_tail };

@@ -384,7 +384,11 @@ impl<'t> World<'t> {
         self.join_network(node, &mut launch);
         tracing::info!("starting {node}: {}", launch.command_line());
         let (evidence, pipes) = self.placement.start(node, &launch).await?;
-        tracing::info!("{node} has pid {}, and serves clients at {}", evidence.pid, self.addresses[&node]);
+        tracing::info!(
+            "{node} has pid {}, and is expected to listen on {}",
+            evidence.pid,
+            self.addresses[&node]
+        );
         self.deaths.note_start(node);
         self.refresh_port(node);
         lock(&self.status_connections).remove(&node);
@@ -518,13 +522,16 @@ impl<'t> World<'t> {
                 }
                 return Ok(());
             };
-            tracing::debug!("{node} is not ready: {last_seen}");
+            tracing::debug!("{node} is not ready yet: {last_seen}");
             match self.placement.try_exit(node) {
                 Some(exit) if exit.asked => return Ok(()),
                 Some(exit) => return Err(self.not_ready(node, NotReadyReason::Exited(exit)).await),
                 None => {}
             }
             if let Some(limit) = limit.reached(self) {
+                tracing::warn!(
+                    "{node} is still running: check the address that it listens on, or raise `start_timeout`"
+                );
                 let last_seen = last_seen.to_string();
                 return Err(self.not_ready(node, NotReadyReason::TimedOut { limit, last_seen }).await);
             }

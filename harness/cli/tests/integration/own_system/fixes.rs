@@ -63,7 +63,7 @@ fn the_controllers_log_has_the_commands_the_faults_and_the_verdict() {
     let directory = roster();
     let said = expect_in(directory.path(), "run roster.toml --schedule pause.toml -t 2s -v", 0, "VALID");
     let log = fs::read_to_string(latest(&directory.path().join("results")).join("controller.log")).unwrap();
-    for text in ["starting n1: python3 roster.py", "Healed: pause n1", "the verdict is valid"] {
+    for text in ["starting n1: python3 roster.py", "finished healing pause n1", "the verdict is valid"] {
         assert!(log.contains(text) && said.contains(text), "{text} is not in {log}");
     }
 }
