@@ -318,3 +318,18 @@ fn a_replay_rejects_a_plan_that_it_cannot_honour() {
         expect_in(directory.path(), "sim --replay edited.json", 254, expected);
     }
 }
+
+#[second_tier]
+#[test]
+fn client_cuts_are_refused_if_no_node_accepts_tcp_connections() {
+    let directory = results();
+    let target = "start_timeout = '2s'\nclient.protocol = 'maelstrom'\n\
+         [node]\ncount = 1\ncommand = 'sh -c \"echo ready on {listen}; sleep 600\"'\nready = { log = 'ready' }";
+    fs::write(directory.path().join("udp.toml"), target).unwrap();
+    expect_in(
+        directory.path(),
+        "run udp.toml --faults client-cut -t 3s --seed 1",
+        254,
+        "no node accepts any",
+    );
+}

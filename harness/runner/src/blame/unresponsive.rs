@@ -6,11 +6,11 @@ use futures_util::future::join_all;
 use ordalia_node::NodeId;
 use ordalia_store::record::{NodeLog, Retry};
 use tokio::net::TcpStream;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use crate::RunError;
 use crate::placement::first_traceback;
-use crate::world::World;
+use crate::world::{POLL_INTERVAL, World};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -23,6 +23,25 @@ impl World<'_> {
     /// accept queue is full, new connections are neither accepted nor refused.
     async fn listens(&self, node: NodeId) -> bool {
         !matches!(timeout(CONNECT_TIMEOUT, TcpStream::connect(self.addresses[&node])).await, Ok(Err(_)))
+    }
+
+    /// Fails if clients would connect through TCP proxies, but no node accepts TCP connections. Every request would then be
+    /// refused, which would look like an outage.
+    pub(crate) async fn check_client_proxies(&self) -> Result<(), RunError> {
+        if self.client_proxies.is_none() {
+            return Ok(());
+        }
+        // A readiness probe may succeed before the node listens.
+        let wait_for_listener = async {
+            while !join_all(self.for_clients.iter().map(|node| self.listens(*node))).await.contains(&true) {
+                sleep(POLL_INTERVAL).await;
+            }
+        };
+        let why = "client-cut and --capture proxy the clients' TCP connections, but no node accepts any; if the clients use \
+             another transport, list the other faults in the target file's `faults` key";
+        timeout(self.info.timing.start, wait_for_listener)
+            .await
+            .map_err(|_| RunError::Settings(why.to_owned()))
     }
 
     /// Replaces a startup error with [`RunError::Unresponsive`] if any node is listening but its probes hang.

@@ -99,6 +99,7 @@ pub(crate) async fn prepare(world: &mut World<'_>, settings: &TestSettings) -> R
 /// Checks that a newly started cluster meets the scheduled faults' prerequisites.
 pub(crate) async fn check_cluster(world: &World<'_>, schedule: &Schedule) -> Result<(), RunError> {
     let kinds = Vec::from_iter(schedule.faults.iter().map(|timed| timed.fault.kind()));
+    world.check_client_proxies().await?;
     world.network.prepare(&kinds).await.map_err(|why| RunError::Settings(why.to_string()))?;
     match has(schedule, |fault| matches!(fault, Fault::Membership(_))) {
         true => membership::check_members(world).await,

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
-use ordalia_nemesis::FaultPhase;
+use ordalia_history::FaultPhase;
 use ordalia_store::record::FaultRecord;
 
 use crate::{Recorder, lock};
