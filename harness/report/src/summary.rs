@@ -62,7 +62,7 @@ pub(crate) fn text(loaded: &LoadedRun, reporter: &crate::Reporter<'_>, report: &
     lines.extend(recovery(loaded));
     lines.extend(messages(loaded));
     lines.extend(loaded.info.as_ref().and_then(final_leaders));
-    lines.extend(loaded.info.as_ref().and_then(|info| info.reads_aimed).map(targeted_reads));
+    lines.extend(loaded.info.as_ref().and_then(|info| info.targeted_read_count).map(targeted_reads));
     lines.extend(loaded.verdict.as_ref().map(fault_limits).unwrap_or_default());
     lines.extend(loaded.verdict.as_ref().and_then(not_compared));
     lines.extend(loaded.verdict.as_ref().map(checker_notes).unwrap_or_default());

@@ -79,7 +79,7 @@ fn store(parent: &Path, name: &str, settings: &Value, faults: &Value) -> PathBuf
     fs::write(directory.join("run.json"), info.to_string()).unwrap();
     let schedule = json!({"version": 1, "nodes": info["nodes"], "faults": faults});
     fs::write(directory.join("schedule.json"), schedule.to_string()).unwrap();
-    let met = json!({"requirement": "any-operation", "need": "run", "needed": 1, "observed": 1});
+    let met = json!({"requirement": "any-operation", "scope": "run", "needed": 1, "observed": 1});
     let coverage = json!({"valid": true, "workload": "register", "requirements": [met], "is_thin": false, "faults": 0,
         "longest_fault_ns": 0});
     let verdict = json!({"valid": true, "checkers": {"coverage": coverage}});

@@ -203,7 +203,6 @@ pub struct CoverageEntry {
     /// What must be demonstrated.
     pub requirement: Requirement,
     /// Which verdicts depend on the requirement.
-    #[serde(rename = "need")]
     pub scope: RequirementScope,
     /// The number of observations required, at least 1.
     pub needed: u64,

@@ -248,11 +248,11 @@ impl<'a> RunShrinker<'a> {
             trials.reruns.deadline = begun.checked_add(time);
             stop = strategy.blame(&mut trials).err().or(stop);
         }
-        let mut ordinary = None;
+        let mut native = None;
         if self.plan.is_deterministic() && matches!(stop, None | Some(Stop::OutOfTime)) {
             on_progress(Progress::Confirming);
             match trials.confirm(&strategy.smallest.test) {
-                Ok(repeats) => ordinary = Some(repeats),
+                Ok(repeats) => native = Some(repeats),
                 Err(reason) => stop = Some(reason),
             }
         }
@@ -266,7 +266,7 @@ impl<'a> RunShrinker<'a> {
             Some(Stop::Interrupted) => ShrinkStopReason::Interrupted,
             Some(Stop::Broken(failure)) => return Err(failure),
         };
-        let (run, experiment) = self.store(&strategy, ordinary, directory.path())?;
+        let (run, experiment) = self.store(&strategy, native, directory.path())?;
         let before = (&self.original.test).into();
         let after = (&strategy.test).into();
         let faults = self.original.test.faults.iter();
@@ -328,7 +328,7 @@ impl<'a> RunShrinker<'a> {
     fn store(
         &self,
         strategy: &Strategy,
-        ordinary: Option<ReproductionCounts>,
+        native: Option<ReproductionCounts>,
         directory: &Path,
     ) -> Result<(PathBuf, ShrinkExperiment), Error> {
         let Strategy { smallest, test, repeats, controls, .. } = strategy;
@@ -347,7 +347,7 @@ impl<'a> RunShrinker<'a> {
             faults: smallest.test.faults.iter().enumerate().map(control).collect(),
             rotate_leaders: self.plan.rotate_leaders,
             repeats: *repeats,
-            ordinary,
+            native,
             smallest: None,
         };
         let mut root = self.run.root().to_owned();

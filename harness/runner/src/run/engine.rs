@@ -97,7 +97,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         Box::pin(self.test.load_under_faults(world, &mut self.load, view)).await?;
         self.test.has_healed.send_replace(true);
         self.test.note_interrupt();
-        self.test.info.reads_aimed = self.test.info.plan.targeted_reads.then_some(self.load.targeted);
+        self.test.info.targeted_read_count = self.test.info.plan.targeted_reads.then_some(self.load.targeted);
         self.test.info.largest_value_bytes = Some(self.load.largest_value_bytes);
         self.load.audit.end_load();
         lock(&world.followers).freeze();

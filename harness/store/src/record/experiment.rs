@@ -58,7 +58,7 @@ pub struct ShrinkExperiment {
     /// Native reruns of the minimized test, if the other runs used the deterministic engine. These guard
     /// against emulation bugs, which would also reproduce perfectly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub ordinary: Option<ReproductionCounts>,
+    pub native: Option<ReproductionCounts>,
     /// The path to a failing run of the minimized test, relative to the run containing this file. Absent if
     /// they are the same run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -161,7 +161,7 @@ impl fmt::Display for ShrinkExperiment {
                 write!(f, ". Not counted: {} with an unknown verdict or another finding.", many(more, "run"))?
             }
         }
-        match self.ordinary {
+        match self.native {
             None => Ok(()),
             Some(ReproductionCounts { failed: 0, passed: 0, .. }) => {
                 f.write_str(" Under native execution, no run produced a verdict.")
@@ -222,7 +222,7 @@ mod tests {
                 faults,
                 rotate_leaders: false,
                 repeats,
-                ordinary: None,
+                native: None,
                 smallest: None,
             }
         };

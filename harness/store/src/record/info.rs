@@ -176,7 +176,7 @@ pub struct RunInfo {
     pub final_leaders: Vec<NodeId>,
     /// The number of targeted reads, for real runs that enable them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub reads_aimed: Option<u64>,
+    pub targeted_read_count: Option<u64>,
     /// The length of the longest string in a write that was acknowledged during the load phase, in bytes. Only real runs
     /// measure it.
     #[serde(default, skip_serializing_if = "Option::is_none")]

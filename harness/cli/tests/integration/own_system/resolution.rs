@@ -243,7 +243,7 @@ fn recorded_test(run: &Path) -> Value {
     }
     let verdict = support::json(&run.join("verdict.json"));
     let entries = verdict["checkers"]["coverage"]["requirements"].as_array().unwrap();
-    let requirements = Vec::from_iter(entries.iter().map(|entry| [&entry["requirement"], &entry["need"]]));
+    let requirements = Vec::from_iter(entries.iter().map(|entry| [&entry["requirement"], &entry["scope"]]));
     json!({"plan": plan, "schedule": support::json(&run.join("schedule.json")), "requirements": requirements})
 }
 
