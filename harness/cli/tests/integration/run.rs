@@ -54,7 +54,7 @@ fn a_run_stores_all_its_files_and_its_verdict() {
 
     assert_same_verdict_again(&run);
     let again = ordalia_with(&["results", "report", run.to_str().unwrap(), "--json"]);
-    assert_eq!(serde_json::from_slice::<Value>(&again.stdout).unwrap(), verdict);
+    assert_eq!(printed_verdict(&again), verdict);
     let checked = ordalia_with(&["check", run.join("history.jsonl").to_str().unwrap()]);
     assert_eq!(status(&checked), 0, "{}", String::from_utf8_lossy(&checked.stdout));
 }
