@@ -31,4 +31,8 @@ pub trait JobExecutor: Sync {
     /// # Errors
     /// Fails if the directory is outside the results directory or cannot be written.
     fn abandon(&self, directory: &str) -> Result<(), BoxError>;
+
+    /// Returns the result of an abandoned run if what it recorded already shows a violation. Repeating such a job could hide
+    /// an intermittent bug.
+    fn recover_violation(&self, cell: &Cell, seed: u64, directory: &str) -> Option<JobResult>;
 }

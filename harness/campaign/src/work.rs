@@ -114,7 +114,7 @@ struct Queue<'a> {
 
 impl CampaignRunner<'_> {
     /// Runs the unfinished jobs in order, simulated before real. Jobs that an earlier process started but did
-    /// not complete are marked as abandoned and rerun.
+    /// not complete are marked as abandoned, and are rerun unless they show a violation.
     ///
     /// # Errors
     /// Fails if the journal cannot be written, or if threads cannot be started. The content of the journal
@@ -130,10 +130,11 @@ impl CampaignRunner<'_> {
         limits: Limits,
     ) -> Result<CampaignOutcome, CampaignError> {
         let mut journal = journal;
-        self.mark_abandoned(&mut journal, journal_state)?;
+        let recovered = self.mark_abandoned(&mut journal, journal_state)?;
         let journal = Mutex::new(journal);
 
-        let done_before = self.done_before(journal_state);
+        let mut done_before = self.done_before(journal_state);
+        done_before.extend(recovered);
         let mut waiting = Vec::from_iter(jobs.iter().filter_map(|job| self.first_undone(*job, &done_before)));
         waiting.sort_by_key(|job| !self.cell(*job).plan.is_simulated());
         let left: Vec<&Cell> = waiting.iter().map(|job| self.cell(*job)).collect();
@@ -189,12 +190,13 @@ impl CampaignRunner<'_> {
         self.executor.execute(cell, job, &recording)
     }
 
-    /// Marks the jobs that were running when an earlier process died.
+    /// Marks the jobs that were running when an earlier process died. Returns the results of those that show a violation.
     fn mark_abandoned(
         &self,
         journal: &mut Journal,
         journal_state: &JournalState,
-    ) -> Result<(), CampaignError> {
+    ) -> Result<BTreeMap<Job, JobResult>, CampaignError> {
+        let mut recovered = BTreeMap::new();
         for ((cell, seed), directory) in &journal_state.begun {
             if let Some(directory) = directory {
                 let marked = self.executor.abandon(directory);
@@ -202,12 +204,24 @@ impl CampaignRunner<'_> {
                     directory: directory.clone(),
                     why: why.to_string(),
                 })?;
+                if let Some(position) = self.plan.cells.iter().position(|planned| planned.name == *cell)
+                    && let Some(result) =
+                        self.executor.recover_violation(&self.plan.cells[position], *seed, directory)
+                {
+                    journal.add(&JournalEntry::Done {
+                        cell: cell.clone(),
+                        seed: *seed,
+                        result: Box::new(result.clone()),
+                    })?;
+                    recovered.insert(Job { cell: position, seed: *seed }, result);
+                    continue;
+                }
             }
             let line =
                 JournalEntry::Abandoned { cell: cell.clone(), seed: *seed, directory: directory.clone() };
             journal.add(&line)?;
         }
-        Ok(())
+        Ok(recovered)
     }
 
     /// The results of earlier processes, by the jobs of this plan.

@@ -55,6 +55,8 @@ struct FakeExecutor {
     interrupt_at: Option<Job>,
     stop: AtomicBool,
     panics_at: Option<u64>,
+    /// The seed whose abandoned run shows a violation.
+    recovers: Option<u64>,
     invalid: Option<(usize, u64)>,
 }
 
@@ -91,6 +93,11 @@ impl JobExecutor for FakeExecutor {
     fn abandon(&self, directory: &str) -> Result<(), BoxError> {
         self.abandoned.lock().unwrap().push(directory.to_owned());
         Ok(())
+    }
+
+    fn recover_violation(&self, _: &Cell, seed: u64, _: &str) -> Option<JobResult> {
+        let result = JobResult::failed("why".to_owned(), None, String::new(), 1);
+        (self.recovers == Some(seed)).then_some(JobResult { verdict: Verdict::Invalid, ..result })
     }
 }
 
@@ -186,6 +193,26 @@ fn a_panic_ends_the_campaign_without_a_verdict() {
     let directory = tempfile::tempdir().unwrap();
     let fake = FakeExecutor { panics_at: Some(7), ..FakeExecutor::default() };
     run_campaign(&fake, &plan(), &directory.path().join("j"), limits(2, FailFast::Never));
+}
+
+#[test]
+fn a_violation_in_an_abandoned_run_survives_resuming() {
+    let directory = tempfile::tempdir().unwrap();
+    let journal = directory.path().join("j");
+    let dying = FakeExecutor { panics_at: Some(7), ..FakeExecutor::default() };
+    assert!(
+        ordalia_campaign::pool::catch_panic(|| run_campaign(
+            &dying,
+            &plan(),
+            &journal,
+            limits(1, FailFast::Never)
+        ))
+        .is_err()
+    );
+
+    let resuming = FakeExecutor { recovers: Some(7), ..FakeExecutor::default() };
+    let outcome = run_campaign(&resuming, &plan(), &journal, limits(1, FailFast::Never));
+    assert_eq!(outcome.done.values().filter(|result| result.verdict == Verdict::Invalid).count(), 1);
 }
 
 #[test]

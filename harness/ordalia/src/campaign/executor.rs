@@ -22,7 +22,7 @@ use tokio::sync::watch;
 use super::Campaign;
 use crate::Error;
 use crate::calibration::with_timing;
-use crate::run::{RealTest, SimTest, SimTests, keep, shrink};
+use crate::run::{RealTest, SimTest, SimTests, info_of, keep, shrink};
 
 /// How many simulated runs of one cell are stored. For the others, the summary has the verdict, reason and command.
 pub(super) const KEPT_PER_CELL: u32 = 20;
@@ -236,28 +236,26 @@ impl<'a> LocalExecutor<'a> {
         self.timings.into_inner().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Runs a test with real processes. The result is `None` if it was interrupted.
+    /// Runs a test with real processes. The result is `None` if it was interrupted before it showed a violation.
     fn run_real(
         &self,
         cell: &Cell,
         seed: u64,
         on_directory: OnDirectory<'_>,
     ) -> Result<Option<TestResult>, Error> {
-        let calibrated = self.calibrated_test(cell, seed);
-        if *self.interrupted.borrow() {
-            return Ok(None);
-        }
-        let test = match calibrated {
+        let test = match self.calibrated_test(cell, seed) {
             Err(Error::Calibration(invalid)) => {
                 on_directory(&invalid.run);
                 let directory = RunDirectory::open(&invalid.run)?.locked()?;
                 return self.store_real(&directory, invalid.verdict, invalid.command).map(Some);
             }
+            _ if *self.interrupted.borrow() => return Ok(None),
             calibrated => calibrated?,
         };
         let reproduce = test.settings().command.clone();
         let ran = test.run(&DirectoryObserver { on_directory }, &self.interrupted);
-        if *self.interrupted.borrow() {
+        let is_invalid = ran.as_ref().is_ok_and(|(_, verdict)| verdict.valid == Verdict::Invalid);
+        if *self.interrupted.borrow() && !is_invalid {
             return Ok(None);
         }
         let (directory, verdict) = ran?;
@@ -317,6 +315,23 @@ impl ordalia_campaign::JobExecutor for LocalExecutor<'_> {
             }
         };
         command.ok().flatten().unwrap_or_default()
+    }
+
+    fn recover_violation(&self, cell: &Cell, seed: u64, directory: &str) -> Option<JobResult> {
+        // A simulated test has the same verdict when it is repeated.
+        if cell.plan.is_simulated() {
+            return None;
+        }
+        // A run that cannot be read or judged shows nothing, so its job is repeated.
+        let run = RunDirectory::open(&inside(&self.directory, directory).ok()?).ok()?;
+        let run = Some(run).filter(RunDirectory::was_made_here)?.locked().ok()?;
+        let verdict = self.real_test(&self.plan(cell, seed)).ok()?.judge(&run).ok()?;
+        if verdict.valid != Verdict::Invalid {
+            return None;
+        }
+        let reproduce = info_of(&run).ok()?.command;
+        self.campaign.catalog.render(&run).ok()?;
+        Some(self.job_result(cell, self.store_real(&run, verdict, reproduce).ok()?, 0))
     }
 
     fn abandon(&self, directory: &str) -> Result<(), BoxError> {

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use ordalia_checker::Verdict;
 use ordalia_nemesis::Schedule;
 use ordalia_runner::Observer;
 use ordalia_store::plan::TestPlan;
@@ -24,15 +25,15 @@ impl ComparisonRequest<'_> {
         schedule: &Path,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<RunDirectory, Error> {
+    ) -> Result<(RunDirectory, Verdict), Error> {
         let schedule = Some(schedule.to_owned());
         let plan = TestPlan { schedule, faults: None, ..side.plan(&conditions.plan).with_seed(seed) };
         let test = RealTest::new(self.catalog, &plan, self.results)?;
-        let (directory, _) = test.run(observer, interrupted)?;
+        let (directory, verdict) = test.run(observer, interrupted)?;
         observer.phase("writing the report");
         self.catalog.render(&directory)?;
         // It is not locked any more: each lock is an open file, and there may be many runs.
-        Ok(RunDirectory::open(directory.root())?)
+        Ok((RunDirectory::open(directory.root())?, verdict.valid))
     }
 
     /// A short run of each side without faults, so that caches are warm before the first run that counts.

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use ordalia_campaign::{Checkpoint, pool};
+use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_runner::Observer;
 use ordalia_store::metrics::comparison::{ComparisonInput, MetricUnit, compare};
@@ -181,7 +182,8 @@ impl ComparisonRequest<'_> {
         Ok(())
     }
 
-    /// Runs each side with one seed, and returns the runs in the order of the sides. `None` if a run was interrupted.
+    /// Runs each side with one seed, and returns the runs in the order of the sides. `None` if a run was interrupted,
+    /// unless a side is invalid: that result must be kept, so the remaining sides get runs that end immediately.
     fn run_seed(
         &self,
         step: &Step,
@@ -202,6 +204,7 @@ impl ComparisonRequest<'_> {
         let position = seed - self.plan.seeds.get(0).unwrap_or_default();
         let first_side = (position % sides.len() as u64) as usize;
         let mut runs = Vec::new();
+        let mut has_violation = false;
         for side in sides[first_side..].iter().chain(&sides[..first_side]) {
             observer.note(&format!(
                 "seed {seed} ({} of {}), {}",
@@ -214,10 +217,13 @@ impl ComparisonRequest<'_> {
                     self.store(&self.simulated_test(side, &sides[0], conditions, seed, &schedule)?)?
                 }
                 Engine::Native | Engine::Deterministic => {
-                    self.real(side, conditions, seed, &schedule_file, observer, interrupted)?
+                    let (run, verdict) =
+                        self.real(side, conditions, seed, &schedule_file, observer, interrupted)?;
+                    has_violation |= verdict == Verdict::Invalid;
+                    run
                 }
             });
-            if *interrupted.borrow() {
+            if *interrupted.borrow() && !has_violation {
                 return Ok(None);
             }
         }

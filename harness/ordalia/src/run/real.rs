@@ -337,7 +337,7 @@ impl RealTest {
         Ok((directory, verdict))
     }
 
-    pub(super) fn judge(&self, directory: &RunDirectory) -> Result<RunVerdict, Error> {
+    pub(crate) fn judge(&self, directory: &RunDirectory) -> Result<RunVerdict, Error> {
         let plan = &self.settings.plan;
         let criteria = self.workload.criteria(plan.claim.as_deref(), &self.target.info().settings.options);
         judge_run(directory, &criteria, &plan.budget()).map_err(|error| self.without_secrets(error))
