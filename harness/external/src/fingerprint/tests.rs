@@ -152,3 +152,16 @@ fn includes_program_inside_its_data_directory() {
     Project::new("node = { count = 1, command = 'python3 server.py {listen}', data = '.' }", &[])
         .assert_includes(&["server.py"], &[]);
 }
+
+#[test]
+fn paths_with_unusual_characters_are_followed() {
+    for (command, script) in
+        [("python3 app@v2/server.py", "app@v2/server.py"), ("sh start.sh", "my app/server.py")]
+    {
+        let files = [("start.sh", "exec python3 \"my app/server.py\""), (script, "old")];
+        let project = Project::new(&format!("node.command = '{command}'"), &files);
+        let before = project.fingerprint();
+        project.write(script, "new");
+        assert_ne!(project.fingerprint(), before, "{script}");
+    }
+}

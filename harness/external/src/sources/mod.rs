@@ -40,6 +40,10 @@ const MAX_TEXT_BYTES: usize = 1 << 20;
 /// Splits text into every token that could be a path or a module name.
 pub(crate) fn words(text: &str) -> BTreeSet<&str> {
     let words = text.split(|c: char| !c.is_alphanumeric() && !"_-+./".contains(c));
+    // A path may also contain other characters, and even spaces if it is quoted.
+    let unquoted = text.split(|c: char| c.is_whitespace() || "\"'`();|&<>=".contains(c));
+    let quoted = text.split(['"', '\'', '\n']);
+    let words = words.chain(unquoted.chain(quoted).filter(|word| word.contains(['/', '.'])));
     words.filter(|word| word.len() < 256 && word.contains(char::is_alphanumeric)).collect()
 }
 
