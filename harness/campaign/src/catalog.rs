@@ -4,7 +4,8 @@ use ordalia_store::plan::{PlanError, TestPlan};
 
 /// The available targets, workloads and faults.
 pub trait PlanCatalog {
-    /// Returns the defaults of a plan's target with its options, including the workload. All settings are unspecified if the
+    /// Returns the defaults of a plan's target with its options, including the workload and, if it cannot be simulated,
+    /// the engine. All settings are unspecified if the
     /// target does not exist.
     fn defaults(&self, plan: &TestPlan) -> TestPlan;
 

@@ -117,7 +117,7 @@ pub use {
 /// Test settings as typed values, for use with [`Test::plan`].
 pub mod plan {
     pub use ordalia_store::plan::{
-        Concurrency, FailoverExpectation, PlanError, PreloadSize, Rate, Seeds, TestPlan, ValueError,
+        Concurrency, Engine, FailoverExpectation, PlanError, PreloadSize, Rate, Seeds, TestPlan, ValueError,
         ValueSize,
     };
 }

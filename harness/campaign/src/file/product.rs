@@ -67,7 +67,7 @@ fn make(
     // A default gives way to a setting of the cell that excludes it.
     merged.retain(|default, _| !given.keys().any(|key| conflict(*key, *default)));
     merged.extend(given.clone());
-    let mut plan = TestPlan { engine: Some(Engine::Sim), ..TestPlan::default() };
+    let mut plan = TestPlan::default();
     let mut expect = None;
     for choice in merged.values() {
         choice.value.clone().apply(&mut plan, &mut expect);
@@ -87,8 +87,9 @@ fn make(
     if plan.seeds.is_empty() {
         return Err(missing("seeds", "seeds = \"0..20\""));
     }
-    // The name of a cell has its workload, and a budget is divided by the time limits. Other defaults apply when a test runs.
+    // The name of a cell has its engine and workload, and a budget is divided by the time limits. Other defaults apply when a test runs.
     let of_target = reader.catalog.defaults(&plan);
+    plan.engine = plan.engine.or(of_target.engine).or(Some(Engine::Sim));
     plan.workload = plan.workload.or(of_target.workload);
     plan.time_limit = plan.time_limit.or(of_target.time_limit);
     // The default length of a real test depends on its system's timing, which is not known yet.

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use ordalia::plan::Engine;
 use ordalia_tiers::second_tier;
 
 use crate::support::{command_in, expect_in, json, latest, results};
@@ -24,6 +25,27 @@ fn run_uses_the_simulator_if_that_is_the_engine() {
     expect_in(directory.path(), &format!("run {SHORT} --engine sim"), 0, "VALID");
     let info = json(&latest(&directory.path().join("results")).join("run.json"));
     assert_eq!(info["plan"]["engine"], "sim");
+}
+
+#[test]
+fn the_largest_seed_is_rejected() {
+    expect_in(results().path(), &format!("run --seed {}", u64::MAX), 254, "--seed");
+}
+
+#[test]
+fn a_campaign_defaults_to_the_engine_of_an_external_target() {
+    let directory = results();
+    let here = directory.path();
+    fs::write(here.join("all.toml"), "[matrix]\ntarget = 'kv.toml'\nseeds = 1").unwrap();
+    for (defaults, expected) in [("", Engine::Native), ("engine = 'deterministic'", Engine::Deterministic)] {
+        let target = format!(
+            "node.command = 'true {{listen}}'\nclient.protocol = 'maelstrom'\n[defaults]\n{defaults}"
+        );
+        fs::write(here.join("kv.toml"), target).unwrap();
+        let (plan, _) =
+            ordalia::campaign::read(&ordalia_cli::catalog::catalog(), &here.join("all.toml")).unwrap();
+        assert_eq!(plan.cells[0].plan.engine(), expected);
+    }
 }
 
 #[test]

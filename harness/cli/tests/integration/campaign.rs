@@ -255,7 +255,7 @@ fn errors_in_the_file_are_reported_with_line_and_suggestion() {
     refused(&format!("{good}target = \"raft-kv\"\nseed = 1"), &["toml:4", "did you mean \"seeds\"?"]);
     let versions = format!("{good}target = \"raft-kv\"\nworkload = \"versions\"");
     refused(&versions, &["toml:4", "raft-kv does not support"]);
-    let simulated = format!("{good}target = \"zookeeper\"");
+    let simulated = format!("{good}target = \"zookeeper\"\nengine = \"sim\"");
     refused(&simulated, &["toml:3", "only runs as real processes"]);
     let unsupported = format!("{good}target = \"echo\"\nengine = \"native\"\nfaults = \"disk\"");
     refused(&unsupported, &["toml:5", "disk faults are not supported"]);

@@ -30,6 +30,11 @@ struct Validator<'a> {
 pub(super) fn all(file: &mut TargetFile, root: &DeTable<'_>) -> Result<(), LocatedError> {
     if let Some(defaults) = root.get("defaults") {
         file.defaults.0.check_conflicts().map_err(|error| (defaults.span().start, error.why))?;
+        if file.defaults.0.is_simulated() {
+            let why =
+                "engine: expected native or deterministic, because the simulator cannot run a target file";
+            return Err((defaults.span().start, why.to_owned()));
+        }
     }
 
     let mut entries = Vec::new();

@@ -7,12 +7,18 @@ use ordalia_store::plan::{Engine, PlanError, TestPlan};
 
 use crate::Catalog;
 use crate::Error;
+use crate::catalog::RunnableTarget;
 use crate::run::{RealTest, SimTests};
 
 impl ordalia_campaign::PlanCatalog for Catalog {
     fn defaults(&self, plan: &TestPlan) -> TestPlan {
         let Ok(entry) = self.startable_with(&plan.target, &plan.options) else { return TestPlan::default() };
-        entry.with_defaults(TestPlan { workload: Some(entry.workload().to_owned()), ..TestPlan::default() })
+        let mut defaults = entry
+            .with_defaults(TestPlan { workload: Some(entry.workload().to_owned()), ..TestPlan::default() });
+        if !matches!(entry, RunnableTarget::Own(_)) {
+            defaults.engine = Some(defaults.engine());
+        }
+        defaults
     }
 
     fn check(&self, plan: &TestPlan) -> Result<(), PlanError> {
