@@ -18,7 +18,7 @@ pub struct CommonArgs {
     #[command(flatten)]
     pub test: TestArgs,
     /// Seed for all random choices. With --budget, and in a search, later tests use the following seeds [default: random]
-    #[arg(long, help_heading = "Test")]
+    #[arg(long, value_parser = clap::value_parser!(u64).range(..u64::MAX - 1), help_heading = "Test")]
     pub seed: Option<u64>,
     /// Print the test plan without running anything
     #[arg(long, conflicts_with = "json", help_heading = "Test")]
@@ -28,13 +28,13 @@ pub struct CommonArgs {
     pub seeds: Option<Range<u64>>,
     #[command(flatten)]
     pub batch: BatchArgs,
-    /// Continue after a violation instead of stopping
+    /// Complete each test, and run the remaining seeds, even after a violation
     #[arg(long, conflicts_with = "fail-fast", help_heading = "Failures")]
     pub no_fail_fast: bool,
     /// Shrink the first failing test. A batch of simulated tests always does this
     #[arg(long, conflicts_with_all = ["shard", "on"], help_heading = "Failures")]
     pub shrink: bool,
-    /// Time limit for shrinking
+    /// Time limit for shrinking. Confirming the result with real processes takes a few more tests
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = span::parse, help_heading = "Failures")]
     pub shrink_time: Duration,
     #[command(flatten)]
@@ -65,10 +65,7 @@ impl CommonArgs {
         if !has_budget && self.batch.junit.is_none() && self.batch.is_local() {
             return Ok(None);
         }
-        if first >= u64::MAX - 1 {
-            return Err(Error::usage(format!("--seed: expected less than {} in a batch", u64::MAX - 1)));
-        }
-        Ok(Some(if has_budget { first..u64::MAX } else { first..first + 1 }))
+        Ok(Some(if has_budget { first..u64::MAX } else { first..first.saturating_add(1) }))
     }
 }
 

@@ -130,7 +130,7 @@ pub fn parser(catalog: &Catalog, target: Option<&TargetDeclaration>) -> Result<c
     parser = parser.mut_subcommand("search", super::search::with_randomized_defaults);
     let jobs = "Number of seeds to run in parallel [default: 1, or the number of CPUs in the simulator]";
     parser = parser.mut_subcommand("compare", |command| command.mut_arg("jobs", |flag| flag.help(jobs)));
-    let fail_fast = "Stop shortly after the first violation [default]";
+    let fail_fast = "Stop shortly after the first violation, and skip the remaining seeds [default]";
     parser = parser.mut_subcommand("run", |command| {
         command
             .mut_arg("fail-fast", |flag| flag.help(fail_fast))

@@ -65,9 +65,10 @@ pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
     let interrupted = interrupt::flag("stopping the tests")?;
     let search = search.calibrated(&CalibrationPrinter, &interrupted)?;
     note!(
-        "searching {} for {}, up to {} at a time",
+        "searching {} for {}{}, up to {} at a time",
         plan.target_words(),
         span::text(budget),
+        if search.seeds.is_some() { format!(" or {}", many(count, "seed")) } else { String::new() },
         many(search.jobs(), "test")
     );
     if let Some(note) = search.first.note() {

@@ -297,7 +297,7 @@ impl RealTest {
             {
                 resume_unwind(Box::new(message.clone()));
             }
-            return recorded;
+            return recorded.inspect(ControllerLog::echo_stored);
         }
         let test = async || run_test(target, workload, &self.settings, observer, interrupted.clone()).await;
         let directory = block_on(target, test)?.map_err(as_usage)?;

@@ -99,7 +99,7 @@ impl SearchSummary {
         }
         if self.finding.is_none() {
             for what in &self.coverage.unmet {
-                case.add_problem(Verdict::Unknown, "not tested", what);
+                case.add_problem(Verdict::Unknown, "unmet requirement", what);
             }
         }
         case

@@ -43,6 +43,15 @@ impl ControllerLog {
         IS_ECHOED.store(true, Relaxed);
     }
 
+    /// Echoes the stored log of a run that another process has recorded, if echoing is enabled.
+    pub fn echo_stored(run: &RunDirectory) {
+        if IS_ECHOED.load(Relaxed)
+            && let Ok(mut file) = run.file(Self::FILE).open()
+        {
+            let _ = io::copy(&mut file, &mut io::stderr());
+        }
+    }
+
     /// Appends a message to a finished run's log. Errors are ignored, because no verdict depends on the log.
     pub fn append(run: &RunDirectory, target: &dyn Target, text: &str) {
         if let Ok(_log) = Self::open(run, Redactor::new(target.inspector().secrets())) {

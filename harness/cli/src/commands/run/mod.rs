@@ -39,7 +39,8 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     if !is_exact_replay || common.no_fail_fast {
         plan.fail_fast = !common.no_fail_fast;
     }
-    let batch_seeds = common.batch_seeds(plan.seeds.get(0).expect("a seed was chosen above"))?;
+    let seed = plan.seeds.get(0).ok_or_else(|| Error::usage("the stored run's seed is out of range"))?;
+    let batch_seeds = common.batch_seeds(seed)?;
     if let Some(seeds) = &batch_seeds {
         plan = plan.with_seed(seeds.start);
     }
@@ -47,7 +48,7 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     // Creating the first test checks the plan, so wrong usage is reported before anything is started.
     let mut first = RealTest::new(catalog, &plan, crate::storage::local(&common.output.results))?;
     if common.dry_run {
-        return print_dry_run(catalog, first);
+        return print_dry_run(catalog, first, batch_seeds.is_some());
     }
     consent::ask_about_hazards(&mut first, args.processes.yes)?;
     match batch_seeds {
@@ -159,8 +160,8 @@ fn stop(
     Ok(None)
 }
 
-/// Prints what the test would do, without running it.
-fn print_dry_run(catalog: &Catalog, mut test: RealTest) -> Outcome {
+/// Prints what the test would do, without running it. Of a batch, this is the first test.
+fn print_dry_run(catalog: &Catalog, mut test: RealTest, is_batch: bool) -> Outcome {
     let mut calibration = None;
     if test.needs_calibration(catalog) {
         if let Some(calibrated) = test.with_cached_timing(catalog)? {
@@ -175,7 +176,9 @@ fn print_dry_run(catalog: &Catalog, mut test: RealTest) -> Outcome {
     }
     print_sections(&test, calibration.as_ref(), vec![requirements(&test.requirements())])?;
     let mut out = stdout();
-    if calibration.is_some() {
+    if is_batch {
+        writeln!(out, "Nothing was done. To run this test and the other seeds, omit --dry-run")?;
+    } else if calibration.is_some() {
         // The full command would fix the timeouts that the calibration is meant to choose.
         writeln!(out, "Nothing was done. To run the test, omit --dry-run")?;
     } else {
