@@ -5,6 +5,8 @@
 use std::fs;
 use std::path::Path;
 
+use ordalia::TestPlan;
+use ordalia::catalog::PlantedBug;
 use ordalia_tiers::{nightly, second_tier};
 
 use crate::support::{ROOT, expect_in, json, results};
@@ -43,7 +45,18 @@ fn run(command: &str, expected: i32) -> String {
 fn each_target_is_valid_and_a_planted_bug_is_found() {
     for (target, bug) in TARGETS {
         run(&format!("sim {target} --seeds 0..4 -t 8s"), 0);
-        run(&format!("sim {target} --bug {bug} --seeds 0..1000 -t 8s --fail-fast --shrink-time 1ms"), 1);
+        // Some bugs need an option or a workload.
+        let planted =
+            PlantedBug::all(&ordalia_cli::catalog::catalog(), Some(target), &[bug.to_string()]).unwrap();
+        let plan = planted[0].plan(&TestPlan::default());
+        let workload = plan.workload.as_ref().map(|name| format!("-w {name}")).unwrap_or_default();
+        run(
+            &format!(
+                "sim {} {workload} --seeds 0..1000 -t 8s --fail-fast --shrink-time 1ms",
+                plan.target_words()
+            ),
+            1,
+        );
     }
 }
 

@@ -20,7 +20,9 @@ fn a_restart_waits_until_an_outage_is_a_violation() {
     }
     let command = "run shelf.toml -w register --flaw stuck-after-pause --schedule faults.json --liveness 2s -t 5s \
                    -r 50 -c 1";
-    expect_in(directory.path(), command, 1, "no write was served in the");
+    expect_in(directory.path(), command, 1, "liveness (invalid)");
+    let verdict = fs::read_to_string(directory.path().join("results/latest/verdict.json")).unwrap();
+    assert!(verdict.contains("no write was served in the"), "{verdict}");
 }
 
 #[needs("python3")]
