@@ -111,7 +111,9 @@ fn needle_of(write: &Operation, value: &Value, info: &RunInfo) -> Option<Needle>
 pub(super) fn sample_values(history: &dyn OperationSource, info: &RunInfo) -> Vec<Needle> {
     let mut sample = VecDeque::new();
     history.each_of_clients(&mut |operation| {
-        if let Some(key_value) = written(operation).last().filter(|_| operation.outcome == Outcome::Ok) {
+        if operation.outcome == Outcome::Ok
+            && let Some(key_value) = written(operation).last()
+        {
             sample.extend(needle_of(operation, key_value.value, info).filter(Needle::is_distinctive));
             if sample.len() > CONTROLS {
                 sample.remove(CONTROLS / 2);

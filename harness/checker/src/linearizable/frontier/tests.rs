@@ -160,7 +160,7 @@ fn a_pass_that_goes_back_still_decides_correctly() {
     for round in 0..60 {
         let mut object_history = history(&mut rng, 4 + round % 7, 400, 0);
         let is_read = |call: &Call<RegisterOp>| matches!(call.op, RegisterOp::Read(_));
-        let late = object_history.calls.iter().rposition(is_read).filter(|_| round % 2 == 1);
+        let late = if round % 2 == 1 { object_history.calls.iter().rposition(is_read) } else { None };
         if let Some(late) = late {
             object_history.calls[late].op = RegisterOp::Read(ValueId::new(9));
         }

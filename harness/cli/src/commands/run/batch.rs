@@ -38,11 +38,15 @@ pub(super) fn run(catalog: &Catalog, args: &RunArgs, first: &RealTest, seeds: Ra
     let worst = findings.find(|finding| finding.verdict == summary.verdict);
     let worst_run = worst.and_then(|finding| finding.first.directory.as_ref());
     let worst_run = worst_run.and_then(|run| RunDirectory::open(&outputs.results.join(run)).ok());
-    if let Some(run) = worst_run.as_ref().filter(|_| !outputs.json) {
+    if !outputs.json
+        && let Some(run) = &worst_run
+    {
         writeln!(stdout(), "{}", wrapped(&catalog.reporter(run).render_with_summary(run)?))?;
     }
     campaign::print_summary(&directory, &summary, outputs.json)?;
-    if let Some(run) = worst_run.filter(|_| summary.verdict == Verdict::Invalid) {
+    if summary.verdict == Verdict::Invalid
+        && let Some(run) = worst_run
+    {
         shrink::follow_finding(catalog, &run, common, &args.processes)?;
     }
     Ok(Some(summary.verdict))

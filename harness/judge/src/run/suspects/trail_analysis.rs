@@ -132,7 +132,7 @@ impl<'a> TrailAnalysis<'a, '_> {
                 .retain(|node| !holders.contains(node) && self.separates(fault, &holders, &[*node].into()));
             fault.overlaps(since_ns, completed_ns) && 2 * outside.len() >= usize::from(self.faults.nodes)
         });
-        confining.filter(|_| followed.write.outcome == Outcome::Ok)
+        if followed.write.outcome == Outcome::Ok { confining } else { None }
     }
 
     /// Returns the fault that isolated the reader's node when the write completed, if the value had not reached that
