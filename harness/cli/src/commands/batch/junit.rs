@@ -18,15 +18,20 @@ pub fn render(cases: Vec<TestCase>) -> anyhow::Result<String> {
             Verdict::Unknown => TestCaseStatus::non_success(NonSuccessKind::Error),
             Verdict::Invalid => TestCaseStatus::non_success(NonSuccessKind::Failure),
         };
-        status.set_message(case.message).set_description(case.details);
+        status.set_message(legal(&case.message)).set_description(legal(&case.details));
 
-        let mut written = quick_junit::TestCase::new(case.name, status);
+        let mut written = quick_junit::TestCase::new(legal(&case.name), status);
         written.set_classname(SUITE).set_time(Duration::try_from_secs_f64(case.seconds).unwrap_or_default());
         suite.add_test_case(written);
     }
     let mut report = Report::new(SUITE);
     report.add_test_suite(suite);
     Ok(report.to_string()?)
+}
+
+/// Replaces the two characters that XML 1.0 forbids besides the control characters, which quick-junit removes.
+fn legal(text: &str) -> String {
+    text.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
 }
 
 #[cfg(test)]
@@ -47,5 +52,15 @@ mod tests {
             "{xml}"
         );
         assert!(xml.contains(r#"<failure message="found">found: 1 &lt; 2</failure>"#), "{xml}");
+    }
+
+    #[test]
+    fn only_characters_that_xml_allows_are_written() {
+        let all: String = ('\0'..='\u{10001}').collect();
+        let mut case = TestCase::new(&all, 1.0);
+        case.add_problem(Verdict::Invalid, &all, &all);
+        let xml = render(vec![case]).unwrap();
+        let is_allowed = |c| matches!(c, '\t' | '\n' | '\r' | ' '..='\u{fffd}' | '\u{10000}'..);
+        assert_eq!(xml.chars().find(|&c| !is_allowed(c)), None);
     }
 }
