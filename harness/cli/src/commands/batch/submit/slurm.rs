@@ -26,9 +26,45 @@ impl<'a> Slurm<'a> {
         Ok(Self { job, settings, commands })
     }
 
-    fn name(&self) -> String {
-        format!("--name={}", self.job.name)
+    /// Calls `squeue` or `scancel` for this job, on the clusters that `sbatch` may have chosen.
+    fn call_for_job(&self, program: &str, arguments: &[&str]) -> anyhow::Result<String> {
+        let name = format!("--name={}", self.job.name);
+        // The environment wins over the script.
+        let clusters = std::env::var("SBATCH_CLUSTERS").ok().filter(|clusters| !clusters.is_empty());
+        let clusters = clusters.as_deref().or_else(|| clusters_of(&self.settings.options));
+        let clusters = clusters.map(|clusters| format!("--clusters={clusters}"));
+        call(program, &[arguments, &[&name], clusters.as_deref().as_slice()].concat(), "")
     }
+}
+
+/// Splits an option into its name, with the separator, and its value, without enclosing quotes.
+fn split(option: &str) -> (&str, &str) {
+    let name = match option.starts_with("--") {
+        true => option.find(['=', ' ']).map_or(option.len(), |separator| separator + 1),
+        false => option.char_indices().nth(2).map_or(option.len(), |(at, c)| at + usize::from(c == ' ')),
+    };
+    let (name, value) = option.split_at(name);
+    let value = value.trim();
+    let within = |quote| value.strip_prefix(quote)?.strip_suffix(quote).filter(|rest| !rest.contains(quote));
+    (name, within('"').or_else(|| within('\'')).unwrap_or(value))
+}
+
+/// The line of a script for one option. `sbatch` splits it at spaces outside of quotes, and some versions end it at
+/// any `#` without a backslash.
+fn directive(option: &str) -> String {
+    let (name, value) = split(option);
+    if !value.contains([' ', '\\', '"', '\'', '#']) {
+        return format!("#SBATCH {name}{value}\n");
+    }
+    let value = value.replace('\\', "\\\\").replace('"', "\\\"").replace('#', "\\#");
+    format!("#SBATCH {name}\"{value}\"\n")
+}
+
+/// The value of the last `--clusters` option.
+fn clusters_of(options: &[String]) -> Option<&str> {
+    let is_clusters =
+        |name: &str| matches!(name.trim_end_matches(['=', ' ']), "--clusters" | "--cluster" | "-M");
+    options.iter().map(|option| split(option)).rfind(|(name, _)| is_clusters(name)).map(|(_, value)| value)
 }
 
 impl Scheduler for Slurm<'_> {
@@ -48,7 +84,7 @@ impl Scheduler for Slurm<'_> {
         // The last of two options counts, and the job is found by its name.
         let name = format!("--job-name={}", self.job.name);
         let options = own.into_iter().flatten().chain(self.settings.options.clone()).chain([name]);
-        let options: String = options.map(|option| format!("#SBATCH {option}\n")).collect();
+        let options: String = options.map(|option| directive(&option)).collect();
         format!("#!/bin/sh\n{options}{}", self.commands)
     }
 
@@ -63,22 +99,53 @@ impl Scheduler for Slurm<'_> {
 
     fn activity(&self) -> anyhow::Result<SchedulerJobStatus> {
         let queue =
-            call("squeue", &["--me", "--all", "--array", "--noheader", "--format=%T %r", &self.name()], "")?;
+            self.call_for_job("squeue", &["--me", "--all", "--array", "--noheader", "--format=%T %r"])?;
         let state = |line: &str| match line.split_once(' ') {
             Some((state, "None")) => state.to_lowercase(),
             Some((state, reason)) => format!("{} ({reason})", state.to_lowercase()),
             None => line.to_lowercase(),
         };
-        let states = counted(queue.lines().map(state));
+        let states = counted(
+            queue.lines().filter(|line| !line.is_empty() && !line.starts_with("CLUSTER: ")).map(state),
+        );
         Ok(if states.is_empty() { SchedulerJobStatus::Idle } else { SchedulerJobStatus::Active(states) })
     }
 
     fn cancel(&self) -> anyhow::Result<()> {
-        call("scancel", &[&format!("--user={}", nix::unistd::getuid()), &self.name()], "").map(drop)
+        self.call_for_job("scancel", &[&format!("--user={}", nix::unistd::getuid())]).map(drop)
     }
 
     fn log(&self, shard: u32, _: &[u32]) -> anyhow::Result<String> {
         let file = ConfinedPath::new(&self.job.logs).join(format!("{shard}.log"));
         Ok(last_lines(&file, u64::MAX, LOG_LINES)?.join("\n"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_value_of_an_option_is_one_word_of_its_directive() {
+        for (option, expected) in [
+            ("--exclusive", "--exclusive"),
+            ("--partition=batch", "--partition=batch"),
+            ("-p batch", "-p batch"),
+            ("--comment=nightly run #7", r#"--comment="nightly run \#7""#),
+            (r#"--comment it's "a\b""#, r#"--comment "it's \"a\\b\"""#),
+            ("--constraint='intel&gpu'", "--constraint=intel&gpu"),
+            ("-Ja=b c", r#"-J"a=b c""#),
+        ] {
+            assert_eq!(directive(option), format!("#SBATCH {expected}\n"));
+        }
+    }
+
+    #[test]
+    fn the_last_choice_of_clusters_counts() {
+        for last in ["--clusters=a,b", "--clusters a,b", "-M a,b", "-Ma,b"] {
+            let options = ["--clusters=c", last, "--cluster-constraint=d"].map(str::to_owned);
+            assert_eq!(clusters_of(&options), Some("a,b"), "{last}");
+        }
+        assert_eq!(clusters_of(&["--mem=1G".to_owned()]), None);
     }
 }
