@@ -82,7 +82,8 @@ impl S3 {
             let (may_pass, why) = match answer {
                 Ok((status, body)) if status.is_success() => return Ok(body),
                 Ok((status, body)) => {
-                    (matches!(status.as_u16(), 408 | 429 | 500 | 502..=504), refusal(status, &body))
+                    let body = String::from_utf8_lossy(&body);
+                    (is_transient(status, &body), refusal(status, &body))
                 }
                 Err(error) => (!matches!(error, ureq::Error::BodyExceedsLimit(_)), self.unreachable(&error)),
             };
@@ -155,13 +156,23 @@ fn agent(authorities: Option<String>) -> Result<Agent, String> {
     Ok(config.timeout_connect(timeout).timeout_per_read(timeout).timeout_per_write(timeout).build().into())
 }
 
+/// The text of an element in the body of an error.
+fn element<'a>(body: &'a str, name: &str) -> Option<&'a str> {
+    Some(body.split_once(&format!("<{name}>"))?.1.split_once('<')?.0)
+}
+
+/// Whether the same request may succeed later. S3 reports a slow or interrupted upload with status 400, and
+/// concurrent changes of one object with 409.
+fn is_transient(status: StatusCode, body: &str) -> bool {
+    matches!(status.as_u16(), 408 | 429 | 500 | 502..=504)
+        || matches!(element(body, "Code"), Some("RequestTimeout" | "IncompleteBody" | "OperationAborted"))
+}
+
 /// Describes a server error and suggests a fix. The rest of the body is omitted because it may quote the
 /// credentials.
-fn refusal(status: StatusCode, body: &[u8]) -> String {
-    let body = String::from_utf8_lossy(body);
-    let element = |name: &str| Some(body.split_once(&format!("<{name}>"))?.1.split_once('<')?.0);
-    let code = element("Code").unwrap_or("no code");
-    let message = element("Message").unwrap_or("no message");
+fn refusal(status: StatusCode, body: &str) -> String {
+    let code = element(body, "Code").unwrap_or("no code");
+    let message = element(body, "Message").unwrap_or("no message");
     let remedy = match (status.as_u16(), code) {
         (_, "NoSuchBucket") => "; create the bucket",
         (301 | 307, _) => "; set AWS_REGION to the bucket's region",
@@ -248,6 +259,12 @@ mod tests {
     }
 
     #[test]
+    fn a_timeout_is_retried_although_its_status_is_400() {
+        let transient = |code| is_transient(StatusCode::BAD_REQUEST, &format!("<Error><Code>{code}</Code>"));
+        assert!(transient("RequestTimeout") && !transient("InvalidBucketName"));
+    }
+
+    #[test]
     fn wrong_settings_name_the_variable() {
         for (location, variable, expected) in [
             ("id:secret@b/p", ("", ""), "expected s3://BUCKET/PREFIX"),
@@ -262,7 +279,7 @@ mod tests {
 
     #[test]
     fn a_refusal_has_the_reason_but_not_the_credentials() {
-        let body = b"<Error><Code>InvalidToken</Code><Message>It is malformed.</Message><Token-0>hidden</Token-0></Error>";
+        let body = "<Error><Code>InvalidToken</Code><Message>It is malformed.</Message><Token-0>hidden</Token-0></Error>";
         let text = refusal(StatusCode::BAD_REQUEST, body);
         assert_eq!(text, "the server returned 400 Bad Request (InvalidToken): It is malformed");
     }
