@@ -1,10 +1,13 @@
 //! The report as a short Markdown summary for a pull request.
 
+mod escape;
+
 use std::fmt::Write;
 
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
 
+use self::escape::{code, destination, fence, plain};
 use crate::gate::issue::{CellChanges, GateIssue, GateReport};
 use crate::gate::issue_text::{IssueText, short};
 
@@ -22,16 +25,14 @@ pub fn markdown(report: &GateReport) -> String {
     // Describe the first issue of each group in full, and only name the cells of the others.
     let groups = groups(report);
     for group in groups.iter().take(MAX_DETAILED) {
-        let link = |issue| {
-            report.link(issue).map(|link| format!("[Report](<{}>)", link.replace(['<', '>', '\n'], "")))
-        };
+        let link = |issue| report.link(issue).map(|link| format!("[Report](<{}>)", destination(&link)));
         section(&mut text, group[0]);
         text.extend(link(group[0]).map(|link| link + "\n\n"));
         for other in group[1..].iter().take(MAX_DETAILED) {
             let GateIssue::NewFinding { cell, finding, runs, .. } = other else { continue };
             let rate = format!("{} of {}", finding.count, many(*runs, "run"));
             let _ =
-                writeln!(text, "Also in `{}`, in {rate}. {}\n", plain(cell), link(other).unwrap_or_default());
+                writeln!(text, "Also in {}, in {rate}. {}\n", code(cell), link(other).unwrap_or_default());
         }
         if let more @ 1.. = group.len().saturating_sub(MAX_DETAILED + 1) {
             let _ = writeln!(text, "… and in {}.\n", many(more, "more cell"));
@@ -101,10 +102,12 @@ pub(crate) fn headline(report: &GateReport) -> String {
 /// Adds one issue: what failed, where, and how to reproduce it.
 fn section(text: &mut String, issue: &GateIssue) {
     let words = IssueText::new(issue);
-    let _ = writeln!(text, "**{}** in `{}`", plain(&words.title), plain(issue.cell()));
+    let _ = writeln!(text, "**{}** in {}", plain(&words.title), code(issue.cell()));
     let _ = writeln!(text, "\n> {}\n", plain(&short(&words.why, MAX_REASON)));
     if let Some(reproduce) = words.reproduce {
-        let _ = writeln!(text, "```sh\n{}\n```\n", short(&reproduce, 2000).replace("```", ""));
+        let command = short(&reproduce, 2000);
+        let fence = fence(&command, 3);
+        let _ = writeln!(text, "{fence}sh\n{command}\n{fence}\n");
     }
 }
 
@@ -115,8 +118,8 @@ fn sensitivity(text: &mut String, cell: &CellChanges) {
     let runs = many(cell.runs, "run");
     let _ = writeln!(
         text,
-        "- `{}` ({runs}): a regression that affects fewer than {percent} % of runs",
-        plain(&cell.cell)
+        "- {} ({runs}): a regression that affects fewer than {percent} % of runs",
+        code(&cell.cell)
     );
     for (name, change) in &cell.changes {
         let [before, now] = [change.before, change.now].map(|value| change.unit.text(value));
@@ -126,24 +129,6 @@ fn sensitivity(text: &mut String, cell: &CellChanges) {
         };
         let _ = writeln!(text, "  - {}: {before} before, {now} now; {bound}", plain(name));
     }
-}
-
-/// Escapes Markdown in a text, which may come from histories and nodes.
-fn plain(text: &str) -> String {
-    let mut plain = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '<' => plain.push_str("&lt;"),
-            '`' => plain.push('\''),
-            '*' | '[' | ']' | '|' | '\\' => {
-                plain.push('\\');
-                plain.push(c);
-            }
-            '\n' | '\r' => plain.push(' '),
-            _ => plain.push(c),
-        }
-    }
-    plain
 }
 
 #[cfg(test)]
