@@ -221,7 +221,9 @@ impl<'a> FailoverEvidence<'a> {
             return "use a longer --fault-duration".to_owned();
         }
         let timing = plan.system_timing().unwrap_or_default();
-        if longest_ns / 1_000_000 + 50 < timing.shortest_failover_ms() {
+        // The length of a round follows from the failover time alone.
+        let has_rounds = self.faults.effective.iter().any(|fault| fault.timed.round.is_some());
+        if !has_rounds && longest_ns / 1_000_000 + 50 < timing.shortest_failover_ms() {
             return "use a longer --time-limit".to_owned();
         }
         match plan.failover_time.and_then(|failover| failover.time()) {

@@ -204,6 +204,20 @@ pub(super) fn request(
     request
 }
 
+/// Whether a test with presets must show a failover, although its agenda has none. That holds if a preset is about
+/// leader changes, or if the other faults would require a failover on their own.
+pub(super) fn presets_need_failover(
+    cluster: &ClusterUnderTest,
+    selection: &FaultSelection,
+    table: &FaultTable,
+) -> bool {
+    selection.needs_failover
+        && !selection.is_sampled
+        && !selection.presets.is_empty()
+        && (selection.presets.iter().any(|preset| preset.changes_leaders())
+            || !removals(cluster, table).is_empty())
+}
+
 /// Returns a row for each variant of `kind` that the user named and that is possible in the cluster. Empty unless
 /// several variants were named, in which case each one is required.
 fn distinct_variants(kind: FaultKind, selection: &FaultSelection, table: &FaultTable) -> Vec<TableRow> {

@@ -93,20 +93,28 @@ fn generate_foreground(
 
     let planned = sparse().with_agenda();
     let request = Some(planned.request());
+    // The failover of a preset is left to chance, so it plays no part in choosing among the schedules.
+    let presets_need_failover = planned.presets_need_failover();
+    let with_failover = |mut schedule: Schedule| {
+        if let Some(request) = schedule.request.as_mut().filter(|_| presets_need_failover) {
+            request.failovers.push(None);
+        }
+        schedule
+    };
 
     // Use the first schedule that contains the required faults. Try purely random faults, then the agenda with normal
     // gaps, and finally the agenda packed closely together.
     if selection.timing.is_none() {
         let random = Schedule { request: request.clone(), ..generate(sparse()) };
         if planned.is_met_by(&random) && planned.is_group_coverage_met_by(&random) {
-            return random;
+            return with_failover(random);
         }
     }
     let spacious = Schedule { request: request.clone(), ..generate(sparse().with_agenda()) };
     if planned.is_met_by(&spacious) {
-        return spacious;
+        return with_failover(spacious);
     }
-    Schedule { request, ..generate(planned.packed()) }
+    with_failover(Schedule { request, ..generate(planned.packed()) })
 }
 
 /// The minimum duration of the load phase, in milliseconds.

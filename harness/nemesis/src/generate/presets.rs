@@ -97,6 +97,11 @@ impl Preset {
         }
     }
 
+    /// Whether the preset tests little unless the leader changes.
+    pub(crate) fn changes_leaders(self) -> bool {
+        matches!(self, Preset::Figure8 | Preset::Mixed | Preset::Comeback | Preset::Churn | Preset::Rounds)
+    }
+
     /// Returns the fault kinds that the preset needs.
     pub fn kinds(self) -> &'static [FaultKind] {
         self.definition().kinds

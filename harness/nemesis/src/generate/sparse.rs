@@ -98,6 +98,11 @@ impl<'a> SparseBursts<'a> {
         agenda::request(&self.agenda, self.cluster, self.selection, self.singles.table())
     }
 
+    /// See [`agenda::presets_need_failover`].
+    pub(super) fn presets_need_failover(&self) -> bool {
+        agenda::presets_need_failover(self.cluster, self.selection, self.singles.table())
+    }
+
     /// Returns true if `schedule` contains the faults and failovers that its [`FaultRequest`] requires.
     pub(super) fn is_met_by(&self, schedule: &Schedule) -> bool {
         agenda::is_met(schedule, self.cluster, &self.pacing.agenda_timing(), self.singles.table())

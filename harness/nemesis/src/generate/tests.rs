@@ -563,3 +563,20 @@ fn first_fault_of_a_hurried_test_still_outlasts_a_failover() {
         assert!(schedule.faults[0].for_ms >= 3_000, "seed {seed}");
     }
 }
+
+#[test]
+fn presets_do_not_waive_the_failover() {
+    let requires_failover = |faults, needs_failover| {
+        let selection = FaultSelection {
+            agenda: GuaranteedFaults::Brief,
+            needs_failover,
+            ..FaultSelection::parse(faults).unwrap()
+        };
+        let schedule = generate_for(1, &ClusterUnderTest::electing(3), 20_000, &selection);
+        schedule.request.unwrap().failovers == [None]
+    };
+    for faults in ["rounds", "churn", "mixed", "kill,blackouts"] {
+        assert!(requires_failover(faults, true) && !requires_failover(faults, false), "{faults}");
+    }
+    assert!(!requires_failover("blackouts", true));
+}
