@@ -420,6 +420,7 @@ impl RealTest {
             recovery_time: Some(limit),
             liveness: plan.liveness.or(Some(limit.max(min_liveness(own)))),
             fail_fast: own.fail_fast,
+            capture: own.capture,
             check_time: own.check_time,
             check_memory: own.check_memory,
             ..plan.clone()
