@@ -70,6 +70,7 @@ runs:
       uses: actions/upload-artifact@v4
       with:
         name: ${{ inputs.artifact }}
+        # A node's files may contain anything, even a core dump.
         path: |
           ordalia-results
-          !ordalia-results/**/data
+          !ordalia-results/**/nodes/*/data*

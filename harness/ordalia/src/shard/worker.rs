@@ -20,6 +20,13 @@ use crate::Error;
 /// The files of a run that mean something only on the machine that made it.
 const LOCAL_FILES: [&str; 3] = ["run.lock", "report.lock", "run.seal"];
 
+/// Whether a directory of a run has a node's data, or a backup of it. Those files may contain anything, even a core dump,
+/// so they leave the machine only with `--capture`.
+fn is_node_data(directory: &str) -> bool {
+    let mut names = directory.rsplit('/');
+    names.next().is_some_and(|name| name.starts_with("data")) && names.nth(1) == Some("nodes")
+}
+
 /// A file in a work directory whose tests have not been published. It has the address to which they belong.
 const RESUMABLE: &str = "resumable";
 
@@ -193,6 +200,7 @@ impl Worker {
         left_out: &mut Vec<RecordError>,
     ) -> Result<RunFiles, RecordError> {
         let root = ConfinedPath::new(self.directory()).join(run);
+        let has_capture = root.join("capture.bin.zst").exists();
         let mut files = RunFiles::new();
         let mut waiting = vec![String::new()];
         while let Some(prefix) = waiting.pop() {
@@ -202,7 +210,9 @@ impl Worker {
             for (name, is_directory) in entries.unwrap_or_default() {
                 let file = format!("{prefix}{name}");
                 if is_directory {
-                    waiting.push(file + "/");
+                    if has_capture || !is_node_data(&file) {
+                        waiting.push(file + "/");
+                    }
                 } else if !LOCAL_FILES.contains(&file.as_str())
                     && let Ok(content) = read_bytes(&root.join(&file)).map_err(|error| left_out.push(error))
                 {
