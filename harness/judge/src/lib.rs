@@ -45,6 +45,9 @@ pub use run::{
     ASSERTIONS, CLIENTS, CONTROLLER_STALLED, ClientExceptions, FailingOperationTypes, FaultEvidence,
     FaultLimitations, JUDGEMENTS, LIVENESS, NO_PRELOAD, PowerLoss, REQUIRED_AVAILABILITY, RESPONSES,
     RecordedRun, STATUS, STORE_FULL, StatusCheckCaveats, Suspect, SuspectFaults, find_outage, find_shortfall,
-    judge, judge_claim, judge_directory, withdraw_unconverged,
+    judge, judge_captured, judge_claim, judge_directory, withdraw_unconverged,
 };
-pub use trail::{FollowedWrite, Needle, Trail, TrailEvent, TrailStep, Visibility, stores_plain_values};
+pub use trail::{
+    FollowedWrite, Needle, StoredTrails, Trail, TrailEvent, TrailSource, TrailStep, Visibility,
+    stores_plain_values,
+};

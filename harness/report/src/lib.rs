@@ -99,9 +99,7 @@ impl Reporter<'_> {
             .create_dir_all()
             .map_err(|source| ReportError::Write { path: directory.path().to_owned(), source })?;
         loaded.space_time = spacetime::render_run(run, &mut loaded, self)?;
-        if let Some(capture) =
-            loaded.capture.as_ref().filter(|capture| capture.traffic.iter().next().is_some())
-        {
+        if let Some(capture) = loaded.capture().filter(|capture| capture.traffic.iter().next().is_some()) {
             pcapng::write(&directory.join(pcapng::FILE), capture, &loaded.nodes())?;
         }
         for plot in plots.iter().chain(sections.iter().flat_map(|section| &section.rendered.plots)) {

@@ -6,7 +6,7 @@ use std::os::unix::fs::FileExt;
 
 use ordalia_history::verdict::{History, LinearizabilityVisualization, OperationSource, TestVerdict};
 use ordalia_history::{FaultWindow, Operation};
-use ordalia_judge::Trail;
+use ordalia_judge::{Trail, TrailSource};
 use ordalia_nemesis::{PlayedRound, Schedule};
 use ordalia_node::NodeId;
 use ordalia_store::record::{
@@ -59,8 +59,8 @@ pub(crate) struct LoadedRun {
     pub space_time: bool,
     /// The events of that diagram. They are read only for the page.
     pub trace: Vec<ordalia_store::record::TraceEvent>,
-    /// The captured traffic and file operations, if the run has kept them.
-    pub capture: Option<Capture>,
+    /// The capture or the stored trails, if the run has either.
+    pub trail_source: Option<TrailSource>,
     /// The trail of the main finding, once it has been followed.
     pub trail: OnceCell<Option<Trail>>,
     /// The last recorded time, in nanoseconds since the start of the load; at least 1.
@@ -78,6 +78,11 @@ impl LoadedRun {
             Some(info) => format!("{} · {}", info.target.name, info.workload),
             None => "unknown target and workload".to_owned(),
         }
+    }
+
+    /// The captured traffic and file operations, if the run has kept them.
+    pub fn capture(&self) -> Option<&Capture> {
+        self.trail_source.as_ref()?.capture()
     }
 
     /// A point in time as text, or the position that stands for it.
@@ -108,7 +113,7 @@ impl LoadedRun {
         }
         loaded.minimal = Some(run.minimal()).filter(ConfinedPath::is_file);
         loaded.links = loaded.single(&run.links(), "a list of link totals").unwrap_or_default();
-        loaded.capture = Capture::read(run).unwrap_or_else(|error| {
+        loaded.trail_source = TrailSource::read(run).unwrap_or_else(|error| {
             loaded.missing.push(format!("The capture cannot be read: {error}"));
             None
         });

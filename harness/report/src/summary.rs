@@ -80,7 +80,7 @@ pub(crate) fn text(loaded: &LoadedRun, reporter: &crate::Reporter<'_>, report: &
     if let Some(minimal) = &loaded.minimal {
         lines.push(format!("minimal     {}", minimal.display()));
     }
-    if loaded.capture.is_some() && loaded.info.as_ref().is_some_and(|info| info.plan.capture) {
+    if loaded.capture().is_some() && loaded.info.as_ref().is_some_and(|info| info.plan.capture) {
         lines.push(format!("traffic     {}", report.with_file_name(crate::pcapng::FILE).display()));
     }
     lines.push(format!("report      {}", report.display()));

@@ -346,7 +346,7 @@ fn try_run(
 ) -> Result<RunDirectory, RunError> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().unwrap();
     let (_sender, interrupt) = watch::channel(false);
-    runtime.block_on(run_test(target, workload, settings, &NoopObserver, interrupt))
+    Ok(runtime.block_on(run_test(target, workload, settings, &NoopObserver, interrupt))?.directory)
 }
 
 fn check_node_events(directory: &RunDirectory) {

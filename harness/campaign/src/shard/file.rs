@@ -57,7 +57,7 @@ pub fn checksum(content: &[u8]) -> String {
 
 /// Overwrites secrets with stars. One of fewer than eight bytes stays, because it would match other text too.
 pub(super) fn hide(mut content: Vec<u8>, secrets: &[&str]) -> Vec<u8> {
-    Redactor::new(secrets.iter().copied().filter(|secret| secret.len() >= 8)).mask(&mut content);
+    Redactor::new(secrets.iter().copied()).for_data(8).mask(&mut content);
     content
 }
 

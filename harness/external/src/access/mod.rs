@@ -69,10 +69,6 @@ pub(crate) enum AccessError {
     Identity(#[from] tokio_rustls::rustls::Error),
 }
 
-/// The minimum length of a secret that is redacted from response data. A shorter one could occur in the workload's
-/// values by chance, and redacting it there would cause a false positive.
-const MIN_BYTES_IN_DATA: usize = 12;
-
 impl Access {
     /// Loads the secrets and certificates specified in the target file, expanding this node's placeholders.
     pub fn load(file: &TargetFile, member: &Member) -> Result<Self, AccessError> {
@@ -122,7 +118,9 @@ impl Access {
 
     /// Redacts a successful response, skipping secrets that are short enough to occur in the data by chance.
     pub fn redact_data(&self, text: String) -> String {
-        self.data_redactor.get_or_init(|| self.redactor().with_min_length(MIN_BYTES_IN_DATA)).redact(text)
+        self.data_redactor
+            .get_or_init(|| self.redactor().for_data(Redactor::MIN_BYTES_IN_VALUES))
+            .redact(text)
     }
 
     /// Redacts an error message. Some servers quote all or part of a rejected request.
@@ -131,7 +129,7 @@ impl Access {
     }
 
     fn redactor(&self) -> &Redactor {
-        self.redactor.get_or_init(|| Redactor::new(self.secrets()))
+        self.redactor.get_or_init(|| Redactor::new(self.secrets()).for_data(1))
     }
 
     /// Opens a connection, using TLS if it is configured.

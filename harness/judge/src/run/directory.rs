@@ -3,9 +3,11 @@
 //! The verdict depends only on the recorded files. A run can therefore be judged even if its controller was killed, and
 //! judging it again gives the same verdict.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::io::Write;
 
+use ordalia_history::Operation;
 use ordalia_history::verdict::{
     Budget, Checker, EvidenceFile, Finding, Judgement, OperationSource, Verdict, VerdictCriteria,
 };
@@ -18,7 +20,8 @@ use super::recorded_run::StreamedRun;
 use super::status::StatusJudge;
 use super::{STATUS, conclude, judge_claim};
 use crate::coverage::{self, LeaderTracker};
-use crate::{CoverageShortfall, LIVENESS, RunVerdict, Stats};
+use crate::trail::has_plain_values;
+use crate::{CoverageShortfall, LIVENESS, RunVerdict, Stats, StoredTrails, Trail, TrailSource};
 use ordalia_store::record::write_whole;
 use ordalia_store::record::{
     Capture, RecordError, RunDirectory, RunInfo, StoredHistory, each_json_line, merge_node_events,
@@ -34,6 +37,20 @@ use ordalia_store::record::{
 /// Fails if the run is still in progress, one of its files is missing or corrupt, or a checker fails.
 pub fn judge_directory(
     directory: &RunDirectory,
+    criteria: &VerdictCriteria,
+    budget: &Budget,
+) -> Result<RunVerdict, JudgeError> {
+    judge_captured(directory, None, criteria, budget)
+}
+
+/// Like [`judge_directory`], for a test whose capture is still in memory. If the run is invalid, this also writes its
+/// [`StoredTrails`], so that later checks and reports do not need the capture.
+///
+/// # Errors
+/// Fails like [`judge_directory`].
+pub fn judge_captured(
+    directory: &RunDirectory,
+    capture: Option<Capture>,
     criteria: &VerdictCriteria,
     budget: &Budget,
 ) -> Result<RunVerdict, JudgeError> {
@@ -75,11 +92,23 @@ pub fn judge_directory(
         judgements.extend(judge.map(|judge| (STATUS.to_owned(), judge.finish().with_property(STATUS))));
     }
 
-    // Ignore a corrupt capture of traffic and file operations, because it is needed only to explain violations. The
-    // report mentions the corruption.
-    let read_capture = || Capture::read(directory).ok().flatten();
-    let verdict =
-        conclude(&run, history.in_memory(), &tracker.leadership, criteria, judgements, &read_capture);
+    // Ignore a corrupt capture or trail, because it is needed only to explain violations. The report mentions the
+    // corruption.
+    let fresh = capture.map(TrailSource::Capture);
+    let stored = LazyCell::new(|| TrailSource::read(directory).ok().flatten());
+    let mut trails = StoredTrails::default();
+    let trace = &mut |finding: &Finding, cited: &[&Operation]| {
+        let trail = Trail::new(finding, cited, &history, &info, fresh.as_ref().or_else(|| stored.as_ref()))?;
+        trails.add(finding, &trail);
+        Some(trail)
+    };
+    let verdict = conclude(&run, history.in_memory(), &tracker.leadership, criteria, judgements, trace);
+    if let Some(TrailSource::Capture(capture)) = fresh
+        && verdict.valid == Verdict::Invalid
+    {
+        trails.stores_plain_values = has_plain_values(&capture, &history, &info);
+        trails.write(directory)?;
+    }
     let claim = judge_claim(criteria, &verdict, history.in_memory(), budget);
     let verdict = verdict.with_claim(claim);
     history.confirm_passes()?;

@@ -33,11 +33,12 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use blame::{CONTROLLER_STALLED, withdraw_unconverged};
 pub use capacity::STORE_FULL;
 pub use clients::ClientExceptions;
-pub use directory::{find_outage, find_shortfall, judge_directory};
+pub use directory::{find_outage, find_shortfall, judge_captured, judge_directory};
 pub use faults::FaultLimitations;
 use final_phase::FinalPhase;
 pub(crate) use final_phase::{advise_on_unread, required_reads};
 pub use names::{ASSERTIONS, CLIENTS, JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY, RESPONSES, STATUS};
+use ordalia_history::Operation;
 use ordalia_history::verdict::{
     Budget, Checker, Finding, History, Judgement, Metric, MetricInputs, TestVerdict, Verdict, VerdictCriteria,
 };
@@ -52,7 +53,7 @@ pub use status::StatusCheckCaveats;
 pub use suspects::{FaultEvidence, Suspect, SuspectFaults};
 pub use weaker_claims::judge_claim;
 
-use ordalia_store::record::{Capture, Phase, PreloadCheck, RunInfo, StatusSample};
+use ordalia_store::record::{Phase, PreloadCheck, RunInfo, StatusSample};
 
 use crate::coverage::{self, LeaderTracker, Leadership};
 use crate::{Coverage, RunVerdict, Stats, TOO_FEW, Trail, is_shortage};
@@ -75,18 +76,23 @@ pub fn judge(
         tracker.add(sample);
     }
     let run = StreamedRun { info, schedule, faults, history, is_torn };
-    conclude(&run, Some(history), &tracker.leadership, criteria, judgements, &|| None)
+    let trace =
+        &mut |finding: &Finding, cited: &[&Operation]| Trail::new(finding, cited, history, info, None);
+    conclude(&run, Some(history), &tracker.leadership, criteria, judgements, trace)
 }
 
+/// Follows the value of a violation, given the operations that it cites.
+type Tracer<'a> = dyn FnMut(&Finding, &[&Operation]) -> Option<Trail> + 'a;
+
 /// Combines the checker judgements with the run-level judgements and coverage. `loaded_history` is the
-/// history, if it is in memory. `read_capture` is called only if there is a violation.
+/// history, if it is in memory.
 fn conclude(
     run: &StreamedRun<'_>,
     loaded_history: Option<&History>,
     leadership: &Leadership,
     criteria: &VerdictCriteria,
     mut judgements: BTreeMap<String, Judgement>,
-    read_capture: &dyn Fn() -> Option<Capture>,
+    trace: &mut Tracer<'_>,
 ) -> RunVerdict {
     let operations = judgements.get_mut(Stats::NAME).map(Stats::take_requirements).unwrap_or_default();
     let coverage = coverage::measure(run, leadership, criteria, &judgements, operations);
@@ -100,7 +106,7 @@ fn conclude(
     );
 
     let mut verdict = judge_properties(run, loaded_history, &criteria.checkers, judgements, &coverage);
-    add_context(run, read_capture, &mut verdict);
+    add_context(run, trace, &mut verdict);
     let is_excused =
         |name: &String, judgement: &Judgement| judgement.valid == Verdict::Unknown && short.contains(name);
     let may_be_thin = verdict
@@ -233,7 +239,7 @@ fn mark_expected(info: &RunInfo, verdict: &mut TestVerdict) {
 
 /// Adds run-level context to the findings: the number of clients and, for violations, a refined kind and suspect
 /// faults.
-fn add_context(run: &StreamedRun<'_>, read_capture: &dyn Fn() -> Option<Capture>, verdict: &mut TestVerdict) {
+fn add_context(run: &StreamedRun<'_>, trace: &mut Tracer<'_>, verdict: &mut TestVerdict) {
     let mut violations = Vec::new();
     for finding in verdict.checkers.values_mut().flat_map(|judgement| &mut judgement.findings) {
         finding.concurrency = Some(run.info.concurrency() as u64);
@@ -255,7 +261,6 @@ fn add_context(run: &StreamedRun<'_>, read_capture: &dyn Fn() -> Option<Capture>
     });
     let suspects =
         SuspectFaults { windows: &run.history.faults(), records: run.faults, nodes: run.info.nodes };
-    let capture = if operations.is_empty() { None } else { read_capture() };
     let mut followed = BTreeSet::new();
     for finding in violations {
         let cited = Vec::from_iter(finding.facts.operations.iter().filter_map(|index| operations.get(index)));
@@ -265,11 +270,7 @@ fn add_context(run: &StreamedRun<'_>, read_capture: &dyn Fn() -> Option<Capture>
         if let Some(phase) = run.info.phases.iter().find(|phase| is_first && phase.name == Phase::FINAL) {
             partial_commit::label(finding, &cited, run.history, suspects.windows, phase.start_ns);
         }
-        let trail = if is_first {
-            Trail::new(finding, &cited, run.history, run.info, capture.as_ref())
-        } else {
-            None
-        };
+        let trail = if is_first && !cited.is_empty() { trace(finding, &cited) } else { None };
         let identified = suspects.identify(finding, &cited, trail.as_ref());
         finding.faults = identified.iter().map(|suspect| suspect.fault.fault).collect();
         finding.suspect = identified.first().map(|suspect| suspect.fault.kind.clone());

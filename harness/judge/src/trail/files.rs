@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use ordalia_history::verdict::OperationSource;
 use ordalia_node::NodeId;
 use ordalia_store::record::{
     Capture, FileEvent, FileOperation, JudgeError, RunDirectory, RunInfo, StoredHistory,
@@ -9,7 +10,7 @@ use ordalia_store::record::{
 
 use super::followed_write::sample_values;
 use super::needle::preview;
-use super::{Needle, Query, TrailEvent, TrailStep, Visibility};
+use super::{Needle, Query, TrailEvent, TrailSource, TrailStep, Visibility};
 
 /// Returns what each node did with the value on disk, and how complete that record is.
 pub(super) fn follow(query: &Query<'_>) -> (Vec<TrailStep>, Visibility) {
@@ -42,12 +43,28 @@ pub(super) fn follow(query: &Query<'_>) -> (Vec<TrailStep>, Visibility) {
 /// # Errors
 /// Fails if a file of the run is missing or corrupt.
 pub fn stores_plain_values(run: &RunDirectory) -> Result<Option<bool>, JudgeError> {
-    let Some(capture) = Capture::read(run)?.filter(|capture| !capture.files.is_empty()) else {
-        return Ok(None);
-    };
-    let needles = sample_values(&StoredHistory::open(&run.history())?, &RunInfo::read(&run.run_json())?);
-    let is_stored = |needle: &Needle| writes(&capture).any(|(_, bytes)| needle.find(bytes).is_some());
-    Ok((!needles.is_empty()).then(|| needles.iter().any(is_stored)))
+    Ok(match TrailSource::read(run)? {
+        Some(TrailSource::Capture(capture)) => {
+            let history = StoredHistory::open(&run.history())?;
+            has_plain_values(&capture, &history, &RunInfo::read(&run.run_json())?)
+        }
+        Some(TrailSource::Stored(stored)) => stored.stores_plain_values,
+        None => None,
+    })
+}
+
+/// Like [`stores_plain_values`], for a capture in memory.
+pub(crate) fn has_plain_values(
+    capture: &Capture,
+    history: &dyn OperationSource,
+    info: &RunInfo,
+) -> Option<bool> {
+    if capture.files.is_empty() {
+        return None;
+    }
+    let needles = sample_values(history, info);
+    let is_stored = |needle: &Needle| writes(capture).any(|(_, bytes)| needle.find(bytes).is_some());
+    (!needles.is_empty()).then(|| needles.iter().any(is_stored))
 }
 
 /// Returns the time and contents of every file write on every node.

@@ -7,6 +7,7 @@
 mod files;
 mod followed_write;
 mod needle;
+mod stored;
 #[cfg(test)]
 pub(crate) mod tests;
 mod traffic;
@@ -14,16 +15,49 @@ mod traffic;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+pub(crate) use files::has_plain_values;
 pub use files::stores_plain_values;
 pub use followed_write::FollowedWrite;
 pub use needle::Needle;
 use ordalia_history::Operation;
 use ordalia_history::verdict::{Finding, OperationSource};
 use ordalia_node::NodeId;
-use ordalia_store::record::{Capture, RunInfo};
+use ordalia_store::record::{Capture, RecordError, RunDirectory, RunInfo};
+use serde::{Deserialize, Serialize};
+pub use stored::StoredTrails;
 
 /// How long after its invocation to search for a control value. This is long enough to cover a periodic flush.
 const CONTROL_SPAN_NS: u64 = 2_000_000_000;
+
+/// What a run knows about the values inside its system.
+#[derive(Debug)]
+pub enum TrailSource {
+    /// The traffic and the file operations, in which any value can be traced.
+    Capture(Capture),
+    /// The trails that were followed while the capture was in memory.
+    Stored(StoredTrails),
+}
+
+impl TrailSource {
+    /// Reads the capture of a run, or else its trails. Returns `None` if it has neither.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be read, or is corrupt.
+    pub fn read(run: &RunDirectory) -> Result<Option<Self>, RecordError> {
+        Ok(match Capture::read(run)? {
+            Some(capture) => Some(Self::Capture(capture)),
+            None => StoredTrails::read(run)?.map(Self::Stored),
+        })
+    }
+
+    /// Returns the capture, if there is one.
+    pub fn capture(&self) -> Option<&Capture> {
+        match self {
+            Self::Capture(capture) => Some(capture),
+            Self::Stored(_) => None,
+        }
+    }
+}
 
 /// The path that a written value took through the system.
 #[derive(Clone, Debug)]
@@ -39,7 +73,7 @@ pub struct Trail {
 }
 
 /// Something that happened to the value.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrailStep {
     /// Nanoseconds since the start of the load.
     pub time_ns: u64,
@@ -47,12 +81,14 @@ pub struct TrailStep {
     pub node: NodeId,
     /// What happened.
     pub event: TrailEvent,
-    /// The bytes around the value as printable text. Empty if the step has no bytes.
+    /// The bytes around the value as printable text. Empty if the step has no bytes, or the run has no capture.
+    #[serde(skip)]
     pub preview: String,
 }
 
 /// The kinds of [`TrailStep`]. Paths are relative to the node's data directory.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum TrailEvent {
     /// The value was sent to a peer for the first time.
     Sent {
@@ -88,7 +124,8 @@ pub enum TrailEvent {
 }
 
 /// How reliably a value can be traced in one part of the capture, and so whether its absence is meaningful.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Visibility {
     /// Every unencoded copy of the value would have been recognized.
     Complete,
@@ -149,12 +186,17 @@ impl Trail {
         cited: &[&Operation],
         history: &dyn OperationSource,
         info: &RunInfo,
-        capture: Option<&Capture>,
+        source: Option<&TrailSource>,
     ) -> Option<Self> {
         let followed = FollowedWrite::new(finding, cited, history, info)?;
-        let Some(capture) = capture else {
+        let untraced = |followed| {
             let unknown = Visibility::NotCaptured;
-            return Some(Self { followed, steps: Vec::new(), traffic: unknown, files: unknown });
+            Self { followed, steps: Vec::new(), traffic: unknown, files: unknown }
+        };
+        let capture = match source {
+            Some(TrailSource::Capture(capture)) => capture,
+            Some(TrailSource::Stored(stored)) => return Some(stored.complete(finding, untraced(followed))),
+            None => return Some(untraced(followed)),
         };
 
         let on_capture_clock = |ns: u64| capture.load_start_ns.saturating_add(ns);

@@ -112,11 +112,15 @@ impl Scenario {
     }
 
     pub(crate) fn trail(&self) -> Trail {
+        self.trail_in(&TrailSource::Capture(self.capture.clone()))
+    }
+
+    fn trail_in(&self, source: &TrailSource) -> Trail {
         let mut operations = vec![operation("write", "n1", 10, json!(7_000_016)), self.write.clone()];
         operations.extend(self.between.iter().chain([&self.read]).cloned());
         let history = History { events: Vec::new(), operations };
         let cited = [&self.write, &self.read];
-        Trail::new(&self.finding(), &cited, &history, &RunInfo::default(), Some(&self.capture)).unwrap()
+        Trail::new(&self.finding(), &cited, &history, &RunInfo::default(), Some(source)).unwrap()
     }
 
     fn events(&self) -> Vec<TrailEvent> {
@@ -136,6 +140,24 @@ fn only_the_first_delivery_on_a_link_is_a_step() {
     let scenario =
         Scenario::default().send(102, [1, 2], VALUE).send(103, [1, 3], "7000018").send(104, [1, 2], VALUE);
     assert_eq!(scenario.events(), [TrailEvent::Sent { to: NodeId::new(2), arrived_ns: Some(102) }]);
+}
+
+#[test]
+fn a_stored_trail_has_the_steps_but_none_of_the_bytes() {
+    let scenario = Scenario::default().send(102, [1, 2], "hunter2 7000017").store(103, 2, "hunter2 7000017");
+    let traced = scenario.trail();
+    let mut stored = StoredTrails::default();
+    stored.add(&scenario.finding(), &traced);
+    let text = json!(stored).to_string();
+    assert!(traced.steps[0].preview.contains("hunter2") && !text.contains("hunter2"), "{text}");
+
+    let source = TrailSource::Stored(serde_json::from_str(&text).unwrap());
+    let restored = scenario.trail_in(&source);
+    assert_eq!(Vec::from_iter(restored.steps.into_iter().map(|step| step.event)), scenario.events());
+    assert_eq!((restored.traffic, restored.files), (Visibility::Complete, Visibility::Complete));
+
+    let untraced = Scenario { write: operation("write", "n1", 200, json!(7_000_018)), ..scenario };
+    assert_eq!(untraced.trail_in(&source).traffic, Visibility::NotCaptured);
 }
 
 #[test]

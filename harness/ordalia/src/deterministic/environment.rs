@@ -29,10 +29,9 @@ pub(super) fn common() -> BTreeMap<String, String> {
     variables().filter(|(name, _)| is_common(name)).collect()
 }
 
-/// The other variables whose names occur in a text or a binary file.
+/// The variables whose names occur in a text or a binary file.
 pub(super) fn mentioned_in(text: &[u8]) -> BTreeMap<String, String> {
-    let others = variables().filter(|(name, _)| !is_common(name) && !SHELL_NAMES.contains(&name.as_str()));
-    others.filter(|(name, _)| has_word(text, name)).collect()
+    variables().filter(|(name, _)| !SHELL_NAMES.contains(&name.as_str()) && has_word(text, name)).collect()
 }
 
 fn has_word(text: &[u8], word: &str) -> bool {

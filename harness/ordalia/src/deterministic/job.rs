@@ -50,8 +50,10 @@ pub(super) fn engine_directory(run: &RunDirectory) -> ConfinedPath {
 impl Job {
     pub const FILE: &str = "job.json";
 
-    pub fn new(test: &TestSettings, extra_variables: &[String]) -> Result<Self, Error> {
+    pub fn new(test: &TestSettings, extra_variables: &[String], secrets: &[String]) -> Result<Self, Error> {
         let mut environment = environment::common();
+        // A secret may have a name such as `DB_ROOT`. The target file mentions it, so the guests still receive it.
+        environment.retain(|_, value| !secrets.contains(value));
         // Otherwise the guest would read the key that seals runs, which does not exist before the user's first run.
         environment.insert("XDG_STATE_HOME".to_owned(), "/run/state".to_owned());
 
@@ -74,9 +76,10 @@ impl Job {
     pub fn mentioned_variables(&self) -> BTreeMap<String, String> {
         let plan = &self.test.plan;
         let description = fs::read_to_string(&plan.target).unwrap_or_default();
-        environment::mentioned_in(
-            format!("{description} {:?} {:?}", plan.options, self.extra_variables).as_bytes(),
-        )
+        let text = format!("{description} {:?} {:?}", plan.options, self.extra_variables);
+        let mut variables = environment::mentioned_in(text.as_bytes());
+        variables.retain(|name, _| !self.environment.contains_key(name));
+        variables
     }
 
     /// The settings of an engine that runs this job, and puts its records into a directory.

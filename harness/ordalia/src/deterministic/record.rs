@@ -8,9 +8,10 @@ use ordalia_deterministic::{self as engine, Records, Settings, TerminationReason
 use ordalia_generator::Workload;
 use ordalia_runner::placement::{ScratchDirectory, copy_redacted_logs};
 use ordalia_runner::target::Target;
-use ordalia_runner::{NoopObserver, Observer, TestSettings, create_run};
+use ordalia_runner::{NoopObserver, Observer, RecordedTest, TestSettings, create_run};
 use ordalia_store::record::{
-    DeterministicRunInfo, RecordError, Redactor, ReplayOutcome, RunDirectory, RunInfo, read_json, write_json,
+    Capture, ConfinedPath, DeterministicRunInfo, RecordError, Redactor, ReplayOutcome, RunDirectory, RunInfo,
+    read_json, write_json,
 };
 use tokio::sync::watch;
 
@@ -42,7 +43,7 @@ pub(crate) fn record(
     extra_variables: &[String],
     observer: &dyn Observer,
     interrupted: &watch::Receiver<bool>,
-) -> Result<RunDirectory, Error> {
+) -> Result<RecordedTest, Error> {
     let (run, planned) = create_run(target, workload, test).map_err(as_usage)?;
     observer.directory(run.root());
     runtime()?.block_on(target.setup().build(run.root())).map_err(Error::usage_from)?;
@@ -59,14 +60,14 @@ pub(crate) fn record(
 
     let mut job = match original {
         Some(original) => original.job.clone(),
-        None => Job::new(test, extra_variables)?,
+        None => Job::new(test, extra_variables, &target.inspector().secrets())?,
     };
     let records = engine_directory(&run);
     records.create_dir_all().map_err(RecordError::at(&records))?;
     let expected_trace = original.and_then(OriginalRun::expected_trace);
-    // The engine records the nodes' output verbatim, so those records must stay out of a run that has secrets.
-    let scratch = target.inspector().has_secrets().then(ScratchDirectory::new).transpose()?;
-    let raw_records = scratch.as_ref().map_or(records.path(), ScratchDirectory::path);
+    // The engine records the nodes' output and traffic verbatim, so those records must stay out of the run.
+    let scratch = ScratchDirectory::new()?;
+    let raw_records = scratch.path();
     let mut settings = Settings { expected_trace, ..job.settings(raw_records)? };
     let session = loop {
         job.breakpoints.clone_from(&settings.breakpoints);
@@ -90,6 +91,7 @@ pub(crate) fn record(
         observer.note(&spin.to_string());
     }
 
+    let mut capture = take_capture(&session)?;
     let mut info = collect(&session, &run, planned)?;
     let load_start_ns = info.determinism.as_ref().and_then(|recorded| recorded.load_start_ns);
     let mut determinism = DeterministicRunInfo {
@@ -103,15 +105,23 @@ pub(crate) fn record(
     info.determinism = Some(determinism);
     run.write_info(&info)?;
     write_json(&records.join(INPUTS), &session.summary.inputs)?;
-    if scratch.is_some() {
-        fs::copy(Records(raw_records).trace(), Records(records.path()).trace())
-            .context("cannot store the engine's trace")?;
+    fs::copy(Records(raw_records).trace(), Records(records.path()).trace())
+        .context("cannot store the engine's trace")?;
+    // Without a load there is nothing to relate the logs to.
+    if let Some(load_start_ns) = load_start_ns {
+        let capture = capture.get_or_insert_with(|| Capture::new(load_start_ns));
+        timeline::write(&run, &info, raw_records, capture, &session.redactor)?;
+        capture.finish(&run, &session.redactor, info.plan.capture)?;
     }
-    timeline::write(&run, &info, raw_records, &session.redactor)?;
     match session.failure {
         Some(failure) => Err(with_engine_hint(&failure, &session.summary.refused_calls)),
-        None => Ok(run),
+        None => Ok(RecordedTest { directory: run, capture }),
     }
+}
+
+/// Removes the capture from the guest's run, so that it is not copied out with the other files.
+pub(super) fn take_capture(session: &Session) -> Result<Option<Capture>, RecordError> {
+    session.run_directory().map_or(Ok(None), |inside| Capture::take_from(&ConfinedPath::new(inside)))
 }
 
 /// Adds to the failure of a test that the engine may have caused it.

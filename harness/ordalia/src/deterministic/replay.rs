@@ -1,5 +1,7 @@
 //! Replays a stored run exactly, either to the end or up to a given time.
 
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::time::Duration;
@@ -10,14 +12,15 @@ use ordalia_checker::TestVerdict;
 use ordalia_deterministic::{Failure, Inputs, Records, Settings, TerminationReason, copy_directory};
 use ordalia_report::FindingSummary;
 use ordalia_runner::Observer;
+use ordalia_runner::placement::ScratchDirectory;
 use ordalia_store::plan::{TestPlan, ValueError, span};
 use ordalia_store::record::{
-    CrossCheck, DeterministicRunInfo, RecordError, ReplayOutcome, RunDirectory, create_directory, read_json,
+    CrossCheck, DeterministicRunInfo, ReplayOutcome, RunDirectory, create_directory, read_json,
 };
 use tokio::sync::watch;
 
 use super::job::{Job, engine_directory};
-use super::record::read_inputs;
+use super::record::{read_inputs, take_capture};
 use super::session::Session;
 use crate::Error;
 use crate::run::info_of;
@@ -50,6 +53,8 @@ pub struct StoppedReplay {
     pub at: Duration,
     /// The directory with the history so far, and with the files of each node in `nodes`.
     pub directory: PathBuf,
+    /// The private directory in `$TMPDIR` that has the core files. The user removes it.
+    pub private: PathBuf,
     /// The executable path, if known, and the core file of each node process.
     pub cores: Vec<(Option<PathBuf>, PathBuf)>,
 }
@@ -166,8 +171,9 @@ impl OriginalRun {
         std::path::absolute(Records(engine_directory(&self.run).path()).trace()).ok()
     }
 
-    /// Replays the run up to a given time, and saves the nodes' state in a new directory under the run's
-    /// `stopped` directory.
+    /// Replays the run up to a given time, and saves the nodes' files in a new directory under the run's `stopped`
+    /// directory. Nothing can redact a core file, so those stay outside of the results, as do the files of a target
+    /// with secrets.
     ///
     /// # Errors
     /// Fails if the replay diverges or ends before that time.
@@ -189,7 +195,7 @@ impl OriginalRun {
             load_start_ns.ok_or_else(|| Error::usage("--stop-at: this run never reached the load phase"))?;
         let stop_at_ns = Some(load_start_ns.saturating_add(u64::try_from(at.as_nanos()).unwrap_or(u64::MAX)));
 
-        let scratch = tempfile::tempdir_in(self.run.root())?;
+        let scratch = ScratchDirectory::new()?;
         let settings = Settings {
             stop_at_ns,
             expected_trace: self.expected_trace(),
@@ -212,11 +218,20 @@ impl OriginalRun {
         let inside = inside
             .ok_or_else(|| Error::usage(format!("--stop-at: the run ended before {}", span::text(at))))?;
 
-        let parent = self.run.file("stopped");
-        let directory = parent.join(create_directory(&parent, &format!("{}ms", at.as_millis()))?);
-        copy_directory(&inside, directory.path()).context("cannot copy the nodes' files")?;
-        let cores = Records(directory.path()).cores();
-        fs::rename(Records(scratch.path()).cores(), &cores).map_err(RecordError::at(&directory))?;
+        let private = tempfile::Builder::new()
+            .prefix("ordalia-stopped-")
+            .permissions(Permissions::from_mode(0o700))
+            .tempdir()?;
+        let directory = if session.redactor.is_empty() {
+            let parent = self.run.file("stopped");
+            parent.join(create_directory(&parent, &format!("{}ms", at.as_millis()))?).path().to_owned()
+        } else {
+            private.path().to_owned()
+        };
+        take_capture(&session)?;
+        copy_directory(&inside, &directory).context("cannot copy the nodes' files")?;
+        let cores = Records(private.path()).cores();
+        fs::rename(Records(scratch.path()).cores(), &cores).context("cannot move the core files")?;
         let mut cores = Vec::from_iter(fs::read_dir(cores)?.flatten().map(|entry| entry.path()));
         cores.sort();
 
@@ -227,7 +242,7 @@ impl OriginalRun {
             session.summary.inputs.files.keys().find(|path| path.ends_with(name)).cloned()
         };
         let cores = cores.into_iter().map(|core| (program_of(&core), core)).collect();
-        Ok(StoppedReplay { at, directory: directory.path().to_owned(), cores })
+        Ok(StoppedReplay { at, directory, private: private.keep(), cores })
     }
 
     fn time_of_finding(&self) -> Result<Duration, Error> {

@@ -22,6 +22,7 @@ use serde::de::DeserializeOwned;
 /// The longest text of an event, in characters. The logs and the history have the rest.
 const MAX_TEXT: usize = 400;
 const MAX_MESSAGE_TEXT: usize = 200;
+const MAX_TYPE_TEXT: usize = 40;
 
 struct Timeline {
     events: Vec<TraceEvent>,
@@ -30,45 +31,48 @@ struct Timeline {
     /// The number of messages so far.
     messages: u64,
     redactor: Redactor,
+    /// Whether the events of messages quote their bytes.
+    shows_payloads: bool,
 }
 
-/// Writes the trace of a run and completes its capture. Removes the engine's files in `records` that those replace.
+/// Writes the trace of a run from the engine's files in `records`, and adds the engine's packets to its capture.
 pub(super) fn write(
     run: &RunDirectory,
     info: &RunInfo,
     records: &Path,
+    capture: &mut Capture,
     redactor: &Redactor,
 ) -> Result<(), RecordError> {
     let directory = ConfinedPath::new(records);
     let file_of = |path: PathBuf| directory.join(path.file_name().unwrap_or_default());
-    let output = file_of(Records(directory.path()).output());
-    let traffic = file_of(Records(directory.path()).traffic());
-    let file_writes = file_of(Records(directory.path()).file_writes());
+    let load_start_ns = capture.load_start_ns;
+    let mut timeline = Timeline {
+        events: Vec::new(),
+        load_start_ns,
+        messages: 0,
+        redactor: redactor.clone(),
+        shows_payloads: info.plan.capture,
+    };
+    timeline.add_logs(&file_of(Records(records).output()));
+    timeline.add_file_writes(&file_of(Records(records).file_writes()));
+    timeline.add_traffic(&file_of(Records(records).traffic()), capture);
+    timeline.add_operations(run, info.concurrency());
+    timeline.add_faults(run);
+    timeline.add_roles(run);
+    let first_ns = timeline.events.iter().map(|event| event.at).min().unwrap_or(load_start_ns);
+    let starts = NodeId::all(info.nodes)
+        .into_iter()
+        .map(|node| TraceEvent { at: first_ns, what: TraceEventKind::Up { node } });
+    timeline.events.splice(..0, starts);
+    timeline.events.sort_by_key(|event| event.at);
+    write_json_lines(&run.trace(), timeline.events)
+}
 
-    // Without a load there is nothing to relate the logs to.
-    if let Some(load_start_ns) = info.determinism.as_ref().and_then(|determinism| determinism.load_start_ns) {
-        let mut timeline =
-            Timeline { events: Vec::new(), load_start_ns, messages: 0, redactor: redactor.clone() };
-        timeline.add_logs(&output);
-        timeline.add_file_writes(&file_writes);
-        let mut capture = Capture::read(run)?.unwrap_or_else(|| Capture::new(load_start_ns));
-        timeline.add_traffic(&traffic, &mut capture);
-        capture.write(run, redactor)?;
-        timeline.add_operations(run, info.concurrency());
-        timeline.add_faults(run);
-        timeline.add_roles(run);
-        let first_ns = timeline.events.iter().map(|event| event.at).min().unwrap_or(load_start_ns);
-        let starts = NodeId::all(info.nodes)
-            .into_iter()
-            .map(|node| TraceEvent { at: first_ns, what: TraceEventKind::Up { node } });
-        timeline.events.splice(..0, starts);
-        timeline.events.sort_by_key(|event| event.at);
-        write_json_lines(&run.trace(), timeline.events)?;
-    }
-    for file in [output, file_writes, traffic] {
-        file.remove().map_err(RecordError::at(&file))?;
-    }
-    Ok(())
+/// Returns the `type` of a JSON message, which the diagram shows in place of its bytes.
+fn message_type(line: &[u8]) -> String {
+    let text = String::from_utf8_lossy(line);
+    let name = text.split_once(r#""type":""#).and_then(|(_, rest)| rest.split('"').next());
+    payload(name.unwrap_or("message").as_bytes(), MAX_TYPE_TEXT)
 }
 
 /// Visits the lines of a file as far as they can be read. After a failure of the engine, the last one may be torn.
@@ -135,36 +139,40 @@ impl Timeline {
 
     /// Adds the traffic that the runner's proxies have captured, and the engine's packets. Those are added to `capture` too.
     fn add_traffic(&mut self, file: &ConfinedPath, capture: &mut Capture) {
-        for transfer in capture.traffic.iter() {
-            self.add_transfer(transfer);
-        }
+        let mut transfers = Vec::from_iter(capture.traffic.iter().cloned());
         let mut packets = Vec::new();
         // After a failure of the engine, the file may be missing.
         let _ = file.open().and_then(|mut file| file.read_to_end(&mut packets));
         for transfer in Transfer::read_all(&packets) {
-            self.add_transfer(&transfer);
+            transfers.push(transfer.clone());
             if transfer.payload.len() < transfer.length as usize {
                 capture.traffic.note_gap(transfer.sent_ns);
             }
             capture.has_peer_traffic = true;
             capture.traffic.push(transfer);
         }
+        self.redactor
+            .mask_streams(transfers.iter_mut().map(|transfer| (transfer.flow(), &mut transfer.payload)));
+        for transfer in &transfers {
+            self.add_transfer(transfer);
+        }
     }
 
     /// Adds the messages in a transfer between nodes.
     fn add_transfer(&mut self, transfer: &Transfer) {
         let (Some(from), Some(to)) = (transfer.from, transfer.to) else { return };
-        let mut bytes = transfer.payload.clone();
-        self.redactor.mask(&mut bytes);
         let is_separator = |byte: &u8| transfer.framing == Framing::Lines && *byte == b'\n';
-        for bytes in bytes.split(is_separator).filter(|bytes| !bytes.is_empty()) {
+        for bytes in transfer.payload.split(is_separator).filter(|bytes| !bytes.is_empty()) {
             self.messages += 1;
             let message = self.messages;
-            let mut text = payload(bytes, MAX_MESSAGE_TEXT);
             // The diagram takes the first word for the kind of a message, and a piece of a stream begins anywhere.
-            if transfer.framing != Framing::Lines {
-                text = format!("packet of {}: {text}", many(transfer.length, "byte"));
-            }
+            let packet = || format!("packet of {}", many(transfer.length, "byte"));
+            let text = match (transfer.framing, self.shows_payloads) {
+                (Framing::Lines, true) => payload(bytes, MAX_MESSAGE_TEXT),
+                (Framing::Lines, false) => message_type(bytes),
+                (_, true) => format!("{}: {}", packet(), payload(bytes, MAX_MESSAGE_TEXT)),
+                (_, false) => packet(),
+            };
             self.add(transfer.sent_ns, TraceEventKind::Sent { node: from, to, message, text });
             match transfer.arrived_ns {
                 Some(arrived_ns) => {

@@ -131,9 +131,9 @@ impl Trials<'_> {
         let settings = TestSettings { results: self.results.to_owned(), ..settings };
         let mut test = self.test.with_settings(settings)?;
         test.extra_variables = extra_variables.to_vec();
-        let directory = test.record(&NoopObserver, self.interrupted)?;
+        let recorded = test.record(&NoopObserver, self.interrupted)?;
         self.check_interruption()?;
-        let verdict = self.test.judge(&directory)?;
+        let verdict = self.test.judge_captured(&recorded.directory, recorded.capture)?;
         let judgements = self.checkers.iter().filter_map(|name| verdict.checkers.get(*name));
         Ok(judgements.map(|judgement| judgement.valid).max().unwrap_or(verdict.valid.min(Verdict::Unknown)))
     }

@@ -10,10 +10,12 @@ use ordalia_campaign::pool::CaughtPanic;
 use ordalia_checker::{Budget, Verdict, VerdictCriteria};
 use ordalia_external::programs::judged_by;
 use ordalia_generator::Workload;
-use ordalia_judge::{CoverageEntry, RunVerdict, judge_directory};
+use ordalia_judge::{CoverageEntry, RunVerdict, judge_captured, judge_directory};
 use ordalia_nemesis::Schedule;
 use ordalia_runner::target::Target;
-use ordalia_runner::{BuiltInTarget, ControllerLog, Observer, TestSettings, check_test, run_test};
+use ordalia_runner::{
+    BuiltInTarget, ControllerLog, Observer, RecordedTest, TestSettings, check_test, run_test,
+};
 use ordalia_store::plan::{Command, Engine, FailoverExpectation, TestPlan};
 use ordalia_store::record::{Capture, DiskFull, JudgeError, Redactor, RunDirectory};
 use tokio::sync::watch;
@@ -272,7 +274,7 @@ impl RealTest {
         &self,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<RunDirectory, Error> {
+    ) -> Result<RecordedTest, Error> {
         let target = self.target.as_ref();
         let workload = self.workload.as_ref();
         if self.settings.plan.is_deterministic() {
@@ -297,16 +299,17 @@ impl RealTest {
             {
                 resume_unwind(Box::new(message.clone()));
             }
-            return recorded.inspect(ControllerLog::echo_stored);
+            return recorded.inspect(|recorded| ControllerLog::echo_stored(&recorded.directory));
         }
         let test = async || run_test(target, workload, &self.settings, observer, interrupted.clone()).await;
-        let directory = block_on(target, test)?.map_err(as_usage)?;
+        let recorded = block_on(target, test)?.map_err(as_usage)?;
+        let directory = &recorded.directory;
         DiskFull::check(directory.root())?;
-        let info = super::info_of(&directory)?;
+        let info = super::info_of(directory)?;
         if !info.deaths.is_empty() || !info.unresponsive.is_empty() {
             DiskFull::check_after_node_failure(directory.root())?;
         }
-        Ok(directory)
+        Ok(recorded)
     }
 
     /// Runs and checks the test. A deterministic test with a violation is run a second time, and is cross-checked natively.
@@ -325,11 +328,11 @@ impl RealTest {
     /// The part of [`run`](Self::run) that follows the recording.
     pub(crate) fn conclude(
         &self,
-        directory: RunDirectory,
+        recorded: RecordedTest,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<(RunDirectory, RunVerdict), Error> {
-        let mut verdict = self.judge_and_prove(&directory, observer, interrupted)?;
+        let (directory, mut verdict) = self.judge_and_prove(recorded, observer, interrupted)?;
         if self.settings.plan.is_deterministic() && verdict.valid == Verdict::Invalid {
             self.cross_check(&directory, &verdict, observer, interrupted)?;
             verdict = self.judge(&directory)?;
@@ -338,9 +341,18 @@ impl RealTest {
     }
 
     pub(crate) fn judge(&self, directory: &RunDirectory) -> Result<RunVerdict, Error> {
+        self.judge_captured(directory, None)
+    }
+
+    pub(super) fn judge_captured(
+        &self,
+        directory: &RunDirectory,
+        capture: Option<Capture>,
+    ) -> Result<RunVerdict, Error> {
         let plan = &self.settings.plan;
         let criteria = self.workload.criteria(plan.claim.as_deref(), &self.target.info().settings.options);
-        judge_run(directory, &criteria, &plan.budget()).map_err(|error| self.without_secrets(error))
+        judge_captured(directory, capture, &criteria, &plan.budget())
+            .map_err(|error| self.without_secrets(explain(directory, error)))
     }
 
     /// Redacts the failure of a custom model or checker. It quotes the program's output, and batches store it.
@@ -357,24 +369,22 @@ impl RealTest {
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<(RunDirectory, RunVerdict), Error> {
-        let directory = self.record(observer, interrupted)?;
-        let verdict = self.judge_and_prove(&directory, observer, interrupted)?;
-        Ok((directory, verdict))
+        self.judge_and_prove(self.record(observer, interrupted)?, observer, interrupted)
     }
 
     fn judge_and_prove(
         &self,
-        directory: &RunDirectory,
+        recorded: RecordedTest,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<RunVerdict, Error> {
+    ) -> Result<(RunDirectory, RunVerdict), Error> {
         observer.phase("checking the history");
-        let verdict = self.judge(directory)?;
+        let directory = &recorded.directory;
+        let mut verdict = self.judge_captured(directory, recorded.capture)?;
         ControllerLog::append(directory, self.target(), &format!("the verdict is {}", verdict.valid));
         for checked in not_valid(&verdict) {
             ControllerLog::append(directory, self.target(), &format!("{}: {}", checked.checker, checked.why));
         }
-        Capture::settle(directory, verdict.valid == Verdict::Invalid || self.settings.plan.capture)?;
         if verdict.valid == Verdict::Invalid {
             record_program(directory, &self.entries.0, &self.settings.plan)?;
         }
@@ -382,9 +392,9 @@ impl RealTest {
             && verdict.valid == Verdict::Invalid
             && deterministic::prove(directory, observer, interrupted)?
         {
-            return self.judge(directory);
+            verdict = self.judge(directory)?;
         }
-        Ok(verdict)
+        Ok((recorded.directory, verdict))
     }
 }
 
@@ -441,7 +451,11 @@ pub fn judge_run(
     criteria: &VerdictCriteria,
     budget: &Budget,
 ) -> Result<RunVerdict, Error> {
-    judge_directory(directory, criteria, budget).map_err(|error| match error {
+    judge_directory(directory, criteria, budget).map_err(|error| explain(directory, error))
+}
+
+fn explain(directory: &RunDirectory, error: JudgeError) -> Error {
+    match error {
         JudgeError::Checker(why) => {
             let again =
                 Command::new(["ordalia", "results", "report", &directory.root().display().to_string()]);
@@ -450,7 +464,7 @@ pub fn judge_run(
             ))
         }
         other => other.into(),
-    })
+    }
 }
 
 /// Returns the command that reproduces a test. It normally lists all settings, but with `--randomize` it

@@ -113,7 +113,7 @@ impl Explanation<'_> {
 
     fn messages(&self) -> Vec<String> {
         // The capture of a real run has a section of its own.
-        if self.loaded.capture.is_some() {
+        if self.loaded.capture().is_some() {
             return Vec::new();
         }
         let nodes = self.nodes();

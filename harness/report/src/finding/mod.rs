@@ -210,10 +210,10 @@ impl<'a> Explanation<'a> {
 
     /// What became of the value that the finding is about, if there is one.
     fn trail(&self) -> Option<&'a Trail> {
-        let LoadedRun { history, info, capture, trail, .. } = self.loaded;
+        let LoadedRun { history, info, trail_source, trail, .. } = self.loaded;
         trail
             .get_or_init(|| {
-                Trail::new(self.finding, &self.cited(), history, info.as_ref()?, capture.as_ref())
+                Trail::new(self.finding, &self.cited(), history, info.as_ref()?, trail_source.as_ref())
             })
             .as_ref()
     }

@@ -20,7 +20,7 @@ const PREVIEW_CHARACTERS: usize = 200;
 impl Explanation<'_> {
     /// The messages, with those marked that contain the value. Empty if no traffic was captured.
     pub(super) fn traffic(&self) -> Markup {
-        let Some(capture) = self.loaded.capture.as_ref() else { return html! {} };
+        let Some(capture) = self.loaded.capture() else { return html! {} };
         let time_ns = |transfer: &Transfer| capture.since_load(transfer.time_ns());
         let transfers = Vec::from_iter(capture.traffic.iter());
         let count_until = |ns: u64| transfers.iter().take_while(|transfer| time_ns(transfer) <= ns).count();

@@ -41,7 +41,7 @@ pub struct TrailLine {
     pub time_ns: u64,
     /// The event, in words.
     pub text: String,
-    /// The bytes around the value in the message or the file.
+    /// The bytes around the value in the message or the file. Only a run with a stored capture has them.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub preview: String,
 }
@@ -83,9 +83,9 @@ impl Render for TrailSummary {
 }
 
 impl Explanation<'_> {
-    /// Returns `None` unless the run has a capture, and the finding is about a written value.
+    /// Returns `None` unless the run was captured, and the finding is about a written value.
     pub(super) fn trail_summary(&self) -> Option<TrailSummary> {
-        let trail = self.trail().filter(|_| self.loaded.capture.is_some())?;
+        let trail = self.trail().filter(|_| self.loaded.trail_source.is_some())?;
         let mut lines = self.client_lines(trail);
         lines.extend(self.fault_lines(trail));
         lines.extend(self.step_lines(trail));

@@ -183,7 +183,7 @@ impl LogCopier {
         let (stream, next_offset) = self.streams.entry(name.clone()).or_insert_with(|| {
             let mut redactor = self.redactor.clone();
             if name.ends_with(".jsonl") {
-                redactor = redactor.with_min_length(MIN_BYTES_IN_JSON);
+                redactor = redactor.for_data(MIN_BYTES_IN_JSON);
             }
             (RedactedStream::new(redactor), 0)
         });

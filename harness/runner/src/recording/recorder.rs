@@ -7,6 +7,7 @@ use std::sync::Mutex;
 use std::time::Instant;
 
 use ordalia_history::{Event, jsonl};
+use ordalia_store::record::Redactor;
 
 use crate::lock;
 
@@ -21,6 +22,9 @@ pub struct Recorder {
     /// The output stream. Poisoning is ignored: a panic while writing leaves at most an incomplete line, which readers
     /// detect.
     file: Mutex<Stream>,
+    error_redactor: Redactor,
+    /// Redacts keys and values. A workload may write a secret, which must then look the same when it is read.
+    value_redactor: Redactor,
 }
 
 #[derive(Debug)]
@@ -39,7 +43,22 @@ impl Recorder {
     pub fn create(path: &Path) -> io::Result<Self> {
         let writer = BufWriter::with_capacity(1 << 16, File::create(path)?);
         let file = Mutex::new(Stream { writer, next_index: 0, last_time: 0, is_closed: false });
-        Ok(Self { start: Instant::now(), file })
+        Ok(Self {
+            start: Instant::now(),
+            file,
+            error_redactor: Redactor::default(),
+            value_redactor: Redactor::default(),
+        })
+    }
+
+    /// Makes the recorder redact these secrets from all events.
+    #[must_use]
+    pub(crate) fn redacting(self, redactor: &Redactor) -> Self {
+        Self {
+            error_redactor: redactor.clone(),
+            value_redactor: redactor.for_data(Redactor::MIN_BYTES_IN_VALUES),
+            ..self
+        }
     }
 
     /// Returns the number of nanoseconds since the load phase started.
@@ -59,6 +78,14 @@ impl Recorder {
     pub fn record(&self, mut event: Event) -> io::Result<u64> {
         if let Some((error, node)) = event.error.as_ref().zip(event.node.as_ref()) {
             tracing::debug!("{} at {node} returned an error: {error}", event.f);
+        }
+        if let Some(error) = &mut event.error {
+            error.text = error.text.take().map(|text| self.error_redactor.redact(text));
+        }
+        if !self.value_redactor.is_empty() {
+            for value in event.key.iter_mut().chain([&mut event.value]) {
+                self.value_redactor.redact_value(value);
+            }
         }
         let mut stream = lock(&self.file);
         event.index = stream.next_index;

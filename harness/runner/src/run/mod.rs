@@ -28,9 +28,9 @@ use ordalia_nemesis::Schedule;
 use ordalia_node::BoxError;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{
-    DeterministicRunInfo, DiskFull, Finding, NodeEventsInfo, NodeLog, PlacementKind, Redactor, RunDirectory,
-    RunInfo, binary_checksum, is_optimised, merge_node_events, read_assertions, time_stamp, time_text,
-    write_json,
+    Capture, DeterministicRunInfo, DiskFull, Finding, NodeEventsInfo, NodeLog, PlacementKind, Redactor,
+    RunDirectory, RunInfo, binary_checksum, is_optimised, merge_node_events, read_assertions, time_stamp,
+    time_text, write_json,
 };
 use tokio::sync::watch;
 
@@ -68,6 +68,7 @@ struct Test<'a> {
     /// The schedule from the settings, remapped to the actual leader.
     schedule: Schedule,
     node_events: NodeEventsInfo,
+    capture: Option<Capture>,
     interrupt: watch::Receiver<bool>,
     live_check: Option<watch::Receiver<LiveCheck>>,
     /// Becomes true once all scheduled faults have been healed.
@@ -77,8 +78,17 @@ struct Test<'a> {
     outage: watch::Sender<Option<Finding>>,
 }
 
+/// A test that has run, and is ready to be judged.
+#[derive(Debug)]
+pub struct RecordedTest {
+    /// The records of the test.
+    pub directory: RunDirectory,
+    /// The traffic and the file operations, which the directory has only with `--capture`. `None` if there was no load.
+    pub capture: Option<Capture>,
+}
+
 /// Runs one test against real processes and records it. To obtain the verdict, call
-/// `ordalia_judge::judge_directory`.
+/// `ordalia_judge::judge_captured`.
 ///
 /// If the nodes use network namespaces, the calling thread remains in their network, so call this function on
 /// a dedicated thread.
@@ -98,7 +108,7 @@ pub async fn run_test(
     settings: &TestSettings,
     observer: &dyn Observer,
     interrupt: watch::Receiver<bool>,
-) -> Result<RunDirectory, RunError> {
+) -> Result<RecordedTest, RunError> {
     let (directory, info) = create_run(target, workload, settings)?;
 
     let log = ControllerLog::open(&directory, Redactor::new(target.inspector().secrets()));
@@ -129,6 +139,7 @@ pub async fn run_test(
         info,
         schedule: settings.schedule.clone(),
         node_events: NodeEventsInfo::default(),
+        capture: None,
         interrupt,
         live_check: None,
         has_healed: watch::Sender::default(),
@@ -143,7 +154,7 @@ pub async fn run_test(
     };
     if let Err(error) = &outcome {
         tracing::error!("the test was aborted: {error}");
-        test.info.ended_early = Some(error.to_string());
+        test.info.ended_early = Some(Redactor::new(target.inspector().secrets()).redact(error.to_string()));
     }
 
     // Finish the record, but report the test's own error first, because it may also have caused these writes to fail.
@@ -155,7 +166,7 @@ pub async fn run_test(
     }
     outcome?;
     written.and(compacted)?;
-    Ok(test.directory)
+    Ok(RecordedTest { directory: test.directory, capture: test.capture })
 }
 
 /// Starts the controller log with what a reader needs in order to interpret it.
@@ -279,7 +290,8 @@ impl Test<'_> {
 
         // Start the history. Save its monotonic start time, so that node events can be placed on the same timeline.
         let path = self.directory.history().path().to_owned();
-        let recorder = Arc::new(Recorder::create(&path).map_err(recording(&path))?);
+        let recorder =
+            Arc::new(Recorder::create(&path).map_err(recording(&path))?.redacting(&world.redactor));
         // A deterministic run has no stalls, because virtual time does not advance while the controller is descheduled.
         let stalls =
             if self.settings.plan.is_deterministic() { None } else { Some(StallMeter::start(&recorder)) };
@@ -330,7 +342,7 @@ impl Test<'_> {
         }
         merge_node_events(&self.directory, &self.info.deaths)?;
         // Redact the assertions as they are read. A deterministic run has no staging step that would have done so.
-        let redactor = world.redactor.with_min_length(MIN_BYTES_IN_JSON);
+        let redactor = world.redactor.for_data(MIN_BYTES_IN_JSON);
         let (assertions, violated) =
             read_assertions(&self.directory, self.info.nodes, recorder.now_ns(), &redactor)?;
         self.info.assertions = assertions;
@@ -432,7 +444,13 @@ impl Test<'_> {
         write_json(&self.directory.node_events_json(), &self.node_events)?;
         self.info.traffic = self.target.inspector().traffic();
         write_json(&self.directory.links(), &world.network.totals())?;
-        world.take_capture(self.node_events.load_start_ns).await.write(&self.directory, &world.redactor)?;
+        let mut capture = world.take_capture(self.node_events.load_start_ns).await;
+        if self.settings.plan.is_deterministic() {
+            capture.leave_in(&self.directory)?;
+        } else {
+            capture.finish(&self.directory, &world.redactor, self.settings.plan.capture)?;
+            self.capture = Some(capture);
+        }
         let disks = world.disk_totals().await;
         if !disks.is_empty() {
             write_json(&self.directory.disks(), &disks)?;

@@ -130,7 +130,8 @@ async fn killing_a_node_during_its_restart_succeeds() {
     let settings = settings(results.path(), Schedule::new(1, None, vec![kill(50, 50), kill(250, 400)]));
     let target = SlowTarget { directory: results.path().to_owned() };
     let (_sender, interrupt) = watch::channel(false);
-    let directory = run_test(&target, &IdleWorkload, &settings, &NoopObserver, interrupt).await.unwrap();
+    let directory =
+        run_test(&target, &IdleWorkload, &settings, &NoopObserver, interrupt).await.unwrap().directory;
     let records: Vec<FaultRecord> = read_json_lines(&directory.faults(), "what a fault did").unwrap();
     assert_eq!(records.len(), 8, "{records:?}");
     assert!(records.iter().all(|record| record.error.is_none()), "{records:?}");

@@ -156,7 +156,11 @@ fn stop(
         let command = Command::new(["gdb", &program, &core.display().to_string()]);
         writeln!(out, "{:12}{command}", if position == 0 { "debug" } else { "" })?;
     }
-    writeln!(out, "note        these files are not redacted: they contain any secrets that the nodes held")?;
+    writeln!(
+        out,
+        "note        {} contains any secrets that the nodes held; remove it when you are done",
+        stopped.private.display()
+    )?;
     Ok(None)
 }
 

@@ -21,6 +21,7 @@ mod maelstrom;
 mod operations;
 mod outages;
 mod overrides;
+mod payloads;
 mod programs;
 mod redaction;
 mod resolution;

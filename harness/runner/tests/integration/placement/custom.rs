@@ -137,7 +137,7 @@ async fn run_uses_the_custom_placement_with_modified_launch_specs() {
     let settings = settings(results.path(), Schedule::new(1, None, vec![kill]));
     let target = RemoteTarget(SlowTarget { directory: results.path().to_owned() }, Calls::default());
     let (_sender, interrupt) = watch::channel(false);
-    let run = run_test(&target, &IdleWorkload, &settings, &NoopObserver, interrupt).await.unwrap();
+    let run = run_test(&target, &IdleWorkload, &settings, &NoopObserver, interrupt).await.unwrap().directory;
 
     assert_eq!(*target.1.lock().unwrap(), ["address", "start", "kill", "start", "resume", "stop"]);
     let log = fs::read_to_string(run.node(NODE).path().join("log")).unwrap();

@@ -1,10 +1,8 @@
 //! The latest events of a capture, within a limit of memory.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
-
-use crate::record::Redactor;
 
 /// The length to which old payloads are cut. The start of a large message usually tells what it was.
 const TRIMMED_BYTES: usize = 256;
@@ -76,6 +74,10 @@ impl<T: CapturedEvent> CaptureLog<T> {
         self.events.iter()
     }
 
+    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut T> {
+        self.events.iter_mut()
+    }
+
     /// Returns all events, and leaves the log empty.
     #[must_use]
     pub fn take(&mut self) -> Self {
@@ -104,24 +106,6 @@ impl<T: CapturedEvent> CaptureLog<T> {
         self.trimmed -= 1;
         self.trimmed_bytes -= memory(&mut oldest);
         self.note_gap(oldest.time_ns());
-    }
-
-    /// Masks secrets. The payloads of one stream are joined for that, because a secret may span several of them.
-    pub(super) fn mask<S: Ord>(&mut self, redactor: &Redactor, stream_of: impl Fn(&T) -> S) {
-        let mut streams = BTreeMap::<S, Vec<&mut Vec<u8>>>::new();
-        for event in &mut self.events {
-            streams.entry(stream_of(event)).or_default().extend(event.payloads());
-        }
-        for payloads in streams.into_values() {
-            let mut joined = Vec::from_iter(payloads.iter().flat_map(|payload| payload.iter().copied()));
-            redactor.mask(&mut joined);
-            let mut rest = joined.as_slice();
-            for payload in payloads {
-                let (own, later) = rest.split_at(payload.len());
-                payload.copy_from_slice(own);
-                rest = later;
-            }
-        }
     }
 }
 

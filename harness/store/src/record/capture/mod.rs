@@ -1,7 +1,7 @@
 //! The format of `capture.bin`: the bytes that the nodes of a real run have exchanged and stored.
 //!
-//! Every test captures into bounded memory, because a failure may never recur. The file is removed unless the run is invalid. It
-//! is binary ([postcard]), because it is written for every test and consists mostly of payloads.
+//! Every test captures into bounded memory, because a failure may never recur. The file is written only with `--capture`,
+//! because payloads may contain anything. It is binary ([postcard]), because it consists mostly of those payloads.
 
 mod log;
 
@@ -14,7 +14,7 @@ use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::compress::compress;
-use super::{RecordError, Redactor, RunDirectory, plain_or_compressed};
+use super::{ConfinedPath, RecordError, Redactor, RunDirectory, plain_or_compressed};
 
 const FILE: &str = "capture.bin";
 
@@ -193,7 +193,10 @@ impl Capture {
     /// # Errors
     /// Fails if the file cannot be read, or is corrupt.
     pub fn read(run: &RunDirectory) -> Result<Option<Self>, RecordError> {
-        let path = plain_or_compressed(run.file(FILE));
+        Self::read_file(&plain_or_compressed(run.file(FILE)))
+    }
+
+    fn read_file(path: &ConfinedPath) -> Result<Option<Self>, RecordError> {
         if !path.exists() {
             return Ok(None);
         }
@@ -202,34 +205,63 @@ impl Capture {
             decompress(path.open()?)?.take(MAX_FILE_BYTES).read_to_end(&mut bytes)?;
             postcard::from_bytes(&bytes).map_err(|why| io::Error::other(format!("expected a capture: {why}")))
         };
-        read().map(Some).map_err(RecordError::at(&path))
+        read().map(Some).map_err(RecordError::at(path))
     }
 
-    /// Stores the capture in a run. If there are secrets, they are masked in the traffic, and the file operations are left
-    /// out. The file is not synced, because it is usually removed soon.
+    /// Prepares the capture of a finished test for the judge, and stores it in the run if the user has asked for that.
     ///
     /// # Errors
     /// Fails if the file cannot be written.
-    pub fn write(mut self, run: &RunDirectory, redactor: &Redactor) -> Result<(), RecordError> {
+    pub fn finish(
+        &mut self,
+        run: &RunDirectory,
+        redactor: &Redactor,
+        is_requested: bool,
+    ) -> Result<(), RecordError> {
+        // Paths are part of a trail.
+        for event in self.files.values_mut().flat_map(CaptureLog::iter_mut) {
+            event.path = redactor.redact(std::mem::take(&mut event.path));
+        }
+        if !is_requested {
+            return Ok(());
+        }
         if !redactor.is_empty() {
-            self.traffic.mask(redactor, Transfer::flow);
             // A file may hold a secret in any form.
             self.files.clear();
         }
+        redactor
+            .mask_streams(self.traffic.iter_mut().map(|transfer| (transfer.flow(), &mut transfer.payload)));
+        for log in self.files.values_mut() {
+            redactor.mask_streams(
+                log.iter_mut().flat_map(|event| std::iter::repeat(event.inode).zip(event.payloads())),
+            );
+        }
+        self.leave_in(run)?;
+        let path = run.file(FILE);
+        compress(&path).map(drop).map_err(RecordError::at(&path))
+    }
+
+    /// Writes the capture as it is. A guest of the deterministic engine leaves it in its private run directory, for
+    /// [`take_from`](Self::take_from).
+    ///
+    /// # Errors
+    /// Fails if the file cannot be written.
+    pub fn leave_in(&self, run: &RunDirectory) -> Result<(), RecordError> {
         let path = run.file(FILE);
         let written = path
-            .replace(|file| postcard::to_io(&self, BufWriter::new(file)).map_err(io::Error::other)?.flush());
+            .replace(|file| postcard::to_io(self, BufWriter::new(file)).map_err(io::Error::other)?.flush());
         written.map_err(RecordError::at(&path))
     }
 
-    /// Compresses the capture of a judged run if `keep` is true, and removes it otherwise.
+    /// Reads and removes the capture in a directory. Returns `None` if it has none.
     ///
     /// # Errors
-    /// Fails if the file cannot be replaced.
-    pub fn settle(run: &RunDirectory, keep: bool) -> Result<(), RecordError> {
-        let path = run.file(FILE);
-        let settled = if keep && path.exists() { compress(&path).map(drop) } else { path.remove() };
-        settled.map_err(RecordError::at(&path))
+    /// Fails if the file cannot be read or removed.
+    pub fn take_from(directory: &ConfinedPath) -> Result<Option<Self>, RecordError> {
+        let path = plain_or_compressed(directory.join(FILE));
+        let capture = Self::read_file(&path)?;
+        path.remove().map_err(RecordError::at(&path))?;
+        Ok(capture)
     }
 
     /// Converts a time of the capture to a time of the history. Anything before the load is at 0.
@@ -273,18 +305,27 @@ mod tests {
         let results = tempfile::tempdir().unwrap();
         let run = run(&results);
         capture(&[(1, "AUTH hun"), (2, "PING"), (1, "ter2 ok")])
-            .write(&run, &Redactor::new(["hunter2"]))
+            .finish(&run, &Redactor::new(["hunter2"]), true)
             .unwrap();
         assert_eq!(payloads(&run), ["AUTH ***", "PING", "**** ok"]);
     }
 
     #[test]
-    fn a_capture_that_was_kept_can_be_read() {
+    fn a_cookie_is_masked_although_the_target_has_no_secrets() {
         let results = tempfile::tempdir().unwrap();
         let run = run(&results);
-        capture(&[(1, "PING")]).write(&run, &Redactor::default()).unwrap();
-        Capture::settle(&run, true).unwrap();
-        assert_eq!(payloads(&run), ["PING"]);
+        capture(&[(1, "Set-Coo"), (2, "PING"), (1, "kie: i"), (1, "d=7\r\nok")])
+            .finish(&run, &Redactor::default(), true)
+            .unwrap();
+        assert_eq!(payloads(&run), ["Set-Coo", "PING", "kie: *", "***\r\nok"]);
+    }
+
+    #[test]
+    fn a_capture_is_stored_only_on_request() {
+        let results = tempfile::tempdir().unwrap();
+        let run = run(&results);
+        capture(&[(1, "PING")]).finish(&run, &Redactor::default(), false).unwrap();
+        assert_eq!(Capture::read(&run).unwrap(), None);
     }
 
     #[test]

@@ -1,20 +1,31 @@
 //! Removes secrets and their common encodings from output, before that output is stored or displayed.
 
+mod headers;
 mod patterns;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 
 use patterns::Pattern;
+use serde_json::Value;
 
-/// Redacts a set of secrets. It is cheap to clone, and the default redacts nothing.
+/// Redacts a set of secrets, and the values of authorization and cookie headers. It is cheap to clone, and the default
+/// has no secrets.
 #[derive(Clone, Default)]
 pub struct Redactor {
     secrets: Arc<BTreeSet<String>>,
     patterns: Arc<[Pattern]>,
     /// Whether a match can start with a pair of bytes. This rules out most offsets with a single lookup.
     first_pairs: Arc<[[bool; 256]]>,
+    ignores_headers: bool,
+}
+
+impl fmt::Debug for Redactor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Redactor").finish_non_exhaustive()
+    }
 }
 
 /// The secrets found in some input.
@@ -26,6 +37,10 @@ struct SecretMatches {
 }
 
 impl Redactor {
+    /// The minimum length of a secret that is redacted from the values of operations. A shorter one could occur in the
+    /// workload's values by chance, and redacting it there would cause a false positive.
+    pub const MIN_BYTES_IN_VALUES: usize = 12;
+
     /// Creates a redactor for these secrets. Empty strings are ignored.
     pub fn new(secrets: impl IntoIterator<Item = impl Into<String>>) -> Self {
         let mut secrets: BTreeSet<String> = secrets.into_iter().map(Into::into).collect();
@@ -38,14 +53,25 @@ impl Redactor {
         for [first, second] in patterns.iter().flat_map(Pattern::first_pairs) {
             first_pairs[usize::from(first)][usize::from(second)] = true;
         }
-        Self { secrets: Arc::new(secrets), patterns: patterns.into(), first_pairs: first_pairs.into() }
+        Self {
+            secrets: Arc::new(secrets),
+            patterns: patterns.into(),
+            first_pairs: first_pairs.into(),
+            ignores_headers: false,
+        }
     }
 
-    /// Returns a redactor for data that is parsed later. It ignores secrets of fewer than `bytes` bytes, which could
-    /// occur in that data by chance.
+    /// Returns a redactor for data that is parsed later. It ignores secrets of fewer than `min_bytes` bytes, which
+    /// could occur in that data by chance, and headers, whose values could extend over the data's own syntax.
     #[must_use]
-    pub fn with_min_length(&self, bytes: usize) -> Self {
-        Self::new(self.secrets.iter().filter(|secret| secret.len() >= bytes))
+    pub fn for_data(&self, min_bytes: usize) -> Self {
+        let secrets = self.secrets.iter().filter(|secret| secret.len() >= min_bytes);
+        Self { ignores_headers: true, ..Self::new(secrets) }
+    }
+
+    /// Returns whether a header with this name carries credentials, so that its value is always redacted.
+    pub fn is_credential_header(name: &str) -> bool {
+        headers::name_start(name.as_bytes()).is_some()
     }
 
     /// Returns whether there are no secrets to redact.
@@ -62,14 +88,59 @@ impl Redactor {
         text
     }
 
-    /// Overwrites each secret in a file's contents with asterisks, so that offsets into the file stay valid.
-    pub fn mask(&self, bytes: &mut [u8]) {
-        for range in self.find(bytes).ranges {
-            bytes[range].fill(b'*');
+    /// Redacts every string in a JSON value, including the names of its members.
+    pub fn redact_value(&self, value: &mut Value) {
+        match value {
+            Value::String(text) => *text = self.redact(std::mem::take(text)),
+            Value::Array(elements) => elements.iter_mut().for_each(|element| self.redact_value(element)),
+            Value::Object(members) => {
+                for (name, mut member) in std::mem::take(members) {
+                    self.redact_value(&mut member);
+                    members.insert(self.redact(name), member);
+                }
+            }
+            Value::Null | Value::Bool(_) | Value::Number(_) => {}
+        }
+    }
+
+    /// Overwrites each secret in a file's contents with asterisks, so that offsets into the file stay valid. Returns
+    /// whether there was any.
+    pub fn mask(&self, bytes: &mut [u8]) -> bool {
+        let ranges = self.find(bytes).ranges;
+        for range in &ranges {
+            bytes[range.clone()].fill(b'*');
+        }
+        !ranges.is_empty()
+    }
+
+    /// Masks pieces of several streams, each given with its stream. The pieces of one stream are joined for that, because
+    /// a secret may span several of them.
+    pub fn mask_streams<'a, S: Ord>(&self, pieces: impl IntoIterator<Item = (S, &'a mut Vec<u8>)>) {
+        let mut streams = BTreeMap::<S, Vec<&mut Vec<u8>>>::new();
+        for (stream, piece) in pieces {
+            streams.entry(stream).or_default().push(piece);
+        }
+        for pieces in streams.into_values() {
+            let mut joined = Vec::new();
+            for piece in &pieces {
+                joined.extend_from_slice(piece);
+            }
+            self.mask(&mut joined);
+            let mut rest = joined.as_slice();
+            for piece in pieces {
+                let (own, later) = rest.split_at(piece.len());
+                piece.copy_from_slice(own);
+                rest = later;
+            }
         }
     }
 
     fn find(&self, input: &[u8]) -> SecretMatches {
+        let secrets = self.find_secrets(input);
+        if self.ignores_headers { secrets } else { secrets.union(headers::find(input)) }
+    }
+
+    fn find_secrets(&self, input: &[u8]) -> SecretMatches {
         let mut matches = SecretMatches { ranges: Vec::new(), settled: input.len() };
         if self.is_empty() {
             return matches;
@@ -93,6 +164,21 @@ impl Redactor {
             }
         }
         matches
+    }
+}
+
+impl SecretMatches {
+    fn union(mut self, other: Self) -> Self {
+        self.ranges.extend(other.ranges);
+        self.ranges.sort_by_key(|range| range.start);
+        self.ranges.dedup_by(|next, last| {
+            let overlaps = next.start < last.end;
+            if overlaps {
+                last.end = last.end.max(next.end);
+            }
+            overlaps
+        });
+        Self { settled: self.settled.min(other.settled), ..self }
     }
 }
 
@@ -183,6 +269,11 @@ mod tests {
     #[test]
     fn overlapping_secrets_are_both_redacted() {
         assert_eq!(Redactor::new(["abcde", "defgh"]).redact("abcdefgh".to_owned()), "***");
+    }
+
+    #[test]
+    fn a_secret_within_a_header_is_redacted_once() {
+        assert_eq!(redact("hunter2", "Cookie: a=hunter2; b=1\nhunter2"), "Cookie: ***\n***");
     }
 
     #[test]

@@ -1,0 +1,89 @@
+//! What a run keeps of the bytes that its programs exchange.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use ordalia_tiers::needs;
+use tempfile::TempDir;
+
+use crate::support::{assert_same_verdict_again, expect_in, latest, ordalia, results, status};
+
+/// What the nodes send to each other. The target file does not declare it.
+const PASSWORD: &str = "tangerine-of-the-peers";
+
+const FILE: &str = r#"
+defaults = { nodes = 2, rate = 40, keys = 1, faults = "none", time-limit = "2s", liveness = "1s" }
+options.mode.default = "plain"
+node.command = "python3 chatty.py {listen} {peers} {mode}"
+requests.read = { path = "/{key}" }
+requests.write = { method = "PUT", path = "/{key}", body = "{value}" }
+errors.absent = [404]
+
+[client]
+protocol = "http"
+"#;
+
+/// A directory with `chatty.toml`, which ends with `more`.
+fn chatty_system(more: &str) -> TempDir {
+    let directory = results();
+    fs::write(directory.path().join("chatty.toml"), [FILE, more].concat()).unwrap();
+    fs::write(directory.path().join("chatty.py"), include_str!("chatty.py")).unwrap();
+    fs::write(directory.path().join("password.txt"), PASSWORD).unwrap();
+    directory
+}
+
+/// The files below `results` that contain a text.
+fn files_with(directory: &Path, text: &str) -> String {
+    let found = Command::new("grep").args(["-rlF", text, "results"]).current_dir(directory).output().unwrap();
+    String::from_utf8_lossy(&found.stdout).into_owned()
+}
+
+#[track_caller]
+fn assert_only_the_trail_is_stored(directory: &Path) {
+    let run = latest(&directory.join("results"));
+    assert_eq!(files_with(directory, PASSWORD), "");
+    assert!(!run.join("capture.bin.zst").exists() && !run.join("report/traffic.pcapng").exists());
+    assert_same_verdict_again(&run);
+    let report = fs::read_to_string(run.join("report/index.html")).unwrap();
+    assert!(["it reached n", "sent it to n"].iter().any(|step| report.contains(step)), "{report}");
+}
+
+#[needs("python3")]
+#[test]
+fn a_finding_keeps_its_trail_but_no_other_bytes() {
+    let system = chatty_system("");
+    expect_in(system.path(), "run chatty.toml --seed 1", 1, "INVALID");
+    assert_only_the_trail_is_stored(system.path());
+}
+
+#[cfg(target_arch = "x86_64")]
+#[needs("python3 namespaces")]
+#[test]
+fn a_deterministic_finding_and_its_stopped_replay_keep_no_payloads_or_cores() {
+    let system = chatty_system("");
+    expect_in(system.path(), "run chatty.toml --seed 1 --engine deterministic", 1, "INVALID");
+    let temporary = results();
+    let mut stop = ordalia();
+    stop.args(["run", "--replay", "results/latest", "--stop-at", "finding"]);
+    let stopped = stop.current_dir(&system).env("TMPDIR", temporary.path()).output().unwrap();
+    assert_eq!(status(&stopped), 0, "{stopped:?}");
+    let said = String::from_utf8_lossy(&stopped.stdout);
+    let cores = Vec::from_iter(said.split_whitespace().filter(|word| word.ends_with(".core")));
+    assert_eq!(cores.len(), 2, "{said}");
+    assert!(cores.iter().all(|core| Path::new(core).starts_with(&temporary) && Path::new(core).is_file()));
+    assert_only_the_trail_is_stored(system.path());
+}
+
+#[needs("python3")]
+#[test]
+fn a_violation_during_the_calibration_is_captured_on_request_without_its_cookies() {
+    let system = chatty_system("");
+    let mut run = ordalia();
+    run.args(["run", "chatty.toml", "--faults", "kill", "--preload", "none", "-t", "60s", "--capture"]);
+    let output = run.current_dir(&system).env_remove(ordalia::calibration::VARIABLE).output().unwrap();
+    assert!(format!("{output:?}").contains("the calibration found a violation"), "{output:?}");
+    assert!(files_with(system.path(), PASSWORD).contains("traffic.pcapng"));
+    assert!(files_with(system.path(), "Set-Cookie: ***").contains("traffic.pcapng"));
+    assert_eq!(files_with(system.path(), "biscuit"), "");
+}
