@@ -57,6 +57,27 @@ const REQUIRED_FIELDS: [(&str, &str); 6] = [
     ("txn", "txn"),
 ];
 
+/// An error response, whose code may be any integer.
+#[derive(Deserialize)]
+struct MaelstromError {
+    code: i64,
+    #[serde(default)]
+    text: String,
+}
+
+impl MaelstromError {
+    /// Codes from this one up are the program's own, whatever they mean to built-in nodes.
+    const FIRST_CUSTOM_CODE: u32 = 1_000;
+
+    fn into_reply(self) -> Reply {
+        match u32::try_from(self.code) {
+            Ok(code @ ..Self::FIRST_CUSTOM_CODE) => refused(code.into(), self.text),
+            Ok(code) => refused(ErrorCode::Other(code), self.text),
+            Err(_) => refused(ErrorCode::Crash, format!("error {}: {}", self.code, self.text)),
+        }
+    }
+}
+
 /// Parses the response body for a request of this type. The error describes what was expected.
 pub(crate) fn parse_maelstrom_reply(kind: &str, body: &Value) -> Result<Reply, String> {
     let missing =
@@ -67,8 +88,8 @@ pub(crate) fn parse_maelstrom_reply(kind: &str, body: &Value) -> Result<Reply, S
             Ok(refused(ErrorCode::Timeout, "an error without a code".to_owned()))
         }
         Ok(body) if body.kind() == "error" => body
-            .read()
-            .map(Reply::Refused)
+            .read::<MaelstromError>()
+            .map(MaelstromError::into_reply)
             .map_err(|_| "expected an error with a numeric \"code\" and a \"text\"".to_owned()),
         Ok(body) if body.kind().strip_suffix("_ok") == Some(kind) => missing
             .map_or(Ok(Reply::Response(body)), |(_, field)| Err(format!("expected {field:?} in {kind}_ok"))),
@@ -216,5 +237,20 @@ impl ClientProgram {
         reply.map_err(|why| {
             malformed(format!("line {} of the client's output: {why}, found {}", self.lines, excerpt(&text)))
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_maelstroms_own_error_codes_are_definite() {
+        let is_definite = |code: &i64| {
+            let reply = parse_client_reply("write", &json!({"type": "error", "code": code})).unwrap();
+            reply.refusal().unwrap().is_definite()
+        };
+        let definite = Vec::from_iter((-1..2_000).chain([1 << 32 | 11]).filter(is_definite));
+        assert_eq!(definite, [1, 10, 11, 12, 14, 20, 21, 22, 30]);
     }
 }
