@@ -163,9 +163,10 @@ impl Connection for Redis {
                 .send(&spec.command.as_ref().map(|command| command.render(&values)).unwrap_or_default())
                 .await?;
             if response.is_error {
+                let mut unknown = spec.errors.unknown.iter().chain(&call.file.errors.unknown);
                 match response.text.split(' ').collect::<Vec<_>>()[..] {
                     // The target file's `unknown` patterns take precedence over the built-in lists.
-                    _ if call.file.errors.unknown.iter().any(|pattern| response.matches(pattern)) => {}
+                    _ if unknown.any(|pattern| response.matches(pattern)) => {}
                     ["MOVED", _, address] => return Ok(Outcome::Redirect(address.to_owned())),
                     [code, ..] if DEFINITE.contains(&code) => {
                         return Ok(Outcome::Reply(refused(
