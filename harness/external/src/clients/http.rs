@@ -1,20 +1,26 @@
 //! An HTTP/1.1 client that sends one request at a time.
+//!
+//! A body without a declared length ends when the connection closes, so a crash can cut it off without an error
+//! (RFC 9112, section 6.3). Such a body decides an outcome only if there is other evidence that it is complete.
 
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use http_body_util::{BodyExt, Full, Limited};
-use hyper::body::{Bytes, Incoming};
+use hyper::body::{Body, Bytes, Incoming};
 use hyper::client::conn::http1::{Builder, SendRequest};
-use hyper::header::LOCATION;
+use hyper::header::{LOCATION, TRANSFER_ENCODING};
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use ordalia_runner::target::BoxedFuture;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
 use super::RawResponse;
 use super::call::{Call, Connection, Outcome};
+use super::response::Doubt;
 use super::spec::{
     ClientKey, Connector, Credentials, ProtocolSpec, RequestFormat, RequestKey, Requests, boxed,
 };
@@ -132,6 +138,10 @@ impl Http {
         body: Option<String>,
     ) -> io::Result<RawResponse> {
         let (head, body) = self.begin(method, path, headers, body).await?.into_parts();
+        let is_chunked = (head.headers.get_all(TRANSFER_ENCODING).iter().next_back())
+            .is_some_and(|codings| codings.as_bytes().to_ascii_lowercase().ends_with(b"chunked"));
+        // TLS reports a connection that was not closed deliberately as an error.
+        let has_marked_end = is_chunked || body.size_hint().exact().is_some() || self.access.tls.is_some();
         let body =
             Limited::new(body, MAX_MESSAGE_BYTES).collect().await.map_err(io::Error::other)?.to_bytes();
         let text = String::from_utf8_lossy(&body).into_owned();
@@ -141,11 +151,7 @@ impl Http {
             text: if is_error { self.access.redact(text) } else { self.access.redact_data(text) },
             is_error,
             location: head.headers.get(LOCATION).and_then(|value| value.to_str().ok()).map(str::to_owned),
-            may_be_truncated: serde_json::from_slice::<serde::de::IgnoredAny>(&body)
-                .is_err_and(|error| error.is_eof())
-                && !["content-length", "transfer-encoding"]
-                    .iter()
-                    .any(|name| head.headers.contains_key(*name)),
+            may_be_truncated: !has_marked_end && !is_complete_json(&body)?,
         };
         if self.access.is_refused_by(head.status.as_u16()) {
             Err(denied(response.to_string()))
@@ -153,6 +159,32 @@ impl Http {
             Ok(response)
         }
     }
+}
+
+/// Returns whether a body is a JSON document that no further byte could continue, as it could a number.
+///
+/// Fails if the body is only the beginning of a document.
+fn is_complete_json(body: &[u8]) -> io::Result<bool> {
+    let Some(last) = body.trim_ascii().last() else { return Ok(false) };
+    match serde_json::from_slice::<serde::de::IgnoredAny>(body) {
+        Ok(_) => Ok(!last.is_ascii_digit()),
+        Err(error) if error.is_eof() => Err(cut_off()),
+        Err(_) => Ok(false),
+    }
+}
+
+fn cut_off() -> io::Error {
+    io::Error::other("the response has no Content-Length, and its body may have been cut off")
+}
+
+/// Waits until the server accepts and closes an empty connection, which shows that it outlived its last response.
+///
+/// Connecting is not enough, because the kernel can close a dead process's listener after its connections. It then
+/// resets the connections that were never accepted.
+async fn confirm_running(address: SocketAddr) -> io::Result<()> {
+    let mut stream = TcpStream::connect(address).await?;
+    stream.shutdown().await?;
+    stream.read(&mut [0]).await.map(drop)
 }
 
 /// A streamed response body, read line by line.
@@ -191,14 +223,15 @@ impl Connection for Http {
             let path = render_path(spec.path.as_deref().unwrap_or_default(), &values);
             let response =
                 self.send(&method, &path, &call.member.render_all(&call.file.client.headers), body).await?;
-            let cut = |error| {
-                if response.may_be_truncated {
-                    io::Error::other("the response ended before its body was complete")
-                } else {
-                    error
+            let (kind, errors) = (call.request.kind(), &call.file.errors);
+            match response.doubt(kind, spec, errors) {
+                Doubt::None => {}
+                Doubt::UnlessRunning => {
+                    confirm_running(call.member.environment.listen).await.map_err(|_| cut_off())?;
                 }
-            };
-            response.outcome(call.request.kind(), spec, &call.file.errors, &values).map_err(cut)
+                Doubt::Always => return Err(cut_off()),
+            }
+            response.outcome(kind, spec, errors, &values)
         })
     }
 }

@@ -13,7 +13,7 @@ use serde_json::json;
 
 use super::call::{Outcome, refused};
 use super::{rows, steps};
-use crate::error::malformed;
+use crate::error::{impossible, malformed};
 use crate::file::{Errors, Pattern, Pointer, RequestSpec};
 use crate::template::Values;
 use crate::{excerpt, plain};
@@ -27,14 +27,57 @@ pub(crate) struct RawResponse {
     pub is_error: bool,
     /// The `Location` header.
     pub location: Option<String>,
-    /// Whether the response may have been truncated by a kill: it declares no length, and is either empty or
-    /// incomplete JSON.
+    /// Whether only the end of the connection marks the end of the body.
     pub may_be_truncated: bool,
+}
+
+/// Whether a response's outcome is in doubt because the rest of its body may be missing.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Doubt {
+    /// The body is complete, or no continuation would change the outcome.
+    None,
+    /// The body is complete if the server is still running.
+    UnlessRunning,
+    /// The body lacks the part that would tell the outcome.
+    Always,
+}
+
+/// The lists in an `[errors]` table.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Meaning {
+    Unknown,
+    Redirect,
+    Absent,
+    Mismatch,
+    Conflict,
+    Definite,
+}
+
+/// Returns the patterns that apply to a `kind` request, in order of precedence.
+fn patterns<'a>(kind: &str, errors: &'a Errors) -> impl Iterator<Item = (Meaning, &'a Pattern)> + use<'a> {
+    let lists = [
+        (Meaning::Unknown, &errors.unknown, true),
+        (Meaning::Redirect, &errors.redirect, true),
+        (Meaning::Absent, &errors.absent, matches!(kind, "scan" | "read" | "cas" | "delete")),
+        (Meaning::Mismatch, &errors.mismatch, matches!(kind, "cas" | "acquire" | "release")),
+        (Meaning::Conflict, &errors.conflict, true),
+        (Meaning::Definite, &errors.definite, true),
+    ];
+    (lists.into_iter().filter(|(.., applies)| *applies))
+        .flat_map(|(meaning, list, _)| list.iter().map(move |pattern| (meaning, pattern)))
+}
+
+/// Returns the response field that holds the result of a `kind` request, if it has one.
+fn result_field(kind: &str) -> Option<&'static str> {
+    RequestSpec::TYPES.iter().find(|known| known.0 == kind).and_then(|known| known.2)
+}
+
+fn squeezed(text: &str) -> String {
+    text.split_whitespace().collect()
 }
 
 /// Returns whether `text` contains `part`, ignoring whitespace, so that `"ok":false` matches `{"ok": false}`.
 pub(crate) fn contains(text: &str, part: &str) -> bool {
-    let squeezed = |text: &str| text.split_whitespace().collect::<String>();
     if part.is_empty() { text.trim().is_empty() } else { squeezed(text).contains(&squeezed(part)) }
 }
 
@@ -75,10 +118,9 @@ impl RawResponse {
 
     /// Returns the outcome for a `kind` request if the response matches one of the patterns in `errors`.
     fn match_errors(&self, kind: &str, errors: &Errors, values: &Values) -> Option<Outcome> {
-        let is_in = |patterns: &[Pattern]| patterns.iter().any(|pattern| self.matches(pattern));
-        let code = match kind {
-            _ if is_in(&errors.unknown) => ErrorCode::Crash,
-            _ if is_in(&errors.redirect) => {
+        let code = match patterns(kind, errors).find(|(_, pattern)| self.matches(pattern))?.0 {
+            Meaning::Unknown => ErrorCode::Crash,
+            Meaning::Redirect => {
                 let named = errors
                     .leader
                     .as_ref()
@@ -89,18 +131,61 @@ impl RawResponse {
                 ));
             }
             // Some servers treat a scan of an empty range like a read of a missing key.
-            "scan" if is_in(&errors.absent) => {
+            Meaning::Absent if kind == "scan" => {
                 return Some(Outcome::Reply(Reply::Response(Body::new(
                     &json!({"type": "scan_ok", "rows": []}),
                 ))));
             }
-            "read" | "cas" | "delete" if is_in(&errors.absent) => ErrorCode::KeyDoesNotExist,
-            "cas" | "acquire" | "release" if is_in(&errors.mismatch) => ErrorCode::PreconditionFailed,
-            _ if is_in(&errors.conflict) => ErrorCode::TxnConflict,
-            _ if is_in(&errors.definite) => ErrorCode::TemporarilyUnavailable,
-            _ => return None,
+            Meaning::Absent => ErrorCode::KeyDoesNotExist,
+            Meaning::Mismatch => ErrorCode::PreconditionFailed,
+            Meaning::Conflict => ErrorCode::TxnConflict,
+            Meaning::Definite => ErrorCode::TemporarilyUnavailable,
         };
         Some(Outcome::Reply(refused(code, self.to_string())))
+    }
+
+    /// Determines whether a longer body could have given a `kind` request another [outcome](Self::outcome).
+    pub(super) fn doubt(&self, kind: &str, spec: &RequestSpec, errors: &Errors) -> Doubt {
+        if !self.may_be_truncated {
+            return Doubt::None;
+        }
+        let own = patterns(kind, &spec.errors).count();
+        let all = Vec::from_iter(patterns(kind, &spec.errors).chain(patterns(kind, errors)));
+        let matched = all.iter().position(|(_, pattern)| self.matches(pattern));
+        // The texts that would take precedence if the missing part contained them.
+        let mut rivals = all[..matched.unwrap_or(all.len())].iter().enumerate().filter_map(
+            |(position, (meaning, pattern))| match pattern {
+                Pattern::Text(text) => Some((position < own, *meaning, text)),
+                Pattern::Number(_) => None,
+            },
+        );
+        let has_rivals = rivals.clone().next().is_some();
+        let body = squeezed(&self.text);
+        let (lacks_outcome, depends_on_body) = match matched.map(|position| all[position]) {
+            Some((Meaning::Unknown, _)) => (false, false),
+            None if self.is_error => (false, false),
+            // Only the status says that the request failed. A read has no effect either way.
+            Some((Meaning::Definite | Meaning::Conflict, Pattern::Number(_))) if kind != "read" => {
+                (rivals.any(|(_, meaning, _)| meaning == Meaning::Unknown), has_rivals)
+            }
+            Some((_, Pattern::Text(text))) if text.is_empty() => (false, true),
+            Some(_) => (false, has_rivals),
+            None => {
+                let has_result = result_field(kind).is_some();
+                // An acquire need not return a token.
+                let lacks_result =
+                    has_result && body.is_empty() && (kind != "acquire" || spec.value.is_some());
+                let may_begin_refusal = rivals.any(|(is_own, meaning, text)| {
+                    (is_own || meaning == Meaning::Mismatch) && squeezed(text).starts_with(&body)
+                });
+                (lacks_result || may_begin_refusal, has_result || has_rivals)
+            }
+        };
+        match (lacks_outcome, depends_on_body) {
+            (true, _) => Doubt::Always,
+            (false, true) => Doubt::UnlessRunning,
+            (false, false) => Doubt::None,
+        }
     }
 
     /// Interprets the response to a `kind` request whose placeholder values are `values`. The request's own error
@@ -121,12 +206,19 @@ impl RawResponse {
             let text = format!("the server denied access: {self}");
             return Ok(Outcome::Reply(Reply::Lost(OpError::with_text(ACCESS_DENIED, text))));
         }
+        // A redirect can follow an update as well as replace it, so only the target file can say what it means.
+        if let Some(status @ (301..=303 | 307 | 308)) = self.number.filter(|_| self.is_error) {
+            return Err(impossible(format!(
+                "the response is a redirect (HTTP {status}) that [errors] does not list; add \
+                 `redirect = [{status}]` if the node has not executed the request, or \
+                 `unknown = [{status}]` if it may have"
+            )));
+        }
         if self.is_error {
             return Ok(Outcome::Reply(refused(ErrorCode::Crash, self.to_string())));
         }
         let mut response = json!({"type": format!("{kind}_ok")});
-        if let Some(field) = RequestSpec::TYPES.iter().find(|known| known.0 == kind).and_then(|known| known.2)
-        {
+        if let Some(field) = result_field(kind) {
             response[field] = self.value(kind, spec, values)?;
             if kind == "read" && response[field].is_null() {
                 return Ok(Outcome::Reply(refused(ErrorCode::KeyDoesNotExist, self.to_string())));
@@ -206,6 +298,7 @@ impl RawResponse {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::error::ProtocolError;
 
     fn classify(kind: &str, status: i64, text: &str) -> String {
         let errors = "absent = [404]\nmismatch = ['\"ok\":false']\nconflict = [409]\ndefinite = [503]\nunknown = ['timed out']\nredirect = [421]\nleader = '/leader'";
@@ -222,6 +315,56 @@ mod tests {
             Ok(Outcome::Reply(reply)) => reply.refusal().unwrap().name().to_owned(),
             Ok(Outcome::Redirect(leader)) => leader,
             Err(_) => "malformed".to_owned(),
+        }
+    }
+
+    #[test]
+    fn undeclared_redirect_is_an_error_in_the_target_file() {
+        let response = RawResponse { number: Some(307), ..RawResponse::error("n2".to_owned()) };
+        let outcome = |errors| {
+            response.outcome(
+                "write",
+                &RequestSpec::default(),
+                &toml::from_str(errors).unwrap(),
+                &Values::new(),
+            )
+        };
+        let error = outcome("").unwrap_err();
+        assert!(matches!(ProtocolError::find_in(&error), Some(ProtocolError::Impossible(_))));
+        assert!(error.to_string().contains("`redirect = [307]`"), "{error}");
+        assert_eq!(outcome("redirect = [307]").unwrap(), Outcome::Redirect("n2".to_owned()));
+        assert!(outcome("unknown = [307]").is_ok());
+    }
+
+    #[test]
+    fn body_without_length_is_doubted_only_if_it_matters() {
+        let timeouts = "absent = [404]\ndefinite = [503, 'no leader']\nunknown = ['timed out']";
+        for (kind, status, text, errors, expected) in [
+            ("write", 200, "", "absent = ['missing']\nmismatch = ['differs']", Doubt::None),
+            ("write", 500, "", timeouts, Doubt::None),
+            ("write", 503, "timed out", timeouts, Doubt::None),
+            ("write", 503, "", "definite = [503]", Doubt::None),
+            ("write", 200, "", timeouts, Doubt::UnlessRunning),
+            ("write", 500, "no leader", timeouts, Doubt::UnlessRunning),
+            ("read", 404, "", timeouts, Doubt::UnlessRunning),
+            ("read", 503, "", timeouts, Doubt::UnlessRunning),
+            ("read", 200, "17", "", Doubt::UnlessRunning),
+            ("read", 200, "", "absent = ['']", Doubt::UnlessRunning),
+            ("acquire", 200, "", "", Doubt::UnlessRunning),
+            ("cas", 200, "done", "mismatch = ['differs']", Doubt::UnlessRunning),
+            ("cas", 200, "diff", "mismatch = ['differs']", Doubt::Always),
+            ("cas", 200, "", "mismatch = ['differs']", Doubt::Always),
+            ("write", 503, "replication", timeouts, Doubt::Always),
+            ("read", 200, "", "", Doubt::Always),
+        ] {
+            let response = RawResponse {
+                number: Some(status),
+                is_error: status != 200,
+                may_be_truncated: true,
+                ..RawResponse::text(text.to_owned())
+            };
+            let doubt = response.doubt(kind, &RequestSpec::default(), &toml::from_str(errors).unwrap());
+            assert_eq!(doubt, expected, "{kind} {status} {text:?} with {errors}");
         }
     }
 

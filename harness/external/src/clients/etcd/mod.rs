@@ -120,9 +120,13 @@ impl Etcd {
 
     async fn post(&mut self, path: &str, body: &Value) -> io::Result<(i64, Value)> {
         let response = self.http.send("POST", path, &[].into(), Some(body.to_string())).await?;
-        // Errors raised before the request reaches the gateway are plain text.
-        let json: Value =
-            serde_json::from_str(&response.text).unwrap_or_else(|_| json!({"error": response.text.trim()}));
+        let json: Value = match serde_json::from_str(&response.text) {
+            Ok(json) => json,
+            // Errors raised before the request reaches the gateway are plain text.
+            Err(_) if response.is_error => json!({"error": response.text.trim()}),
+            // The gateway omits empty fields, so this must not be read as a response without any.
+            Err(_) => return Err(io::Error::other(format!("the response is incomplete: {response}"))),
+        };
         if let Some(text) =
             json["error"].as_str().filter(|text| DENIED.iter().any(|part| text.contains(part)))
         {
