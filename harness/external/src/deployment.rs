@@ -17,6 +17,7 @@ use ordalia_runner::target::{NodeEnvironment, TargetError};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::access::Access;
+use crate::clients::PendingRequests;
 use crate::clients::etcd::SharedState;
 use crate::error::ProtocolError;
 use crate::excerpt;
@@ -68,6 +69,7 @@ pub(crate) struct Deployment {
     /// The first detected mismatch between the programs and the target file. It aborts the run.
     pub protocol_error: Arc<OnceLock<String>>,
     pub etcd: Arc<SharedState>,
+    pub pending: PendingRequests,
     /// The target file's directory on the controller's machine.
     directory: String,
     placement: Option<Weak<dyn Placement>>,
@@ -159,6 +161,7 @@ impl Deployment {
             proxied_members,
             protocol_error,
             etcd: Arc::default(),
+            pending: PendingRequests::default(),
             directory: common["directory"].clone(),
             placement,
         }

@@ -35,6 +35,7 @@ pub(crate) use response::{RawResponse, contains};
 pub(crate) use scoped_keys::ScopedKeysClient;
 use serde::Deserialize;
 pub(crate) use spec::ProtocolSpec;
+pub(crate) use versioned::PendingRequests;
 
 pub(crate) use self::redis::Redis;
 

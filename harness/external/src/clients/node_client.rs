@@ -55,8 +55,8 @@ impl Client for NodeClient {
 
     fn call<'a>(&'a mut self, request: &'a Body, time_limit: Duration) -> BoxedFuture<'a, Reply> {
         Box::pin(async move {
-            if self.needs_version(request) {
-                self.cas_by_version(request, time_limit).await
+            if self.deployment.file.reads_versions() {
+                self.send_versioned(request, time_limit).await
             } else {
                 self.send(request, time_limit).await
             }

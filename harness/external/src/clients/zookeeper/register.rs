@@ -1,4 +1,7 @@
 //! Registers on ZooKeeper. Key `k` is stored in the znode `/k`, with its value as JSON.
+//!
+//! A delete empties the znode instead of removing it. A cas compares the znode's version, which would start again at 0
+//! in a new znode, so it could overwrite a value that it has not read.
 
 use std::net::SocketAddrV4;
 use std::time::Duration;
@@ -15,9 +18,6 @@ use crate::clients::call::{KvResult, refused};
 
 /// The requested session timeout. Its value is not important, because each register is a persistent znode.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// The maximum number of attempts for a write that races with other clients creating and deleting the znode.
-const WRITE_ATTEMPTS: usize = 3;
 
 /// A znode that never exists, because keys cannot contain slashes. Deleting it changes nothing, but the failed delete
 /// is still committed by a quorum, so it acts as a read barrier. ZooKeeper's `sync` is not sufficient: it involves no
@@ -96,25 +96,27 @@ impl Registers {
         };
         match request {
             KvRequest::Read { .. } => {
-                Ok(self.read(connection, &path).await?.map(|(value, _)| KvResponse::ReadOk { value }))
+                let value =
+                    self.read(connection, &path).await?.and_then(|(value, _)| value.ok_or_else(deleted));
+                Ok(value.map(|value| KvResponse::ReadOk { value }))
             }
             KvRequest::Write { value, .. } => write(connection, &path, value).await,
             KvRequest::Cas { from, to, create_if_not_exists, .. } => {
                 self.cas(connection, &path, from, to, *create_if_not_exists).await
             }
-            _ => Ok(match connection.call([Op::Delete { path: &path }]).await? {
+            _ => Ok(match connection.call([Op::Set { path: &path, data: &[], version: None }]).await? {
                 [Outcome::Refused(code)] => Err(refusal(code)),
                 _ => Ok(KvResponse::DeleteOk),
             }),
         }
     }
 
-    /// Reads a register's value and version.
+    /// Reads a register's value, which is `None` after a delete, and its version.
     async fn read(
         &self,
         connection: &mut Connection,
         path: &str,
-    ) -> Result<Result<(Value, i32), ErrorReply>, ConnectionError> {
+    ) -> Result<Result<(Option<Value>, i32), ErrorReply>, ConnectionError> {
         let get = Op::Get { path };
         let outcome = if self.confirms_reads {
             // The server executes a session's requests in order, so the read follows the barrier.
@@ -128,8 +130,9 @@ impl Registers {
         };
         Ok(match outcome {
             Outcome::Refused(code) => Err(refusal(code)),
+            Outcome::Data(data, version) if data.is_empty() => Ok((None, version)),
             Outcome::Data(data, version) => match serde_json::from_slice(&data) {
-                Ok(value) => Ok((value, version)),
+                Ok(value) => Ok((Some(value), version)),
                 Err(_) => Err(ErrorReply::new(ErrorCode::Crash, format!("the data of {path} is not JSON"))),
             },
             Outcome::Done => Err(ErrorReply::new(ErrorCode::Crash, "the reply to a read has no data")),
@@ -147,8 +150,11 @@ impl Registers {
     ) -> Result<KvResult, ConnectionError> {
         let data = to.to_string().into_bytes();
         let op = match self.read(connection, path).await? {
-            Ok((value, version)) if value == *from => Op::Set { path, data: &data, version: Some(version) },
-            Ok((value, _)) => {
+            Ok((value, version)) if value.as_ref().map_or(create, |value| value == from) => {
+                Op::Set { path, data: &data, version: Some(version) }
+            }
+            Ok((None, _)) => return Ok(Err(deleted())),
+            Ok((Some(value), _)) => {
                 return Ok(refuse(ErrorCode::PreconditionFailed, &format!("expected {from}, found {value}")));
             }
             Err(refusal) if create && refusal.code == ErrorCode::KeyDoesNotExist => {
@@ -170,19 +176,22 @@ impl Registers {
 /// Sets a register, or creates it if it does not exist.
 async fn write(connection: &mut Connection, path: &str, value: &Value) -> Result<KvResult, ConnectionError> {
     let data = value.to_string().into_bytes();
-    for _ in 0..WRITE_ATTEMPTS {
-        for (op, retry_on) in [
-            (Op::Set { path, data: &data, version: None }, Code::NO_NODE),
-            (Op::Create { path, data: &data }, Code::NODE_EXISTS),
-        ] {
-            match connection.call([op]).await? {
-                [Outcome::Refused(code)] if code == retry_on => {}
-                [Outcome::Refused(code)] => return Ok(Err(refusal(code))),
-                _ => return Ok(Ok(KvResponse::WriteOk)),
-            }
-        }
+    let set = Op::Set { path, data: &data, version: None };
+    let [mut outcome] = connection.call([set]).await?;
+    if outcome == Outcome::Refused(Code::NO_NODE) {
+        [outcome] = connection.call([Op::Create { path, data: &data }]).await?;
     }
-    Ok(refuse(ErrorCode::TxnConflict, "other clients create and remove the node at the same time"))
+    if outcome == Outcome::Refused(Code::NODE_EXISTS) {
+        [outcome] = connection.call([set]).await?;
+    }
+    Ok(match outcome {
+        Outcome::Refused(code) => Err(refusal(code)),
+        _ => Ok(KvResponse::WriteOk),
+    })
+}
+
+fn deleted() -> ErrorReply {
+    ErrorReply::new(ErrorCode::KeyDoesNotExist, "the value was deleted")
 }
 
 fn path_of(key: &Key) -> Result<String, ErrorReply> {
