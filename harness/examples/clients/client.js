@@ -1,8 +1,9 @@
 // A client for protocol = "exec". Replace `call` with calls to your own library. Usage: ADDRESS
 async function call({ type, key, value }) {
   const options = type === "read" ? {} : { method: "PUT", body: JSON.stringify({ value }) };
-  const response = await fetch(`http://${process.argv[2]}/kv/${key}`, options);
-  if (response.status === 404) return { type: "error", code: 20, text: "no such key" };
+  // Following a redirect could turn a write into a read, or send it twice.
+  const response = await fetch(`http://${process.argv[2]}/kv/${key}`, { ...options, redirect: "manual" });
+  if (response.status === 404 && type === "read") return { type: "error", code: 20, text: "no such key" };
   if (!response.ok) throw new Error(`HTTP ${response.status}`);
   return { type: `${type}_ok`, value: (await response.json()).value };
 }

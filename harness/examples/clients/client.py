@@ -12,7 +12,7 @@ def call(request):
     else:
         server.request("PUT", f"/kv/{request['key']}", json.dumps({"value": request["value"]}))
     response = server.getresponse()
-    if response.status == 404:
+    if response.status == 404 and request["type"] == "read":
         return {"type": "error", "code": 20, "text": "no such key"}
     if response.status != 200:
         raise OSError(f"HTTP {response.status}")

@@ -18,7 +18,7 @@ fn call(address: &str, request: &Value) -> io::Result<Value> {
     let (head, body) = response.split_once("\r\n\r\n").unwrap_or_default();
     match head.split(' ').nth(1) {
         Some("200") => Ok(json!({"type": done, "value": serde_json::from_str::<Value>(body)?["value"]})),
-        Some("404") => Ok(json!({"type": "error", "code": 20, "text": "no such key"})),
+        Some("404") if method == "GET" => Ok(json!({"type": "error", "code": 20, "text": "no such key"})),
         _ => Err(io::Error::other(response)),
     }
 }
