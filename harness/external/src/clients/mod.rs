@@ -10,6 +10,8 @@
 //! `harness/docs/how-to/extending.md`.
 
 mod call;
+#[cfg(test)]
+mod cut_responses;
 pub(crate) mod etcd;
 mod http;
 mod json_lines;
@@ -24,6 +26,8 @@ mod scoped_keys;
 pub(crate) mod spec;
 mod sql;
 mod steps;
+#[cfg(test)]
+mod testing;
 mod versioned;
 pub mod zookeeper;
 
