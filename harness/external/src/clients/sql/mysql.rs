@@ -23,7 +23,7 @@ const DENIED: [u16; 6] = [1044, 1045, 1049, 1130, 1698, 3159];
 pub(super) struct Mysql(Conn);
 
 pub(super) async fn connect(endpoint: Endpoint<'_>) -> io::Result<Sql<Mysql>> {
-    Mysql::connect(&endpoint.deployment.file.client, endpoint.member).await.map(Sql)
+    Mysql::connect(&endpoint.deployment.file.client, endpoint.member).await.map(Sql::new)
 }
 
 impl Mysql {

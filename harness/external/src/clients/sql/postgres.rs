@@ -29,7 +29,7 @@ pub(super) struct Postgres {
 }
 
 pub(super) async fn connect(endpoint: Endpoint<'_>) -> io::Result<Sql<Postgres>> {
-    Postgres::connect(&endpoint.deployment.file.client, endpoint.member).await.map(Sql)
+    Postgres::connect(&endpoint.deployment.file.client, endpoint.member).await.map(Sql::new)
 }
 
 impl Postgres {

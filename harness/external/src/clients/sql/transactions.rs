@@ -29,7 +29,28 @@ pub(super) trait Database: Send {
     fn query<'a>(&'a mut self, statement: &'a str) -> BoxedFuture<'a, QueryResult>;
 }
 
-pub(super) struct Sql<D>(pub D);
+pub(super) struct Sql<D> {
+    database: D,
+    /// Whether the server has not confirmed the end of a transaction. The connection must then be closed, because in
+    /// MySQL the next `BEGIN` would commit that transaction.
+    is_in_transaction: bool,
+}
+
+/// A server error that ended a transaction.
+struct Failure {
+    error: SqlError,
+    stage: Stage,
+}
+
+/// What the server rejected.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    /// A statement before the commit. The transaction never began, or was rolled back.
+    Statement,
+    Commit,
+    /// The rollback after an earlier error.
+    Rollback,
+}
 
 fn quoted(text: &str) -> String {
     format!("'{}'", text.replace('\'', "''"))
@@ -47,12 +68,16 @@ fn column(row: &[String], position: usize) -> &str {
 }
 
 impl<D: Database> Sql<D> {
+    pub fn new(database: D) -> Self {
+        Self { database, is_in_transaction: false }
+    }
+
     /// Reads the rows in a range, as a list of `[key, value]`.
     async fn scan(&mut self, range: &Scan) -> io::Result<Result<Value, SqlError>> {
         let start = quoted(&range.start_key.0);
         let end = quoted(&range.end_key.0);
         let statement = format!("SELECT k, v FROM kv WHERE k >= {start} AND k < {end} ORDER BY k");
-        let rows = match self.0.query(&statement).await? {
+        let rows = match self.database.query(&statement).await? {
             Ok(rows) => rows,
             Err(error) => return Ok(Err(error)),
         };
@@ -68,7 +93,7 @@ impl<D: Database> Sql<D> {
         let key = quoted(&step.key().0);
         let mut value = step.2.clone();
         if matches!(step.0, MicroOpType::R | MicroOpType::Add) {
-            value = match self.0.query(&format!("SELECT v FROM kv WHERE k = {key}")).await? {
+            value = match self.database.query(&format!("SELECT v FROM kv WHERE k = {key}")).await? {
                 Ok(rows) => rows.first().map_or(Value::Null, |row| stored(column(row, 0))),
                 Err(error) => return Ok(Err(error)),
             };
@@ -82,22 +107,45 @@ impl<D: Database> Sql<D> {
             MicroOpType::Append => upsert(&format!("CONCAT(kv.v, {text})")),
             MicroOpType::W | MicroOpType::Add => upsert(&text),
         };
-        Ok(self.0.query(&statement).await?.map(drop))
+        Ok(self.database.query(&statement).await?.map(drop))
     }
 
-    /// Runs the steps in one transaction. Returns `None` if it committed, and the failure otherwise. Server errors
-    /// before the commit are definite.
-    async fn transact(&mut self, steps: &mut [MicroOp], call: Call<'_>) -> io::Result<Option<Outcome>> {
-        let mut result = self.0.query("BEGIN").await?.map(drop);
-        for step in steps {
-            result = if result.is_ok() { self.step(step).await? } else { break };
+    /// Runs the steps in one transaction, and rolls it back after any error.
+    async fn run(&mut self, steps: &mut [MicroOp]) -> io::Result<Result<(), Failure>> {
+        if let Err(error) = self.database.query("BEGIN").await? {
+            return Ok(Err(Failure { error, stage: Stage::Statement }));
         }
-        let is_definite = result.is_err();
-        let ended = self.0.query(if result.is_ok() { "COMMIT" } else { "ROLLBACK" }).await?;
-        let Err(SqlError(state, text)) = result.and(ended) else { return Ok(None) };
+        self.is_in_transaction = true;
+        for step in steps {
+            if let Err(error) = self.step(step).await? {
+                return self.roll_back(Failure { error, stage: Stage::Statement }).await.map(Err);
+            }
+        }
+        // A rejected commit can leave the transaction open.
+        if let Err(error) = self.database.query("COMMIT").await? {
+            return self.roll_back(Failure { error, stage: Stage::Commit }).await.map(Err);
+        }
+        self.is_in_transaction = false;
+        Ok(Ok(()))
+    }
+
+    async fn roll_back(&mut self, failure: Failure) -> io::Result<Failure> {
+        if self.database.query("ROLLBACK").await?.is_err() {
+            return Ok(Failure { stage: Stage::Rollback, ..failure });
+        }
+        self.is_in_transaction = false;
+        Ok(failure)
+    }
+
+    /// Runs the steps in one transaction. Returns `None` if it committed, and the failure otherwise.
+    async fn transact(&mut self, steps: &mut [MicroOp], call: Call<'_>) -> io::Result<Option<Outcome>> {
+        let Err(Failure { error: SqlError(state, text), stage }) = self.run(steps).await? else {
+            return Ok(None);
+        };
         let code = match state.as_str() {
+            _ if stage == Stage::Rollback => ErrorCode::Crash,
             // A standby rejects writes and serializable transactions. Try the next node, which may be the primary.
-            "25006" | "0A000" => {
+            "25006" | "0A000" if stage == Stage::Statement => {
                 return Ok(Some(Outcome::Redirect(
                     (usize::from(call.member.environment.node.number())
                         % call.member.environment.nodes.len()
@@ -106,13 +154,13 @@ impl<D: Database> Sql<D> {
                 )));
             }
             "40001" | "40P01" => ErrorCode::TxnConflict,
+            _ if stage == Stage::Commit => ErrorCode::Crash,
             _ if state.starts_with("42") => {
                 return Err(malformed(format!(
                     "{text}; expected the table kv (k, v), which `setup` creates"
                 )));
             }
-            _ if is_definite => ErrorCode::Abort,
-            _ => ErrorCode::Crash,
+            _ => ErrorCode::Abort,
         };
         Ok(Some(Outcome::Reply(refused(code, format!("{text} ({state})")))))
     }
@@ -120,7 +168,7 @@ impl<D: Database> Sql<D> {
 
 impl<D: Database> Connection for Sql<D> {
     fn is_open(&mut self) -> BoxedFuture<'_, bool> {
-        Box::pin(std::future::ready(self.0.is_open()))
+        Box::pin(std::future::ready(!self.is_in_transaction && self.database.is_open()))
     }
 
     fn call<'a>(&'a mut self, call: Call<'a>) -> BoxedFuture<'a, io::Result<Outcome>> {
@@ -148,5 +196,54 @@ impl<D: Database> Connection for Sql<D> {
                 _ => Outcome::Reply(Reply::Response(Body::new(&TxnOk { txn }))),
             }))
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::clients::testing::{deployment, summary};
+
+    /// A database that rejects the statements with these first words, each with its SQLSTATE.
+    struct Rejecting<'a>(&'a [(&'a str, &'a str)]);
+
+    impl Database for Rejecting<'_> {
+        const UPSERT: &'static str = "";
+
+        fn is_open(&self) -> bool {
+            true
+        }
+
+        fn query<'a>(&'a mut self, statement: &'a str) -> BoxedFuture<'a, QueryResult> {
+            let rejection = self.0.iter().find(|(word, _)| statement.starts_with(word));
+            let error = rejection.map(|(_, state)| SqlError((*state).to_owned(), String::new()));
+            Box::pin(std::future::ready(Ok(error.map_or(Ok(Vec::new()), Err))))
+        }
+    }
+
+    #[tokio::test]
+    async fn failure_is_definite_only_if_the_transaction_has_ended() {
+        let deployment = deployment("protocol = 'mysql'", ([127, 0, 0, 1], 0).into(), "".as_ref());
+        let request = Body::new(&json!({"type": "write", "key": "k", "value": 1}));
+        let member = deployment.members.values().next().unwrap();
+        for (rejections, expected, is_reusable) in [
+            (&[("BEGIN", "08S01"), ("ROLLBACK", "08S01")][..], "abort", true),
+            (&[("INSERT", "08S01")], "abort", true),
+            (&[("INSERT", "25006")], "redirect", true),
+            (&[("COMMIT", "40001")], "txn-conflict", true),
+            (&[("COMMIT", "08S01")], "crash", true),
+            (&[("COMMIT", "25006")], "crash", true),
+            (&[("INSERT", "08S01"), ("ROLLBACK", "08S01")], "crash", false),
+            (&[("INSERT", "25006"), ("ROLLBACK", "08S01")], "crash", false),
+            (&[("COMMIT", "40001"), ("ROLLBACK", "08S01")], "crash", false),
+        ] {
+            let mut sql = Sql::new(Rejecting(rejections));
+            let call = Call { request: &request, file: &deployment.file, member };
+            let found = match sql.call(call).await.unwrap() {
+                Outcome::Reply(reply) => summary(&reply),
+                Outcome::Redirect(_) => "redirect".to_owned(),
+            };
+            assert_eq!((found.as_str(), sql.is_open().await), (expected, is_reusable), "{rejections:?}");
+        }
     }
 }
