@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::path::Path;
 
-use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::error::ErrorKind;
 use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches};
 use ordalia::Catalog;
 use ordalia::catalog::{RunnableTarget, SystemEntry};
 use ordalia::run::info_of;
 use ordalia_history::verdict::text::printable;
 use ordalia_node::TargetDeclaration;
-use ordalia_store::plan::{Engine, TestPlan, replacement_flag};
+use ordalia_store::plan::{Engine, TestPlan};
 use ordalia_store::record::RunDirectory;
 
 use super::examples::with_examples;
@@ -46,7 +46,7 @@ pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Re
     if let Some(word) = words.get(1).and_then(|word| word.to_str()) {
         refuse_nested_command(&parser, word)?;
     }
-    let matches = parser.try_get_matches_from(words).map_err(suggest_current_flag)?;
+    let matches = parser.try_get_matches_from(words)?;
     let mut command = Cli::from_arg_matches(&matches)?.command;
     if let (Some((_, matches)), Some(options)) = (matches.subcommand(), command.target_options()) {
         *options = given(catalog, matches.subcommand().map_or(matches, |(_, inner)| inner));
@@ -54,29 +54,10 @@ pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Re
     Ok(command)
 }
 
-/// Replaces clap's spelling-based suggestion if the unknown flag was renamed or removed.
-fn suggest_current_flag(mut error: clap::Error) -> clap::Error {
-    if error.kind() == ErrorKind::UnknownArgument
-        && let Some(ContextValue::String(flag)) = error.get(ContextKind::InvalidArg)
-        && let Some(current) = flag.strip_prefix("--").and_then(replacement_flag)
-    {
-        // The usage line would still show the flag that clap guessed.
-        error.remove(ContextKind::Usage);
-        error.remove(ContextKind::Suggested);
-        error.insert(ContextKind::SuggestedArg, ContextValue::String(current));
-    }
-    error
-}
-
 /// Fails with the whole name of a command if only its second word was given, as in `open` for `results open`.
 fn refuse_nested_command(parser: &clap::Command, word: &str) -> Result<(), clap::Error> {
     if word == "help" || parser.find_subcommand(word).is_some() {
         return Ok(());
-    }
-    if word == "bench" {
-        let why = "unknown command \"bench\"; to measure a target, use `compare TARGET --by concurrency=1,10,50 -r max --faults \
-             none`. To measure the detection of planted bugs, run `cargo run -p ordalia-detection` in Ordalia's repository\n";
-        return Err(clap::Error::raw(ErrorKind::InvalidSubcommand, why));
     }
     let Some(parent) = parser.get_subcommands().find(|parent| parent.find_subcommand(word).is_some()) else {
         return Ok(());

@@ -54,18 +54,6 @@ fn sim_rejects_other_engines() {
 }
 
 #[test]
-fn removed_flags_name_their_replacement() {
-    for (command, replacement) in [
-        ("run --deterministic", "--engine deterministic"),
-        ("compare bully ring --sim", "--engine sim"),
-        ("run --write-once 25", "--set write-once=PERCENT"),
-        ("search --keep-going", "--no-fail-fast"),
-    ] {
-        expect_in(results().path(), command, 254, replacement);
-    }
-}
-
-#[test]
 fn set_rejects_bad_assignments() {
     for (assignment, error) in [
         ("write-once", "expected KEY=VALUE"),

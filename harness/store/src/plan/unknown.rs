@@ -3,28 +3,6 @@
 /// The maximum length of a name for which a similar one is searched. The search takes quadratic time.
 const LONGEST_NAME: usize = 64;
 
-/// Former flags, keys and values, with their current names. They are rejected, and only used for suggestions.
-const FORMER_NAMES: [(&str, &str); 12] = [
-    ("aimed-reads", "targeted-reads"),
-    ("deterministic", "engine"),
-    ("draw", "randomize"),
-    ("early-answer", "early-ack"),
-    ("keep-going", "no-fail-fast"),
-    ("leaders-in-turn", "rotate-leaders"),
-    ("mode", "engine"),
-    ("patient-timeout", "long-timeout"),
-    ("real", "native"),
-    ("repeat", "replay"),
-    ("require-points", "require-coverage"),
-    ("spare", "min-age"),
-];
-
-/// Returns the current name of a flag or key that was renamed. Neither name has leading dashes.
-pub(super) fn current_name(former: &str) -> Option<&'static str> {
-    let former = former.replace('_', "-");
-    FORMER_NAMES.iter().find(|(name, _)| *name == former).map(|(_, current)| *current)
-}
-
 /// Builds the error message for an unknown name, suggesting a similar name and listing the known ones.
 pub fn unknown<'a>(what: &str, name: &str, known: impl IntoIterator<Item = &'a str>) -> String {
     let known: Vec<&str> = known.into_iter().collect();
@@ -43,11 +21,6 @@ pub fn most_similar<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
     if name.is_empty() || name.len() > LONGEST_NAME {
         return None;
     }
-    if let Some(current) = current_name(name)
-        && known.contains(&current)
-    {
-        return Some(current);
-    }
     let distance = |known: &str| strsim::damerau_levenshtein(name, known);
     let near = known.iter().copied().min_by_key(|known| distance(known))?;
     let allowed = (near.chars().count() / 3).max(1);
@@ -65,11 +38,5 @@ mod tests {
         let far = unknown("fault", "fire", ["kill", "partition"]);
         assert_eq!(far, "unknown fault \"fire\"; known: kill, partition");
         assert!(unknown("bug of echo", "x", []).ends_with("none are available"));
-    }
-
-    #[test]
-    fn a_former_key_suggests_its_current_name() {
-        let message = unknown("setting", "leaders_in_turn", ["rate", "rotate-leaders"]);
-        assert!(message.contains("did you mean \"rotate-leaders\""), "{message}");
     }
 }
