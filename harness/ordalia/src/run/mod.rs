@@ -15,6 +15,7 @@ pub(crate) mod fitting;
 #[cfg(feature = "real")]
 mod generator;
 mod keep;
+mod original;
 mod rate;
 #[cfg(feature = "real")]
 mod real;
@@ -38,6 +39,7 @@ use ordalia_history::verdict::text::{bytes, many};
 use ordalia_nemesis::{ClusterUnderTest, Schedule, generate_for};
 use ordalia_nemesis::{FaultSelection, FaultSelectionError};
 use ordalia_store::plan::{TestPlan, span, unknown};
+pub use original::OriginalSimRun;
 #[cfg(feature = "real")]
 pub use real::{RealTest, judge_run};
 #[cfg(feature = "real")]

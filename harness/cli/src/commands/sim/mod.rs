@@ -12,8 +12,8 @@ use std::time::Duration;
 use ordalia::Catalog;
 use ordalia::Error;
 use ordalia::run::{
-    RealTest, SimTest, SimTests, StoredSimRun, command_for_file, fault_lines, info_of, keep, repeat_command,
-    replay_plan,
+    OriginalSimRun, RealTest, SimTest, SimTests, StoredSimRun, command_for_file, fault_lines, info_of, keep,
+    repeat_command, replay_plan,
 };
 use ordalia_campaign::not_valid;
 use ordalia_checker::{Budget, Verdict};
@@ -99,8 +99,22 @@ fn replay(catalog: &Catalog, stored: &Path, args: &SimArgs) -> Outcome {
     if args.check_determinism {
         return check_determinism(&test);
     }
+    // The replay moves `results/latest`, so the original is opened first.
+    let original = OriginalSimRun::find(stored);
     let kept = record_single(catalog, &test, args)?;
-    conclude_single(catalog, &test, &kept, args)
+    let outcome = conclude_single(catalog, &test, &kept, args)?;
+    match original.map(|original| original.difference(&kept.directory)).transpose()? {
+        Some(None) => note!("the replay was exact: it has the same history as the stored run"),
+        Some(Some(difference)) => note!(
+            "the replay was not exact: {difference}. It had the same settings and faults, but its verdict \
+             describes a different run"
+        ),
+        None => note!(
+            "the original history is not available, so the replay is known to be exact only if this build \
+             stored the test"
+        ),
+    }
+    Ok(outcome)
 }
 
 /// Prints the sampled settings and the faults of a test, without running it.
