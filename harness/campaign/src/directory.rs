@@ -10,9 +10,11 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::format::{PLAN, SUMMARY};
 use crate::{CampaignError, PlanRecord, Summary};
 use ordalia_store::record::{
-    ConfinedPath, RecordError, StaleReason, create_directory, directories, link_latest, read_json, write_json,
+    ConfinedPath, RecordError, StaleReason, create_directory, directories, link_latest, read_versioned,
+    write_json,
 };
 
 /// The directory of one campaign.
@@ -121,7 +123,7 @@ impl CampaignDirectory {
     /// # Errors
     /// Fails if `plan.json` cannot be read or is malformed.
     pub fn record(&self) -> Result<PlanRecord, CampaignError> {
-        Ok(read_json(&self.plan(), "a campaign plan")?)
+        Ok(read_versioned(&PLAN, &self.plan(), "a campaign plan")?)
     }
 
     /// Reads the summary of the results.
@@ -129,7 +131,7 @@ impl CampaignDirectory {
     /// # Errors
     /// Fails if `summary.json` cannot be read or is malformed.
     pub fn read_summary(&self) -> Result<Summary, CampaignError> {
-        Ok(read_json(&self.summary(), "a campaign summary")?)
+        Ok(read_versioned(&SUMMARY, &self.summary(), "a campaign summary")?)
     }
 
     /// Writes the summary of the results.

@@ -38,6 +38,7 @@ mod executor;
 mod expectation;
 #[cfg(feature = "files")]
 mod file;
+pub mod format;
 pub mod gate;
 mod journal;
 pub mod junit;
@@ -70,7 +71,6 @@ pub use result::{CheckerVerdict, Diagnosis, HARNESS, JobResult, link_to_run, not
 pub use row::{JobSummary, UnreachedCoveragePoints};
 pub use scheduled::{KubernetesSettings, SchedulerSettings, SlurmSettings, WorkerResources};
 pub use summary::{
-    CellSummary, Finding, FirstOccurrence, MedianEstimate, PlanId, Results, Run, RunCounts, SUMMARY_VERSION,
-    Summary,
+    CellSummary, Finding, FirstOccurrence, MedianEstimate, PlanId, Results, Run, RunCounts, Summary,
 };
 pub use work::{CampaignObserver, CampaignOutcome, CampaignRunner, CampaignStopReason, Limits};

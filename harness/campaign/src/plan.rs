@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::cell::as_written;
+use crate::format::PLAN;
 use crate::{CampaignOutcome, Cell, Job, SchedulerSettings};
 use ordalia_store::plan::ValueError;
 use ordalia_store::record::Fingerprint;
@@ -176,6 +177,8 @@ impl Plan {
 /// The content of `plan.json`: the plan, and the program that runs it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PlanRecord {
+    /// The version of the file's [format](PLAN).
+    pub format: u32,
     /// The name of the campaign.
     pub name: String,
     /// The checksum of the plan: [`Plan::checksum`].
@@ -197,6 +200,7 @@ impl PlanRecord {
     /// Creates the record for a plan that is starting now.
     pub fn new(plan: &Plan) -> Self {
         Self {
+            format: PLAN.current,
             name: plan.name.clone(),
             checksum: plan.checksum(),
             version: env!("CARGO_PKG_VERSION").to_owned(),

@@ -8,6 +8,7 @@ use ordalia_history::verdict::text::many;
 use ordalia_judge::{BatchVerdict, CoveragePool};
 use serde::{Deserialize, Serialize};
 
+use crate::format::SUMMARY;
 use crate::row::METRICS;
 use crate::shard::MissingResults;
 use crate::{
@@ -16,13 +17,10 @@ use crate::{
 };
 use ordalia_store::metrics::statistics::median_with_interval;
 
-/// The version of the format of `summary.json`.
-pub const SUMMARY_VERSION: u32 = 1;
-
 /// The results of a campaign.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Summary {
-    /// The version of the file's format: [`SUMMARY_VERSION`].
+    /// The version of the file's [format](SUMMARY).
     pub version: u32,
     /// The name of the campaign.
     pub name: String,
@@ -225,7 +223,7 @@ impl Summary {
             verdict = verdict.max(Verdict::Unknown);
         }
         Self {
-            version: SUMMARY_VERSION,
+            version: SUMMARY.current,
             name: record.name.clone(),
             verdict,
             not_reached,

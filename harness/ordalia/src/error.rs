@@ -7,6 +7,7 @@ use ordalia_checker::Verdict;
 use ordalia_judge::RunVerdict;
 use ordalia_node::BoxError;
 use ordalia_store::plan::{PlanError, TestPlan};
+use ordalia_store::record::RecordError;
 
 /// An error that prevented a test or a check from reaching a verdict.
 ///
@@ -105,11 +106,20 @@ harness_errors!(
     ordalia_history::ReadError,
     ordalia_report::ReportError,
     ordalia_store::record::DiskFull,
-    ordalia_store::record::JudgeError,
-    ordalia_store::record::RecordError
+    ordalia_store::record::JudgeError
 );
 #[cfg(feature = "real")]
 harness_errors!(ordalia_campaign::CampaignError, ordalia_deterministic::Failure);
+
+#[doc(hidden)]
+impl From<RecordError> for Error {
+    fn from(error: RecordError) -> Self {
+        match error {
+            RecordError::Version(_) => Self::usage_from(error),
+            _ => Self::harness(error),
+        }
+    }
+}
 
 #[doc(hidden)]
 impl Error {

@@ -6,6 +6,7 @@
 //! |---|---|
 //! | [`plan`] | a test's settings, and the command that reproduces it |
 //! | [`record`] | the files in a run directory |
+//! | [`format`](mod@format) | the versions of stored files, and their migrations |
 //! | [`metrics`] | per-run metrics, and statistics across runs |
 //!
 //! # Why run files have their own crate
@@ -14,6 +15,7 @@
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests use temporary files"))]
 
+pub mod format;
 pub mod metrics;
 pub mod plan;
 pub mod record;

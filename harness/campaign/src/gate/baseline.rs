@@ -4,27 +4,35 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use ordalia_history::verdict::Verdict;
-use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::Finding;
 use crate::gate::cell_runs::{CellRuns, controller_delay_us};
 use crate::gate::change::{Decision, ValuesBySeed};
 use crate::gate::declarations::Declarations;
 use crate::gate::known::KnownFinding;
 use crate::gate::metric::Metric;
 use crate::gate::strength::TestStrength;
+use crate::gate::version_3::{self, Version3Cell};
+use crate::{Finding, JobResult, Plan};
+use ordalia_store::format::{Format, Migration, VersionKey};
 use ordalia_store::plan::{Command, SettingsTable, TestPlan};
-use ordalia_store::record::{ConfinedPath, RecordError, read_json, write_json};
+use ordalia_store::record::{ConfinedPath, RecordError, read_versioned, write_json};
 
-/// The version of the file format. Other versions are not read.
-pub const VERSION: u32 = 4;
+/// The format of the baseline file.
+pub const BASELINE: Format = Format {
+    name: "baseline",
+    file: "baseline.json",
+    key: VersionKey::Version,
+    oldest: 3,
+    current: 4,
+    migrations: &[Migration { from: 3, file: "baseline.json", apply: version_3::migrate }],
+};
 
 /// The expected results of a campaign.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Baseline {
-    /// The version of the file's format: [`VERSION`].
+    /// The version of the file's [format](BASELINE).
     pub version: u32,
     /// The campaign's file, relative to the baseline's directory.
     pub campaign: String,
@@ -68,6 +76,9 @@ pub struct CellBaseline {
     pub strength: TestStrength,
     /// The metrics for each seed, in repetition order.
     pub metrics: BTreeMap<Metric, ValuesBySeed>,
+    /// Present if the cell was measured for a baseline of version 3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version_3: Option<Version3Cell>,
 }
 
 /// Why a baseline cannot be used.
@@ -76,18 +87,6 @@ pub enum BaselineError {
     /// The baseline file cannot be read or written.
     #[error(transparent)]
     Record(#[from] RecordError),
-    /// The baseline uses a different format version.
-    #[error(
-        "{}: expected a baseline of version {VERSION}, found {found}; update it with: {}",
-        path.display(),
-        update_command(path)
-    )]
-    Version {
-        /// The path of the baseline.
-        path: PathBuf,
-        /// The version in the file.
-        found: u32,
-    },
     /// The baseline belongs to another matrix.
     #[error(
         "{}: the cells or settings in {} differ from the baseline's: expected checksum {expected}, found \
@@ -142,47 +141,16 @@ fn update_command(path: &Path) -> Command {
     Command::new(["ordalia", "gate", "--baseline", &path.display().to_string(), "--update"])
 }
 
-/// The parts of an outdated baseline that the user supplied, and that an update therefore keeps.
-#[derive(Deserialize)]
-struct OutdatedBaseline {
-    campaign: String,
-    cells: BTreeMap<String, OutdatedCell>,
-}
-
-#[derive(Deserialize)]
-struct OutdatedCell {
-    #[serde(default)]
-    known: Vec<OutdatedFinding>,
-}
-
-#[derive(Deserialize)]
-struct OutdatedFinding {
-    checker: String,
-    reason: String,
-    kinds: BTreeMap<String, IgnoredAny>,
-}
-
-/// Only the version of a baseline. It is read first, because other versions have other fields.
-#[derive(Deserialize)]
-struct VersionHeader {
-    version: u32,
-}
-
 impl Baseline {
     /// Reads a baseline.
     ///
     /// # Errors
-    /// Fails if the file cannot be read, has another version, or lists a finding without a reason.
+    /// Fails if the file cannot be read, is from a newer version of Ordalia, or lists a finding without a reason.
     pub fn read(path: &Path) -> Result<Self, BaselineError> {
         if matches!(path.try_exists(), Ok(false)) {
             return Err(BaselineError::Missing(path.to_owned()));
         }
-        let VersionHeader { version: found } =
-            read_json(&ConfinedPath::new(path), "a baseline with a version field")?;
-        if found != VERSION {
-            return Err(BaselineError::Version { path: path.to_owned(), found });
-        }
-        let baseline: Self = read_json(&ConfinedPath::new(path), "a baseline")?;
+        let baseline: Self = read_versioned(&BASELINE, &ConfinedPath::new(path), "a baseline")?;
         for (cell, known) in baseline.known() {
             if known.reason.trim().is_empty() {
                 let cell = cell.to_owned();
@@ -193,34 +161,42 @@ impl Baseline {
         Ok(baseline)
     }
 
-    /// Reads only the campaign's path and the accepted findings from a baseline of another version. Returns `None` if the file
-    /// does not have them.
-    pub fn read_outdated(path: &Path) -> Option<Self> {
-        let outdated: OutdatedBaseline = read_json(&ConfinedPath::new(path), "a baseline").ok()?;
-        let mut baseline = Self { campaign: outdated.campaign, ..Self::default() };
-        for (name, cell) in outdated.cells {
-            let known = &mut baseline.cells.entry(name).or_default().known;
-            for OutdatedFinding { checker, reason, kinds } in cell.known {
-                let kinds = kinds.into_keys().map(|kind| (kind, ValuesBySeed::new())).collect();
-                known.push(KnownFinding { checker, reason, kinds, sizes: ValuesBySeed::new() });
+    /// Gives the cells their names in `plan`. They differ only where version 3 did not record that a cell was deterministic.
+    pub fn adopt_names(&mut self, plan: &Plan) {
+        let names = BTreeSet::from_iter(plan.cells.iter().map(|cell| cell.name.as_str()));
+        for name in &names {
+            let Some(rest) = name.strip_prefix("deterministic ") else { continue };
+            let native = format!("native {rest}");
+            if !names.contains(native.as_str())
+                && self.cells.get(&native).is_some_and(|cell| cell.version_3.is_some())
+                && let Some(cell) = self.cells.remove(&native)
+            {
+                self.cells.entry((*name).to_owned()).or_insert(cell);
             }
         }
-        Some(baseline)
     }
 
-    /// Checks that the baseline at `path` belongs to the matrix in the `campaign` file, which has this `checksum`.
+    /// Checks that the baseline at `path` belongs to `plan`, the matrix in the `campaign` file.
     ///
     /// # Errors
     /// Fails if the baseline belongs to another matrix.
-    pub fn check_plan(&self, path: &Path, campaign: &Path, checksum: &str) -> Result<(), BaselineError> {
-        if self.plan == checksum {
+    pub fn check_plan(&self, path: &Path, campaign: &Path, plan: &Plan) -> Result<(), BaselineError> {
+        let checksum = plan.portable_checksum(campaign);
+        let version_3_cells = Option::<Vec<_>>::from_iter(
+            plan.cells
+                .iter()
+                .map(|cell| Some((cell, self.cells.get(&cell.name)?.version_3.as_ref()?.name.as_str()))),
+        );
+        if self.plan == checksum
+            || version_3_cells.is_some_and(|cells| version_3::has_checksum(&cells, campaign, &self.plan))
+        {
             return Ok(());
         }
         Err(BaselineError::Plan {
             path: path.to_owned(),
             campaign: campaign.to_owned(),
             expected: self.plan.clone(),
-            found: checksum.to_owned(),
+            found: checksum,
         })
     }
 
@@ -234,7 +210,8 @@ impl Baseline {
         cell: &str,
         now: &Declarations,
     ) -> Result<(), BaselineError> {
-        let Some(before) = self.cells.get(cell) else { return Ok(()) };
+        let before = self.cells.get(cell).filter(|before| before.version_3.is_none());
+        let Some(before) = before else { return Ok(()) };
         let differences = now.differences_from(&before.declared);
         if differences.is_empty() {
             return Ok(());
@@ -304,6 +281,14 @@ impl CellBaseline {
             .iter()
             .any(|(_, change)| change.decision >= Decision::Suspected);
         (known.new_kind(cell_runs, finding).is_none() && !is_worse).then_some(known.reason.as_str())
+    }
+
+    /// Measures a metric of a new run in the same way as the baseline's runs.
+    pub(super) fn measure(&self, metric: Metric, run: &JobResult) -> Option<f64> {
+        if metric == Metric::P99Ms && self.version_3.is_some() {
+            return Some(run.metrics.as_ref()?.latency?.invocation.p99_us / 1000.0);
+        }
+        metric.measure(run)
     }
 
     /// Returns the known violation for a checker.

@@ -67,6 +67,13 @@ pub fn compare(
             baseline.machine
         ));
     }
+    if baseline.cells.values().any(|cell| cell.version_3.is_some()) {
+        report.notes.push(
+            "error rate, missed failovers, median latency, the size of accepted findings and the strength of the \
+             tests were not compared: the baseline has version 3, which lacks them; record them with --update"
+                .to_owned(),
+        );
+    }
 
     // One regression decides the gate, so the open questions need no answer.
     if report.verdict() == Verdict::Invalid {
@@ -307,7 +314,7 @@ impl Comparison<'_> {
         let mut samples = Vec::new();
         for (&seed, runs) in &self.measured.runs {
             for run in runs {
-                let Some(value) = metric.measure(run) else { continue };
+                let Some(value) = self.baseline.measure(metric, run) else { continue };
                 let allowance = match self.added_delay_ms(run) {
                     Some(delay_ms) => metric.machine_allowance(reference.value(seed), delay_ms),
                     None => 0.0,
@@ -317,8 +324,10 @@ impl Comparison<'_> {
         }
         if let Some(change) = reference.compare(&samples) {
             let transform = metric.scale().transform;
-            let score =
-                |run: &JobResult| metric.measure(run).map_or(f64::MIN, |value| transform.score(value));
+            let baseline = self.baseline;
+            let score = |run: &JobResult| {
+                baseline.measure(metric, run).map_or(f64::MIN, |value| transform.score(value))
+            };
             self.add_change(metric.name().to_owned(), change, score);
         }
 

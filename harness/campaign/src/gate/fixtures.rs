@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ordalia_history::verdict::Verdict;
 use ordalia_judge::{Coverage, CoverageEntry, Requirement, RequirementScope};
 
-use crate::gate::baseline::{Baseline, VERSION};
+use crate::gate::baseline::{BASELINE, Baseline};
 use crate::gate::issue::{CellChanges, GateIssue};
 use crate::{
     CampaignOutcome, CampaignStopReason, Cell, CheckerVerdict, Finding, FirstOccurrence, Job, JobResult,
@@ -32,7 +32,7 @@ pub fn plan(cells: Vec<Cell>) -> Plan {
 
 pub fn baseline() -> Baseline {
     Baseline {
-        version: VERSION,
+        version: BASELINE.current,
         campaign: "ci.toml".to_owned(),
         plan: "01234567".to_owned(),
         ordalia: "0.1.0".to_owned(),
@@ -78,6 +78,7 @@ pub fn run(cell: &str, seed: u64, response_rate: f64, checked: Option<(&str, Ver
 pub fn summary(cells: Vec<Cell>, runs: Vec<Run>) -> Summary {
     let plan = plan(cells);
     let record = PlanRecord {
+        format: crate::format::PLAN.current,
         system: Default::default(),
         name: "ci".to_owned(),
         checksum: "01234567".to_owned(),

@@ -23,6 +23,9 @@ pub struct KnownFinding {
     pub reason: String,
     /// The [size](CheckerVerdict::size) of the violation in each run, or 0 if the run did not have it.
     pub sizes: ValuesBySeed,
+    /// Whether `sizes` only says which runs had the violation (1), because the baseline is too old to know more.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_sizes: bool,
     /// For each kind of the finding, such as `stale-read`, whether each run had it (1) or not (0).
     pub kinds: BTreeMap<String, ValuesBySeed>,
 }
@@ -38,7 +41,7 @@ impl KnownFinding {
             kinds.insert(kind.clone(), cell_runs.values(|run| Some(has_kind(run).into())));
         }
         let sizes = cell_runs.values(|run| Some(violation_size(run, &checker)));
-        Self { checker, reason, sizes, kinds }
+        Self { checker, reason, sizes, lacks_sizes: false, kinds }
     }
 
     /// Returns true if a violation has this checker, and only kinds that were accepted.
@@ -81,7 +84,9 @@ impl KnownFinding {
         add("frequency of", FREQUENCY, &self.map_sizes(occurred), &now.map_sizes(occurred));
         let if_occurred = |size: f64| (size > 0.0).then_some(size);
         let size_scale = Scale::ratio(MetricUnit::Count, 0.0, 1.5, 2.0);
-        add("size of", size_scale, &self.map_sizes(if_occurred), &now.map_sizes(if_occurred));
+        if !self.lacks_sizes {
+            add("size of", size_scale, &self.map_sizes(if_occurred), &now.map_sizes(if_occurred));
+        }
         if self.kinds.len() > 1 {
             for (kind, before) in &self.kinds {
                 if let Some(now) = now.kinds.get(kind) {

@@ -30,8 +30,9 @@ pub mod markdown;
 mod metric;
 pub mod order;
 mod strength;
+mod version_3;
 
-pub use baseline::{Baseline, BaselineError, CellBaseline, VERSION};
+pub use baseline::{BASELINE, Baseline, BaselineError, CellBaseline};
 pub use cell_runs::CellRuns;
 pub use change::{Change, Decision, ValuesBySeed};
 pub use compare::compare;
@@ -40,3 +41,4 @@ pub use issue::{CellChanges, GateIssue, GateReport};
 pub use known::KnownFinding;
 pub use metric::Metric;
 pub use strength::TestStrength;
+pub use version_3::Version3Cell;

@@ -37,6 +37,7 @@ fn record(plan: &Plan, server: &str) -> PlanRecord {
     let mut system = Fingerprint::default();
     system.add_value("server", server);
     PlanRecord {
+        format: ordalia_campaign::format::PLAN.current,
         system,
         name: plan.name.clone(),
         checksum: plan.checksum(),

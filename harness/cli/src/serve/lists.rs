@@ -2,9 +2,13 @@
 
 use maud::{Markup, html};
 use ordalia::results::{self, StoredRun};
+use ordalia_campaign::format::SUMMARY;
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::{many, shorten};
-use ordalia_store::record::{ConfinedPath, DirectoryLock, TargetSettings, directories, read_json};
+use ordalia_store::format::{COMPARISON, Format};
+use ordalia_store::record::{
+    ConfinedPath, DirectoryLock, RecordError, TargetSettings, directories, read_versioned,
+};
 use serde::Deserialize;
 
 use super::layout::{encoded, frame, pages, pill, table};
@@ -92,11 +96,11 @@ pub(super) fn campaigns(site: &Site, query: &QueryParameters) -> Page {
     let names = directories(&ConfinedPath::new(&site.results).join("campaigns"))?
         .into_iter()
         .map(|name| format!("campaigns/{name}"));
-    groups(site, query, "Campaigns", &names.collect::<Vec<_>>(), "summary.json")
+    groups(site, query, "Campaigns", &names.collect::<Vec<_>>(), &SUMMARY)
 }
 
 pub(super) fn comparisons(site: &Site, query: &QueryParameters) -> Page {
-    groups(site, query, "Comparisons", &["comparisons".to_owned()], "compare.json")
+    groups(site, query, "Comparisons", &["comparisons".to_owned()], &COMPARISON)
 }
 
 /// What the summaries of campaigns and of comparisons have in common.
@@ -107,7 +111,7 @@ struct Summary {
     name: String,
 }
 
-fn groups(site: &Site, query: &QueryParameters, title: &str, parents: &[String], summary: &str) -> Page {
+fn groups(site: &Site, query: &QueryParameters, title: &str, parents: &[String], format: &Format) -> Page {
     let mut entries = Vec::new();
     let results = ConfinedPath::new(&site.results);
     for parent in parents {
@@ -118,9 +122,10 @@ fn groups(site: &Site, query: &QueryParameters, title: &str, parents: &[String],
     let rows = shown.into_iter().map(|(stamp, parent)| {
         let directory = format!("{parent}/{stamp}");
         let page = format!("{parent}/{stamp}/index.html");
-        let (state, name) = match Some(results.join(&directory).join(summary)).filter(ConfinedPath::exists).map(|file| read_json(&file, "a summary")) {
+        let (state, name) = match Some(results.join(&directory).join(format.file)).filter(ConfinedPath::exists).map(|file| read_versioned(format, &file, "a summary")) {
             _ if DirectoryLock::is_held(&site.results.join(&directory)) => ("running".to_owned(), directory),
             Some(Ok(Summary { verdict, name })) => (verdict.to_string(), shorten(&name, 160)),
+            Some(Err(RecordError::Version(why))) => ("unsupported".to_owned(), why.to_string()),
             Some(Err(_)) => ("damaged".to_owned(), directory),
             None => ("unfinished".to_owned(), directory),
         };

@@ -101,7 +101,7 @@ fn wrong_baselines_and_flags_are_errors() {
         assert_eq!(status(&output), 254, "{}", stderr_of(&output));
         assert!(stderr_of(&output).contains(expected), "{}", stderr_of(&output));
     };
-    refusal(&[], "expected a baseline of version 4, found 7");
+    refusal(&[], "this baseline has format version 7");
     let empty = r#"{"version": 4, "campaign": "ci.toml", "plan": "00000000", "ordalia": "0.1.0", "machine": "",
         "repetitions": 5, "cells": {}}"#;
     fs::write(&baseline, empty).unwrap();

@@ -58,7 +58,6 @@ fn errors_for_unknown_names_list_the_known_ones() {
         254,
         &["unknown checker \"bag\"", "linearizable, sequential"],
     );
-    refused(&["bench", "raft-kv"], 254, &["compare TARGET --by concurrency", "ordalia-detection"]);
     refused(
         &["run", "-w", "versions"],
         254,
@@ -251,7 +250,11 @@ fn a_run_in_the_format_of_another_version_is_an_error() {
     let other = r#"{"format":99,"version":"99.0.0","settings":[]}"#;
     fs::write(directory.path().join("run.json"), other).unwrap();
     for command in [&["run", "--replay", run][..], &["results", "report", run], &["compare", "--runs", run]] {
-        refused(command, 254, &["run.json: this run was written by Ordalia 99.0.0 in a different format"]);
+        refused(
+            command,
+            254,
+            &["run.json: this run has format version 99 and was written by Ordalia 99.0.0"],
+        );
     }
     assert_eq!(fs::read_to_string(directory.path().join("run.json")).unwrap(), other);
     // In the format of this program, the file is damaged.
@@ -296,12 +299,6 @@ x-ordalia: {nodes: [db], port: 2379, client: {protocol: etcd}}
             "{output}"
         );
     }
-}
-
-#[test]
-fn a_former_flag_suggests_its_current_name() {
-    refused(&["run", "--repeat", "results/latest"], 254, &["--replay"]);
-    refused(&["run", "--draw"], 254, &["--randomize"]);
 }
 
 #[test]

@@ -123,6 +123,7 @@ impl ComparisonRequest<'_> {
         notes.sort();
         notes.dedup();
         MetricCurves {
+            version: ordalia_store::format::COMPARISON.current,
             made: ordalia_store::record::time_text(),
             command: command.to_string(),
             workload: steps.iter().find_map(|step| step.conditions.plan.workload.clone()).unwrap_or_default(),

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use ordalia_generator::unsupported;
 use ordalia_nemesis::Schedule;
 use ordalia_node::TargetDeclaration;
+use ordalia_store::format::SCHEDULE;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{RecordError, TargetSettings, read_text};
 
@@ -212,7 +213,10 @@ fn read_schedule(path: &Path, plan: &TestPlan, cluster: Cluster<'_>) -> Result<S
     })?;
     let name = path.display().to_string();
     if !Script::is_script(path) {
-        return Schedule::from_json(&text, &name).map_err(|error| Error::setting_from("schedule", error));
+        let text =
+            SCHEDULE.upgrade(path, text.as_bytes()).map_err(|why| Error::setting_from("schedule", why))?;
+        return Schedule::from_json(&String::from_utf8_lossy(&text), &name)
+            .map_err(|error| Error::setting_from("schedule", error));
     }
 
     let script = Script::parse(&text, &name).map_err(|why| Error::setting_from("schedule", why))?;

@@ -12,11 +12,11 @@ use ordalia_judge::RunVerdict;
 use ordalia_nemesis::AllowedFaults;
 use ordalia_nemesis::{FaultKind, FaultSelection, Schedule, TimedFault};
 use ordalia_sim::{RecordingOptions, SimRun, SimSettings, SimStats, Swarm, first_difference};
+use ordalia_store::format::SIMULATION;
 use ordalia_store::metrics::{Metrics, RunRecord, metrics};
 use ordalia_store::plan::{Engine, Rate, Seeds, TestPlan, unknown};
-use ordalia_store::record::{ConfinedPath, RunInfo, read_json, write_json};
+use ordalia_store::record::{ConfinedPath, RecordError, RunInfo, read_versioned, write_json};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use super::{
     ResolvedPlan, check_length, check_schedule, check_value_size, impossible_faults, impossible_preset,
@@ -29,7 +29,7 @@ use crate::catalog::{TargetEntry, WorkloadDescriptor};
 /// The contents of `sim.json`: everything needed to replay a simulated test exactly.
 #[derive(Debug, Serialize, Deserialize)]
 struct SimFile {
-    /// [`VERSION`].
+    /// The version of the [format](SIMULATION).
     version: u32,
     workload: String,
     settings: SimSettings,
@@ -38,28 +38,16 @@ struct SimFile {
     command: Option<String>,
 }
 
-/// The version of the format of `sim.json`.
-const VERSION: u32 = 2;
-
-/// The version of `sim.json`. It is read first, because other versions may have other members.
-#[derive(Deserialize)]
-struct VersionHeader {
-    #[serde(default)]
-    version: Value,
-}
-
 impl SimFile {
     fn read(file: &ConfinedPath) -> Result<Self, Error> {
-        const EXPECTED: &str = "the settings of a simulated run";
         let shown = file.display();
-        let VersionHeader { version } = read_json(file, EXPECTED).with_context(|| {
-            format!("{shown}: expected the directory of a simulated run, or its sim.json")
-        })?;
-        if version != VERSION {
-            let why = format!("{shown}: expected version {VERSION}, found {version}");
-            return Err(Error::usage(why));
-        }
-        let sim_file: Self = read_json(file, EXPECTED)?;
+        let read = read_versioned(&SIMULATION, file, "the settings of a simulated run");
+        let sim_file: Self = match read {
+            Err(RecordError::Io { .. }) => read.with_context(|| {
+                format!("{shown}: expected the directory of a simulated run, or its sim.json")
+            })?,
+            _ => read?,
+        };
         // The file is not damaged, but such a test cannot be run: that is wrong usage.
         sim_file.settings.check().map_err(|why| Error::usage(format!("{shown}: {why}")))?;
         // Other members of the file replace these parts of the plan, so editing them would silently have no effect.
@@ -121,7 +109,10 @@ impl SimTest {
         let settings = self.settings.clone();
         let command = self.command.clone();
         let workload = self.workload.name.clone();
-        Ok(write_json(&ConfinedPath::new(file), &SimFile { version: VERSION, workload, settings, command })?)
+        Ok(write_json(
+            &ConfinedPath::new(file),
+            &SimFile { version: SIMULATION.current, workload, settings, command },
+        )?)
     }
 
     /// Returns the workload's name.

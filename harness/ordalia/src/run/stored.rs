@@ -17,17 +17,14 @@ pub const INTERACTIVE: &str = "interactive";
 /// Reads the settings of a stored run, and checks that their values are valid.
 ///
 /// # Errors
-/// Fails if the file cannot be read. A run in the format of another version, or with impossible values, is a usage error.
+/// Fails if the file cannot be read. A run from a newer version of Ordalia, or with impossible values, is a usage error.
 pub fn info_of(directory: &RunDirectory) -> Result<RunInfo, Error> {
     read_info(&directory.run_json())
 }
 
 /// Reads and checks a `run.json`, as [`info_of`] does.
 pub fn read_info(file: &ConfinedPath) -> Result<RunInfo, Error> {
-    let info = RunInfo::read(file).map_err(|error| match error {
-        RecordError::OtherFormat { .. } => Error::usage_from(error),
-        _ => error.into(),
-    })?;
+    let info = RunInfo::read(file)?;
     plan_of(&info).check().map_err(|why| Error::usage(format!("{}: {why}", file.display())))?;
     Ok(info)
 }

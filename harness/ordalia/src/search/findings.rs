@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use ordalia_campaign::gate::{Baseline, KnownFinding, VERSION};
+use ordalia_campaign::gate::{BASELINE, Baseline, KnownFinding};
 use ordalia_campaign::{CheckerVerdict, Diagnosis};
 use serde::Serialize;
 
@@ -104,7 +104,7 @@ impl AcceptedFindings {
         if reason.trim().is_empty() {
             return Err(Error::usage("--accept: expected a reason, such as the number of a ticket"));
         }
-        let mut baseline = Baseline { version: VERSION, ..Baseline::default() };
+        let mut baseline = Baseline { version: BASELINE.current, ..Baseline::default() };
         if path.exists() {
             baseline = Baseline::read(path).map_err(Error::usage_from)?;
         }
@@ -129,7 +129,7 @@ impl AcceptedFindings {
                 checker: violation.checker.clone(),
                 reason: self.reason.clone(),
                 kinds: violation.kinds.iter().map(|kind| (kind.clone(), BTreeMap::new())).collect(),
-                sizes: BTreeMap::new(),
+                ..KnownFinding::default()
             });
         }
         self.baseline.write(&self.path).map_err(Error::harness)

@@ -12,6 +12,8 @@ const GENERAL: [&str; 6] =
 /// A comparison over the values of a setting: its `compare.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct MetricCurves {
+    /// The version of the [format](crate::format::COMPARISON).
+    pub version: u32,
     /// The time of the comparison, RFC 3339 in UTC.
     pub made: String,
     /// The command that reproduces the comparison.

@@ -27,26 +27,39 @@ pub struct ConfinedPath {
     root: PathBuf,
     below: PathBuf,
     whole: PathBuf,
+    /// The format version of the run at the root, with which readers migrate its files. Absent if the root is not a run.
+    run_version: Option<u32>,
 }
 
 impl ConfinedPath {
     /// Wraps a trusted directory or file. Links within this path itself are followed.
     pub fn new(root: impl Into<PathBuf>) -> Self {
         let root = root.into();
-        Self { whole: root.clone(), root, below: PathBuf::new() }
+        Self { whole: root.clone(), root, below: PathBuf::new(), run_version: None }
+    }
+
+    /// Wraps the directory of a run that has this format version.
+    pub(super) fn run(root: &Path, version: u32) -> Self {
+        Self { run_version: Some(version), ..Self::new(root) }
+    }
+
+    /// Returns the format version of the run that contains this file, and the file's path in that run.
+    pub(super) fn in_run(&self) -> Option<(u32, &Path)> {
+        Some((self.run_version?, &self.below))
     }
 
     /// Returns a path under this one. If `below` is absolute or contains `..`, every use of the result fails.
     #[must_use]
     pub fn join(&self, below: impl AsRef<Path>) -> Self {
-        Self { root: self.root.clone(), below: self.below.join(&below), whole: self.whole.join(&below) }
+        let (below, whole) = (self.below.join(&below), self.whole.join(&below));
+        Self { root: self.root.clone(), below, whole, run_version: self.run_version }
     }
 
     /// Returns the path with its last component replaced.
     #[must_use]
     pub fn with_file_name(&self, name: impl AsRef<Path>) -> Self {
         let (root, below) = self.split();
-        Self::new(root).join(below.with_file_name(name.as_ref()))
+        Self { run_version: self.run_version, ..Self::new(root) }.join(below.with_file_name(name.as_ref()))
     }
 
     /// Returns the full path, for messages and for passing to nodes. Opening it directly would bypass

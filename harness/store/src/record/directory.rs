@@ -11,15 +11,18 @@ use ordalia_node::NodeId;
 use serde::Serialize;
 
 use super::error::RecordError;
+use crate::format::RUN;
 use crate::record::compress::plain_or_compressed;
 use crate::record::latest::{followed, link_latest};
-use crate::record::{ConfinedPath, DirectoryLock};
+use crate::record::{ConfinedPath, DirectoryLock, read_bytes};
 
 /// The directory of one run.
 #[derive(Clone, Debug)]
 pub struct RunDirectory {
     pub(crate) root: PathBuf,
     pub(crate) lock: Option<Arc<DirectoryLock>>,
+    /// The version of the [format](RUN) in which the run was stored.
+    pub(crate) version: u32,
 }
 
 impl RunDirectory {
@@ -35,7 +38,7 @@ impl RunDirectory {
         let root = results.join(&inside);
         let lock = Some(Arc::new(DirectoryLock::new(&root)?));
         link_latest(results, &inside)?;
-        Ok(Self { root, lock })
+        Ok(Self { root, lock, version: RUN.current })
     }
 
     /// Writes `run.json` for a run started by the current user. With the `seal` feature, also seals the file.
@@ -52,10 +55,16 @@ impl RunDirectory {
     /// Opens the directory of a stored run for reading. Writers must hold its lock: see [`RunDirectory::locked`].
     ///
     /// # Errors
-    /// Fails if the directory holds no run, or if its settings or its history are not regular files.
+    /// Fails if the directory holds no run, if its settings or its history are not regular files, or if a newer version
+    /// of Ordalia stored it.
     pub fn open(root: &Path) -> Result<Self, RecordError> {
-        let directory = Self { root: followed(root), lock: None };
-        for file in [directory.run_json(), directory.history()] {
+        let mut directory = Self { root: followed(root), lock: None, version: RUN.current };
+        // A newer run may have other files, so its version is checked first. Damaged settings are left to their reader.
+        let settings = directory.run_json();
+        if let Ok(text) = read_bytes(&settings) {
+            directory.version = RUN.version(settings.path(), &text)?;
+        }
+        for file in [settings, directory.history()] {
             if !file.exists() {
                 return Err(RecordError::NoRun { path: root.to_owned() });
             }
@@ -69,9 +78,14 @@ impl RunDirectory {
         &self.root
     }
 
+    /// Returns the root of the run's files. The JSON readers migrate any file below it to the current format.
+    pub fn files(&self) -> ConfinedPath {
+        ConfinedPath::run(&self.root, self.version)
+    }
+
     /// Resolves a path relative to the run directory.
     pub fn file(&self, name: impl AsRef<Path>) -> ConfinedPath {
-        ConfinedPath::new(&self.root).join(name)
+        self.files().join(name)
     }
 
     /// Returns the path to `run.json`.

@@ -7,6 +7,7 @@ use ordalia_history::jsonl;
 use ordalia_history::{EventPairingError, ReadError};
 use thiserror::Error;
 
+use crate::format::VersionError;
 use crate::record::ConfinedPath;
 
 /// Why a file of a run could not be read or written.
@@ -32,19 +33,9 @@ pub enum RecordError {
         /// The error of the parser.
         source: serde_json::Error,
     },
-    /// The run is stored in a format that this build cannot read.
-    #[error(
-        "{}: this run was written by Ordalia {version} in a different format; this build reads only \
-         format {}, and has left the run unchanged",
-        path.display(),
-        crate::record::RunFormat::CURRENT
-    )]
-    OtherFormat {
-        /// The path of its `run.json`.
-        path: PathBuf,
-        /// The version of the program that wrote it.
-        version: String,
-    },
+    /// The file has a format version that this build cannot read.
+    #[error(transparent)]
+    Version(#[from] VersionError),
     /// The file, or one of its lines, exceeds the size limit.
     #[error("{}: expected {expected}, found more", path.display())]
     TooLarge {

@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 
 use ordalia_history::{Event, LoadedHistory, ReadError, decompress, jsonl};
 
+use crate::format::RUN;
+use crate::record::reading::read_bytes;
 use crate::record::{ConfinedPath, RecordError, plain_or_compressed};
 use ordalia_history::numbers::MAX;
 
@@ -44,14 +46,19 @@ pub(crate) fn stream_history(
 ///
 /// # Errors
 /// Fails if the path refers to a run or one of its files, and the file to be read is a link, pipe or device.
-/// Outside run directories, such files belong to the user and are allowed.
+/// Outside run directories, such files belong to the user and are allowed. Also fails if a newer version of Ordalia
+/// stored the run.
 pub fn history_file(named: &Path) -> Result<PathBuf, RecordError> {
     let path = plain_or_compressed(ConfinedPath::new(named));
     let (directory, prefix) = match (named.is_dir(), named.parent(), named.file_name()) {
         (false, Some(parent), Some(name)) => (ConfinedPath::new(parent), name.to_string_lossy()),
         _ => (ConfinedPath::new(named), "".into()),
     };
-    if directory.join("run.json").exists() {
+    let settings = directory.join("run.json");
+    if settings.exists() {
+        if let Ok(text) = read_bytes(&settings) {
+            RUN.version(settings.path(), &text)?;
+        }
         let entries = directory.entries().map_err(RecordError::at(&directory))?;
         for (name, _) in
             entries.iter().filter(|(name, is_directory)| !is_directory && name.starts_with(&*prefix))

@@ -7,9 +7,10 @@ use ordalia_history::verdict::{Budget, Finding, Interval};
 use ordalia_node::{Assertions, NodeId};
 use serde::{Deserialize, Serialize};
 
+use crate::format::RUN;
 use crate::plan::{TestPlan, ValueError, span};
 use crate::record::{
-    ConfinedPath, ExitReason, NodeLog, RecordError, ReportedStatusField, Retry, StateHash, read_json,
+    ConfinedPath, ExitReason, NodeLog, RecordError, ReportedStatusField, Retry, StateHash, read_versioned,
 };
 use ordalia_history::numbers::bounded;
 
@@ -362,23 +363,9 @@ impl RunInfo {
     /// Reads a `run.json`.
     ///
     /// # Errors
-    /// Fails with [`RecordError::OtherFormat`] if another version of Ordalia wrote the file in another format, and otherwise
-    /// if the file cannot be read or is malformed.
+    /// Fails if the file cannot be read, is malformed, or was stored by a newer version of Ordalia.
     pub fn read(file: &ConfinedPath) -> Result<Self, RecordError> {
-        /// The members that all formats have.
-        #[derive(Deserialize)]
-        struct Header {
-            version: String,
-            format: Option<serde_json::Value>,
-        }
-        let info = read_json(file, "run settings");
-        if info.is_err()
-            && let Ok(Header { version, format }) = read_json(file, "a version")
-            && format != Some(RunFormat::CURRENT.into())
-        {
-            return Err(RecordError::OtherFormat { path: file.path().to_owned(), version });
-        }
-        info
+        read_versioned(&RUN, file, "run settings")
     }
 
     /// Returns the number of client threads.
@@ -425,19 +412,15 @@ impl RunInfo {
     }
 }
 
-/// The storage format for runs, recorded as a number in `run.json`. Any other number fails to deserialize.
+/// The current version of the [run format](RUN). Any other number fails to deserialize, so an older run cannot be read without
+/// its migrations.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "u64", try_from = "u64")]
 pub struct RunFormat;
 
-impl RunFormat {
-    /// The number of the format.
-    pub const CURRENT: u64 = 1;
-}
-
 impl From<RunFormat> for u64 {
     fn from(_: RunFormat) -> Self {
-        RunFormat::CURRENT
+        RUN.current.into()
     }
 }
 
@@ -445,7 +428,7 @@ impl TryFrom<u64> for RunFormat {
     type Error = ValueError;
 
     fn try_from(number: u64) -> Result<Self, ValueError> {
-        if number == Self::CURRENT {
+        if number == u64::from(Self) {
             Ok(Self)
         } else {
             Err(ValueError::Unknown(format!("unknown format {number}")))
@@ -467,18 +450,16 @@ mod tests {
     }
 
     #[test]
-    fn a_run_in_another_format_is_not_read() {
+    fn a_run_in_a_newer_format_is_not_read() {
         let mut later = json!(RunInfo::default());
         assert_eq!(read(&later).unwrap(), RunInfo::default());
-        later["format"] = json!(RunFormat::CURRENT + 1);
-        for content in [later, json!({"version": "0.0.1", "time_limit_ms": 1})] {
-            assert!(matches!(read(&content), Err(RecordError::OtherFormat { .. })), "{content}");
-        }
+        later["format"] = json!(RUN.current + 1);
+        assert!(matches!(read(&later), Err(RecordError::Version(_))));
     }
 
     #[test]
     fn a_damaged_run_in_this_format_is_malformed() {
-        let damaged = json!({"version": "0.1.0", "format": RunFormat::CURRENT});
+        let damaged = json!({"version": "0.1.0", "format": RUN.current});
         assert!(matches!(read(&damaged), Err(RecordError::Shape { .. })));
     }
 }

@@ -71,7 +71,7 @@ impl RunDirectory {
             Some(lock) => Arc::clone(lock),
             None => Arc::new(DirectoryLock::lock_stored(&self.root)?),
         };
-        Ok(Self { root: self.root.clone(), lock: Some(lock) })
+        Ok(Self { lock: Some(lock), ..self.clone() })
     }
 }
 

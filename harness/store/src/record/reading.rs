@@ -1,14 +1,16 @@
 //! The one reader of stored files.
 //!
 //! A file may be damaged, or come from somewhere else. So it is never read without a limit: a few kilobytes can
-//! decompress to gigabytes.
+//! decompress to gigabytes. A file in an older [format](crate::format) is migrated in memory.
 
+use std::borrow::Cow;
 use std::fs::File;
 use std::io::{self, BufRead, Read, Seek, SeekFrom};
 use std::path::Path;
 
 use serde::de::DeserializeOwned;
 
+use crate::format::{Format, RUN};
 use crate::record::{ConfinedPath, RecordError};
 
 /// The largest file that is read as a whole, after decompression, in MiB. The trace of a usual simulated run has 15.
@@ -80,7 +82,39 @@ pub fn read_text(path: &Path) -> Result<String, RecordError> {
 /// # Errors
 /// Fails if the file cannot be read, is too large or is malformed.
 pub fn read_json<T: DeserializeOwned>(path: &ConfinedPath, expected: &'static str) -> Result<T, RecordError> {
-    serde_json::from_slice(&read_bytes(path)?).map_err(|source| {
+    parse(path, &migrated(path, &read_bytes(path)?), expected)
+}
+
+/// Reads a JSON file that states which version of `format` it has.
+///
+/// # Errors
+/// Fails like [`read_json`], and if this build cannot read that version.
+pub fn read_versioned<T: DeserializeOwned>(
+    format: &Format,
+    path: &ConfinedPath,
+    expected: &'static str,
+) -> Result<T, RecordError> {
+    parse(path, &format.upgrade(path.path(), &read_bytes(path)?)?, expected)
+}
+
+/// Converts one JSON value from a file of a run to the current format.
+fn migrated<'a>(path: &ConfinedPath, text: &'a [u8]) -> Cow<'a, [u8]> {
+    match path.in_run() {
+        Some((version, file)) => {
+            let is_compressed = file.extension().is_some_and(|extension| extension == "zst");
+            let plain = if is_compressed { &file.with_extension("") } else { file };
+            RUN.migrate(version, plain, text)
+        }
+        None => text.into(),
+    }
+}
+
+fn parse<T: DeserializeOwned>(
+    path: &ConfinedPath,
+    text: &[u8],
+    expected: &'static str,
+) -> Result<T, RecordError> {
+    serde_json::from_slice(text).map_err(|source| {
         let line = source.line();
         RecordError::Shape { path: path.path().to_owned(), line, expected, source }
     })
@@ -137,7 +171,7 @@ fn parse_line<T: DeserializeOwned>(
     text: &[u8],
     expected: &'static str,
 ) -> Result<Option<T>, RecordError> {
-    match serde_json::from_slice(text) {
+    match serde_json::from_slice(&migrated(path, text)) {
         Ok(value) => Ok(Some(value)),
         Err(_) if text.last() != Some(&b'\n') => Ok(None),
         Err(source) => Err(RecordError::Shape { path: path.path().to_owned(), line, expected, source }),

@@ -1,7 +1,7 @@
 //! Tests of reading, validating and creating baselines.
 
 use super::*;
-use crate::gate::fixtures::{baseline, cell, run, summary};
+use crate::gate::fixtures::{baseline, cell, plan, run, summary};
 use ordalia_store::plan::Engine;
 
 fn refusal(text: &str) -> String {
@@ -15,16 +15,17 @@ fn refusal(text: &str) -> String {
 fn a_baseline_is_read_as_written_and_only_for_its_matrix() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("ci.json");
-    let mut written = baseline();
-    let cell = written.cells.entry("a".into()).or_default();
-    cell.metrics.entry(Metric::P99Ms).or_default().insert(3, vec![1.5, 2.5]);
-    cell.timing = Some(SettingsTable(TestPlan { sustained_rate: Some(90), ..TestPlan::default() }));
+    let matrix = |seeds| plan(vec![cell("a", Engine::Sim, seeds)]);
+    let mut written = Baseline { plan: matrix(&[1]).checksum(), ..baseline() };
+    let measured = written.cells.entry("a".into()).or_default();
+    measured.metrics.entry(Metric::P99Ms).or_default().insert(3, vec![1.5, 2.5]);
+    measured.timing = Some(SettingsTable(TestPlan { sustained_rate: Some(90), ..TestPlan::default() }));
     written.write(&path).unwrap();
     let read = Baseline::read(&path).unwrap();
     assert_eq!(read, written);
-    assert!(read.check_plan(&path, Path::new("ci.toml"), "01234567").is_ok());
-    let refused = read.check_plan(&path, Path::new("new.toml"), "89abcdef").unwrap_err().to_string();
-    assert!(refused.contains("expected checksum 01234567, found 89abcdef"), "{refused}");
+    assert!(read.check_plan(&path, Path::new("ci.toml"), &matrix(&[1])).is_ok());
+    let refused = read.check_plan(&path, Path::new("new.toml"), &matrix(&[2])).unwrap_err().to_string();
+    assert!(refused.contains(&format!("expected checksum {}, found", written.plan)), "{refused}");
     assert!(refused.ends_with("--update --campaign new.toml"), "{refused}");
 }
 
@@ -35,11 +36,10 @@ fn a_missing_baseline_is_reported_with_the_command_that_records_it() {
 }
 
 #[test]
-fn other_versions_and_findings_without_a_reason_are_refused() {
+fn newer_versions_and_findings_without_a_reason_are_refused() {
     let other = refusal(r#"{"version": 9, "whatever": 1}"#);
-    assert!(other.contains("expected a baseline of version 4, found 9"), "{other}");
-    assert!(other.contains("ordalia gate --baseline") && other.ends_with("ci.json --update"), "{other}");
-    assert!(refusal("[]").contains("expected a baseline with a version field"));
+    assert!(other.contains("this baseline has format version 9"), "{other}");
+    assert!(refusal("[]").contains("expected a baseline"));
     let mut silent = baseline();
     let known = KnownFinding { checker: "stats".into(), reason: " ".into(), ..KnownFinding::default() };
     silent.cells.entry("a".into()).or_default().known.push(known);
@@ -66,21 +66,33 @@ fn repetitions_keep_all_values_and_how_often_each_seed_had_a_finding() {
     assert!(CellBaseline::new(cell_runs, |_| None).known.is_empty());
 }
 
-#[test]
-fn an_update_keeps_the_reasons_of_an_outdated_baseline() {
+/// Reads a baseline of version 3 whose cell `real a` accepts a finding in its only run.
+fn version_3() -> Baseline {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("ci.json");
-    let known =
-        serde_json::json!({"checker": "set", "reason": "by design", "count": 1, "kinds": {"stale-read": 1}});
-    let outdated =
-        serde_json::json!({"version": 3, "campaign": "ci.toml", "cells": {"a": {"known": [known]}}});
-    std::fs::write(&path, outdated.to_string()).unwrap();
+    let text = r#"{"version": 3, "campaign": "ci.toml", "plan": "0", "ordalia": "0.1.0", "machine": "", "repetitions": 1,
+        "cells": {"real a": {"ran": 1, "failed": 1, "metrics": {"response_rate": {"1": [0.9]}},
+        "known": [{"checker": "set", "reason": "by design", "count": 1, "kinds": {"stale-read": 1}, "seeds": {"1": 1}}]}}}"#;
+    std::fs::write(&path, text).unwrap();
+    Baseline::read(&path).unwrap()
+}
 
-    let now = summary(
-        vec![cell("a", Engine::Native, &[1])],
-        vec![run("a", 1, 0.9, Some(("set", Verdict::Invalid)))],
-    );
+#[test]
+fn a_finding_of_version_3_stays_accepted_whatever_its_size() {
+    let mut large = run("native a", 1, 0.9, Some(("set", Verdict::Invalid)));
+    large.result.not_valid[0].size = 1_000;
+    let now = summary(vec![cell("native a", Engine::Sim, &[1])], vec![large]);
     let cell_runs = &CellRuns::from_rounds(&now, &[])[0];
-    let baseline = Baseline::read_outdated(&path).unwrap();
-    assert_eq!(baseline.cells["a"].reason(cell_runs, &cell_runs.violations()[0]), Some("by design"));
+    let baseline = version_3();
+    let finding = &cell_runs.violations()[0];
+    assert_eq!(baseline.cells["native a"].reason(cell_runs, finding), Some("by design"));
+    let changes = baseline.cells["native a"].known[0].changes(cell_runs, finding);
+    assert_eq!(changes.len(), 1, "only the frequency can be compared");
+}
+
+#[test]
+fn a_real_cell_of_version_3_may_have_been_deterministic() {
+    let mut baseline = version_3();
+    baseline.adopt_names(&plan(vec![cell("deterministic a", Engine::Deterministic, &[1])]));
+    assert_eq!(Vec::from_iter(baseline.cells.keys()), ["deterministic a"]);
 }

@@ -33,13 +33,14 @@ pub fn gate(catalog: &Catalog, args: &GateArgs) -> Outcome {
     if args.update {
         return update::update(catalog, args);
     }
-    let baseline = Baseline::read(&args.baseline).map_err(as_usage)?;
+    let mut baseline = Baseline::read(&args.baseline).map_err(as_usage)?;
     let file = match &args.campaign {
         Some(file) => file.clone(),
         None => relative_to(&args.baseline, &baseline.campaign),
     };
     let (mut plan, text) = read(catalog, &file)?;
-    baseline.check_plan(&args.baseline, &file, &plan.portable_checksum(&file)).map_err(as_usage)?;
+    baseline.adopt_names(&plan);
+    baseline.check_plan(&args.baseline, &file, &plan).map_err(as_usage)?;
     for cell in &plan.cells {
         baseline
             .check_declarations(&args.baseline, &cell.name, &declarations(catalog, cell)?)
@@ -200,7 +201,7 @@ fn plant(catalog: &Catalog, plan: &mut Plan, bugs: &[String]) -> Result<(), Erro
 /// A baseline that does not fit the campaign is wrong usage; one that cannot be read is not.
 fn as_usage(error: BaselineError) -> Error {
     match error {
-        BaselineError::Record(_) => Error::harness(error),
+        BaselineError::Record(error) => error.into(),
         _ => Error::usage_from(error),
     }
 }

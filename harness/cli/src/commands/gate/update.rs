@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use ordalia::Catalog;
 use ordalia::Error;
 use ordalia::campaign::{Campaign, declarations, read};
-use ordalia_campaign::gate::{Baseline, CellBaseline, CellRuns, VERSION};
+use ordalia_campaign::gate::{BASELINE, Baseline, CellBaseline, CellRuns};
 use ordalia_campaign::{Finding, JobId, Summary};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
@@ -27,10 +27,13 @@ const MAX_STALLED_RUNS: usize = 5;
 /// Each violation needs a reason, from the old baseline or from `--accept`, each run must have a definite verdict or be thin,
 /// and each cell must meet its requirements. Otherwise nothing is written.
 pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
-    let former = former(args)?;
+    let mut former = former(args)?;
     let file = campaign_file(args, former.as_ref())?;
     let (plan, text) = read(catalog, &file)?;
     super::check_plan(&plan)?;
+    if let Some(former) = &mut former {
+        former.adopt_names(&plan);
+    }
 
     // All repetitions get the timing that the baseline will store.
     let round = |jobs| super::round(catalog, &plan, &text, jobs, args, None);
@@ -93,7 +96,7 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
     }
 
     let baseline = Baseline {
-        version: VERSION,
+        version: BASELINE.current,
         campaign: relative(&file, &args.baseline),
         plan: plan.portable_checksum(&file),
         ordalia: env!("CARGO_PKG_VERSION").to_owned(),
@@ -147,17 +150,12 @@ fn describe_undecided(all: &CellRuns<'_>) -> Option<String> {
     None
 }
 
-/// The old baseline, if there is one. Of a baseline of another version, only the user's choices are kept.
+/// The old baseline, if there is one.
 fn former(args: &GateArgs) -> Result<Option<Baseline>, Error> {
     if !args.baseline.exists() {
         return Ok(None);
     }
-    match Baseline::read(&args.baseline) {
-        Err(ordalia_campaign::gate::BaselineError::Version { .. }) => {
-            Ok(Baseline::read_outdated(&args.baseline))
-        }
-        read => read.map(Some).map_err(super::as_usage),
-    }
+    Baseline::read(&args.baseline).map(Some).map_err(super::as_usage)
 }
 
 /// The file of the campaign: from `--campaign`, from the old baseline, or the TOML file with the name of the baseline.

@@ -10,7 +10,7 @@ use ordalia::Error;
 use ordalia::results::{StoredRun, bytes_of, references, remove, repair_links, results_directory, runs};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{bytes, many};
-use ordalia_store::record::RunDirectory;
+use ordalia_store::record::{RecordError, RunDirectory};
 
 use crate::args::GcArgs;
 use crate::exit::Outcome;
@@ -76,6 +76,10 @@ fn plan<'a>(results: &Path, stored_runs: &'a [StoredRun], args: &GcArgs) -> Resu
         let old = cutoff.as_ref().is_none_or(|cutoff| run.stamp < *cutoff);
         let beyond = args.keep.is_none_or(|keep| *newer >= keep);
         *newer += 1;
+        if matches!(RunDirectory::open(&run.root), Err(RecordError::Version(_))) {
+            *plan.kept.entry("stored by a newer version of Ordalia").or_default() += 1;
+            continue;
+        }
         let kept = if removing && old && beyond { why_kept(run, &references) } else { Some("") };
         match kept {
             None => plan.remove.push(run),

@@ -21,16 +21,14 @@ use ordalia_history::verdict::{TestVerdict, Verdict};
 use serde::{Deserialize, Serialize};
 pub use table::{METRICS, MetricInfo, MetricRow, MetricSummary};
 
+use crate::format::COMPARISON;
 use crate::metrics::{MAX_MEDIAN_LAG, Metrics};
 use crate::record::TargetSettings;
-
-/// The version of `compare.json`.
-pub const COMPARISON_VERSION: u32 = 2;
 
 /// The comparison of several sides: `compare.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Comparison {
-    /// The version of the format: [`COMPARISON_VERSION`].
+    /// The version of the [format](COMPARISON).
     pub version: u32,
     /// The time of the comparison, RFC 3339 in UTC.
     pub made: String,
@@ -109,7 +107,7 @@ pub fn compare(
     let (rows, after_faults) = table::rows(sides.len(), &entries);
     let notes = saturation_notes(names, &entries);
     Ok(Comparison {
-        version: COMPARISON_VERSION,
+        version: COMPARISON.current,
         made: String::new(),
         command: String::new(),
         verdict: sides.iter().map(|side| side.verdict).max().unwrap_or(Verdict::Unknown),
