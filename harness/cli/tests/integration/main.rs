@@ -20,6 +20,7 @@ mod effects;
 mod elsewhere;
 mod end_to_end;
 mod errors;
+mod formats;
 mod gate;
 #[cfg(feature = "grpc")]
 mod grpc;
