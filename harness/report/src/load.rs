@@ -101,7 +101,7 @@ impl LoadedRun {
 
     /// Reads a run. Files that cannot be read are noted in `missing`.
     pub(crate) fn read(run: &RunDirectory) -> Self {
-        let mut loaded = Self { root: ConfinedPath::new(run.root()), ..Self::default() };
+        let mut loaded = Self { root: run.files(), ..Self::default() };
         loaded.info = loaded.single(&run.run_json(), "run settings");
         loaded.verdict = loaded.single(&run.verdict(), "a verdict");
         if run.linearization().exists() {
