@@ -155,8 +155,8 @@ fn on_host(plan: &HostsPlan, start: String, has_link_faults: bool) -> Vec<String
     lines.extend(plan.uploads.iter().map(|upload| format!("upload: {}", upload.source.display())));
     lines.push(start);
     lines.extend(has_link_faults.then(|| {
-        "as root or with sudo, add the nft tables ordalia and ordalia_queue, which apply to all \
-         traffic from the other hosts except ssh"
+        "as root or with sudo, add the nft tables ordalia and ordalia_queue, which apply to traffic \
+         from the other hosts that has a port of a node at either end"
             .to_owned()
     }));
     lines.push(format!(

@@ -64,6 +64,12 @@ pub trait Network: Send + Sync {
         Box::pin(async { Ok(()) })
     }
 
+    /// Extends the active link faults to ports that the nodes have opened since the last call, if faults are limited to
+    /// their ports.
+    fn follow_ports(&self) -> BoxedFuture<'_, ()> {
+        Box::pin(async {})
+    }
+
     /// Notes that a node may have opened or closed its port, because it has started, become ready or exited.
     fn refresh_port(&self, _node: NodeId) {}
 

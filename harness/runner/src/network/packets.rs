@@ -109,6 +109,10 @@ impl PacketFaults {
         Ok(change.evaluate(&after?, shaped))
     }
 
+    pub(super) async fn any_active(&self) -> bool {
+        !self.0.lock().await.is_empty()
+    }
+
     /// Reapplies the active faults to `paths`.
     pub(super) async fn refresh(&self, rules: &dyn PacketRules, paths: &[Path]) -> io::Result<()> {
         apply(rules, paths, &*self.0.lock().await).await

@@ -4,14 +4,14 @@
 //! all of 127.0.0.0/8 is loopback, so we map the reserved port number to the address 127.HIGH.LOW.1. The reservation's
 //! owner can then use any port on that address.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use crate::lock;
-use crate::placement::proc_stat::thread_states;
+use crate::placement::proc_stat::{children, thread_states};
 
 /// Returns the dedicated loopback address that corresponds to a reserved port.
 pub fn own_address(reserved: SocketAddr) -> Ipv4Addr {
@@ -90,6 +90,32 @@ pub(crate) fn has_public_listener(process: i32) -> bool {
     false
 }
 
+/// Returns the ports on which a process or its descendants accept TCP connections or UDP datagrams, each with the name
+/// of its protocol.
+pub(crate) fn bound_ports(ancestor: i32) -> BTreeSet<(&'static str, u16)> {
+    let mut open_files = BTreeSet::new();
+    let mut waiting = vec![ancestor];
+    while let Some(process) = waiting.pop() {
+        // The process may have exited.
+        let files = fs::read_dir(format!("/proc/{process}/fd")).into_iter().flatten().flatten();
+        open_files.extend(files.filter_map(|file| fs::read_link(file.path()).ok()));
+        waiting.extend(children(process));
+    }
+    let mut ports = BTreeSet::new();
+    for (protocol, name) in [("tcp", "tcp"), ("tcp", "tcp6"), ("udp", "udp"), ("udp", "udp6")] {
+        let table = fs::read_to_string(format!("/proc/{ancestor}/net/{name}")).unwrap_or_default();
+        for (address, state, inode) in sockets(&table) {
+            if (protocol == "udp" || state == LISTEN)
+                && open_files.contains(Path::new(&format!("socket:[{inode}]")))
+            {
+                let port = address.rsplit(':').next().and_then(|port| u16::from_str_radix(port, 16).ok());
+                ports.extend(port.map(|port| (protocol, port)));
+            }
+        }
+    }
+    ports
+}
+
 fn is_running(process: u32) -> bool {
     let states = thread_states(process as i32);
     !states.is_empty() && !states.contains(&'T')
@@ -124,10 +150,18 @@ fn listening_socket(table: &str, address: SocketAddr) -> Option<&str> {
     Some(inode)
 }
 
-/// Iterates over the local address and inode of each socket in state `0A` (LISTEN) in a `/proc/net/tcp` table.
+/// The state of a listening socket in a `/proc/net/tcp` table.
+const LISTEN: &str = "0A";
+
+/// Iterates over the local address and inode of each listening socket in a `/proc/net/tcp` table.
 fn listeners(table: &str) -> impl Iterator<Item = (&str, &str)> {
-    table.lines().filter_map(|row| match Vec::from_iter(row.split_whitespace())[..] {
-        [_, address, _, "0A", _, _, _, _, _, inode, ..] => Some((address, inode)),
+    sockets(table).filter(|(_, state, _)| *state == LISTEN).map(|(address, _, inode)| (address, inode))
+}
+
+/// Iterates over the local address, state and inode of each socket in a `/proc/net/tcp` or `udp` table.
+fn sockets(table: &str) -> impl Iterator<Item = (&str, &str, &str)> {
+    table.lines().skip(1).filter_map(|row| match Vec::from_iter(row.split_whitespace())[..] {
+        [_, address, _, state, _, _, _, _, _, inode, ..] => Some((address, state, inode)),
         _ => None,
     })
 }
@@ -153,6 +187,23 @@ mod tests {
         let table = format!("header\n0: 0000000000000000{ip}:0050 0:0 0A 0:0 0:0 0 0 0 4711");
         let address = SocketAddr::new(Ipv4Addr::LOCALHOST.to_ipv6_mapped().into(), 80);
         assert_eq!(listening_socket(&table, address), Some("4711"));
+    }
+
+    #[test]
+    fn only_the_ports_of_a_process_tree_are_found() {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        let socket = std::net::UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        let ports = bound_ports(std::process::id() as i32);
+        assert!(ports.contains(&("tcp", listener.local_addr().unwrap().port())));
+        assert!(ports.contains(&("udp", socket.local_addr().unwrap().port())));
+
+        // `cat` echoes only after its `exec` has closed this process's sockets.
+        let pipe = std::process::Stdio::piped;
+        let mut other = std::process::Command::new("cat").stdin(pipe()).stdout(pipe()).spawn().unwrap();
+        std::io::Write::write_all(other.stdin.as_mut().unwrap(), b"x").unwrap();
+        std::io::Read::read_exact(other.stdout.as_mut().unwrap(), &mut [0]).unwrap();
+        assert_eq!(bound_ports(other.id() as i32), BTreeSet::new());
+        drop(other.wait());
     }
 
     #[test]

@@ -78,6 +78,7 @@ pub use local::LocalPlacement;
 pub use log::RESTART_MARK;
 pub(crate) use log::{SHOWN_LINES, tail as log_tail};
 pub use log_cap::{LogGaps, copy_log, is_capped};
+pub(crate) use loopback::bound_ports;
 pub use loopback::{ListenerLookup, installed_program, own_address};
 pub use ordalia_nemesis::{Exit, PauseEvidence, StartEvidence, StopEvidence};
 pub(crate) use proc_stat::SHELLS;

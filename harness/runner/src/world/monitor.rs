@@ -82,7 +82,7 @@ impl<'a> Monitor<'a> {
         // Ignore PID 0, which is a placeholder for nodes that Ordalia did not start.
         let pid_of = |node| world.placement.pid(node).filter(|pid| *pid > 0);
         let before = Vec::from_iter(world.addresses.keys().map(|node| pid_of(*node)));
-        let reports = world.reports(&world.addresses, STATUS_TIMEOUT).await;
+        let (reports, ()) = tokio::join!(biased; world.reports(&world.addresses, STATUS_TIMEOUT), world.network.follow_ports());
         for ((node, report), before) in reports.into_iter().zip(before) {
             if let Some(report) = &report {
                 world.disks.note(node, report);

@@ -7,6 +7,10 @@
 //! A filter creates two nftables tables and touches no others. Both are owned by netlink sockets, so the kernel removes
 //! them even if the filter is killed. The filter exits when its standard input is closed.
 //!
+//! # Other services on a host are not affected
+//! A host may also run the user's own services, so its filter handles only packets that have a node's [`Port`] at one
+//! end. A program may listen on more ports than it was assigned, so the filters look them up before and during faults.
+//!
 //! # Only affected packets leave the kernel
 //! An nft rule marks the packets on delayed links, and only marked packets pass through the filter's user-space queue.
 //! If the queue is full, packets bypass it rather than being dropped, because unscheduled packet loss could make a
@@ -17,9 +21,10 @@ mod nft;
 mod process;
 mod server;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::ops::RangeInclusive;
 
 pub(crate) use network::{FilterNetwork, Lifetime};
 use ordalia_nemesis::LinkState;
@@ -40,6 +45,10 @@ pub(crate) enum Request {
     OpenQueue,
     /// Sets the state of the incoming link from each given node.
     Set(BTreeMap<NodeId, LinkState>),
+    /// Returns the node's own [`Reply::Ports`] on a shared host.
+    FindPorts,
+    /// Sets the ports of all nodes on shared hosts.
+    SetPorts(BTreeSet<Port>),
     /// Returns [`Reply::Counts`].
     Count,
     /// Tests whether packets can make a round trip to an address.
@@ -53,15 +62,28 @@ pub(crate) struct FilterConfig {
     pub node: NodeId,
     /// The addresses of all nodes.
     pub addresses: BTreeMap<NodeId, Ipv4Addr>,
-    /// The TCP ports used by ssh, which are never filtered.
-    pub spared_ports: Vec<u16>,
+    /// Present if the node shares its network namespace with other programs.
+    pub host: Option<SharedHost>,
     /// The seed that determines which packets the queue affects.
     pub seed: u64,
 }
 
+/// Identifies a node's ports on a host that it shares with other programs.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct SharedHost {
+    /// The process from which all of the node's processes descend.
+    pub ancestor: i32,
+    /// The ports that are reserved for the node.
+    pub reserved: RangeInclusive<u16>,
+}
+
+/// An address, `tcp` or `udp`, and a port number.
+pub(crate) type Port = (Ipv4Addr, String, u16);
+
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Reply {
     Done,
+    Ports(BTreeSet<Port>),
     /// Cumulative packet counts, by sending node.
     Counts(BTreeMap<NodeId, Counts>),
     Reaches(bool),

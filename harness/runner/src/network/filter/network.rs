@@ -1,6 +1,6 @@
 //! Combines the per-node filters into a [`Network`].
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::SocketAddrV4;
 
@@ -9,7 +9,7 @@ use ordalia_nemesis::{FaultKind, Injector, Link, LinkChange, LinkState, Outcome}
 use ordalia_node::NodeId;
 use tokio::sync::Mutex;
 
-use super::{Counts, Filter, FilterConfig, Reply, Request};
+use super::{Counts, Filter, FilterConfig, Port, Reply, Request, SharedHost};
 use crate::network::Network;
 use crate::network::namespaces::{PacketCounters, Path, ShaperStats};
 use crate::network::packets::{PacketFaults, PacketRules, link, outcome, passed_packets, path};
@@ -33,7 +33,10 @@ pub(crate) struct FilterNetwork {
     start: FilterFactory,
     lifetime: Lifetime,
     nodes: BTreeMap<NodeId, Node>,
-    spared_ports: Vec<u16>,
+    /// The nodes that share their network namespace with other programs.
+    hosts: BTreeMap<NodeId, SharedHost>,
+    /// The ports of those nodes, as last sent to the filters. The lock also serializes updates.
+    ports: Mutex<BTreeSet<Port>>,
     seed: u64,
     faults: PacketFaults,
 }
@@ -59,7 +62,7 @@ impl FilterNetwork {
     /// Each item in `nodes` is a node's ID, its host or service name, and its peer address.
     pub(crate) fn new(
         nodes: impl IntoIterator<Item = (NodeId, String, SocketAddrV4)>,
-        spared_ports: Vec<u16>,
+        hosts: BTreeMap<NodeId, SharedHost>,
         seed: u64,
         lifetime: Lifetime,
         start: FilterFactory,
@@ -67,16 +70,24 @@ impl FilterNetwork {
         let nodes = nodes
             .into_iter()
             .map(|(node, name, address)| (node, Node { name, address, slot: Mutex::default() }));
-        Self { start, lifetime, nodes: nodes.collect(), spared_ports, seed, faults: PacketFaults::default() }
+        Self {
+            start,
+            lifetime,
+            nodes: nodes.collect(),
+            hosts,
+            ports: Mutex::default(),
+            seed,
+            faults: PacketFaults::default(),
+        }
     }
 
     /// Starts a node's filter and applies the given link states.
     async fn open(&self, node: NodeId, states: &BTreeMap<NodeId, LinkState>) -> io::Result<Box<dyn Filter>> {
         let addresses = self.nodes.iter().map(|(node, endpoint)| (*node, *endpoint.address.ip())).collect();
         let filter = (self.start)(node)?;
-        let spared_ports = self.spared_ports.clone();
+        let host = self.hosts.get(&node).cloned();
         let seed = self.seed ^ u64::from(node.number());
-        filter.call(Request::Open(FilterConfig { node, addresses, spared_ports, seed })).await?;
+        filter.call(Request::Open(FilterConfig { node, addresses, host, seed })).await?;
         if !states.is_empty() {
             filter.call(Request::Set(states.clone())).await?;
         }
@@ -101,6 +112,29 @@ impl FilterNetwork {
             }
         }
         Ok(reply)
+    }
+
+    /// Sends a request to the filters of all shared hosts.
+    async fn call_hosts(&self, request: Request) -> io::Result<Vec<Reply>> {
+        join_all(self.hosts.keys().map(|node| self.call(*node, request.clone()))).await.into_iter().collect()
+    }
+
+    /// Tells the filters of shared hosts which ports the nodes currently have.
+    async fn update_ports(&self) -> io::Result<()> {
+        let mut known = self.ports.lock().await;
+        let mut ports = BTreeSet::new();
+        for reply in self.call_hosts(Request::FindPorts).await? {
+            if let Reply::Ports(found) = reply {
+                ports.extend(found);
+            }
+        }
+        if ports != *known {
+            // If this call fails or is cancelled, some filters have the old ports and others the new.
+            known.clear();
+            self.call_hosts(Request::SetPorts(ports.clone())).await?;
+            *known = ports;
+        }
+        Ok(())
     }
 
     async fn counts(&self, links: &[Link]) -> io::Result<Vec<Counts>> {
@@ -175,7 +209,17 @@ impl Network for FilterNetwork {
             let needs_queue = kinds.iter().any(|kind| Injector::PacketQueue.supports(*kind));
             let request = if needs_queue { Request::OpenQueue } else { Request::Count };
             let replies = join_all(self.nodes.keys().map(|node| self.call(*node, request.clone()))).await;
-            replies.into_iter().try_for_each(|reply| reply.map(drop))
+            replies.into_iter().try_for_each(|reply| reply.map(drop))?;
+            self.update_ports().await
+        })
+    }
+
+    fn follow_ports(&self) -> BoxedFuture<'_, ()> {
+        Box::pin(async {
+            if !self.hosts.is_empty() && self.faults.any_active().await {
+                // Errors can be ignored, because a filter that has failed cannot end its fault either.
+                drop(self.update_ports().await);
+            }
         })
     }
 
@@ -191,7 +235,10 @@ impl Network for FilterNetwork {
         links: &'a [Link],
         change: LinkChange,
     ) -> BoxedFuture<'a, Outcome> {
-        outcome(self.faults.begin(self, fault, links.iter().map(path).collect(), change))
+        outcome(async move {
+            self.update_ports().await?;
+            self.faults.begin(self, fault, links.iter().map(path).collect(), change).await
+        })
     }
 
     fn end(&self, fault: u64) -> BoxedFuture<'_, Outcome> {

@@ -1,6 +1,6 @@
 //! The main loop of the filter process.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind, Write};
 use std::net::{SocketAddr, UdpSocket};
 use std::time::Duration;
@@ -12,9 +12,13 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::nft::Nft;
-use super::{Counts, FilterConfig, Reply, Request};
-use crate::network::namespaces::{PacketCounters, PacketQueue, QueueRule, Rule, filter_table};
+use super::{Counts, FilterConfig, Port, Reply, Request};
+use crate::network::namespaces::{PacketCounters, PacketQueue, QueueRule, Rule, filter_ports, filter_table};
 use crate::network::packets::path;
+use crate::placement::bound_ports;
+
+/// The first port that Linux assigns to sockets that do not choose one, by default.
+const FIRST_EPHEMERAL_PORT: u16 = 32768;
 
 /// The timeout for a connectivity check.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(800);
@@ -47,6 +51,8 @@ struct Server {
     config: FilterConfig,
     nft: Nft,
     queue: Option<(QueueRule, PacketQueue)>,
+    /// The result of the last search for the node's ports.
+    ports: BTreeSet<(&'static str, u16)>,
 }
 
 impl Server {
@@ -59,8 +65,8 @@ impl Server {
                  network"
             ))
         };
-        nft.run(&filter_table(config.node, &config.addresses, &config.spared_ports)).map_err(refused)?;
-        Ok(Self { config, nft, queue: None })
+        nft.run(&filter_table(config.node, &config.addresses, config.host.is_some())).map_err(refused)?;
+        Ok(Self { config, nft, queue: None, ports: BTreeSet::new() })
     }
 
     async fn handle(&mut self, request: Request) -> io::Result<Reply> {
@@ -68,6 +74,8 @@ impl Server {
             Request::Open(_) => return Err(io::Error::other("the filter is already open")),
             Request::OpenQueue => self.open_queue()?,
             Request::Set(states) => self.set(&states)?,
+            Request::FindPorts => return Ok(Reply::Ports(self.find_ports())),
+            Request::SetPorts(ports) => drop(self.nft.run(&filter_ports(&ports))?),
             Request::Count => return self.count().map(Reply::Counts),
             Request::Reaches(address) => return Ok(Reply::Reaches(reaches(address).await)),
         }
@@ -80,6 +88,17 @@ impl Server {
             self.queue = Some((QueueRule::add()?, PacketQueue::open(*seed, addresses)?));
         }
         Ok(())
+    }
+
+    fn find_ports(&mut self) -> BTreeSet<Port> {
+        let Some(host) = &self.config.host else { return BTreeSet::new() };
+        // Keep ports that have been closed, so that a fault still applies when a restarted node opens them again. An
+        // ephemeral port is likely to go to another program instead.
+        self.ports.retain(|(_, port)| *port < FIRST_EPHEMERAL_PORT);
+        self.ports.extend(host.reserved.clone().flat_map(|port| [("tcp", port), ("udp", port)]));
+        self.ports.extend(bound_ports(host.ancestor));
+        let address = self.config.addresses[&self.config.node];
+        self.ports.iter().map(|(protocol, port)| (address, (*protocol).to_owned(), *port)).collect()
     }
 
     fn link_from(&self, from: NodeId) -> Link {

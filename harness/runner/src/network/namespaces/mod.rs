@@ -37,6 +37,6 @@ pub(super) use queue::PacketQueue;
 pub(super) use queue_rule::QueueRule;
 pub(super) use router::router_address;
 pub use router::{Router, address};
-pub(super) use rules::filter_table;
 pub use rules::{PacketCounters, Path, PathEndpoint, Rule};
+pub(super) use rules::{filter_ports, filter_table};
 pub(super) use tools::find;

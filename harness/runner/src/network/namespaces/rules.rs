@@ -1,6 +1,6 @@
 //! Generates `nft(8)` scripts for the router and the filters. Each path has a chain and two counters.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::{fmt, io};
 
@@ -109,24 +109,32 @@ pub(crate) fn table(nodes: &[NodeId]) -> String {
 }
 
 /// Returns a script that creates a filter's table, which initially passes all packets. The script fails if the table
-/// already exists.
-pub(crate) fn filter_table(
-    node: NodeId,
-    addresses: &BTreeMap<NodeId, Ipv4Addr>,
-    spared_ports: &[u16],
-) -> String {
+/// already exists. If the network namespace `is_shared` with other programs, only [`filter_ports`] are filtered.
+pub(crate) fn filter_table(node: NodeId, addresses: &BTreeMap<NodeId, Ipv4Addr>, is_shared: bool) -> String {
     let mut script = format!("create table {TABLE} {{ flags owner; }}\n");
     script += &format!("add chain {TABLE} input {{ type filter hook input priority -1; }}\n");
     // Duplicated packets are injected over loopback, and must not be filtered again.
     script += &format!("add rule {TABLE} input iif lo accept\n");
-    for port in spared_ports {
+    if is_shared {
         script += &format!(
-            "add rule {TABLE} input tcp dport {port} accept\nadd rule {TABLE} input tcp sport {port} accept\n"
+            "add set {TABLE} ports {{ type ipv4_addr . inet_proto . inet_service; }}\n\
+             add rule {TABLE} input meta l4proto != {{ tcp, udp }} accept\n\
+             add rule {TABLE} input ip daddr . meta l4proto . th dport != @ports \
+             ip saddr . meta l4proto . th sport != @ports accept\n"
         );
     }
     for (&peer, address) in addresses.iter().filter(|(peer, _)| **peer != node) {
         script += &Path(PathEndpoint::Node(peer), PathEndpoint::Node(node))
             .script("input", &format!("ip saddr {address}"));
+    }
+    script
+}
+
+/// Returns a script that makes a filter in a shared namespace handle the packets to and from these ports.
+pub(crate) fn filter_ports(ports: &BTreeSet<(Ipv4Addr, String, u16)>) -> String {
+    let mut script = format!("flush set {TABLE} ports\n");
+    for (address, protocol, port) in ports {
+        script += &format!("add element {TABLE} ports {{ {address} . {protocol} . {port} }}\n");
     }
     script
 }

@@ -135,7 +135,13 @@ impl Placement for Containers {
             let pid = pid.ok_or_else(|| io::Error::other("its container is not running"))?;
             Ok(Box::new(FilterProcess::start(Some(pid))?) as Box<dyn Filter>)
         };
-        Some(Arc::new(FilterNetwork::new(nodes, Vec::new(), seed, Lifetime::Incarnation, Box::new(start))))
+        Some(Arc::new(FilterNetwork::new(
+            nodes,
+            BTreeMap::new(),
+            seed,
+            Lifetime::Incarnation,
+            Box::new(start),
+        )))
     }
 
     fn start<'a>(

@@ -168,15 +168,9 @@ impl Agent {
     /// other runs.
     fn claim_host(&self, &Hello { node, address, port }: &Hello) -> Result<Welcome, String> {
         let connection = std::env::var("SSH_CONNECTION").unwrap_or_default();
-        let mut server_side = connection.split(' ').skip(2);
-        let accepted = server_side.next().unwrap_or_default();
-        let ssh_port = server_side.next().and_then(|port| port.parse().ok());
-        let ssh_port = ssh_port.ok_or(
-            "SSH_CONNECTION is not set on the host, so a partition could cut the ssh connection \
-                 itself",
-        )?;
+        let accepted = connection.split(' ').nth(2).unwrap_or_default();
         let address = address.or(accepted.parse::<Ipv4Addr>().ok()).ok_or_else(|| {
-            format!("its address {accepted} is not IPv4; specify an IPv4 address with HOST=ADDRESS")
+            format!("its address {accepted:?} is not IPv4; specify an IPv4 address with HOST=ADDRESS")
         })?;
         let mut first_port = lock(&self.first_port);
         let taken = "it is already running a node from this or another run; each node requires its own host";
@@ -193,7 +187,7 @@ impl Agent {
             })?;
             *first_port = Some(listener);
         }
-        Ok(Welcome { address, ssh_port, directory: self.directory.clone() })
+        Ok(Welcome { address, pid: std::process::id() as i32, directory: self.directory.clone() })
     }
 }
 

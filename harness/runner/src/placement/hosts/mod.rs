@@ -52,7 +52,7 @@ use super::{
     StartEvidence, StopEvidence,
 };
 use crate::network::Network;
-use crate::network::filter::{Filter, FilterNetwork, Lifetime};
+use crate::network::filter::{Filter, FilterNetwork, Lifetime, SharedHost};
 use crate::target::{BoxedFuture, Ports, TargetError};
 
 /// How long the agent and the controller each keep running without hearing from the other.
@@ -221,13 +221,19 @@ impl Placement for Hosts {
         let nodes = self.hosts.iter().filter_map(|(node, Host { connection, welcome })| {
             Some((*node, connection.place(), SocketAddrV4::new(welcome.address, for_peers.get(node)?.port())))
         });
-        let spared_ports = self.hosts.values().map(|host| host.welcome.ssh_port).collect();
+        let shared = |(node, host): (&NodeId, &Host)| {
+            (
+                *node,
+                SharedHost { ancestor: host.welcome.pid, reserved: self.port..=self.port.saturating_add(2) },
+            )
+        };
+        let hosts = self.hosts.iter().map(shared).collect();
         let agents = BTreeMap::from_iter(
             self.hosts.iter().map(|(node, host)| (*node, Arc::downgrade(&host.connection))),
         );
         let start =
             move |node| Ok(Box::new(agents.get(&node).cloned().unwrap_or_default()) as Box<dyn Filter>);
-        Some(Arc::new(FilterNetwork::new(nodes, spared_ports, seed, Lifetime::Run, Box::new(start))))
+        Some(Arc::new(FilterNetwork::new(nodes, hosts, seed, Lifetime::Run, Box::new(start))))
     }
 
     fn start<'a>(

@@ -85,8 +85,8 @@ pub(super) struct Hello {
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Welcome {
     pub address: Ipv4Addr,
-    /// The ssh server's port, which partitions must leave open.
-    pub ssh_port: u16,
+    /// The agent's process ID.
+    pub pid: i32,
     pub directory: HostDirectory,
 }
 
