@@ -52,7 +52,12 @@ pub(crate) fn resolve(settings: &ProjectSettings) -> Result<Value, TargetError> 
     let mut files = vec![settings.file.clone()];
     files.extend(settings.override_file.clone());
     let compose = Compose::find(settings.engine).map_err(with_context)?;
-    let resolved = compose.resolve(&files, &profiles_of_nodes(&written, settings)).map_err(with_context)?;
+    // Compose omits a service with profiles unless one of them is active. It reports errors in the override file itself.
+    let overriding = settings.override_file.as_ref().and_then(|file| read(file).ok());
+    let documents = [&written].into_iter().chain(overriding.as_ref().map(|document| &document.value));
+    let services = documents.filter_map(|document| document["services"].as_object()).flatten();
+    let profiles = Vec::from_iter(settings.active_profiles(services));
+    let resolved = compose.resolve(&files, &profiles).map_err(with_context)?;
     let parsed = yaml::parse(&resolved.text);
     let mut document = parsed
         .map_err(|(line, why)| {
@@ -71,16 +76,6 @@ fn needs_resolution(document: &Value) -> bool {
     has_variable
         || document.get("include").is_some()
         || services.any(|service| service.get("extends").is_some())
-}
-
-/// Returns the profiles to activate for the nodes. Compose omits a service with profiles unless one of them is
-/// active.
-fn profiles_of_nodes(document: &Value, settings: &ProjectSettings) -> Vec<String> {
-    let mut profiles = Vec::new();
-    for node in &settings.nodes {
-        profiles.extend(document["services"][&node.service]["profiles"][0].as_str().map(str::to_owned));
-    }
-    profiles
 }
 
 fn escape_dollars(value: &mut Value) {

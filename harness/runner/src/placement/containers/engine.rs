@@ -100,7 +100,11 @@ impl Engine {
             )
         })?;
         engine.copy_mounts(project).await?;
-        engine.run(&["network", "create", "--subnet", &project.subnet.to_string(), &project.name]).await?;
+        let subnet = project.subnet.to_string();
+        let mut create = vec!["network", "create", "--subnet", &subnet];
+        create.extend(project.is_internal.then_some("--internal"));
+        create.push(&project.name);
+        engine.run(&create).await?;
         let created = engine.run_compose(&["up", "--no-start", "--build"]).await?;
         engine.pin_addresses(project, &created.stderr).await?;
         let started = Startup::new(&engine, project).run().await;

@@ -7,14 +7,16 @@ use nix::ifaddrs::getifaddrs;
 use nix::sys::socket::SockaddrStorage;
 use serde_json::Value;
 
-use super::mounts::{Mount, PrivateCopies, has_escape_route, has_read_only_option, is_special, list};
+use super::mounts::{
+    Mount, PrivateCopies, has_escape_route, has_read_only_option, is_special, is_true, list,
+};
 
 /// Capabilities that let a container modify the host.
 const HOST_CAPABILITIES: [&str; 7] =
     ["ALL", "SYS_ADMIN", "SYS_BOOT", "SYS_MODULE", "SYS_RAWIO", "SYS_TIME", "DAC_READ_SEARCH"];
 
 /// Hostnames that resolve to the host machine from inside a container.
-const HOST_NAMES: [&str; 2] = ["host.docker.internal", "host.containers.internal"];
+const HOST_NAMES: [&str; 3] = ["host.docker.internal", "gateway.docker.internal", "host.containers.internal"];
 
 /// Service keys that grant access to something outside the project, each paired with a description of what it exposes.
 const HOST_KEYS: [(&str, &str); 6] = [
@@ -69,10 +71,14 @@ impl ProjectContext<'_> {
             );
         }
         // `ports` may also mention host addresses, but is skipped because a run publishes no ports.
-        let keys = ["command", "entrypoint", "environment", "extra_hosts", "healthcheck"];
-        let keys = keys.map(|key| service[key].to_string()).join(" ");
+        let keys =
+            ["command", "entrypoint", "environment", "extra_hosts", "healthcheck", "post_start", "pre_stop"];
+        let mut text = keys.map(|key| service[key].to_string()).join(" ");
+        for entry in list(service, "configs") {
+            text += &self.document["configs"][source_name(entry)]["content"].to_string();
+        }
         if hazards.is_empty()
-            && let Some(name) = find_host_reference(&keys)
+            && let Some(name) = find_host_reference(&text.to_lowercase())
         {
             hazards.push(format!(
                 "refers to {name}, so it can reach servers on this machine; run them as services in \
@@ -87,8 +93,7 @@ impl ProjectContext<'_> {
         let mut hazards = Vec::new();
         for key in ["secrets", "configs"] {
             for entry in list(service, key) {
-                let name = entry.as_str().or(entry["source"].as_str()).unwrap_or_default();
-                let Some(source) = self.document[key][name]["file"].as_str() else { continue };
+                let Some(source) = self.document[key][source_name(entry)]["file"].as_str() else { continue };
                 let path = Mount { source, is_bind: true, is_read_only: true }.path(self.directory);
                 if is_special(&path) || has_escape_route(&path) {
                     hazards.push(format!(
@@ -138,6 +143,11 @@ impl ProjectContext<'_> {
     }
 }
 
+/// Returns the name of the secret or config that a service's entry refers to.
+fn source_name(entry: &Value) -> &str {
+    entry.as_str().or(entry["source"].as_str()).unwrap_or_default()
+}
+
 /// Searches `text` for a hostname or IP address that refers to the host machine.
 fn find_host_reference(text: &str) -> Option<&str> {
     if let Some(name) = HOST_NAMES.iter().find(|name| text.contains(*name)) {
@@ -181,16 +191,15 @@ fn privileges(service: &Value) -> Vec<String> {
     let mut hazards = Vec::new();
     for (key, what) in HOST_KEYS {
         let is_set = match &service[key] {
-            Value::Null => false,
             Value::Array(entries) => !entries.is_empty(),
-            value => *value != false && *value != "false",
+            value => value.is_object() || is_true(value),
         };
         if is_set {
             hazards.push(format!("has `{key}`, so it can use {what}; remove that key"));
         }
     }
     for key in ["post_start", "pre_stop"] {
-        if list(service, key).iter().any(|hook| hook["privileged"] == true) {
+        if list(service, key).iter().any(|hook| is_true(&hook["privileged"])) {
             hazards.push(format!(
                 "has a privileged hook in `{key}`, so it can modify this machine; remove `privileged`"
             ));
@@ -206,22 +215,31 @@ fn privileges(service: &Value) -> Vec<String> {
     hazards
 }
 
-/// Returns the keys of a service's networks that exist outside the project.
-pub(super) fn external_networks<'s>(service: &'s Value, document: &Value) -> Vec<&'s str> {
-    let mut names = match &service["networks"] {
-        Value::Array(names) => names.iter().filter_map(Value::as_str).collect(),
-        Value::Object(networks) => networks.keys().map(String::as_str).collect(),
+/// Returns the keys of the networks that a service joins.
+fn joined_networks(service: &Value) -> Vec<&str> {
+    match &service["networks"] {
+        Value::Array(names) if !names.is_empty() => names.iter().filter_map(Value::as_str).collect(),
+        Value::Object(networks) if !networks.is_empty() => networks.keys().map(String::as_str).collect(),
         _ if service.get("network_mode").is_some() => Vec::new(),
         _ => vec!["default"],
-    };
+    }
+}
+
+/// Returns the keys of a service's networks that exist outside the project.
+pub(super) fn external_networks<'s>(service: &'s Value, document: &Value) -> Vec<&'s str> {
+    let mut names = joined_networks(service);
     names.retain(|name| is_external(&document["networks"][name]));
     names
 }
 
+/// Returns whether all of a service's networks are `internal`, so that it cannot open outbound connections.
+pub(super) fn is_sealed(service: &Value, document: &Value) -> bool {
+    joined_networks(service).iter().all(|name| is_true(&document["networks"][name]["internal"]))
+}
+
 /// Whether a volume or network is declared as external to the project.
 pub(super) fn is_external(declaration: &Value) -> bool {
-    let external = &declaration["external"];
-    !external.is_null() && *external != false && *external != "false"
+    declaration["external"].is_object() || is_true(&declaration["external"])
 }
 
 #[cfg(test)]
@@ -238,6 +256,7 @@ mod tests {
                 "shared": {"external": true},
                 "bound": {"driver_opts": {"o": "bind", "device": "/srv"}},
             },
+            "configs": {"upstream": {"content": "server Host.Docker.Internal"}},
             "networks": {"back": null, "outside": {"external": true}},
         });
         let copies = PrivateCopies { directory: "/copies".into(), originals: Vec::new() };
@@ -255,6 +274,7 @@ mod tests {
             json!({"networks": {"outside": null}}),
             json!({"extra_hosts": ["host.docker.internal:host-gateway"]}),
             json!({"environment": {"DB": "host.containers.internal:5432"}}),
+            json!({"configs": [{"source": "upstream"}]}),
             json!({"pid": "host"}),
         ] {
             assert_eq!(count(&service), 1, "{service}");

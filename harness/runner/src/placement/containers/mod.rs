@@ -11,8 +11,12 @@
 mod compose;
 mod container;
 mod engine;
+mod environment;
+mod extends;
 mod hazards;
 mod mounts;
+mod ports;
+mod profiles;
 mod project;
 mod replicas;
 mod roles;

@@ -29,7 +29,7 @@ impl<'a> Mount<'a> {
         let Some(text) = entry.as_str() else {
             let source = entry["source"].as_str()?;
             let is_bind = entry["type"] == "bind" || is_path(source);
-            return Some(Self { source, is_bind, is_read_only: entry["read_only"] == true });
+            return Some(Self { source, is_bind, is_read_only: is_true(&entry["read_only"]) });
         };
         let (source, rest) = text.split_once(':')?;
         // Skip an anonymous volume with options, such as `/data:ro`, whose first part is the target, not a source.
@@ -75,6 +75,12 @@ pub(super) fn has_read_only_option(entry: &str) -> bool {
     let Some((_, options)) = entry.rsplit_once(':') else { return false };
     let has = |wanted: &str| options.split(',').any(|option| option == wanted);
     has("ro") && !has("rw")
+}
+
+/// Interprets a boolean. It is a string if it comes from a variable or is written as in YAML 1.1.
+pub(super) fn is_true(value: &Value) -> bool {
+    let is_word = |text: &str| ["true", "yes", "y", "on"].iter().any(|word| text.eq_ignore_ascii_case(word));
+    *value == true || value.as_str().is_some_and(is_word)
 }
 
 /// Returns the list under `key`, or an empty slice if there is none.

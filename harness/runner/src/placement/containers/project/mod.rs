@@ -12,11 +12,13 @@ use ordalia_node::NodeId;
 use ordalia_store::plan::unknown;
 use serde_json::{Map, Value, json};
 
-use super::hazards::{ProjectContext, external_networks, is_external};
+use super::environment::Variables;
+use super::hazards::{ProjectContext, external_networks, is_external, is_sealed};
 use super::mounts::{Mount, PrivateCopies};
+use super::ports::container_port_for;
 use super::roles::{self, Condition, Restart, Role};
 use super::subnet::Subnet;
-use super::{EngineChoice, replicas};
+use super::{EngineChoice, extends, profiles, replicas};
 use crate::target::TargetError;
 
 /// A Compose service that acts as a node.
@@ -57,6 +59,10 @@ pub struct Project {
     /// The Compose project name, which is also used for the network.
     pub(crate) name: String,
     pub(crate) subnet: Subnet,
+    /// Whether the network has no route to other networks.
+    pub(crate) is_internal: bool,
+    /// The active profiles.
+    profiles: BTreeSet<String>,
     /// All services to start, with one entry per replica.
     pub(crate) services: BTreeMap<String, Service>,
     pub(crate) copies: PrivateCopies,
@@ -95,10 +101,9 @@ impl Project {
         for node in &settings.nodes {
             check_node(node, &definitions, &replicas)?;
         }
-        // Compose skips services that have profiles unless they are requested explicitly.
-        definitions.retain(|name, service| service.get("profiles").is_none() || settings.is_node(name));
+        let profiles = settings.active_profiles(&definitions);
+        profiles::select(&mut definitions, &replicas, &profiles)?;
         let subnet = choose_subnet(&definitions, document)?;
-        let services = plan_services(&settings, &definitions, &replicas, subnet)?;
 
         let name = format!("ordalia-{:08x}", rand::random::<u32>());
         let temporary = std::env::temp_dir();
@@ -109,15 +114,33 @@ impl Project {
             temporary.join(format!(".{name}")),
         );
         let context = ProjectContext { document, directory: settings.directory(), copies: &copies };
-        let mut hazards = Vec::new();
+        let (examined, mut hazards) = with_environments(&definitions, settings.directory());
+        let services = plan_services(&settings, &examined, &replicas, subnet)?;
+        let is_internal = examined.values().all(|service| is_sealed(service, document));
         let mut keeps_data = false;
-        for (name, service) in &definitions {
+        for (name, service) in &examined {
             hazards.extend(context.hazards(name, service));
+            if !is_internal && services[name].attachment.is_some() && is_sealed(service, document) {
+                hazards.push(format!(
+                    "the {name} service has only `internal` networks, but can open outbound connections, \
+                     because a test puts all services on one network; make every network internal"
+                ));
+            }
             keeps_data |= Mount::all(service).iter().any(|mount| outlasts_run(mount, document));
         }
 
-        let mut project =
-            Self { settings, keeps_data, hazards, name, subnet, services, copies, document: Value::Null };
+        let mut project = Self {
+            settings,
+            keeps_data,
+            hazards,
+            name,
+            subnet,
+            is_internal,
+            profiles,
+            services,
+            copies,
+            document: Value::Null,
+        };
         project.document = project.isolate(document, definitions);
         Ok(project)
     }
@@ -144,6 +167,9 @@ impl Project {
         let mut notes = Vec::new();
         if let Some(file) = &self.settings.override_file {
             notes.push(format!("{} is also applied, as it is by `compose up`", file.display()));
+        }
+        for profile in &self.profiles {
+            notes.push(format!("the {profile} profile is active"));
         }
         for original in &self.copies.originals {
             let what = if original.exists() {
@@ -216,9 +242,11 @@ impl Project {
     }
 
     fn isolate_service(&self, name: &str, service: &mut Map<String, Value>, networks: &[String]) {
-        // Among these keys, `labels` is removed because it could make the user's reverse proxy send real traffic here,
+        // Among these keys, labels are removed because they could make the user's reverse proxy send real traffic here,
         // and `logging` because it could write to the user's files.
-        for key in ["ports", "networks", "mac_address", "depends_on", "profiles", "labels", "logging"] {
+        for key in
+            ["ports", "networks", "mac_address", "depends_on", "profiles", "labels", "label_file", "logging"]
+        {
             service.remove(key);
         }
         service.insert("container_name".to_owned(), self.container(name).into());
@@ -252,12 +280,23 @@ impl Project {
             }
             if let Some(build) = service.get_mut("build").and_then(Value::as_object_mut) {
                 build.remove("tags");
+                build.remove("cache_to");
             }
         }
     }
 }
 
 impl ProjectSettings {
+    /// Returns the profiles that are active in a project with these services. Nodes and jobs are always enabled.
+    pub fn active_profiles<'s>(
+        &self,
+        services: impl IntoIterator<Item = (&'s String, &'s Value)>,
+    ) -> BTreeSet<String> {
+        let is_named =
+            |name: &String| self.is_node(name) || self.jobs.iter().flatten().any(|job| job == name);
+        profiles::active(self.directory(), is_named, services)
+    }
+
     fn is_node(&self, service: &str) -> bool {
         self.nodes.iter().any(|node| node.service == service)
     }
@@ -286,7 +325,26 @@ fn read_services(document: &Value) -> Result<Map<String, Value>, TargetError> {
                 .to_owned(),
         ));
     }
-    Ok(services.clone())
+    extends::apply(services)
+}
+
+/// Returns the services with their complete environment in `environment`, and a hazard for each that is unknown.
+fn with_environments(
+    definitions: &Map<String, Value>,
+    directory: &Path,
+) -> (Map<String, Value>, Vec<String>) {
+    let variables = Variables::of_project(directory);
+    let mut services = definitions.clone();
+    let mut hazards = Vec::new();
+    for (name, service) in &mut services {
+        match variables.environment(service, directory) {
+            Ok(environment) => service["environment"] = json!(environment),
+            Err(why) => {
+                hazards.push(format!("the {name} service has an `env_file` that cannot be checked: {why}"))
+            }
+        }
+    }
+    (services, hazards)
 }
 
 /// Returns whether a mount is writable and may already contain data when the run starts.
@@ -323,18 +381,6 @@ fn check_node(
         )));
     }
     Ok(())
-}
-
-/// If `port` is a published port but not a container port, returns the container port that it maps to.
-fn container_port_for(service: &Value, port: u16) -> Option<u16> {
-    let pair = |text: &str| {
-        let mut ports = text.rsplit(':').map(|part| part.split('/').next()?.parse::<u16>().ok());
-        Some((ports.next()??, ports.next().flatten()))
-    };
-    let pairs =
-        Vec::from_iter(service.get("ports")?.as_array()?.iter().filter_map(|entry| pair(entry.as_str()?)));
-    let behind = pairs.iter().find(|(_, published)| *published == Some(port))?.0;
-    pairs.iter().all(|(inner, _)| *inner != port).then_some(behind)
 }
 
 /// Iterates over a service's per-network settings.

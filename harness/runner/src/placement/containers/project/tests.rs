@@ -108,6 +108,60 @@ fn nodes_do_not_share_an_external_network() {
     assert_eq!(project.document["networks"]["external-default"]["name"], "mine");
 }
 
+#[test]
+fn sealed_services_get_an_internal_network_or_are_a_hazard() {
+    let networks = json!({"sealed": {"internal": "true"}, "open": null});
+    let with_web = |web: Value| {
+        let services = json!({"db": {"networks": ["sealed"]}, "web": web});
+        let project = project(&json!({"services": services, "networks": networks})).unwrap();
+        (project.is_internal, project.hazards.len())
+    };
+    assert_eq!(with_web(json!({"extends": "db"})), (true, 0));
+    assert_eq!(with_web(json!({"network_mode": "service:db"})), (true, 0));
+    assert_eq!(with_web(json!({"networks": ["sealed", "open"]})), (false, 1));
+    assert_eq!(with_web(json!({})), (false, 1));
+    assert!(!project(&json!({"services": {"db": {}}})).unwrap().is_internal);
+}
+
+/// Plans a project with the node `db`, in a directory that contains one file.
+fn project_beside((name, text): (&str, &str), services: &Value) -> Result<Project, TargetError> {
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join(name), text).unwrap();
+    let settings = ProjectSettings { file: directory.path().join("compose.yaml"), ..settings(&["db"]) };
+    Project::new(settings, &json!({ "services": services }))
+}
+
+#[test]
+fn host_reference_is_found_in_every_source_of_variables() {
+    let hazards = |file, db: Value| project_beside(file, &json!({ "db": db })).unwrap().hazards.len();
+    let text = "ORDALIA_UPSTREAM=host.docker.internal:5432";
+    assert_eq!(hazards(("db.env", text), json!({"env_file": "db.env"})), 1);
+    assert_eq!(hazards((".env", text), json!({"environment": ["ORDALIA_UPSTREAM"]})), 1);
+    assert_eq!(hazards((".env", text), json!({})), 0);
+    assert_eq!(hazards(("db.env", &format!("# {text}")), json!({"env_file": "db.env"})), 0);
+}
+
+#[test]
+fn profiles_select_services_as_in_compose() {
+    let mut services = json!({
+        "db": {"profiles": ["cluster"], "depends_on": {"schema": {}, "metrics": {"required": false}}},
+        "schema": {"profiles": ["cluster"]},
+        "always": {"profiles": []},
+        "metrics": {"profiles": ["metrics"]},
+        "wipe": {"profiles": ["tools"]},
+    });
+    let started = |env, services: &Value| {
+        project_beside((".env", env), services).map(|project| Vec::from_iter(project.services.into_keys()))
+    };
+    assert_eq!(started("", &services).unwrap(), ["always", "db", "schema"]);
+    assert_eq!(
+        started("COMPOSE_PROFILES=a,metrics", &services).unwrap(),
+        ["always", "db", "metrics", "schema"]
+    );
+    services["db"]["depends_on"] = json!(["wipe"]);
+    assert!(started("", &services).unwrap_err().to_string().contains("add tools to COMPOSE_PROFILES"));
+}
+
 /// Returns a Compose file with the node `db` and one service of each other kind.
 fn with_jobs() -> Value {
     json!({"services": {
