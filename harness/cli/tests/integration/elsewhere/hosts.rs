@@ -92,6 +92,45 @@ fn a_program_of_the_user_is_uploaded_and_its_clock_can_be_changed() {
     lab.assert_clean();
 }
 
+/// A node that also listens on a port of its own choice. Its data is on the host, in the place of `DATA`.
+const REDIS: &str = r#"
+node.command = ["sh", "-c", "redis-server --protected-mode no --port 9000 --save '' & exec redis-server --protected-mode no --port {port} --dir {data} --appendonly yes"]
+node.data = "DATA"
+client.protocol = "redis"
+requests = { read.command = "GET {key}", write.command = "SET {key} {value}" }
+"#;
+
+#[needs("root sshd ssh nft redis-server redis-cli")]
+#[test]
+fn a_partition_cuts_all_ports_of_the_system_and_no_others() {
+    let mut lab = Lab::with("hosts");
+    lab.run("ip netns exec a redis-server --protected-mode no --port 9001 --save '' --daemonize yes");
+    lab.write("kv.toml", &REDIS.replace("DATA", "{data}"));
+    let cut = r#"{"id":0,"at_ms":0,"for_ms":500000,"kind":"partition","shape":"one","links":[["n1","n2"],["n2","n1"]]}"#;
+    lab.write("cut.json", &format!(r#"{{"version":1,"nodes":2,"faults":[{cut}]}}"#));
+    lab.start("kv.toml --hosts a,b -t 10m -r 1 --no-fail-fast --schedule cut.json");
+    lab.wait_until("ip netns exec a nft list ruleset | grep -q ' drop$'");
+    lab.wait_until("ip netns exec a nft list ruleset | grep -q '0.11 . tcp . 9000'");
+    let ping = |port| format!("ip netns exec b timeout 1 redis-cli -h 10.88.0.11 -p {port} ping");
+    lab.wait_until(&ping(9001));
+    for port in [7000, 9000] {
+        lab.expect(&ping(port), 124, "");
+    }
+}
+
+#[needs("root sshd ssh nft redis-server")]
+#[test]
+fn existing_data_on_a_host_needs_consent_unless_a_test_left_it() {
+    let mut lab = Lab::with("hosts");
+    lab.write("kv.toml", &REDIS.replace("DATA", "/run/lab/state"));
+    let run = "ordalia run kv.toml --hosts a --faults none -t 500ms -r 200 -w set";
+    for _ in 0..2 {
+        lab.expect(run, 0, "VALID");
+    }
+    lab.run("touch /run/lab/state/mine");
+    lab.expect(run, 254, "add --yes");
+}
+
 #[needs("root sshd ssh nft")]
 #[test]
 fn hosts_that_cannot_be_used_are_named_before_any_fault() {
