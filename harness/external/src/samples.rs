@@ -32,7 +32,7 @@ fn succeeds(request: &Value) -> SampleRequest {
 }
 
 pub(crate) fn requests(file: &TargetFile, supports: &[&str]) -> SampleRequests {
-    let mut samples = if supports.contains(&"write") { store_samples(supports) } else { other_samples() };
+    let mut samples = if supports.contains(&"write") { store_samples(supports) } else { other_samples(file) };
     samples.in_order.push(succeeds(&json!({"type": "txn", "txn": [["r", 1, null]]})));
     samples.in_order.retain(|sample| supports.contains(&sample.request.kind()));
     if supports.contains(&"submit") {
@@ -122,15 +122,18 @@ fn store_samples(supports: &[&str]) -> SampleRequests {
     samples
 }
 
-fn other_samples() -> SampleRequests {
-    /// A lease ID far above those that workloads use. On a system that was already running, this lease outlives the
-    /// check and must not collide with a later run's leases.
-    const LEASE: u64 = 2_000_000_000;
+fn other_samples(file: &TargetFile) -> SampleRequests {
+    /// A lease ID far above those that the workload uses during the check.
+    const LEASE: u64 = 10_000_000;
+    let mut add = json!({"type": "add", "key": "k5", "delta": 1});
+    if !file.has_only_named_counters() {
+        add["element"] = 1.into();
+    }
     // There are no lock samples, because a retried acquire would find the lock held by its own first attempt.
     let requests = [
         json!({"type": "topology", "topology": {}}),
         json!({"type": "broadcast", "message": 1}),
-        json!({"type": "add", "key": "k5", "element": 1, "delta": 1}),
+        add,
         json!({"type": "send", "key": "1", "msg": 1}),
         json!({"type": "generate"}),
         json!({"type": "enqueue", "key": "k1", "value": 1}),

@@ -24,13 +24,15 @@ pub struct Section {
 }
 
 /// Lists the actions that a test would perform in each location, followed by the faults in its `calibration`,
-/// if any, and the test's own faults. The target cannot be run afterwards.
+/// if any, and the test's own faults. `requests` are the request types that it sends. The target cannot be run
+/// afterwards.
 ///
 /// # Errors
 /// Fails if the target cannot determine how its nodes are started.
 pub fn dry_run(
     target: &dyn Target,
     settings: &TestSettings,
+    requests: &[String],
     calibration: Option<&Schedule>,
 ) -> Result<Vec<Section>, RunError> {
     let site = target.info().site;
@@ -91,7 +93,7 @@ pub fn dry_run(
         sections.push(Section { heading: "calibration faults".to_owned(), lines });
     }
     sections.push(faults);
-    let hazards = site.hazards();
+    let hazards = settings.hazards(target, requests);
     if !hazards.is_empty() {
         let heading = "requires confirmation, either interactively or with --yes".to_owned();
         sections.push(Section { heading, lines: hazards });

@@ -35,6 +35,9 @@ pub struct CampaignArgs {
     /// Time limit for shrinking each failing test
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = span::parse)]
     pub shrink_time: Duration,
+    /// Skip the confirmation prompt for tests that could modify your data
+    #[arg(long)]
+    pub yes: bool,
     #[command(flatten)]
     pub batch: BatchArgs,
     #[command(flatten)]

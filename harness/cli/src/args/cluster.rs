@@ -23,6 +23,9 @@ pub struct UpArgs {
     /// HTTP port for node n1, or 0 to pick free ports. The remaining nodes use consecutive ports
     #[arg(long, value_name = "PORT", default_value_t = 5001, requires = "http")]
     pub http_port: u16,
+    /// Skip the confirmation prompt for tests that could modify your data
+    #[arg(long)]
+    pub yes: bool,
     /// The value of `--results`.
     #[arg(skip)]
     pub results: PathBuf,

@@ -51,6 +51,9 @@ pub struct CompareArgs {
         help_heading = "Comparison"
     )]
     pub warm_up: Option<Duration>,
+    /// Allow tests that could modify your data
+    #[arg(long, help_heading = "Comparison")]
+    pub yes: bool,
     #[command(flatten)]
     pub batch: BatchArgs,
     #[command(flatten)]

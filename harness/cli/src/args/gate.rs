@@ -26,6 +26,9 @@ pub struct GateArgs {
     /// Plant this bug to verify that the gate catches it (may be repeated)
     #[arg(long = "bug", value_name = "NAME")]
     pub bugs: Vec<String>,
+    /// Allow tests that could modify your data
+    #[arg(long)]
+    pub yes: bool,
     #[command(flatten)]
     pub batch: BatchArgs,
     /// Record a new baseline instead of comparing against the existing one

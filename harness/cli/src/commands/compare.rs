@@ -37,6 +37,7 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
         sides: &args.sides,
         plan: args.plan(),
         warm_up: args.warm_up,
+        allows_hazards: args.yes,
         environment: args.environment.unwrap_or_default(),
         results: &outputs.results,
         jobs: limits.jobs_or(if args.plan().is_simulated() { None } else { Some(1) }),

@@ -65,21 +65,26 @@ pub fn ask_before_judging(run: &RunDirectory, programs: &Programs, yes: bool) ->
 /// # Errors
 /// Fails as wrong usage if the user declines, or if there is no terminal to ask at.
 pub fn ask_about_hazards(test: &mut RealTest, yes: bool) -> Result<(), Error> {
-    let hazards = test.target().info().site.hazards();
+    if consents_to(&test.hazards(), yes)? {
+        test.allow_hazards();
+    }
+    Ok(())
+}
+
+/// Like [`ask_about_hazards`], for a list of hazards. Returns whether the user has consented, which without hazards is
+/// only the case with `yes`. That covers the hazards that are found while the test runs.
+///
+/// # Errors
+/// Fails as wrong usage if the user declines, or if there is no terminal to ask at.
+pub fn consents_to(hazards: &[String], yes: bool) -> Result<bool, Error> {
     if hazards.is_empty() {
-        // Whether a data directory can be protected is known only when the test starts.
-        if yes {
-            test.allow_hazards();
-        }
-        return Ok(());
+        return Ok(yes);
     }
     note!("This test could modify your data:");
     for hazard in hazards {
         note!("    {hazard}");
     }
-    confirm(yes, "if that data can safely be modified or deleted")?;
-    test.allow_hazards();
-    Ok(())
+    confirm(yes, "if that data can safely be modified or deleted").map(|()| true)
 }
 
 /// Shows the whole file, because its environment variables and generated files can execute code as well as its commands.

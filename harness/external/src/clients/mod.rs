@@ -36,7 +36,7 @@ pub(crate) use json_lines::parse_maelstrom_reply;
 pub(crate) use node_client::NodeClient;
 pub(crate) use normalize::{NormalizingClient, WrittenForms};
 pub(crate) use response::{RawResponse, contains};
-pub(crate) use scoped_keys::ScopedKeysClient;
+pub(crate) use scoped_keys::{Guard, ScopedKeysClient, confined_requests};
 use serde::Deserialize;
 pub(crate) use spec::ProtocolSpec;
 pub(crate) use versioned::PendingRequests;

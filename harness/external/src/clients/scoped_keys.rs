@@ -1,21 +1,109 @@
-//! Isolates a run's keys from existing data in a system that does not start empty.
+//! Isolates a run from existing data in a system that does not start empty.
 //!
 //! Otherwise the run would overwrite that data, and a checker would report a value left by an earlier run as one that
 //! nobody wrote.
+//!
+//! Every client of such a system is wrapped in a [`ScopedKeysClient`]. A request counts as *confined* to the run only
+//! if [`NAMED_BY`] lists its type, it has the names listed there, and [`PAYLOAD`] lists its other fields. A new request
+//! type or field is therefore not sent to a running system without the user's consent until it is added to these tables.
 
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use ordalia_generator::Reply;
+use ordalia_history::OpError;
 use ordalia_node::{Body, Key, NodeId, Value};
 use ordalia_runner::target::{BoxedFuture, Client};
+use ordalia_store::record::Programs;
 use ordalia_vocabulary::revisions::{RevisionResponse, WatchResponse};
 use serde_json::Map;
+
+use crate::file::TargetFile;
+
+/// The fields that name everything a request accesses, each with the request types that have them.
+const NAMED_BY: &[(&[&str], &[&str])] = &[
+    (&["key"], &["read", "write", "cas", "delete", "insert", "lookup", "add", "total", Programs::REQUEST]),
+    (&["key"], &["acquire", "release", "campaign", "resign", "leader", "hold", "holders"]),
+    (&["key"], &["join", "leave", "members", "enqueue", "dequeue", "submit", "effects", "send"]),
+    (&["key"], &["watch_changes", "watch_log"]),
+    (&["path"], &["SET"]),
+    (&["start_key", "end_key"], &["scan"]),
+    (&["txn"], &["txn", "change"]),
+    (&["lease"], &["grant_lease", "keep_alive", "read_lease"]),
+    (&["offsets"], &["poll", "commit_offsets"]),
+    (&["keys"], &["list_committed_offsets"]),
+    // These access no stored data.
+    (&[], &["echo", "count_words", "cluster_leader"]),
+];
+
+/// The fields that do not affect which data a request accesses.
+const PAYLOAD: &[&str] = &[
+    "type",
+    "value",
+    "from",
+    "to",
+    "create_if_not_exists",
+    "delta",
+    "owner",
+    "token",
+    "ttl_ms",
+    "msg",
+    "is_prefix",
+    "for_ms",
+    "asks_progress",
+    "f",
+    "process",
+    "echo",
+    "texts",
+];
+
+/// The `watch` workload writes to the path that consists of this prefix and the watched key.
+const WATCHED: &str = "/w/";
 
 /// A client whose keys are scoped to one run. The history records the workload's original keys.
 pub(crate) struct ScopedKeysClient {
     pub client: Box<dyn Client>,
     /// The run's unique token, as 16 hexadecimal digits. The key prefix and offset are derived from it.
     pub token: String,
+    /// Present if requests that are not confined to the run must not be sent.
+    pub guard: Option<Guard>,
+}
+
+/// Stops requests that are not confined to the run.
+pub(crate) struct Guard {
+    /// The request types that the target file confines itself, by using `{token}`.
+    with_token: Vec<String>,
+    /// Aborts the run when it is set.
+    error: Arc<OnceLock<String>>,
+}
+
+impl Guard {
+    pub fn new(file: &TargetFile, error: &Arc<OnceLock<String>>) -> Self {
+        Self { with_token: requests_with_token(file).collect(), error: Arc::clone(error) }
+    }
+
+    fn refuse(&self, request: &Body) -> Reply {
+        let why = self.error.get_or_init(|| {
+            format!(
+                "{} was not sent, because it is not confined to the run's own keys and the system is \
+                 already running; if its data can safely be modified or deleted, add --yes",
+                crate::excerpt(&request.to_string())
+            )
+        });
+        Reply::NotSent(OpError::with_text("no-consent", why.clone()))
+    }
+}
+
+/// Returns the request types that can be confined to a run.
+pub(crate) fn confined_requests(file: &TargetFile) -> Vec<String> {
+    let named = NAMED_BY.iter().flat_map(|(_, kinds)| *kinds).map(|kind| (*kind).to_owned());
+    named.chain(requests_with_token(file)).collect()
+}
+
+/// Returns the request types without a key whose definition uses the run's `{token}`.
+fn requests_with_token(file: &TargetFile) -> impl Iterator<Item = String> {
+    let kinds = ["add", "read", "generate"].into_iter();
+    kinds.filter(|kind| file.requests.get(*kind).is_some_and(|spec| spec.sends("token"))).map(str::to_owned)
 }
 
 fn prefix(token: &str) -> String {
@@ -31,6 +119,71 @@ fn scope_key(token: &str, key: &Value) -> Value {
             number.wrapping_add(run << 24).into()
         }
         None => (prefix(token) + &crate::plain(key)).into(),
+    }
+}
+
+/// A request whose names have been scoped to the run.
+struct Scoped {
+    request: Body,
+    is_confined: bool,
+    /// Each key as it is sent, with its original.
+    renamed: Vec<(Value, Value)>,
+}
+
+/// Scopes the names in a request. Even an unknown request type has its keys scoped, because it may share them with
+/// known ones.
+fn scope(token: &str, request: &Body) -> Scoped {
+    let kind = request.kind();
+    let names = NAMED_BY.iter().find(|(_, kinds)| kinds.contains(&kind)).map(|(names, _)| *names);
+    let mut fields: Map<String, Value> = request.read().unwrap_or_default();
+    let mut is_confined = names.is_some_and(|names| {
+        names.iter().all(|name| fields.get(*name).is_some_and(|value| has_expected_shape(name, value)))
+            && fields.keys().all(|name| names.contains(&name.as_str()) || PAYLOAD.contains(&name.as_str()))
+    });
+
+    let prefixed = |name: &Value| prefix(token) + &crate::plain(name);
+    for name in names.unwrap_or_default() {
+        match (*name, fields.get_mut(*name)) {
+            ("lease", Some(lease)) => *lease = scope_key(token, lease),
+            // Topics are also keys of JSON objects, so they are always strings.
+            ("key", Some(topic)) if kind == "send" => *topic = crate::plain(topic).into(),
+            ("keys", Some(Value::Array(topics))) => {
+                for topic in topics {
+                    *topic = prefixed(topic).into();
+                }
+            }
+            ("offsets", Some(Value::Object(offsets))) => {
+                let original = std::mem::take(offsets).into_iter();
+                offsets.extend(original.map(|(topic, offset)| (prefix(token) + &topic, offset)));
+            }
+            ("path", Some(Value::String(path))) if path.starts_with(WATCHED) => {
+                path.insert_str(WATCHED.len(), &prefix(token));
+            }
+            ("path", _) => is_confined = false,
+            _ => {}
+        }
+    }
+    let mut renamed = Vec::new();
+    for key in keys(&mut fields) {
+        let sent = scope_key(token, key);
+        let original = std::mem::replace(key, sent.clone());
+        renamed.push((sent, original));
+    }
+    Scoped { request: Body::new(&fields), is_confined, renamed }
+}
+
+/// Returns whether [`scope`] finds every name in a field's value.
+fn has_expected_shape(field: &str, value: &Value) -> bool {
+    let is_step = |step: &Value| match step.as_array().map(Vec::as_slice) {
+        Some([verb, range, _]) if verb == "rp" => range[0] == "range" && range.get(2).is_some(),
+        Some([verb, _, _]) => ["r", "w", "append", "add", "put", "delete"].iter().any(|known| verb == known),
+        _ => false,
+    };
+    match field {
+        "txn" => value.as_array().is_some_and(|steps| steps.iter().all(is_step)),
+        "offsets" => value.is_object(),
+        "keys" => value.is_array(),
+        _ => true,
     }
 }
 
@@ -86,45 +239,47 @@ fn restore_event_keys(token: &str, body: Body) -> Body {
     Body::new(&RevisionResponse::WatchChangesOk { responses })
 }
 
+/// Replaces the scoped names in a response with the workload's.
+fn restore(token: &str, renamed: &[(Value, Value)], response: Body) -> Body {
+    if response.get("responses").is_some() {
+        return restore_event_keys(token, response);
+    }
+    if ["txn", "rows", "msgs", "offsets"].iter().all(|name| response.get(name).is_none()) {
+        return response;
+    }
+    let mut fields: Map<String, Value> = response.read().unwrap_or_default();
+    for key in keys(&mut fields) {
+        if let Some((_, original)) = renamed.iter().find(|(sent, _)| sent == key) {
+            key.clone_from(original);
+        }
+    }
+    for rows in row_lists(&mut fields) {
+        restore_row_keys(token, rows);
+    }
+    let prefix = prefix(token);
+    for name in ["msgs", "offsets"] {
+        let Some(Value::Object(topics)) = fields.get_mut(name) else { continue };
+        for (topic, value) in std::mem::take(topics) {
+            topics.insert(topic.strip_prefix(&prefix).unwrap_or(&topic).to_owned(), value);
+        }
+    }
+    Body::new(&fields)
+}
+
 impl Client for ScopedKeysClient {
     fn call<'a>(&'a mut self, request: &'a Body, time_limit: Duration) -> BoxedFuture<'a, Reply> {
         Box::pin(async move {
-            let mut fields: Map<String, Value> = request.read().unwrap_or_default();
-            let mut renamed = Vec::new();
-            // Leave the key of a Kafka-style `send` unscoped, because the requests that read it back, such as `poll`,
-            // carry their keys in fields that are not rewritten.
-            if request.kind() != "send" {
-                for key in keys(&mut fields) {
-                    let sent = scope_key(&self.token, key);
-                    let original = std::mem::replace(key, sent.clone());
-                    renamed.push((sent, original));
-                }
-            }
-            // The `watch` workload identifies a path by its last component, so add the prefix to that component.
-            if request.kind() == "SET"
-                && let Some(Value::String(path)) = fields.get_mut("path")
+            let scoped = scope(&self.token, request);
+            if let Some(guard) = &self.guard
+                && !scoped.is_confined
+                && !guard.with_token.iter().any(|kind| kind == request.kind())
             {
-                path.insert_str(path.rfind('/').map_or(0, |slash| slash + 1), &prefix(&self.token));
+                return guard.refuse(request);
             }
-            let response = match self.client.call(&Body::new(&fields), time_limit).await {
-                Reply::Response(response) if response.get("txn").or(response.get("rows")).is_some() => {
-                    response
-                }
-                Reply::Response(response) if response.get("responses").is_some() => {
-                    return Reply::Response(restore_event_keys(&self.token, response));
-                }
-                other => return other,
-            };
-            let mut fields: Map<String, Value> = response.read().unwrap_or_default();
-            for key in keys(&mut fields) {
-                if let Some((_, original)) = renamed.iter().find(|(sent, _)| sent == key) {
-                    key.clone_from(original);
-                }
+            match self.client.call(&scoped.request, time_limit).await {
+                Reply::Response(response) => Reply::Response(restore(&self.token, &scoped.renamed, response)),
+                other => other,
             }
-            for rows in row_lists(&mut fields) {
-                restore_row_keys(&self.token, rows);
-            }
-            Reply::Response(Body::new(&fields))
         })
     }
 
@@ -156,7 +311,8 @@ mod tests {
 
     #[tokio::test]
     async fn keys_are_scoped_in_requests_and_restored_in_responses() {
-        let mut client = ScopedKeysClient { client: Box::new(Echo), token: "ffffffffffffffff".to_owned() };
+        let mut client =
+            ScopedKeysClient { client: Box::new(Echo), token: "ffffffffffffffff".to_owned(), guard: None };
         let txn = json!([["r", 1, null], ["w", "k", 1]]);
         let request = Body::new(&json!({"type": "txn", "txn": txn}));
         let Reply::Response(response) = client.call(&request, Duration::ZERO).await else { panic!() };
@@ -167,7 +323,7 @@ mod tests {
 
     #[tokio::test]
     async fn range_bounds_are_prefixed_and_row_keys_are_restored() {
-        let mut client = ScopedKeysClient { client: Box::new(Echo), token: "ff".to_owned() };
+        let mut client = ScopedKeysClient { client: Box::new(Echo), token: "ff".to_owned(), guard: None };
         let txn = json!([["rp", ["range", "a", "c"], [["ordalia-ff-b", 1]]]]);
         let request = Body::new(&json!({"type": "txn", "txn": txn}));
         let Reply::Response(response) = client.call(&request, Duration::ZERO).await else { panic!() };
@@ -180,10 +336,47 @@ mod tests {
 
     #[tokio::test]
     async fn set_request_gets_prefix_on_last_path_component() {
-        let mut client = ScopedKeysClient { client: Box::new(Echo), token: "ff".to_owned() };
+        let mut client = ScopedKeysClient { client: Box::new(Echo), token: "ff".to_owned(), guard: None };
         let request = Body::new(&json!({"type": "SET", "path": "/w/k1"}));
         let Reply::Response(response) = client.call(&request, Duration::ZERO).await else { panic!() };
         assert_eq!(response.get("seen").unwrap()["path"], "/w/ordalia-ff-k1");
+    }
+
+    #[test]
+    fn leases_and_topics_are_scoped() {
+        let sent = |request: Value| {
+            let scoped = scope("ff", &Body::new(&request));
+            assert!(scoped.is_confined, "{request}");
+            json!(scoped.request)
+        };
+        assert_eq!(sent(json!({"type": "grant_lease", "lease": 3, "ttl_ms": 1}))["lease"], (1_u64 << 52) + 3);
+        assert_eq!(sent(json!({"type": "send", "key": 7, "msg": 1}))["key"], "ordalia-ff-7");
+        assert_eq!(sent(json!({"type": "poll", "offsets": {"7": 0}}))["offsets"], json!({"ordalia-ff-7": 0}));
+        assert_eq!(sent(json!({"type": "list_committed_offsets", "keys": ["7"]}))["keys"][0], "ordalia-ff-7");
+        let polled = Body::new(&json!({"type": "poll_ok", "msgs": {"ordalia-ff-7": [[0, 1]]}}));
+        assert_eq!(restore("ff", &[], polled).get("msgs"), Some(&json!({"7": [[0, 1]]})));
+    }
+
+    #[tokio::test]
+    async fn request_that_is_not_confined_is_not_sent_and_aborts_the_run() {
+        for request in [
+            json!({"type": "compact", "revision": 9}),
+            json!({"type": "transfer"}),
+            json!({"type": "read"}),
+            json!({"type": "add", "key": "k", "element": 1}),
+            json!({"type": "invoke", "f": "flush", "value": null, "process": 0}),
+            json!({"type": "SET", "path": "/config", "value": 1}),
+            json!({"type": "txn", "txn": [["truncate", "table", null]]}),
+            json!({"type": "write", "key": "k", "value": 1, "table": "users"}),
+            json!({"type": "rename", "key": "k", "to": "other"}),
+        ] {
+            let error = Arc::<OnceLock<String>>::default();
+            let guard = Some(Guard { with_token: Vec::new(), error: Arc::clone(&error) });
+            let mut client = ScopedKeysClient { client: Box::new(Echo), token: "ff".to_owned(), guard };
+            let reply = client.call(&Body::new(&request), Duration::ZERO).await;
+            assert!(matches!(reply, Reply::NotSent(_)), "{request}");
+            assert!(error.get().unwrap().contains("add --yes"));
+        }
     }
 
     #[test]

@@ -44,6 +44,7 @@ pub(super) fn deployment(client: &str, address: SocketAddr, directory: &Path) ->
         events: directory.join("events"),
         service_url: None,
         token: String::new(),
+        allows_hazards: false,
         seed: 0,
         trace: directory.join("trace"),
         version: Version::Old,

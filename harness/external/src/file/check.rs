@@ -394,15 +394,15 @@ impl Validator<'_> {
                 _ if fields.contains(&"key") => "key",
                 _ => continue,
             };
-            let texts = self.entries.iter().filter(|entry| entry.keys.starts_with(&["requests", kind]));
-            let is_used = texts.flat_map(|entry| placeholders(entry.text)).any(|(found, _)| found == name);
+            let is_used = requests[*kind].sends(name);
             let why = format!(
                 "expected {{{name}}} in the {kind} request; without it, a run would access data that \
                  it does not own"
             );
             self.require(is_used || is_reset && name == "token", &["requests", kind], why)?;
         }
-        let has_no_key = |kind: &&String| ["add", "broadcast", "send"].contains(&kind.as_str());
+        let has_no_key =
+            |kind: &&String| *kind == "broadcast" || *kind == "add" && !self.file.has_only_named_counters();
         let Some(kind) = client.operations.iter().flatten().find(has_no_key) else { return Ok(()) };
         self.require(
             is_reset,

@@ -151,4 +151,11 @@ impl RequestSpec {
         ("acquire", &["key", "owner"], Some("token")),
         ("release", &["key", "owner", "token"], None),
     ];
+
+    /// Returns whether the path, the body or the command contains this placeholder.
+    pub fn sends(&self, placeholder: &str) -> bool {
+        let words = self.command.iter().flat_map(|command| &command.0);
+        let texts = self.path.iter().chain(&self.body).chain(words);
+        texts.flat_map(|text| crate::template::placeholders(text)).any(|(name, _)| name == placeholder)
+    }
 }

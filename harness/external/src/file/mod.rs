@@ -431,6 +431,12 @@ impl TargetFile {
         self.requests.get("read").is_some_and(|read| read.version.is_some())
     }
 
+    /// Returns whether `add` requests serve only the `counter` workload, whose counters have keys.
+    pub fn has_only_named_counters(&self) -> bool {
+        let has = |kind: &str| self.client.operations.iter().flatten().any(|listed| listed == kind);
+        has("total") && !has("read")
+    }
+
     /// Returns the request types that the nodes support.
     pub fn operations(&self) -> Vec<String> {
         if self.workload.is_some() {

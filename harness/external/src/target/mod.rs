@@ -20,9 +20,9 @@ use ordalia_runner::placement::{
     LaunchSpec, LocalPlacement, Pipes, Placement, ScratchDirectory, Site, copy_redacted_logs,
 };
 use ordalia_runner::target::{
-    BoxedFuture, CachedConnection, Client, ClientKind, CompanionHandle, CustomFaults, DataFaultPolicy,
-    FaultProbeResult, Layout, MembershipAdmin, NodeEnvironment, NodeReport, Ports, Probes, ProtocolMonitor,
-    Setup, StartupTimeout, Target, TargetError, TargetInfo, Transport, Wiring,
+    BoxedFuture, CachedConnection, Client, ClientKind, CompanionHandle, CustomData, CustomFaults,
+    DataFaultPolicy, FaultProbeResult, Layout, MembershipAdmin, NodeEnvironment, NodeReport, Ports, Probes,
+    ProtocolMonitor, Setup, StartupTimeout, Target, TargetError, TargetInfo, Transport, Wiring,
 };
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{CLIENT_LOG, Finding, Redactor, StateHash, TargetSettings, Traffic};
@@ -32,7 +32,7 @@ use tempfile::TempDir;
 use crate::access::early_secrets;
 use crate::built_in::unpack;
 use crate::clients::spec::Connector;
-use crate::clients::{NodeClient, NormalizingClient, ScopedKeysClient, WrittenForms};
+use crate::clients::{Guard, NodeClient, NormalizingClient, ScopedKeysClient, WrittenForms};
 use crate::deployment::{Deployment, Member};
 use crate::file::{Role, TargetFile, Words};
 use crate::process::{SOLE_NODE, in_directory, run};
@@ -294,6 +294,10 @@ impl Setup for ExternalTarget {
             .collect()
     }
 
+    fn custom_data(&self, nodes: u16) -> Vec<CustomData> {
+        site::custom_data(&self.file, &self.common, &self.info.site, nodes)
+    }
+
     fn reset(&self) -> BoxedFuture<'_, Result<(), TargetError>> {
         Box::pin(async move {
             self.deployment().check()?;
@@ -542,11 +546,12 @@ impl Target for ExternalTarget {
             Site::Containers(project) => project.keeps_data,
             Site::Here | Site::Hosts(_) => self.file.roles.iter().any(Role::keeps_data),
         };
+        let environment = &self.deployment().members[&node].environment;
+        // Elsewhere, earlier data is a copy, is left from a test, or is itself a hazard.
+        let is_guarded = matches!(self.info.site, Site::Running(_)) && !environment.allows_hazards;
+        let guard = is_guarded.then(|| Guard::new(&self.file, &self.deployment().protocol_error));
         let client = match has_earlier_data {
-            true => Box::new(ScopedKeysClient {
-                client,
-                token: self.deployment().members[&node].environment.token.clone(),
-            }),
+            true => Box::new(ScopedKeysClient { client, token: environment.token.clone(), guard }),
             false => client,
         };
         Box::new(NormalizingClient { client, written_forms: Arc::clone(&self.written_forms) })

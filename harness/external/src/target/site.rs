@@ -10,11 +10,12 @@ use ordalia_runner::placement::{
     EngineChoice, ExistingClusterPlan, ExistingNode, HostsPlan, LinkCommands, NodeService, Project,
     ProjectSettings, Site, Upload,
 };
-use ordalia_runner::target::TargetError;
+use ordalia_runner::target::{CustomData, TargetError};
 use ordalia_store::plan::{Command, TestPlan};
 
+use crate::clients::confined_requests;
 use crate::file::{ComposeSpec, RunningSpec, TargetFile, Words};
-use crate::template::{Values, render};
+use crate::template::{self, Values, render};
 
 /// The built-in `--container-engine` option for targets that run in containers.
 pub(crate) const ENGINE: OptionInfo = OptionInfo::one_of(
@@ -52,6 +53,31 @@ pub(super) fn choose(file: &TargetFile, common: &Values, plan: &TestPlan) -> Res
                 .to_owned(),
         )),
     }
+}
+
+/// Returns the nodes that have a custom `data` directory.
+pub(super) fn custom_data(file: &TargetFile, common: &Values, site: &Site, nodes: u16) -> Vec<CustomData> {
+    let is_reset = file.roles.iter().any(|role| role.reset.is_some());
+    let mut custom = Vec::new();
+    for (role, members) in file.assign_roles(nodes) {
+        let Some(data) = &role.data else { continue };
+        for node in members {
+            let mut values = common.clone();
+            values.extend([
+                ("id".to_owned(), node.to_string()),
+                ("number".to_owned(), node.number().to_string()),
+                ("index".to_owned(), node.index().to_string()),
+            ]);
+            let is_known = template::placeholders(data).iter().all(|(name, _)| values.contains_key(*name));
+            let path = Path::new(&common["directory"]).join(render(data, &values));
+            custom.push(CustomData {
+                node,
+                local_path: (is_known && site.is_here()).then_some(path),
+                is_reset,
+            });
+        }
+    }
+    custom
 }
 
 /// Returns a note that lists the faults for which `[running]` defines no commands.
@@ -154,11 +180,14 @@ fn already_running(
         ))
     };
     let pairs = ids.iter().flat_map(|&from| ids.iter().map(move |&to| Link { from, to }));
+    let shown = |words: &Words| Command::new(words.0.iter().map(String::as_str)).to_string();
     let resets = file.roles.iter().filter_map(|role| role.reset.as_ref());
     Ok(ExistingClusterPlan {
         links: pairs.filter(|link| link.from != link.to).filter_map(link).collect(),
         directory: common["directory"].clone().into(),
-        resets: resets.map(|words| Command::new(words.0.iter().map(String::as_str)).to_string()).collect(),
+        resets: resets.map(shown).collect(),
+        setup: file.setup.as_ref().map(shown),
+        confined_requests: confined_requests(file),
         nodes,
     })
 }

@@ -92,6 +92,12 @@ impl Test<RealProcessEngine> {
         self.plan(|plan| plan.fail_fast = true)
     }
 
+    /// Allows the test to modify or delete your own data, as `--yes` does. Without this, a test is a usage error if it
+    /// would write to an existing `data` directory, or change more than its own keys in a running system.
+    pub fn allow_hazards(self) -> Self {
+        Self { allows_hazards: true, ..self }
+    }
+
     /// Runs the test like `run`, and asserts that it passes.
     ///
     /// # Panics
@@ -130,11 +136,11 @@ impl Test<RealProcessEngine> {
         for seed in self.chosen_seeds()? {
             let plan = self.plan.with_seed(seed);
             let command = self.reproduce_command(seed);
-            let test = match RealTest::new(&self.catalog, &plan, &results)?.calibrated(
-                &self.catalog,
-                &NoopObserver,
-                &never,
-            ) {
+            let mut test = RealTest::new(&self.catalog, &plan, &results)?;
+            if self.allows_hazards {
+                test.allow_hazards();
+            }
+            let test = match test.calibrated(&self.catalog, &NoopObserver, &never) {
                 Err(Error::Calibration(invalid)) => {
                     return self.describe(
                         "the calibration",

@@ -159,6 +159,7 @@ impl RealTest {
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<TestPlan, Error> {
+        self.check_consent()?;
         let _only_one = lock(&CALIBRATING);
         let cache = self.cache(catalog)?;
         let cached = cache.read().unwrap_or_else(|stale| {

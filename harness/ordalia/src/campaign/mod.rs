@@ -4,7 +4,7 @@ mod executor;
 mod known;
 mod shards;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -96,6 +96,17 @@ pub struct Campaign<'a> {
 }
 
 impl Campaign<'_> {
+    /// Returns the [hazards](RealTest::hazards) of the first test of each cell.
+    pub fn hazards(&self) -> Vec<String> {
+        BTreeSet::from_iter(self.first_real_tests().flat_map(|test| test.hazards())).into_iter().collect()
+    }
+
+    /// Returns the first test of each cell with real processes. A test that cannot be created fails when it is run.
+    fn first_real_tests(&self) -> impl Iterator<Item = RealTest> {
+        let cells = self.plan.cells.iter().filter(|cell| !cell.plan.is_simulated());
+        cells.filter_map(|cell| RealTest::new(self.catalog, &cell.plan, &self.results).ok())
+    }
+
     /// Runs the jobs that are not done yet, and writes the summary and the page. It stops cleanly when `interrupted`
     /// becomes true.
     ///
@@ -115,6 +126,9 @@ impl Campaign<'_> {
                 cell.name
             );
             return Err(Error::usage(why));
+        }
+        if !self.allows_hazards {
+            self.first_real_tests().try_for_each(|test| test.check_consent())?;
         }
         let (directory, record) = self.directory(observer)?;
         let (journal, past) = resume_journal(&directory.journal(), &record.system, observer)?;

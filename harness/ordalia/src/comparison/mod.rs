@@ -41,7 +41,6 @@ use tokio::sync::watch;
 
 use crate::Error;
 use crate::calibration::{slowest, with_timing};
-use crate::run::RealTest;
 
 /// The runs of a comparison.
 struct Runs {
@@ -90,7 +89,7 @@ impl ComparisonRequest<'_> {
         let mut timings = Vec::new();
         for side in &sides {
             let plan = side.entry.with_defaults(side.plan(&conditions.merged));
-            let test = RealTest::new(self.catalog, &plan, self.results)?;
+            let test = self.real_test(&plan)?;
             if !test.needs_calibration(self.catalog) {
                 timings.push(plan);
                 continue;

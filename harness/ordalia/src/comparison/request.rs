@@ -18,6 +18,8 @@ pub struct ComparisonRequest<'a> {
     pub plan: TestPlan,
     /// The duration of each side's fault-free warm-up run, which is excluded from the results.
     pub warm_up: Option<Duration>,
+    /// Whether the user has consented to the [hazards](crate::run::RealTest::hazards) of all real tests.
+    pub allows_hazards: bool,
     /// The network and the disks of simulated runs.
     pub environment: SimEnvironment,
     /// The directory for stored runs.

@@ -16,6 +16,15 @@ use crate::Error;
 use crate::run::{RealTest, SimTest, SimTests, keep};
 
 impl ComparisonRequest<'_> {
+    /// Creates a test with real processes, and fails if it needs consent that the user has not given.
+    pub(super) fn real_test(&self, plan: &TestPlan) -> Result<RealTest, Error> {
+        let mut test = RealTest::new(self.catalog, plan, self.results)?;
+        if self.allows_hazards {
+            test.allow_hazards();
+        }
+        test.check_consent().map(|()| test)
+    }
+
     /// A run with real processes and the fault schedule of a file.
     pub(super) fn real(
         &self,
@@ -28,7 +37,7 @@ impl ComparisonRequest<'_> {
     ) -> Result<(RunDirectory, Verdict), Error> {
         let schedule = Some(schedule.to_owned());
         let plan = TestPlan { schedule, faults: None, ..side.plan(&conditions.plan).with_seed(seed) };
-        let test = RealTest::new(self.catalog, &plan, self.results)?;
+        let test = self.real_test(&plan)?;
         let (directory, verdict) = test.run(observer, interrupted)?;
         observer.phase("writing the report");
         self.catalog.render(&directory)?;
@@ -52,7 +61,7 @@ impl ComparisonRequest<'_> {
                 time_limit: self.warm_up,
                 ..side.plan(&conditions.plan)
             };
-            RealTest::new(self.catalog, &plan, self.results)?.run(observer, interrupted)?;
+            self.real_test(&plan)?.run(observer, interrupted)?;
         }
         Ok(())
     }

@@ -219,8 +219,23 @@ impl RealTest {
         Ok(self)
     }
 
-    /// Records the user's consent to the [hazards](ordalia_runner::placement::Site::hazards) of this test. Without consent, a
-    /// test with a hazard fails before it does anything.
+    /// Returns the request types that the workload sends.
+    pub fn requests(&self) -> &[String] {
+        &self.entries.1.requires
+    }
+
+    /// Returns one line for each way in which the test could modify or delete the user's own data.
+    pub fn hazards(&self) -> Vec<String> {
+        self.settings.hazards(self.target(), self.requests())
+    }
+
+    /// Fails if the test has [hazards](Self::hazards) to which the user has not consented.
+    pub(crate) fn check_consent(&self) -> Result<(), Error> {
+        self.settings.check_consent(self.target(), self.requests()).map_err(as_usage)
+    }
+
+    /// Records the user's consent to the [hazards](Self::hazards) of this test. Without consent, a test with a hazard
+    /// fails before it does anything.
     pub fn allow_hazards(&mut self) {
         self.settings.allows_hazards = true;
     }
@@ -275,6 +290,7 @@ impl RealTest {
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<RecordedTest, Error> {
+        self.check_consent()?;
         let target = self.target.as_ref();
         let workload = self.workload.as_ref();
         if self.settings.plan.is_deterministic() {

@@ -1,19 +1,25 @@
-//! Keeps faults away from files that do not belong to the test.
+//! Keeps tests and their faults away from files that do not belong to the test.
 //!
-//! A custom data directory may contain data that predates the test. Sparing only the older files would not protect it:
-//! a node appends to those files, and may truncate or replace them when it recovers from a fault. So the nodes run on
-//! copies of their directories instead.
+//! A custom data directory may contain data that predates the test. Unless an earlier test left it there, the test needs
+//! the user's consent to write to it or reset it.
+//!
+//! Some faults damage data. Sparing only the older files would not protect them: a node appends to those files, and may
+//! truncate or replace them when it recovers from a fault. So the nodes run on copies of their directories instead.
 
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
+use ordalia_history::FaultEffect;
 use ordalia_nemesis::{Fault, Schedule, Upgrade};
 use ordalia_node::NodeId;
 
 use super::supervised;
-use crate::placement::{MachineRequest, MachineResponse};
+use crate::placement::{MachineRequest, MachineResponse, belongs_to_tests};
+use crate::target::{CustomData, Target};
 use crate::world::World;
 use crate::{RunError, TestSettings};
+
+const UNEXAMINED: &str = "cannot examine a data directory";
 
 /// Returns whether the schedule has a fault that modifies data directories or makes writes to them fail.
 pub(super) fn is_modified(world: &World<'_>, schedule: &Schedule) -> bool {
@@ -57,6 +63,86 @@ async fn resolve(world: &World<'_>, node: NodeId, mut foreign: Vec<PathBuf>) -> 
     }
 }
 
+/// Fails with a request for consent, unless there are no `hazards`.
+pub(crate) fn refuse(hazards: &[String]) -> Result<(), RunError> {
+    if hazards.is_empty() {
+        return Ok(());
+    }
+    Err(RunError::Settings(format!(
+        "this test could modify your data:\n    {}\nif that data can safely be modified or deleted, add \
+         --yes, or call `allow_hazards` in Rust",
+        hazards.join("\n    ")
+    )))
+}
+
+/// Describes what a test does to the user's own data in the directory `path`, or returns `None` if it leaves it alone.
+fn hazard(custom: &CustomData, path: &Path, settings: &TestSettings) -> Option<String> {
+    let action = match custom.is_reset {
+        // The deterministic engine keeps all writes in memory.
+        _ if settings.plan.is_deterministic() => return None,
+        true => "is reset",
+        // Other tests of a randomized batch may not run on a copy.
+        false if needs_copy(settings) && !settings.plan.randomize => return None,
+        false => "is written to",
+    };
+    let (node, path) = (custom.node, path.display());
+    Some(format!("{node}'s `data` directory, {path}, {action}, and has contents that no test left there"))
+}
+
+/// Returns the hazards to the data directories that can be examined before the test starts.
+pub(crate) fn local_hazards(target: &dyn Target, settings: &TestSettings) -> Vec<String> {
+    let describe = |custom: &CustomData| {
+        let path = custom.local_path.as_ref()?;
+        hazard(custom, path, settings).filter(|_| !belongs_to_tests(path))
+    };
+    target.setup().custom_data(settings.schedule.nodes).iter().filter_map(describe).collect()
+}
+
+impl World<'_> {
+    /// Claims the custom data directories for this test, so that later tests recognize what it leaves there.
+    ///
+    /// # Errors
+    /// Fails if the test would modify the user's own data without their consent.
+    pub(crate) async fn claim_data(&mut self, settings: &TestSettings) -> Result<(), RunError> {
+        let mut has_foreign_data = false;
+        let mut hazards = Vec::new();
+        for (custom, path) in lasting_directories(self) {
+            let request = MachineRequest::ClaimData(path.to_owned());
+            let response = self.placement.send_request(custom.node, request).await;
+            if response.map_err(RunError::system(UNEXAMINED))? != MachineResponse::Holds(true) {
+                has_foreign_data = true;
+                hazards.extend(hazard(&custom, path, settings));
+            }
+        }
+        self.has_foreign_data = has_foreign_data;
+        if settings.allows_hazards { Ok(()) } else { refuse(&hazards) }
+    }
+
+    /// Claims the directories that no longer contain any of the user's files after a reset.
+    pub(crate) async fn note_reset(&self) -> Result<(), RunError> {
+        for (custom, _) in lasting_directories(self).into_iter().filter(|(custom, _)| custom.is_reset) {
+            let response = self.placement.send_request(custom.node, MachineRequest::NoteReset).await;
+            response.map_err(RunError::system(UNEXAMINED))?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns the custom data directories in which the test's writes outlast it.
+fn lasting_directories<'w>(world: &'w World<'_>) -> Vec<(CustomData, &'w Path)> {
+    if world.is_guest {
+        return Vec::new();
+    }
+    let directories = custom_directories(world);
+    let with_path = |custom: CustomData| {
+        let (_, path) = directories.iter().find(|(node, _)| *node == custom.node)?;
+        let is_uploaded =
+            world.environment(custom.node).uploads().is_some_and(|uploads| is_within(path, &uploads));
+        (!is_uploaded).then_some((custom, *path))
+    };
+    world.target.setup().custom_data(world.nodes.len() as u16).into_iter().filter_map(with_path).collect()
+}
+
 /// Replaces data directories outside the run directory with copies if the test's faults could damage existing data.
 /// Returns notes for the user. Must be called before any node starts.
 ///
@@ -67,10 +153,14 @@ pub(crate) async fn protect_existing(
     settings: &TestSettings,
 ) -> Result<Vec<String>, RunError> {
     // The deterministic engine needs no copies, because it keeps all writes in memory.
-    if settings.plan.is_deterministic() || !is_at_risk(world, &settings.schedule) {
+    if settings.plan.is_deterministic() || !needs_copy(settings) {
         return Ok(Vec::new());
     }
     let directories = custom_directories(world);
+    // A calibration cannot damage data, but must not write to the user's without consent.
+    if !is_at_risk(&settings.schedule) && (settings.allows_hazards || !world.has_foreign_data) {
+        return Ok(Vec::new());
+    }
     let mut has_data = false;
     for &(node, data) in &directories {
         let response = world.placement.send_request(node, MachineRequest::HasData(data.to_owned())).await;
@@ -93,7 +183,7 @@ pub(crate) async fn protect_existing(
                 return Err(RunError::Settings(format!(
                     "these faults could damage {node}'s existing data in {data}, which cannot be replaced with \
                      a copy: {why}\nchoose another `data` directory, clear it with a `reset` command, or use \
-                     `run --yes` to allow the damage"
+                     --yes to allow the damage"
                 )));
             }
         });
@@ -101,12 +191,24 @@ pub(crate) async fn protect_existing(
     Ok(notes)
 }
 
+/// Returns whether the nodes run on copies of existing data. A calibration does, because it may precede a test that does.
+fn needs_copy(settings: &TestSettings) -> bool {
+    settings.is_calibration || is_at_risk(&settings.schedule)
+}
+
 /// Returns whether a fault could damage data, directly or through a node's reaction. A new version may migrate the data
 /// irreversibly, and a clock jump may make it expire.
-fn is_at_risk(world: &World<'_>, schedule: &Schedule) -> bool {
-    let upgrades = super::has(schedule, |fault| matches!(fault, Fault::Upgrade(Upgrade { to: Some(_), .. })));
-    let intercept = supervised::intercept_options(schedule, world).unwrap_or_default();
-    upgrades || intercept.steps || intercept.clock || is_modified(world, schedule)
+fn is_at_risk(schedule: &Schedule) -> bool {
+    use FaultEffect::{ChangesMembers, DisturbsDisk, InterruptsStep, LosesUnsyncedData, MovesClock};
+    super::has(schedule, |fault| {
+        let risks = [LosesUnsyncedData, DisturbsDisk, InterruptsStep, MovesClock, ChangesMembers];
+        matches!(fault, Fault::Upgrade(Upgrade { to: Some(_), .. }))
+            || risks.iter().any(|risk| fault.effects().contains(risk))
+    })
+}
+
+fn is_within(path: &Path, directory: &Path) -> bool {
+    path.strip_prefix(directory).is_ok_and(|rest| rest.components().all(|part| part != Component::ParentDir))
 }
 
 async fn use_working_copy(world: &World<'_>, node: NodeId) -> io::Result<()> {
@@ -119,9 +221,7 @@ fn custom_directories<'w>(world: &'w World<'_>) -> Vec<(NodeId, &'w Path)> {
     let mut directories = Vec::new();
     for (&node, launch) in &world.launches {
         let data = launch.data_directory.as_path();
-        let is_in_run = data
-            .strip_prefix(&world.directories[&node])
-            .is_ok_and(|rest| rest.components().all(|part| part != Component::ParentDir));
+        let is_in_run = is_within(data, &world.directories[&node]);
         let is_local = world.environment(node).host_directory.is_none();
         let is_listed = is_local && directories.iter().any(|(_, listed)| *listed == data);
         if !is_in_run && !is_listed {

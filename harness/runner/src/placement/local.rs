@@ -22,6 +22,7 @@ use tokio::sync::RwLock;
 
 use crate::lock;
 use crate::placement::assertion_files::AssertionFiles;
+use crate::placement::data_claim::DataClaim;
 use crate::placement::loopback::has_running_listener;
 use crate::placement::machine_request::NodeSupervisor;
 use crate::placement::process::NodeProcess;
@@ -56,6 +57,8 @@ pub struct LocalPlacement {
     supervisors: Mutex<BTreeMap<NodeId, Arc<NodeSupervisor>>>,
     // Dropped after the nodes, because dropping a copy restores the original directory, which no node may touch.
     working_copies: Mutex<BTreeMap<NodeId, WorkingCopy>>,
+    // Dropped after the nodes, because dropping a claim records what they have left.
+    claims: Mutex<BTreeMap<NodeId, DataClaim>>,
     ports: Vec<PortReservation>,
     blocks: Vec<PortBlock>,
 }
@@ -84,6 +87,7 @@ impl LocalPlacement {
             spawner,
             supervisors: Mutex::default(),
             working_copies: Mutex::default(),
+            claims: Mutex::default(),
             ports: Vec::new(),
             blocks: Vec::new(),
         })
@@ -112,6 +116,20 @@ impl LocalPlacement {
     async fn use_working_copy(&self, node: NodeId, data: PathBuf) -> io::Result<MachineResponse> {
         let copy = tokio::task::spawn_blocking(move || WorkingCopy::create(&data)).await??;
         lock(&self.working_copies).insert(node, copy);
+        Ok(MachineResponse::Done)
+    }
+
+    async fn claim_data(&self, node: NodeId, data: PathBuf) -> io::Result<MachineResponse> {
+        let claim = tokio::task::spawn_blocking(move || DataClaim::new(data)).await??;
+        let is_own = matches!(claim, DataClaim::Own { .. });
+        lock(&self.claims).insert(node, claim);
+        Ok(MachineResponse::Holds(is_own))
+    }
+
+    async fn note_reset(&self, node: NodeId) -> io::Result<MachineResponse> {
+        let claim = lock(&self.claims).remove(&node).ok_or(io::ErrorKind::InvalidInput)?;
+        let claim = tokio::task::spawn_blocking(move || claim.after_reset()).await??;
+        lock(&self.claims).insert(node, claim);
         Ok(MachineResponse::Done)
     }
 
@@ -181,6 +199,9 @@ impl Placement for LocalPlacement {
             let pid = handle.pid();
             if let Some(copy) = lock(&self.working_copies).get(&node) {
                 copy.note_process(pid).map_err(PlacementError::Controller)?;
+            }
+            if let Some(claim) = lock(&self.claims).get(&node) {
+                claim.note_process(pid).map_err(PlacementError::Controller)?;
             }
             let process = Arc::new(NodeProcess { node, handle });
             lock(&self.nodes).insert(node, Incarnation { number, process, _assertions: assertions });
@@ -272,8 +293,11 @@ impl Placement for LocalPlacement {
         node: NodeId,
         request: MachineRequest,
     ) -> BoxedFuture<'_, io::Result<MachineResponse>> {
-        if let MachineRequest::UseWorkingCopy(data) = request {
-            return Box::pin(self.use_working_copy(node, data));
+        match request {
+            MachineRequest::UseWorkingCopy(data) => return Box::pin(self.use_working_copy(node, data)),
+            MachineRequest::ClaimData(data) => return Box::pin(self.claim_data(node, data)),
+            MachineRequest::NoteReset => return Box::pin(self.note_reset(node)),
+            _ => {}
         }
         let supervised = lock(&self.supervisors).get(&node).cloned();
         let is_slow = request.is_slow();

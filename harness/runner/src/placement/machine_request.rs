@@ -74,6 +74,11 @@ pub enum MachineRequest {
     },
     /// Checks whether a directory has any contents, and reports the result as [`MachineResponse::Holds`].
     HasData(PathBuf),
+    /// Claims a custom data directory until the placement is dropped. [`MachineResponse::Holds`] indicates whether it
+    /// contains only what earlier tests left there.
+    ClaimData(PathBuf),
+    /// Records that the target has reset the claimed data directory.
+    NoteReset,
     /// Replaces the data directory at this canonical path with a copy, until the placement is dropped. The node must
     /// not have been started.
     UseWorkingCopy(PathBuf),

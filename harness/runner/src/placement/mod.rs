@@ -36,6 +36,7 @@
 
 mod assertion_files;
 mod containers;
+mod data_claim;
 mod error;
 mod guard;
 mod hosts;
@@ -70,6 +71,7 @@ use std::time::Duration;
 pub use containers::{
     Compose, EngineChoice, NodeService, Project, ProjectSettings, ResolvedProject, image_id, replica_names,
 };
+pub(crate) use data_claim::belongs_to_tests;
 pub use error::PlacementError;
 pub(crate) use hosts::split as split_host;
 pub use hosts::{HostDirectory, HostsPlan, LEASE, Upload, serve_agent};

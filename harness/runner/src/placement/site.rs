@@ -33,20 +33,6 @@ impl Site {
         matches!(self, Self::Here)
     }
 
-    /// Returns one line for each way in which a test at this site could modify or delete the user's own data.
-    /// A test with any hazards starts only after the user confirms it.
-    pub fn hazards(&self) -> Vec<String> {
-        match self {
-            Self::Here | Self::Hosts(_) => Vec::new(),
-            Self::Containers(project) => project.hazards.clone(),
-            Self::Running(plan) => {
-                let describe =
-                    |reset| format!("the system is already running, and `{reset}` resets each of its nodes");
-                plan.resets.iter().map(describe).collect()
-            }
-        }
-    }
-
     /// Returns one-line notes for the user about how the test uses this site.
     pub fn notes(&self) -> Vec<String> {
         match self {

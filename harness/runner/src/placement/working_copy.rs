@@ -16,10 +16,12 @@ use super::janitor::{self, Janitor, quoted_path};
 const MAX_BYTES: u64 = 4 << 30;
 const COPY_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// The script that restores the original directory. If the controller was killed, the node may still be dying, so the
-/// script first waits for it to exit and stop writing. The original is never passed to `rm`.
+/// The script that waits for the process `$pid`. If the controller was killed, the node may still be dying and writing.
+pub(super) const WAIT_FOR_EXIT: &str =
+    r#"for attempt in $(seq 500); do [ -e "/proc/$pid/exe" ] || break; sleep 0.02; done"#;
+
+/// The script that restores the original directory. The original is never passed to `rm`.
 const RESTORE: &str = r#"
-for attempt in $(seq 500); do [ -e "/proc/$pid/exe" ] || break; sleep 0.02; done
 if [ -d "$holder/original" ]; then
   mv -T "$data" "$holder/copy"
   mv -T "$holder/original" "$data" || exit 1
@@ -70,7 +72,7 @@ impl WorkingCopy {
     pub(super) fn note_process(&self, pid: i32) -> io::Result<()> {
         let data = quoted_path(&self.data)?;
         let holder = quoted_path(&holder_of(&self.data))?;
-        self.janitor.set(&format!("pid={pid} data={data} holder={holder}{RESTORE}"))
+        self.janitor.set(&format!("pid={pid} data={data} holder={holder}\n{WAIT_FOR_EXIT}{RESTORE}"))
     }
 }
 
@@ -107,7 +109,7 @@ pub(super) fn has_data(data: &Path) -> io::Result<bool> {
 }
 
 /// The directory that holds the original. It is a sibling, because a rename cannot cross file systems.
-fn holder_of(data: &Path) -> PathBuf {
+pub(super) fn holder_of(data: &Path) -> PathBuf {
     data.with_file_name(format!(".{}.ordalia", data.file_name().unwrap_or_default().display()))
 }
 

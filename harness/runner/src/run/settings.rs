@@ -19,7 +19,7 @@ pub struct TestSettings {
     pub results: PathBuf,
     /// The command that reproduces the test.
     pub command: String,
-    /// True if the user has consented to the [hazards](crate::placement::Site::hazards) of this test.
+    /// True if the user has consented to the [hazards](Self::hazards) of this test.
     pub allows_hazards: bool,
     /// Whether the fault kinds were chosen at random rather than by the user. If so, a kind that has no effect does not
     /// prevent the test from passing.

@@ -38,8 +38,8 @@ pub use error::TargetError;
 pub use future::BoxedFuture;
 pub use info::{DataFaultPolicy, StartupTimeout, TargetInfo};
 pub use optional::{
-    CustomFaultEffect, CustomFaults, FaultProbeResult, Layout, MembershipAdmin, Probes, ProtocolMonitor,
-    Setup,
+    CustomData, CustomFaultEffect, CustomFaults, FaultProbeResult, Layout, MembershipAdmin, Probes,
+    ProtocolMonitor, Setup,
 };
 use ordalia_generator::Reply;
 use ordalia_nemesis::Version;
@@ -79,6 +79,8 @@ pub struct NodeEnvironment {
     pub service_url: Option<String>,
     /// The run's token, which built-in nodes use to prove that they belong to the same run.
     pub token: String,
+    /// Whether the user has consented to changes to their own data.
+    pub allows_hazards: bool,
     /// The seed of the run.
     pub seed: u64,
     /// The file that records all nodes' messages, if the target can observe them.
@@ -112,6 +114,7 @@ impl NodeEnvironment {
             events: files.join(Self::EVENTS),
             service_url: None,
             token: String::new(),
+            allows_hazards: false,
             seed: 0,
             trace: records.join("trace"),
             version: Version::Old,

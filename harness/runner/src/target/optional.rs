@@ -76,6 +76,11 @@ pub trait Setup: Sync {
         Vec::new()
     }
 
+    /// Returns the nodes of a cluster of this size whose data directory the user has chosen.
+    fn custom_data(&self, _nodes: u16) -> Vec<CustomData> {
+        Vec::new()
+    }
+
     /// Removes state left by earlier runs. Called before any node starts.
     fn reset(&self) -> BoxedFuture<'_, Result<(), TargetError>> {
         Box::pin(async { Ok(()) })
@@ -89,6 +94,17 @@ pub trait Setup: Sync {
     fn set_up(&self) -> BoxedFuture<'_, Result<(), TargetError>> {
         Box::pin(async { Ok(()) })
     }
+}
+
+/// A node's data directory that the user has chosen, and that may therefore contain their own data.
+#[derive(Clone, Debug)]
+pub struct CustomData {
+    /// The node that uses the directory.
+    pub node: NodeId,
+    /// The directory, if it is on this machine and its path is known before the test starts.
+    pub local_path: Option<std::path::PathBuf>,
+    /// Whether [`Setup::reset`] runs a command, which may erase the directory.
+    pub is_reset: bool,
 }
 
 /// Health checks for a target whose node status does not show whether it is working.

@@ -8,6 +8,7 @@ mod deaths;
 mod disks;
 pub(crate) mod events;
 mod followers;
+mod hazards;
 pub(crate) mod heal;
 mod hints;
 pub(crate) mod holds;
@@ -109,7 +110,7 @@ pub(crate) struct World<'t> {
     /// Whether the plan connects the nodes without proxies or a router.
     is_direct: bool,
     /// Whether this process is running inside the deterministic engine.
-    is_guest: bool,
+    pub(crate) is_guest: bool,
     status_connections: Mutex<BTreeMap<NodeId, CachedConnection>>,
     /// The absolute path of each node's directory on its machine.
     pub(crate) directories: BTreeMap<NodeId, PathBuf>,
@@ -121,6 +122,8 @@ pub(crate) struct World<'t> {
     pub(crate) launch_hooks: Vec<LaunchHook>,
     /// Whether each node runs under a supervisor.
     pub(crate) is_supervised: bool,
+    /// Whether a custom data directory had contents that no test left there.
+    pub(crate) has_foreign_data: bool,
     /// The target's in-process helper, if any. It must be dropped before `placement`, because it may still save a log
     /// from a copied data directory that the placement deletes.
     _companion: Option<CompanionHandle>,
@@ -149,14 +152,7 @@ impl<'t> World<'t> {
         service_url: Option<&str>,
     ) -> Result<Self, RunError> {
         let nodes = NodeId::all(settings.schedule.nodes);
-        let hazards = target.info().site.hazards();
-        if !hazards.is_empty() && !settings.allows_hazards {
-            let why = format!(
-                "this test can modify your own data; use `run --yes` to allow it:\n    {}",
-                hazards.join("\n    ")
-            );
-            return Err(RunError::Settings(why));
-        }
+        settings.check_consent(target, &[])?;
         // In a deterministic run, the target was built before the engine started, because processes inside the engine
         // cannot write outside the run directory.
         if !settings.plan.is_deterministic() {
@@ -203,7 +199,7 @@ impl<'t> World<'t> {
         let electing = NodeGroup::electing(&groups).into_iter();
         let electing = electing.filter_map(|node| Some((node, *addresses.get(&node)?))).collect();
         let for_clients = NodeGroup::for_clients(&groups);
-        Ok(Self {
+        let mut world = Self {
             target,
             info,
             groups,
@@ -242,11 +238,14 @@ impl<'t> World<'t> {
             ),
             launch_hooks: Vec::new(),
             is_supervised: false,
+            has_foreign_data: false,
             placement,
             _companion: companion,
             redactor,
             staging,
-        })
+        };
+        world.claim_data(settings).await?;
+        Ok(world)
     }
 
     /// Stops the clients from invoking new operations. Operations in flight complete as usual.
@@ -278,7 +277,8 @@ impl<'t> World<'t> {
 
     /// Runs the target's commands that clear the state of earlier tests.
     pub(crate) async fn reset(&self) -> Result<(), RunError> {
-        self.target.setup().reset().await.map_err(RunError::Target)
+        self.target.setup().reset().await.map_err(RunError::Target)?;
+        self.note_reset().await
     }
 
     /// Starts all nodes and waits until they are ready. Then waits a limited time for them to agree on a leader.
@@ -616,6 +616,7 @@ fn environments(
     let environment = |(node, records)| NodeEnvironment {
         service_url: service_url.map(str::to_owned),
         token: token.clone(),
+        allows_hazards: settings.allows_hazards,
         seed: settings.seed(),
         trace: directory.trace().path().to_owned(),
         ..NodeEnvironment::new(

@@ -17,7 +17,7 @@ pub use summary::print as print_summary;
 
 use crate::args::{BatchArgs, CampaignArgs, LimitArgs};
 use crate::commands::batch::{self, BatchSize, BundledFile, Outputs, Submitter, print_note};
-use crate::commands::interrupt;
+use crate::commands::{consent, interrupt};
 use crate::exit::Outcome;
 use crate::view::waiting;
 
@@ -35,6 +35,7 @@ pub fn campaign(catalog: &Catalog, args: &CampaignArgs) -> Outcome {
         shrink: args.shrink.then_some(args.shrink_time),
         ..new(catalog, &plan, &args.batch.limits, &outputs)
     };
+    campaign.allows_hazards = consent::consents_to(&campaign.hazards(), args.yes)?;
     campaign.limits.real_jobs = args.real_jobs.map_or(plan.real_jobs, usize::from);
     campaign.limits.fail_fast = args.fail_fast.unwrap_or(plan.fail_fast);
 

@@ -16,7 +16,7 @@ use ordalia_store::plan::{Command, TestPlan};
 use tokio::sync::watch;
 
 use crate::args::{TestArgs, UpArgs};
-use crate::commands::{interrupt, report};
+use crate::commands::{consent, interrupt, report};
 use crate::exit::Outcome;
 use crate::http;
 use crate::interactive::{InteractiveWorkload, Operator, Socket, router};
@@ -42,9 +42,10 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
         client_timeout: Some(Duration::from_secs(3)),
         ..args.target.plan(&TestArgs::default())
     };
-    let test = RealTest::new(catalog, &plan, &args.results)?
+    let mut test = RealTest::new(catalog, &plan, &args.results)?
         .with_native_execution()
         .with_workload(InteractiveWorkload::NAME, Box::new(InteractiveWorkload));
+    consent::ask_about_hazards(&mut test, args.yes)?;
     let (remote, commands) = CommandSender::new();
     let nodes = test.settings().schedule.nodes;
     let groups = test.target().layout().groups(nodes);

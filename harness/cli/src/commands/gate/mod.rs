@@ -170,7 +170,15 @@ fn round<'a>(
 ) -> Campaign<'a> {
     let limits = Limits { fail_fast: FailFast::Never, ..campaign::within(plan, &args.batch.limits, budget) };
     let whole = campaign::new(catalog, plan, &args.batch.limits, &outputs_of(args));
-    Campaign { text, order, limits, fresh: true, has_fixed_schedules: true, ..whole }
+    Campaign {
+        text,
+        order,
+        limits,
+        fresh: true,
+        has_fixed_schedules: true,
+        allows_hazards: args.yes,
+        ..whole
+    }
 }
 
 /// Plants bugs in all targets that have them. The cells keep their names, so they are compared with the same cells of

@@ -197,7 +197,7 @@ pub fn print_sections(
     calibration: Option<&Schedule>,
     more: Vec<Section>,
 ) -> Result<(), Error> {
-    let describe = async || dry_run(test.target(), test.settings(), calibration);
+    let describe = async || dry_run(test.target(), test.settings(), test.requests(), calibration);
     let sections = block_on(test.target(), describe)?.map_err(as_usage)?;
     let mut out = stdout();
     for Section { heading, lines } in sections.into_iter().chain(more) {

@@ -49,7 +49,12 @@ pub fn check(catalog: &Catalog, args: &TargetArgs, load: &LoadArgs, hosts: &Host
     };
     let files = std::env::temp_dir().join(format!("ordalia-check-{:08x}", rand::random::<u32>()));
     let mut test = RealTest::new(catalog, &plan, &files)?.with_native_execution();
-    consent::ask_about_hazards(&mut test, yes)?;
+    let samples = system.samples();
+    let sampled = samples.in_order.iter().map(|sample| sample.request.kind().to_owned());
+    let requests = Vec::from_iter(sampled.chain(test.requests().iter().cloned()));
+    if consent::consents_to(&test.settings().hazards(test.target(), &requests), yes)? {
+        test.allow_hazards();
+    }
     let target = test.target();
     let operations = Operations::prepare(catalog, &test)?;
     let directory = RunDirectory::create(&files, &system.info().name, "check", 0)?;
@@ -70,7 +75,7 @@ pub fn check(catalog: &Catalog, args: &TargetArgs, load: &LoadArgs, hosts: &Host
             is_update_certain: true,
             problems: Vec::new(),
         };
-        Box::pin(check.run(&system.samples())).await
+        Box::pin(check.run(&samples)).await
     })?;
     let logs = directory.root().join("nodes");
     // The logs explain a problem. The data do not, and may be large.

@@ -72,6 +72,34 @@ fn a_run_uses_its_own_keys_and_asks_before_a_reset() {
     lab.expect("redis-cli -h 10.88.0.11 exists k0", 0, "0");
 }
 
+#[needs("root sshd ssh nft etcd etcdctl")]
+#[test]
+fn leases_are_the_runs_own_and_a_compaction_needs_consent() {
+    let mut lab = Lab::with("hosts");
+    lab.run("etcd --data-dir etcd > etcd.log 2>&1 & true");
+    lab.wait_until("etcdctl put lease-1 mine");
+    lab.write("live.toml", "running.addresses = ['127.0.0.1:2379']\nclient.protocol = 'etcd'");
+    lab.try_run("ordalia run live.toml -w lease -t 500ms --liveness 1s");
+    lab.run("grep -q grant results/latest/history.jsonl");
+    lab.expect("etcdctl get lease-1", 0, "mine");
+    let compaction = "ordalia run live.toml -w watch-compaction -t 1s -r 100";
+    lab.expect(compaction, 254, "`compact` requests are not confined");
+    lab.expect(&format!("{compaction} --yes --dry-run"), 0, "requires confirmation");
+}
+
+#[test]
+fn commands_that_can_change_the_whole_system_need_consent() {
+    let directory = crate::support::results();
+    for (keys, hazard) in [
+        ("setup = 'create-tables'", "`create-tables` sets it up"),
+        ("faults.flush = { start = 'flush', proof.redis = 'PING' }", "custom faults"),
+    ] {
+        let file = format!("{keys}{FILE}addresses = ['127.0.0.1:1']");
+        std::fs::write(directory.path().join("live.toml"), file).unwrap();
+        crate::support::expect_in(directory.path(), "run live.toml --dry-run", 0, hazard);
+    }
+}
+
 #[needs("root sshd ssh nft redis-server redis-cli")]
 #[nightly]
 #[test]

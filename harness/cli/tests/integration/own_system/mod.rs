@@ -10,6 +10,7 @@ mod credentials;
 mod default_workload;
 mod disks_and_clocks;
 mod examples;
+mod existing_data;
 mod failovers;
 mod failure_modes;
 mod fixes;

@@ -123,6 +123,8 @@ fn comparison_with(sides: &[String], plan: TestPlan) -> (TestPlan, Schedule, Str
         sides,
         plan,
         warm_up: None,
+        is_unchanged: false,
+        allows_hazards: false,
         environment: SimEnvironment::default(),
         results: Path::new("results"),
         jobs: 1,

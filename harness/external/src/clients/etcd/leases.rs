@@ -9,7 +9,7 @@ use super::{Etcd, Failure, encode_key, number};
 
 impl Etcd {
     pub(super) async fn serve_lease(&mut self, request: LeaseRequest) -> Result<LeaseResponse, Failure> {
-        let key = |lease: u64| encode_key(&Key(format!("lease-{lease}")));
+        let key = |lease: u64| encode_key(&Key(format!("ordalia-lease-{lease}")));
         match request {
             LeaseRequest::GrantLease { lease, ttl_ms } => {
                 self.request_ok("/v3/lease/grant", &json!({"ID": lease, "TTL": ttl_ms.div_ceil(1_000)}))

@@ -52,6 +52,10 @@ pub struct ExistingClusterPlan {
     pub directory: PathBuf,
     /// The commands that the target uses to remove data before the run, formatted for display.
     pub resets: Vec<String>,
+    /// The command that the target uses to prepare the system, formatted for display.
+    pub setup: Option<String>,
+    /// The request types that clients confine to the run's own keys.
+    pub confined_requests: Vec<String>,
 }
 
 /// One node of a running system.
