@@ -16,7 +16,7 @@ use ordalia_runner::placement::{LaunchSpec, Placement, Site, copy_log};
 use ordalia_runner::target::{NodeEnvironment, TargetError};
 use tokio::sync::{mpsc, oneshot};
 
-use crate::access::Access;
+use crate::access::{Access, share_secrets};
 use crate::clients::PendingRequests;
 use crate::clients::etcd::SharedState;
 use crate::error::ProtocolError;
@@ -147,9 +147,11 @@ impl Deployment {
                 Ok(access) => member.access = Arc::new(access),
                 Err(error) => drop(protocol_error.set(error.to_string())),
             }
+            member.values.extend(member.access.declared.clone());
             (environment.node, member)
         };
         let members = BTreeMap::from_iter(environments.iter().map(member));
+        share_secrets(file, common, &members);
         let proxies = BTreeMap::from_iter(
             environments.iter().filter_map(|environment| Some((environment.node, environment.client_proxy?))),
         );
@@ -237,7 +239,11 @@ impl Deployment {
         });
         let directory = member.path(member.role.working_directory.as_deref().unwrap_or_default());
         LaunchSpec {
-            env: member.render_all(&member.role.env),
+            env: member
+                .access
+                .variables(self.placement.is_none())
+                .chain(member.render_all(&member.role.env))
+                .collect(),
             data_directory: member.environment.data.clone(),
             log_file: member.environment.log.with_file_name("commands.log"),
             // Assertion files stay in the run directory, even if the `log` setting moves the node's log elsewhere.

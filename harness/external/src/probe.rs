@@ -166,7 +166,9 @@ impl Deployment {
         // Send no credentials if the probe sets its own `tcp` address, which may belong to a different program.
         let access = if probe.tcp.is_none() { Arc::clone(&member.access) } else { Arc::default() };
         if let Some(path) = &probe.http {
-            let headers = member.render_all(&self.file.client.headers);
+            let mut headers = self.file.client.headers.clone();
+            headers.retain(|_, value| probe.tcp.is_none() || !self.file.uses_secret(value));
+            let headers = member.render_all(&headers);
             let mut http = Http::reuse(cached.take(), address, &access).await?;
             let response = http.send("GET", &member.render(path), &headers, None).await?;
             *cached = Some(http);

@@ -1,9 +1,10 @@
-//! Client credentials: the user name, the password or token, and the TLS configuration.
+//! Credentials: the user name, the password or token, the declared secrets, and the TLS configuration.
 //!
-//! Secrets are read when a run starts and are kept only in memory. They are not available as placeholders, so
-//! they cannot appear in a run's commands or files, and the types that hold them do not implement `Debug`.
+//! Secrets are read when a run starts and are kept only in memory. They are placeholders only in requests, so they
+//! cannot appear in a run's commands or files.
 
 mod login;
+mod secrets;
 mod tls;
 
 use std::net::SocketAddr;
@@ -14,9 +15,8 @@ use std::time::{Duration, Instant};
 use std::{env, fs, io};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use ordalia_node::NodeId;
-use ordalia_store::plan::TestPlan;
 use ordalia_store::record::Redactor;
+pub(crate) use secrets::{deployed_secrets, early_secrets, has_secrets, share_secrets};
 use thiserror::Error;
 pub(crate) use tls::Tls;
 #[cfg(feature = "mysql")]
@@ -42,6 +42,8 @@ pub(crate) struct Access {
     /// The value of the `Authorization` header, if the protocol is `http`.
     pub authorization: Option<String>,
     pub tls: Option<Tls>,
+    /// The values of `[secrets]`, by name.
+    pub declared: Values,
     /// The last auth token that this etcd server issued. It is cached because each new token costs the server a Raft
     /// proposal and a bcrypt hash.
     pub etcd_token: Mutex<Option<String>>,
@@ -54,15 +56,15 @@ pub(crate) struct Access {
     data_redactor: OnceLock<Redactor>,
 }
 
-/// Why the credentials in `[client]` cannot be loaded. No variant contains a secret.
+/// Why the credentials cannot be loaded. No variant contains a secret.
 #[derive(Debug, Error)]
 pub(crate) enum AccessError {
-    #[error("client.{key}: the environment variable {name} is not set, or is empty")]
-    Variable { key: &'static str, name: String },
-    #[error("client.{key}: cannot read {}: {source}", path.display())]
-    Unreadable { key: &'static str, path: PathBuf, source: io::Error },
-    #[error("client.{key}: expected {expected} in {}", path.display())]
-    Content { key: &'static str, path: PathBuf, expected: &'static str },
+    #[error("{key}: the environment variable {name} is not set, or is empty")]
+    Variable { key: String, name: String },
+    #[error("{key}: cannot read {}: {source}", path.display())]
+    Unreadable { key: String, path: PathBuf, source: io::Error },
+    #[error("{key}: expected {expected} in {}", path.display())]
+    Content { key: String, path: PathBuf, expected: &'static str },
     #[error("client.tls.server_name: expected a host name or an IP address, found {0:?}")]
     ServerName(String),
     #[error("client.tls: cannot use the certificate and key: {0}")]
@@ -77,7 +79,7 @@ impl Access {
             secret.as_ref().map(|secret| read_secret(key, secret, &member.values)).transpose()
         };
         let user = client.user.as_ref().map(|user| member.render(user));
-        let password = read("password", &client.password)?;
+        let password = read("client.password", &client.password)?;
         let basic = match (&user, &password) {
             (Some(user), Some(password)) if client.protocol.spec().uses_basic_auth() => {
                 Some(format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}"))))
@@ -85,8 +87,11 @@ impl Access {
             _ => None,
         };
         Ok(Self {
-            authorization: read("token", &client.token)?.map(|token| format!("Bearer {token}")).or(basic),
+            authorization: read("client.token", &client.token)?
+                .map(|token| format!("Bearer {token}"))
+                .or(basic),
             tls: client.tls.as_ref().map(|tls| Tls::load(tls, member)).transpose()?,
+            declared: secrets::read_declared(file, &member.values)?,
             user,
             password,
             forbidden_grace: file.start_limit() / 2,
@@ -110,10 +115,17 @@ impl Access {
                     && self.first_forbidden.get_or_init(Instant::now).elapsed() > self.forbidden_grace)
     }
 
-    /// Returns the password, and the token or the encoded credentials in the `Authorization` header.
+    /// Returns the environment variables that pass the declared secrets to a program. A dry run only displays them.
+    pub fn variables(&self, is_dry_run: bool) -> impl Iterator<Item = (String, String)> {
+        let shown = move |value: &String| if is_dry_run { "***".to_owned() } else { value.clone() };
+        self.declared.iter().map(move |(name, value)| (name.clone(), shown(value)))
+    }
+
+    /// Returns the declared secrets, the password, and the token or the encoded credentials in the `Authorization` header.
     pub fn secrets(&self) -> Vec<String> {
         let header = self.authorization.as_ref().and_then(|value| Some(value.split_once(' ')?.1));
-        header.into_iter().chain(self.password.as_deref()).map(str::to_owned).collect()
+        let credentials = header.into_iter().chain(self.password.as_deref()).map(str::to_owned);
+        credentials.chain(self.declared.values().cloned()).collect()
     }
 
     /// Redacts a successful response, skipping secrets that are short enough to occur in the data by chance.
@@ -146,29 +158,14 @@ impl Access {
     }
 }
 
-/// Returns the secrets that can be read before a deployment exists, when only the nodes' IDs are known. `common`
-/// holds the placeholder values shared by all nodes: the target's options and `{directory}`.
-pub(crate) fn early_secrets(file: &TargetFile, common: &Values) -> Vec<String> {
-    let Some(secret) = file.client.password.as_ref().or(file.client.token.as_ref()) else {
-        return Vec::new();
-    };
-    let mut values = common.clone();
-    let mut secrets = Vec::new();
-    for node in NodeId::all(TestPlan::MAX_NODES) {
-        values.insert("id".to_owned(), node.to_string());
-        values.insert("number".to_owned(), node.number().to_string());
-        values.insert("index".to_owned(), node.index().to_string());
-        // A missing secret is reported later, when the credentials are loaded.
-        secrets.extend(read_secret("password", secret, &values).ok());
-    }
-    secrets
-}
-
-fn read_secret(key: &'static str, secret: &Secret, values: &Values) -> Result<String, AccessError> {
+fn read_secret(key: &str, secret: &Secret, values: &Values) -> Result<String, AccessError> {
     match secret {
         Secret::Env { env } => {
             let name = render(env, values);
-            env::var(&name).ok().filter(|text| !text.is_empty()).ok_or(AccessError::Variable { key, name })
+            env::var(&name)
+                .ok()
+                .filter(|text| !text.is_empty())
+                .ok_or(AccessError::Variable { key: key.to_owned(), name })
         }
         Secret::File { file } => read_file(
             key,
@@ -182,13 +179,14 @@ fn read_secret(key: &'static str, secret: &Secret, values: &Values) -> Result<St
     }
 }
 
-/// Reads and parses the file named by a `[client]` key. Errors never quote the file's contents.
+/// Reads and parses the file named by a key of the target file. Errors never quote the file's contents.
 fn read_file<T>(
-    key: &'static str,
+    key: &str,
     path: PathBuf,
     expected: &'static str,
     parse: impl FnOnce(&[u8]) -> Option<T>,
 ) -> Result<T, AccessError> {
+    let key = key.to_owned();
     match fs::read(&path) {
         Ok(bytes) => parse(&bytes).ok_or(AccessError::Content { key, path, expected }),
         Err(source) => Err(AccessError::Unreadable { key, path, source }),

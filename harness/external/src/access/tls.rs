@@ -40,7 +40,7 @@ fn certificates(pem: &[u8]) -> Option<Vec<CertificateDer<'static>>> {
 
 impl Tls {
     pub(super) fn load(spec: &TlsSpec, member: &Member) -> Result<Self, AccessError> {
-        let roots = read_file("tls.ca", member.path(&spec.ca), CERTIFICATES, |pem| {
+        let roots = read_file("client.tls.ca", member.path(&spec.ca), CERTIFICATES, |pem| {
             let mut roots = RootCertStore::empty();
             certificates(pem)?.into_iter().try_for_each(|root| roots.add(root)).ok().map(|()| roots)
         })?;
@@ -54,10 +54,13 @@ impl Tls {
             .with_root_certificates(roots);
         let mut config = match spec.certificate.as_ref().zip(spec.key.as_ref()) {
             Some((certificate, key)) => builder.with_client_auth_cert(
-                read_file("tls.certificate", member.path(certificate), CERTIFICATES, certificates)?,
-                read_file("tls.key", member.path(key), "an unencrypted private key in PEM format", |pem| {
-                    PrivateKeyDer::from_pem_slice(pem).ok()
-                })?,
+                read_file("client.tls.certificate", member.path(certificate), CERTIFICATES, certificates)?,
+                read_file(
+                    "client.tls.key",
+                    member.path(key),
+                    "an unencrypted private key in PEM format",
+                    |pem| PrivateKeyDer::from_pem_slice(pem).ok(),
+                )?,
             )?,
             None => builder.with_no_client_auth(),
         };

@@ -51,7 +51,7 @@ pub(super) fn all(file: &mut TargetFile, root: &DeTable<'_>) -> Result<(), Locat
 
     // Collect the strings used on the nodes' machines. Any files that they name are uploaded to remote hosts.
     let on_nodes = entries.iter().filter(|entry| match entry.keys[..] {
-        ["client" | "requests" | "workload" | "model" | "checkers", ..] => false,
+        ["client" | "requests" | "workload" | "model" | "checkers" | "secrets", ..] => false,
         ["setup"] | ["membership" | "upgrade" | "faults", ..] | ["node" | "roles", "env" | "reset", ..] => {
             true
         }
@@ -64,7 +64,7 @@ pub(super) fn all(file: &mut TargetFile, root: &DeTable<'_>) -> Result<(), Locat
     let references = entries.iter().filter(|entry| match entry.keys[..] {
         ["defaults", key] => key == "schedule",
         ["name" | "about" | "install" | "directory" | "options" | "requests" | "errors", ..] => false,
-        ["client", "password" | "token", ..] => false,
+        ["client", "password" | "token", ..] | ["secrets", ..] => false,
         [.., "data" | "log" | "working_directory" | "http" | "pointer" | "contains"] => false,
         _ => !entry.text.is_empty(),
     });
@@ -73,6 +73,7 @@ pub(super) fn all(file: &mut TargetFile, root: &DeTable<'_>) -> Result<(), Locat
     // Only the first error is reported, so the order of the checks determines what the user sees.
     let validator = Validator { file, entries };
     validator.names()?;
+    validator.secrets()?;
     validator.placement()?;
     validator.running()?;
     let isolation_error = validator.key_isolation().err();
@@ -142,10 +143,7 @@ impl Validator<'_> {
         const NAME: &str = "expected a name that contains only letters, digits, - and _";
         self.require(self.file.name.as_deref().is_none_or(is_name), &["name"], NAME)?;
         for (name, option) in &self.file.options {
-            let is_field = RequestSpec::TYPES.iter().any(|(_, fields, _)| fields.contains(&name.as_str()));
-            let is_taken = is_field
-                || NODE_PLACEHOLDERS.contains(&name.as_str())
-                || self.file.lists.contains_key(name)
+            let is_taken = self.is_built_in_or_list(name)
                 || name == "network"
                 || name == "container-engine" && self.file.compose.is_some()
                 || name == "version" && self.file.reads_versions();
@@ -176,6 +174,32 @@ impl Validator<'_> {
         Ok(())
     }
 
+    fn is_built_in_or_list(&self, name: &str) -> bool {
+        let is_field = RequestSpec::TYPES.iter().any(|(_, fields, _)| fields.contains(&name));
+        is_field || NODE_PLACEHOLDERS.contains(&name) || self.file.lists.contains_key(name)
+    }
+
+    fn secrets(&self) -> Result<(), LocatedError> {
+        for name in self.file.secrets.keys() {
+            self.require(
+                name.starts_with(|c: char| c.is_ascii_alphabetic())
+                    && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_'),
+                &["secrets", name],
+                "expected the name of an environment variable, such as API_KEY",
+            )?;
+            let is_taken = self.is_built_in_or_list(name)
+                || self.file.options.contains_key(name)
+                || PEER_PLACEHOLDERS.contains(&name.as_str())
+                || name == "version";
+            self.require(
+                !is_taken,
+                &["secrets", name],
+                format!("{name:?} is already in use; choose another name"),
+            )?;
+        }
+        Ok(())
+    }
+
     fn placeholders(&self, entry: &Entry<'_>) -> Result<(), LocatedError> {
         let node_placeholders =
             || NODE_PLACEHOLDERS.iter().copied().chain(self.file.lists.keys().map(String::as_str));
@@ -195,6 +219,7 @@ impl Validator<'_> {
             ["running", "stop" | "start"] => RunningSpec::NODE_PLACEHOLDERS.to_vec(),
             ["running", ..] => [RunningSpec::NODE_PLACEHOLDERS, RunningSpec::PEER_PLACEHOLDERS].concat(),
             ["disk", ..] => vec!["data"],
+            ["secrets", ..] => vec!["directory", "id", "number", "index"],
             ["membership", "list" | "remove" | "add"] => {
                 PEER_PLACEHOLDERS.iter().copied().chain(node_placeholders()).collect()
             }
@@ -211,6 +236,9 @@ impl Validator<'_> {
         if entry.keys.starts_with(&["requests", "cas"]) && self.file.reads_versions() {
             known.push("version");
         }
+        if matches!(entry.keys[..], ["client", "headers", _] | ["requests", _, "path" | "body" | "command"]) {
+            known.extend(self.file.secrets.keys().map(String::as_str));
+        }
         known.extend(self.file.options.keys().map(String::as_str));
         for (name, encoding) in placeholders(entry.text) {
             let why = match encoding {
@@ -219,6 +247,10 @@ impl Validator<'_> {
                      [requests.cas]"
                         .to_owned()
                 }
+                _ if self.file.secrets.contains_key(name) && !known.contains(&name) => format!(
+                    "{{{name}}} is a secret, so it is available only in headers and requests; programs receive it \
+                     as the environment variable {name}"
+                ),
                 _ if !known.contains(&name) => unknown("placeholder", name, known),
                 Some(encoding) if !ENCODINGS.contains(&encoding) => unknown("encoding", encoding, ENCODINGS),
                 _ => continue,

@@ -15,7 +15,7 @@ pub(crate) struct ClientSpec {
     pub protocol: Protocol,
     /// The request types that the client program supports.
     pub operations: Option<Vec<String>>,
-    /// Additional headers to send with every HTTP request.
+    /// Additional headers to send with every HTTP request. A value may contain the placeholder of a secret.
     #[serde(default)]
     pub headers: BTreeMap<String, String>,
     /// The client program to run when the protocol is `exec`.
@@ -41,8 +41,7 @@ pub(crate) struct ClientSpec {
     pub tls: Option<TlsSpec>,
 }
 
-/// The source of a password or token. Secrets cannot be written inline, because the target file is stored and
-/// displayed with each run.
+/// The source of a secret. Secrets cannot be written inline, because target files are shared and committed.
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(

@@ -101,6 +101,10 @@ pub(crate) struct TargetFile {
     /// Target-specific command-line flags. Each is also available as a placeholder.
     #[serde(default)]
     pub options: BTreeMap<String, OptionSpec>,
+    /// Values that are redacted from all output. Programs receive each as an environment variable with its name, and
+    /// headers and requests can use it as a placeholder.
+    #[serde(default)]
+    pub secrets: BTreeMap<String, Secret>,
     /// Placeholders that expand to a list with one entry per selected node.
     #[serde(default)]
     pub lists: BTreeMap<String, List>,
@@ -419,6 +423,11 @@ impl TargetFile {
             .filter_map(|(name, _)| self.lists.get(name));
         let mut names = lists.flat_map(|list| crate::template::placeholders(&list.each));
         !self.has_peer_port() && names.any(|(name, _)| ["peer_addr", "peer_port"].contains(&name))
+    }
+
+    /// Returns whether a template has the placeholder of a secret.
+    pub fn uses_secret(&self, template: &str) -> bool {
+        crate::template::placeholders(template).iter().any(|(name, _)| self.secrets.contains_key(*name))
     }
 
     /// Returns how long to wait for a node to become ready.

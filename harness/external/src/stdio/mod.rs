@@ -32,6 +32,7 @@ use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
+pub(crate) use trace::TraceDetail;
 
 use crate::lines::{line, output_line};
 use crate::{excerpt, lock};
@@ -54,6 +55,7 @@ pub(crate) struct Hub {
 impl Hub {
     pub fn start(
         settings: Settings,
+        detail: TraceDetail,
         environments: &[NodeEnvironment],
         protocol_error: Arc<OnceLock<String>>,
     ) -> io::Result<Arc<Self>> {
@@ -65,7 +67,7 @@ impl Hub {
             environments.iter().map(|_| mpsc::unbounded_channel()).unzip();
         let hub = Arc::new(Self {
             settings,
-            switch: Mutex::new(Switch::new(first, settings)?),
+            switch: Mutex::new(Switch::new(first, settings, detail)?),
             links: links.collect(),
             incarnations: environments.iter().map(|environment| environment.node).zip(senders).collect(),
             protocol_error,

@@ -18,7 +18,7 @@ use tokio::sync::oneshot;
 
 use super::calls::Calls;
 use super::services::Services;
-use super::trace::{Trace, summary};
+use super::trace::{Trace, TraceDetail};
 use super::{Queue, Settings};
 use crate::big_integers;
 
@@ -71,6 +71,7 @@ pub(super) struct Switch {
     settings: Settings,
     pub calls: Calls,
     pub trace: Trace,
+    detail: TraceDetail,
     pub traffic: Traffic,
     services: Services,
     /// For each recent node-to-node message, its sender and whether it has been delivered.
@@ -108,7 +109,7 @@ impl OutputMeter {
 }
 
 impl Switch {
-    pub fn new(environment: &NodeEnvironment, settings: Settings) -> io::Result<Self> {
+    pub fn new(environment: &NodeEnvironment, settings: Settings, detail: TraceDetail) -> io::Result<Self> {
         let state = |node: &NodeId| NodeState {
             name: format!("n{}", usize::from(node.number()) % environment.nodes.len()),
             input: None,
@@ -123,6 +124,7 @@ impl Switch {
             settings,
             calls: Calls::default(),
             trace: Trace::create(&environment.trace)?,
+            detail,
             traffic: Traffic::default(),
             services: Services::default(),
             sent: VecDeque::new(),
@@ -213,7 +215,12 @@ impl Switch {
         let (call, response) = self.request(&format!("c{thread}"), node, &request);
         self.traffic.operations += u64::from(!NOT_OPERATIONS.contains(&request.kind()));
         self.spread_topology();
-        self.trace.add(|| TraceEventKind::Asked { node, thread, call, text: summary(&json!(request)) });
+        self.trace.add(|| TraceEventKind::Asked {
+            node,
+            thread,
+            call,
+            text: self.detail.of_operation(&json!(request)),
+        });
         if self.is_ready(node) {
             self.trace.add(|| TraceEventKind::Heard { node, call });
         }
@@ -237,7 +244,13 @@ impl Switch {
             Reply::Lost(error) => (EventType::Info, error.kind.clone()),
         };
         let replied = matches!(reply, Reply::Response(_) | Reply::Refused(_));
-        self.trace.add(|| TraceEventKind::Ended { thread, call, outcome, text, replied });
+        self.trace.add(|| TraceEventKind::Ended {
+            thread,
+            call,
+            outcome,
+            text: self.detail.line(text),
+            replied,
+        });
         self.calls.record_completion(&reply);
         match (&reply, &self.topology) {
             (Reply::Response(response), Some(topology)) if response.kind() == "topology_ok" => {
@@ -273,7 +286,7 @@ impl Switch {
                     node,
                     to,
                     message: number as u64,
-                    text: summary(body),
+                    text: self.detail.of_message(body),
                 });
                 // Proxies classify messages by the start of their body, so the type must come first.
                 let body = Body::deserialize(body).map_or_else(|_| body.to_string(), |body| body.to_string());
@@ -297,7 +310,11 @@ impl Switch {
                     term: None,
                     node,
                     event: dest.to_owned(),
-                    detail: format!("{} → {}", summary(body), summary(&response)),
+                    detail: format!(
+                        "{} → {}",
+                        self.detail.of_message(body),
+                        self.detail.of_message(&response)
+                    ),
                 });
                 response["in_reply_to"] = body["msg_id"].clone();
                 let reply = json!({"id": 0, "src": dest, "dest": message["src"], "body": response});
@@ -313,7 +330,11 @@ impl Switch {
                 return Err("it rejected the init or topology request".to_owned());
             }
             HUB_CLIENT => self.nodes[node.index()].is_ready = true,
-            _ => self.trace.add(|| TraceEventKind::Replied { node, call, text: summary(body) }),
+            _ => self.trace.add(|| TraceEventKind::Replied {
+                node,
+                call,
+                text: self.detail.of_operation(body),
+            }),
         }
         self.spread_topology();
         for line in std::mem::take(&mut self.nodes[node.index()].early_lines) {

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use ordalia_node::{NodeId, Value};
-use ordalia_store::record::{TraceEvent, TraceEventKind};
+use ordalia_store::record::{Redactor, TraceEvent, TraceEventKind};
 
 use crate::{excerpt, plain};
 
@@ -20,11 +20,29 @@ pub(super) struct Trace {
     events: u64,
 }
 
-/// Formats a message body as its type followed by its fields, truncated to one line.
-pub(super) fn summary(body: &Value) -> String {
-    let fields = body.as_object().into_iter().flatten().filter(|(name, _)| *name != "type");
-    let fields: Vec<String> = fields.map(|(name, value)| format!("{name}: {value}")).collect();
-    excerpt(&format!("{} {{ {} }}", plain(&body["type"]), fields.join(", ")))
+/// What the trace shows of messages.
+pub(crate) struct TraceDetail {
+    pub redactor: Redactor,
+    /// Whether it shows the fields of the messages that nodes send to their peers and to services.
+    pub shows_payloads: bool,
+}
+
+impl TraceDetail {
+    /// Formats a client's request or its response as its type followed by its fields, truncated to one line.
+    pub(super) fn of_operation(&self, body: &Value) -> String {
+        let fields = body.as_object().into_iter().flatten().filter(|(name, _)| *name != "type");
+        let fields: Vec<String> = fields.map(|(name, value)| format!("{name}: {value}")).collect();
+        self.line(format!("{} {{ {} }}", plain(&body["type"]), fields.join(", ")))
+    }
+
+    /// Formats any other message.
+    pub(super) fn of_message(&self, body: &Value) -> String {
+        if self.shows_payloads { self.of_operation(body) } else { self.line(plain(&body["type"])) }
+    }
+
+    pub(super) fn line(&self, text: String) -> String {
+        excerpt(&self.redactor.redact(text))
+    }
 }
 
 impl Trace {
@@ -53,5 +71,19 @@ impl Trace {
 
     pub fn close(&mut self) {
         self.file = None;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_fields_of_a_message_are_shown_only_on_request_and_without_secrets() {
+        let body = serde_json::json!({"type": "login", "password": "hunter2"});
+        let shown = |shows_payloads| {
+            TraceDetail { redactor: Redactor::new(["hunter2"]), shows_payloads }.of_message(&body)
+        };
+        assert_eq!([false, true].map(shown), ["login", r#"login { password: "***" }"#]);
     }
 }

@@ -3,6 +3,7 @@
 mod commands;
 mod faults;
 mod network;
+mod replies;
 mod site;
 mod status;
 
@@ -29,14 +30,15 @@ use ordalia_store::record::{CLIENT_LOG, Finding, Redactor, StateHash, TargetSett
 pub(crate) use site::{ENGINE, host_of};
 use tempfile::TempDir;
 
-use crate::access::early_secrets;
+use self::replies::{FilteredClient, ReplyFilter};
+use crate::access::{deployed_secrets, early_secrets, has_secrets};
 use crate::built_in::unpack;
 use crate::clients::spec::Connector;
 use crate::clients::{Guard, NodeClient, NormalizingClient, ScopedKeysClient, WrittenForms};
 use crate::deployment::{Deployment, Member};
 use crate::file::{Role, TargetFile, Words};
 use crate::process::{SOLE_NODE, in_directory, run};
-use crate::stdio::{self, Hub};
+use crate::stdio::{self, Hub, TraceDetail};
 use crate::system::{ExternalSystem, NETWORK};
 use crate::template::Values;
 
@@ -61,6 +63,9 @@ pub(crate) struct ExternalTarget {
     deployment: OnceLock<Arc<Deployment>>,
     hub: OnceLock<Arc<Hub>>,
     written_forms: Arc<WrittenForms>,
+    reply_filter: OnceLock<Arc<ReplyFilter>>,
+    /// Whether the user has asked to store the contents of messages.
+    is_captured: bool,
     /// Whether a leader has ever reported a term, which shows that the `term` selector is correct.
     has_seen_term: AtomicBool,
     is_deterministic: bool,
@@ -169,6 +174,8 @@ impl ExternalTarget {
             deployment: OnceLock::new(),
             hub: OnceLock::new(),
             written_forms: Arc::default(),
+            reply_filter: OnceLock::new(),
+            is_captured: plan.capture,
             has_seen_term: AtomicBool::new(false),
             is_deterministic: plan.is_deterministic(),
             concurrent_nodes: Mutex::default(),
@@ -261,8 +268,12 @@ impl Setup for ExternalTarget {
         self.deployment
             .set(Arc::clone(&deployment))
             .map_err(|_| io::Error::other("this target has already been run"))?;
+        let detail =
+            || TraceDetail { redactor: Redactor::new(self.secrets()), shows_payloads: self.is_captured };
         let hub = stdio
-            .map(|settings| Hub::start(settings, environments, Arc::clone(&deployment.protocol_error)))
+            .map(|settings| {
+                Hub::start(settings, detail(), environments, Arc::clone(&deployment.protocol_error))
+            })
             .transpose()?;
         Ok(Some(Box::new(RunGuard(deployment, hub.map(|hub| Arc::clone(self.hub.get_or_init(|| hub)))))))
     }
@@ -407,16 +418,14 @@ impl Probes for ExternalTarget {
 
 impl ProtocolMonitor for ExternalTarget {
     fn has_secrets(&self) -> bool {
-        self.file.client.password.is_some() || self.file.client.token.is_some()
+        has_secrets(&self.file, &self.common)
     }
 
     fn secrets(&self) -> Vec<String> {
-        let mut secrets = Vec::new();
-        if let Some(deployment) = self.deployment.get() {
-            secrets.extend(deployment.members.values().flat_map(|member| member.access.secrets()));
+        match self.deployment.get() {
+            Some(deployment) => deployed_secrets(&self.file, &self.common, &deployment.members),
+            None => early_secrets(&self.file, &self.common),
         }
-        // If the credentials are not loaded yet or failed to load, read the secrets directly from their sources.
-        if secrets.is_empty() { early_secrets(&self.file, &self.common) } else { secrets }
     }
 
     fn client_kind(&self, node: NodeId) -> ClientKind {
@@ -541,6 +550,9 @@ impl Target for ExternalTarget {
             }
             _ => Box::new(NodeClient::new(self.deployment(), node, name)),
         };
+        let filter =
+            self.reply_filter.get_or_init(|| Arc::new(ReplyFilter::new(Redactor::new(self.secrets()))));
+        let client: Box<dyn Client> = Box::new(FilteredClient { client, filter: Arc::clone(filter) });
         let has_earlier_data = match &self.info.site {
             Site::Running(_) => true,
             Site::Containers(project) => project.keeps_data,

@@ -87,3 +87,63 @@ fn a_violation_during_the_calibration_is_captured_on_request_without_its_cookies
     assert!(files_with(system.path(), "Set-Cookie: ***").contains("traffic.pcapng"));
     assert_eq!(files_with(system.path(), "biscuit"), "");
 }
+
+#[needs("python3")]
+#[test]
+fn credential_headers_that_are_written_out_are_redacted_everywhere() {
+    let system = chatty_system("headers = { Authorization = 'Bearer apricot-0123', Cookie = 'id=apricot' }");
+    let said = expect_in(system.path(), "run chatty.toml --seed 1 --capture -v", 1, "INVALID");
+    assert_eq!(files_with(system.path(), "apricot"), "");
+    assert!(!said.contains("apricot"));
+    let redacted = files_with(system.path(), "Authorization: Bearer ***");
+    assert!(redacted.contains("traffic.pcapng") && redacted.contains("n1/log"), "{redacted}");
+}
+
+#[needs("python3")]
+#[test]
+fn declared_secrets_reach_nodes_and_headers_but_no_output() {
+    let secrets = "[secrets]\nAPI_KEY.file = 'key.txt'\nPASSWORD.file = 'password.txt'";
+    let system = chatty_system(&format!("headers.X-Api-Key = '{{API_KEY}}'\n{secrets}"));
+    let command = "run chatty.toml --mode guarded -n 1 --seed 1";
+    expect_in(system.path(), command, 254, "secrets.API_KEY: cannot read");
+    fs::write(system.path().join("key.txt"), "apricot-0123456789\n").unwrap();
+
+    let planned = expect_in(system.path(), &format!("{command} --dry-run"), 0, "API_KEY=***");
+    let said = expect_in(system.path(), &format!("{command} --capture -v"), 1, "\"***\"");
+    assert!(!(planned + &said).contains("apricot"));
+    assert_eq!(files_with(system.path(), "apricot"), "");
+    assert!(files_with(system.path(), "X-Api-Key: ***").contains("traffic.pcapng"));
+}
+
+#[needs("python3")]
+#[test]
+fn a_client_program_receives_a_secret_and_cannot_leak_it() {
+    const CLIENT: &str = r#"
+import json, os, sys
+key = os.environ["API_KEY"]
+print(json.dumps({"type": "ready"}), flush=True)
+for line in sys.stdin:
+    print("using", key, file=sys.stderr)
+    error = {"type": "error", "code": 13, "text": f"rejected {key}", "cause": "connection"}
+    print(json.dumps({"type": "read_ok", "value": key} if "read" in line else error), flush=True)
+"#;
+    let system = chatty_system("");
+    let file = "secrets.API_KEY.file = 'password.txt'\nnode.command = 'python3 chatty.py {listen} {peers} plain'\n\
+                client = { protocol = 'exec', command = 'python3 client.py' }";
+    fs::write(system.path().join("exec.toml"), file).unwrap();
+    fs::write(system.path().join("client.py"), CLIENT).unwrap();
+    let command = "run exec.toml -n 1 -c 2 -t 2s --faults none --liveness 1s --no-fail-fast --seed 1";
+    assert!(!expect_in(system.path(), command, 1, "INVALID").contains(PASSWORD));
+    assert_eq!(files_with(system.path(), PASSWORD), "");
+    assert!(files_with(system.path(), "rejected ***").contains("history.jsonl"));
+    assert!(files_with(system.path(), "using ***").contains("client.log"));
+}
+
+#[needs("python3")]
+#[test]
+fn a_huge_wrong_value_is_a_violation_that_takes_little_space() {
+    let system = chatty_system("");
+    expect_in(system.path(), "run chatty.toml --mode huge -n 1 --seed 1", 1, "INVALID");
+    let history = fs::read_to_string(latest(&system.path().join("results")).join("history.jsonl")).unwrap();
+    assert!(history.contains("(1000000 bytes, hash ") && history.len() < 1_000_000);
+}
