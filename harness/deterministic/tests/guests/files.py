@@ -83,4 +83,4 @@ with interruptions(restart=True):
 
 in_memory = os.memfd_create("file")
 for call in (raw.fsync, raw.fdatasync, raw.syncfs):
-    show(call.name, call(in_memory), call(reader), call(CLOSED))
+    show(call.name, call(in_memory), call(reader), call(CLOSED), call(os.open(".", os.O_PATH)))

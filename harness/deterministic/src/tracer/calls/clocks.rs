@@ -1,6 +1,7 @@
 //! Reading the clocks, and the calls that only take time.
 
 use nix::errno::Errno;
+use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
 
 use crate::time::{MICROSECOND, NEVER, SECOND};
@@ -127,7 +128,10 @@ impl Tracer {
             return Ok(Action::Block);
         }
         if call.number == libc::SYS_syncfs {
-            self.open_file(call, call.arguments[0])?;
+            let file = self.open_file(call, call.arguments[0])?;
+            if fcntl(&file.copy, FcntlArg::F_GETFL)? & libc::O_PATH != 0 {
+                return Err(Errno::EBADF.into());
+            }
         }
         // The kernel checks the descriptor. But it would really sync the disks of the machine.
         let is_of_all_files = call.number == libc::SYS_sync || call.number == libc::SYS_syncfs;
