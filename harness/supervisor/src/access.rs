@@ -3,11 +3,14 @@
 /// What a call does with the disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Access {
-    Write,
-    DurableWrite,
-    /// A sync of a file that has unsynced data.
+    Write {
+        is_durable: bool,
+        /// False if the file already has space for all of the bytes.
+        needs_space: bool,
+    },
+    /// A sync of a file or a file system that has unsynced data.
     Writeback,
-    /// A sync of a directory, of a file system, or of a file without unsynced data.
+    /// Any other sync that can report an error.
     Sync,
     /// A sync that has no way to report an error.
     SilentSync,
@@ -16,11 +19,11 @@ pub(crate) enum Access {
 
 impl Access {
     pub(crate) fn writes(self) -> bool {
-        matches!(self, Self::Write | Self::DurableWrite)
+        matches!(self, Self::Write { .. })
     }
 
     pub(crate) fn needs_space(self) -> bool {
-        self.writes() || self == Self::Allocation
+        matches!(self, Self::Write { needs_space: true, .. } | Self::Allocation)
     }
 
     pub(crate) fn syncs(self) -> bool {
@@ -29,6 +32,6 @@ impl Access {
 
     /// Whether the call waits for file contents to reach the disk.
     pub(crate) fn writes_back(self) -> bool {
-        matches!(self, Self::Writeback | Self::DurableWrite)
+        matches!(self, Self::Writeback | Self::Write { is_durable: true, .. })
     }
 }

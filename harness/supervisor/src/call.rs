@@ -2,9 +2,10 @@
 
 use nix::libc;
 
+use crate::arguments::is_page_aligned;
 use crate::clock::{self, Reading, Stat, Timer, Wait};
 use crate::seccomp::{Condition, Rule};
-use crate::write::{Length, Offset, SENDFILE, WRITES, Write};
+use crate::write::{CopyCall, Length, Offset, SENDFILE, Source, WRITES, Write};
 use crate::{InterceptOptions, interruptions, stalls};
 
 /// ARM64 has only `openat`.
@@ -67,18 +68,22 @@ pub(crate) enum Call {
     Write(Write),
     /// Requests of asynchronous I/O: the address of an array of pointers to them, and their number.
     Submit {
+        context: u64,
         list: u64,
         count: u64,
     },
     /// Space for a file. The call may also change its contents.
     Allocate {
         descriptor: i32,
-        change: ContentChange,
+        mode: AllocationMode,
+        offset: u64,
+        length: u64,
     },
     /// A new length for a file.
     Resize {
         file: FileName,
-        length: u64,
+        /// `None` if the arguments rule out a change to an existing file.
+        length: Option<u64>,
     },
     /// A shared mapping of a file.
     Map {
@@ -98,11 +103,14 @@ pub(crate) enum Call {
     SyncMemory {
         address: u64,
         length: u64,
+        flags: i32,
     },
-    /// `sync` cannot report an error, but `syncfs` can.
-    SyncAll {
-        may_fail: bool,
+    /// The sync of the file system that a descriptor belongs to.
+    SyncFileSystem {
+        descriptor: i32,
     },
+    /// The sync of all file systems, which cannot report an error.
+    SyncAll,
     Rename {
         from: FileName,
         to: FileName,
@@ -129,25 +137,27 @@ pub(crate) enum Call {
     Other,
 }
 
-/// What `fallocate` does with the contents of its file.
+/// What `fallocate` does with its range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ContentChange {
-    None,
-    /// These bytes become zeros.
-    Zeros {
-        offset: u64,
-        length: u64,
-    },
-    /// Any other change, such as a range that is cut out.
-    Other,
+pub(crate) enum AllocationMode {
+    Reserve,
+    /// Reserves it and fills it with zeros.
+    Zero,
+    PunchHole,
+    /// Cuts it out or inserts it, which moves the rest of the file.
+    Shift,
+    /// A mode that is invalid, or that few kernels have.
+    Unsupported,
 }
 
-impl ContentChange {
-    fn new(mode: i32, offset: u64, length: u64) -> Self {
-        match mode & !libc::FALLOC_FL_KEEP_SIZE {
-            0 => Self::None,
-            libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE => Self::Zeros { offset, length },
-            _ => Self::Other,
+impl AllocationMode {
+    fn new(mode: i32) -> Self {
+        match (mode & !libc::FALLOC_FL_KEEP_SIZE, mode & libc::FALLOC_FL_KEEP_SIZE != 0) {
+            (0 | libc::FALLOC_FL_UNSHARE_RANGE, _) => Self::Reserve,
+            (libc::FALLOC_FL_ZERO_RANGE, _) => Self::Zero,
+            (libc::FALLOC_FL_PUNCH_HOLE, true) => Self::PunchHole,
+            (libc::FALLOC_FL_COLLAPSE_RANGE | libc::FALLOC_FL_INSERT_RANGE, false) => Self::Shift,
+            _ => Self::Unsupported,
         }
     }
 }
@@ -175,9 +185,23 @@ impl Call {
         // These are the six arguments of the system call, in the order of its manual page.
         let [a, b, c, d, e, f] = arguments;
         let write = |descriptor: u64, offset, length, flags: u64| {
-            let is_copy = [SENDFILE, libc::SYS_splice, libc::SYS_copy_file_range].contains(&number);
-            let source = (!is_copy).then_some(b);
+            let source = Source::Memory(b);
             Self::Write(Write { descriptor: descriptor as i32, offset, length, flags: flags as i32, source })
+        };
+        let copy = |call, [from, offset_address, to, target_address, length]: [u64; 5]| {
+            Self::Write(Write {
+                descriptor: to as i32,
+                offset: if target_address == 0 { Offset::Current } else { Offset::StoredAt(target_address) },
+                length: Length::Bytes(length),
+                flags: 0,
+                source: Source::Copy { call, descriptor: from as i32, offset_address },
+            })
+        };
+        let truncate = |file| Self::Resize { file, length: i64::try_from(b).is_ok().then_some(b) };
+        let open = |file, flags: u64| {
+            let has = |wanted: i32| flags as i32 & wanted == wanted;
+            let is_spared = has(libc::O_PATH) || has(libc::O_DIRECTORY) || has(libc::O_CREAT | libc::O_EXCL);
+            Self::Resize { file, length: (!is_spared).then_some(0) }
         };
         let vectors = Length::Vectors { address: b, count: c };
         match number {
@@ -189,21 +213,21 @@ impl Call {
             libc::SYS_pwritev2 => {
                 write(a, if d == u64::MAX { Offset::Current } else { Offset::At(d) }, vectors, f)
             }
-            SENDFILE => write(a, Offset::Current, Length::Bytes(d), 0),
-            // The target is the third argument. The fourth points to its offset, or is null for the current position.
-            libc::SYS_splice | libc::SYS_copy_file_range => {
-                write(c, if d == 0 { Offset::Current } else { Offset::StoredAt(d) }, Length::Bytes(e), 0)
-            }
-            libc::SYS_io_submit => Self::Submit { list: c, count: b },
-            libc::SYS_fallocate => {
-                Self::Allocate { descriptor: a as i32, change: ContentChange::new(b as i32, c, d) }
-            }
-            libc::SYS_ftruncate => Self::Resize { file: FileName::Descriptor(a as i32), length: b },
-            libc::SYS_truncate => Self::Resize { file: FileName::path(a), length: b },
-            libc::SYS_openat => {
-                Self::Resize { file: FileName::Path { directory: a as i32, address: b }, length: 0 }
-            }
-            number if Some(number) == OPEN => Self::Resize { file: FileName::path(a), length: 0 },
+            SENDFILE => copy(CopyCall::Sendfile, [b, c, a, 0, d]),
+            libc::SYS_splice => copy(CopyCall::Splice, [a, b, c, d, e]),
+            libc::SYS_copy_file_range => copy(CopyCall::FileRange { flags: f as u32 }, [a, b, c, d, e]),
+            libc::SYS_io_submit => Self::Submit { context: a, list: c, count: b },
+            libc::SYS_fallocate => Self::Allocate {
+                descriptor: a as i32,
+                mode: AllocationMode::new(b as i32),
+                offset: c,
+                length: d,
+            },
+            libc::SYS_ftruncate => truncate(FileName::Descriptor(a as i32)),
+            libc::SYS_truncate => truncate(FileName::path(a)),
+            libc::SYS_openat => open(FileName::Path { directory: a as i32, address: b }, c),
+            number if Some(number) == OPEN => open(FileName::path(a), b),
+            libc::SYS_mmap if b == 0 || !is_page_aligned(f) => Self::Other,
             // An anonymous mapping has no file.
             libc::SYS_mmap if d as i32 & libc::MAP_ANONYMOUS != 0 => Self::Other,
             libc::SYS_mmap => {
@@ -211,9 +235,9 @@ impl Call {
             }
             libc::SYS_mprotect => Self::MakeWritable { address: a, length: b },
             libc::SYS_fsync | libc::SYS_fdatasync => Self::Sync { descriptor: a as i32 },
-            libc::SYS_msync => Self::SyncMemory { address: a, length: b },
-            libc::SYS_sync => Self::SyncAll { may_fail: false },
-            libc::SYS_syncfs => Self::SyncAll { may_fail: true },
+            libc::SYS_msync => Self::SyncMemory { address: a, length: b, flags: c as i32 },
+            libc::SYS_sync => Self::SyncAll,
+            libc::SYS_syncfs => Self::SyncFileSystem { descriptor: a as i32 },
             RENAMEAT | libc::SYS_renameat2 => Self::Rename {
                 from: FileName::Path { directory: a as i32, address: b },
                 to: FileName::Path { directory: c as i32, address: d },

@@ -9,11 +9,8 @@ use std::path::{Path, PathBuf};
 use nix::libc;
 use rustix::fs::{Mode, OFlags, ResolveFlags, open, openat2};
 
-use crate::write::{Length, Offset, WRITES, Write};
+use crate::write::{Length, Source, WRITES, Write};
 use crate::{Buffers, Mapping, Memory, untraced};
-
-/// The kernel refuses a call with more vectors.
-const MAX_VECTORS: u64 = 1024;
 
 /// Whether an executable is a shell.
 pub(crate) fn is_shell(executable: &Path) -> bool {
@@ -34,6 +31,32 @@ pub(crate) struct Extent {
     pub is_durable: bool,
 }
 
+/// The state of an open file description.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct OpenFile {
+    pub position: u64,
+    flags: i32,
+}
+
+impl OpenFile {
+    pub(crate) fn has(self, flag: i32) -> bool {
+        self.flags & flag != 0
+    }
+
+    /// False for a descriptor that only names a file, which every operation on the contents rejects.
+    pub(crate) fn is_usable(self) -> bool {
+        !self.has(libc::O_PATH)
+    }
+
+    pub(crate) fn is_readable(self) -> bool {
+        self.is_usable() && matches!(self.flags & libc::O_ACCMODE, libc::O_RDONLY | libc::O_RDWR)
+    }
+
+    pub(crate) fn is_writable(self) -> bool {
+        matches!(self.flags & libc::O_ACCMODE, libc::O_WRONLY | libc::O_RDWR)
+    }
+}
+
 impl Caller {
     /// The path of an entry in the thread's directory in `/proc`.
     pub(crate) fn entry(self, name: &str) -> PathBuf {
@@ -50,6 +73,27 @@ impl Caller {
         let status = fs::read_to_string(self.entry("status")).ok()?;
         let id = status.lines().find_map(|line| line.strip_prefix(field))?;
         id.trim().parse().ok().map(Self)
+    }
+
+    /// The processes of this thread's node: its ancestors below the supervisor's process, and all of their descendants.
+    pub(crate) fn family(self) -> Vec<Self> {
+        let parent = |process: &Self| {
+            process.related("PPid:").filter(|parent| parent.0 > 1 && !parent.is_in_this_process())
+        };
+        let mut family = Vec::from_iter(std::iter::successors(self.process(), parent));
+        let mut unvisited = family.clone();
+        while let Some(process) = unvisited.pop() {
+            for thread in fs::read_dir(process.entry("task")).into_iter().flatten().flatten() {
+                let children = fs::read_to_string(thread.path().join("children")).unwrap_or_default();
+                for child in children.split_whitespace().filter_map(|id| id.parse().ok().map(Self)) {
+                    if !family.contains(&child) {
+                        family.push(child);
+                        unvisited.push(child);
+                    }
+                }
+            }
+        }
+        family
     }
 
     /// Whether the thread belongs to the supervisor's own process.
@@ -139,34 +183,9 @@ impl Caller {
         u64::from_str_radix(mask.trim(), 16).map_err(io::Error::other)
     }
 
-    pub(crate) fn is_open_for_writing(self, descriptor: i32) -> io::Result<bool> {
-        let (_, flags) = self.position_and_flags(descriptor)?;
-        Ok(flags & libc::O_ACCMODE != libc::O_RDONLY)
-    }
-
-    pub(crate) fn extent(self, write: Write) -> io::Result<Extent> {
-        let (position, flags) = self.position_and_flags(write.descriptor)?;
-        let offset = match write.offset {
-            // On Linux, even pwrite appends then.
-            _ if flags & libc::O_APPEND != 0 || write.flags & libc::RWF_APPEND != 0 => None,
-            Offset::Current => Some(position),
-            Offset::At(offset) => Some(offset),
-            Offset::StoredAt(address) => Some(self.memory().read_words::<1>(address)?[0]),
-        };
-        let length = match write.length {
-            Length::Bytes(length) => length,
-            Length::Vectors { address, count } => {
-                self.memory().read_buffers(address, count.min(MAX_VECTORS))?.len() as u64
-            }
-        };
-        // O_SYNC includes the bit of O_DSYNC.
-        let is_durable = flags & libc::O_DSYNC != 0 || write.flags & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0;
-        Ok(Extent { offset, length, is_durable })
-    }
-
     /// The first bytes of a write, as many as `limit` returns for its length. `None` if they are not in the thread's memory.
     pub(crate) fn written_bytes(self, write: Write, limit: impl FnOnce(usize) -> usize) -> Option<Vec<u8>> {
-        let source = write.source?;
+        let Source::Memory(source) = write.source else { return None };
         let buffers = match write.length {
             Length::Bytes(length) => Buffers::single(source, length),
             Length::Vectors { address, count } => self.memory().read_buffers(address, count).ok()?,
@@ -174,7 +193,7 @@ impl Caller {
         self.memory().gather(&buffers, limit(buffers.len())).ok()
     }
 
-    fn position_and_flags(self, descriptor: i32) -> io::Result<(u64, i32)> {
+    pub(crate) fn open_file(self, descriptor: i32) -> io::Result<OpenFile> {
         let mut start = [0; 64];
         let file = untraced::open(&self.entry(&format!("fdinfo/{descriptor}")))?;
         let length = untraced::read_at(&file, &mut start, 0)?;
@@ -185,15 +204,16 @@ impl Caller {
             }
             _ => None,
         };
+        let parsed = parsed.map(|(position, flags)| OpenFile { position, flags });
         parsed.ok_or_else(|| io::Error::other(format!("expected pos and flags in fdinfo, found {text:?}")))
     }
 
-    /// The parts of files that are mapped at these addresses: the number of each inode, and the offsets in it.
-    pub(crate) fn mapped_at(self, addresses: &Range<u64>) -> io::Result<Vec<(u64, Range<u64>)>> {
+    /// The shared mappings at these addresses, each with the offsets in its file. A private mapping never changes its file.
+    pub(crate) fn shared_at(self, addresses: &Range<u64>) -> io::Result<Vec<(Mapping, Range<u64>)>> {
         let mut parts = Vec::new();
         for mapping in Mapping::for_process(self.0)? {
-            if let Some(offsets) = mapping.offsets_at(addresses) {
-                parts.push((mapping.inode, offsets));
+            if let Some(offsets) = mapping.offsets_at(addresses).filter(|_| mapping.is_shared) {
+                parts.push((mapping, offsets));
             }
         }
         Ok(parts)

@@ -3,27 +3,32 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use nix::errno::Errno;
+use nix::libc;
 use serde::{Deserialize, Serialize};
 
 use crate::access::Access;
-use crate::call::{Call, ContentChange, FileName};
+use crate::arguments::{WriteOutcome, check_write, file_range, synced_addresses};
+use crate::call::{AllocationMode, Call, FileName};
 use crate::caller::{Caller, Extent};
 use crate::clock::{FileTimes, Patch, Progress, Reading, Skew, Stat, Wait, true_time_ns};
 use crate::crash_points::{CrashCountdown, CrashPointFilter, Step, Steps};
 use crate::data::{Inode, path_of};
 use crate::interruptions::Interruptions;
 use crate::seccomp::{Notification, SyscallResponse};
+use crate::space::Reservations;
 use crate::stalls::Stalls;
+use crate::sync_errors::{Sequence, SyncErrors};
 use crate::transient::{SinceError, TransientError, TransientProgress};
-use crate::unsynced::{Descriptor, UnsyncedChanges};
+use crate::unsynced::{CallTarget, UnsyncedChanges};
 use crate::write::Write;
 use crate::{
-    AioOperation, AioRequest, DataDirectory, FileChange, InterceptOptions, SupervisorError, restarts,
-    short_write,
+    AioOperation, AioRequest, DataDirectory, FileChange, InterceptOptions, Mapping, SupervisorError, aio,
+    file_system, restarts, short_write,
 };
 
 /// A fault that alters a running node's system calls. Disk faults apply only to the node's data directory.
@@ -33,7 +38,7 @@ pub enum SyscallFault {
     SlowSyncs(Duration),
     /// The sync of a file that has both grown and been overwritten since its last sync blocks until the fault ends.
     HeldGrowth,
-    /// Writes and allocations fail with `ENOSPC`.
+    /// Writes and allocations that need space fail with `ENOSPC`.
     FullDisk,
     /// Writes fail with `EIO`.
     FailingWrites,
@@ -59,6 +64,9 @@ pub enum SyscallFault {
 pub struct SyscallFaultEffect {
     /// The number of calls that were delayed, failed, were short, read the skewed clock, or timed out according to it.
     pub calls: u64,
+    /// The number of writes that succeeded on a full disk, because their files already had the space.
+    #[serde(default)]
+    pub preallocated_writes: u64,
     /// The last skewed time that the node read, in milliseconds since the Unix epoch.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub read_ms: Option<i64>,
@@ -71,6 +79,13 @@ pub struct SyscallFaultEffect {
     /// What the node has done since a transient error. Absent until a call has been affected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since_error: Option<SinceError>,
+}
+
+impl SyscallFaultEffect {
+    /// Whether the node was exposed to the fault.
+    pub fn is_effective(&self) -> bool {
+        self.calls > 0 || self.preallocated_writes > 0
+    }
 }
 
 #[derive(Debug)]
@@ -100,8 +115,17 @@ impl ActiveFault {
         SyscallFaultEffect { since_error: self.transient.since_error(), ..self.effect.clone() }
     }
 
+    fn fills_disk(&self) -> bool {
+        matches!(
+            self.disturbance,
+            SyscallFault::FullDisk | SyscallFault::Transient(TransientError::BriefFull(_))
+        )
+    }
+
     /// The error with which this fault fails an access, if any.
     fn fail(&mut self, access: Access) -> Option<Errno> {
+        self.effect.preallocated_writes +=
+            u64::from(self.fills_disk() && access.writes() && !access.needs_space());
         match self.disturbance {
             SyscallFault::FullDisk if access.needs_space() => Some(Errno::ENOSPC),
             SyscallFault::FailingWrites if access.writes() => Some(Errno::EIO),
@@ -112,8 +136,8 @@ impl ActiveFault {
     }
 
     /// Whether this fault shortens the next write.
-    fn shortens(&mut self) -> bool {
-        matches!(self.disturbance, SyscallFault::Transient(error) if self.transient.shortens(error))
+    fn shortens(&mut self, access: Access) -> bool {
+        matches!(self.disturbance, SyscallFault::Transient(error) if self.transient.shortens(error, access))
     }
 
     /// How far this fault sets the wall clock ahead now, in nanoseconds.
@@ -139,6 +163,10 @@ impl Decision {
 
 const CONTINUE: Decision = Decision::SyscallResponse(SyscallResponse::Continue);
 
+const fn fail(errno: Errno) -> Decision {
+    Decision::SyscallResponse(SyscallResponse::Fail(errno))
+}
+
 /// How long a blocked call is held before it is decided again.
 const HOLD: Duration = Duration::from_secs(3600);
 
@@ -146,6 +174,8 @@ const HOLD: Duration = Duration::from_secs(3600);
 #[derive(Debug)]
 pub(crate) struct State {
     pub unsynced: UnsyncedChanges,
+    pub sync_errors: SyncErrors,
+    reservations: Reservations,
     pub interruptions: Interruptions,
     pub steps: Steps,
     data: DataDirectory,
@@ -169,6 +199,8 @@ impl State {
     pub(crate) fn new(data: &DataDirectory, intercept: InterceptOptions) -> Result<Self, SupervisorError> {
         Ok(Self {
             unsynced: UnsyncedChanges::new(data, intercept.directories),
+            sync_errors: SyncErrors::default(),
+            reservations: Reservations::default(),
             interruptions: Interruptions::default(),
             steps: Steps::default(),
             data: data.clone(),
@@ -201,7 +233,7 @@ impl State {
         if let Some(why) = &self.failure {
             return Err(SupervisorError::Ended(why.clone()));
         }
-        let Some(ended) = ended else { return Ok(SyscallFaultEffect::default()) };
+        let Some(mut ended) = ended else { return Ok(SyscallFaultEffect::default()) };
         if matches!(ended.disturbance, SyscallFault::Clock(_)) {
             if let Some(why) = &self.unpatched {
                 return Err(SupervisorError::Clock(why.clone()));
@@ -215,6 +247,10 @@ impl State {
             && let Some(why) = self.unshortened.take()
         {
             return Err(SupervisorError::ShortWrite(why));
+        }
+        // A node has not recovered from an error that it has yet to receive.
+        if self.sync_errors.has_uninformed_writers() {
+            ended.transient.forget_syncs();
         }
         Ok(ended.effect())
     }
@@ -261,19 +297,28 @@ impl State {
                 Ok(CONTINUE)
             }
             Call::Write(write) => self.write(caller, write, since),
-            Call::Submit { list, count } => {
+            Call::Submit { context, .. } if !aio::is_context(caller.memory(), context) => Ok(CONTINUE),
+            Call::Submit { list, count, .. } => {
                 self.submit(caller, &AioRequest::read_all(caller.memory(), list, count), since)
             }
-            Call::Allocate { descriptor, change } => self.allocate(caller, descriptor, change),
-            Call::Resize { file, length } => self.resize(caller, file, length),
+            Call::Allocate { descriptor, mode, offset, length } => match file_range(offset, length) {
+                Some(offsets) => self.allocate(caller, descriptor, mode, offsets),
+                None => Ok(CONTINUE),
+            },
+            Call::Resize { file, length } => {
+                length.map_or(Ok(CONTINUE), |length| self.resize(caller, file, length))
+            }
             Call::Map { descriptor, is_writable } => self.map(caller, descriptor, is_writable),
             Call::MakeWritable { address, length } => self.make_writable(caller, address, length),
             Call::Sync { descriptor } => self.sync(caller, descriptor, since),
-            Call::SyncMemory { address, length } => self.sync_memory(caller, address, length, since),
-            Call::SyncAll { may_fail } => {
-                let access = if may_fail { Access::Sync } else { Access::SilentSync };
-                Ok(self.disturb(access, since).unwrap_or_else(|| self.sync_all()))
+            Call::SyncMemory { address, length, flags } => {
+                self.sync_memory(caller, address, length, flags, since)
             }
+            Call::SyncFileSystem { descriptor } => self.sync_file_system(caller, descriptor, since),
+            Call::SyncAll => Ok(self.disturb(Access::SilentSync, since).unwrap_or_else(|| {
+                self.sync_all();
+                CONTINUE
+            })),
             Call::ReadClock(reading) => Ok(self.read_clock(caller, reading)),
             Call::Wait(wait) => Ok(self.wait(caller, wait, since)),
             Call::SetTimer(timer) => {
@@ -330,28 +375,33 @@ impl State {
     fn only_observe(&mut self, caller: Caller, call: Call) -> io::Result<()> {
         let (Call::Write(Write { descriptor, .. }) | Call::Sync { descriptor }) = call else { return Ok(()) };
         let Some(file) = self.unsynced.look_up(caller.link(descriptor))? else { return Ok(()) };
-        match call {
-            Call::Write(write) => {
-                self.unsynced.observe_write(caller, &file, write, caller.extent(write)?, false)
+        if let Call::Write(write) = call {
+            if let WriteOutcome::Writes(extent) = check_write(caller, write)? {
+                self.unsynced.observe_write(caller, &file, write, extent, false);
             }
-            _ => self.unsynced.observe(&file, FileChange::Sync { has_failed: false }),
+        } else if caller.open_file(descriptor)?.is_usable() {
+            self.unsynced.observe(&file, FileChange::Sync { has_failed: false });
         }
         Ok(())
-    }
-
-    fn sync_all(&mut self) -> Decision {
-        self.unsynced.observer.report(PathBuf::new(), None, FileChange::Sync { has_failed: false });
-        self.unsynced.sync_all();
-        CONTINUE
     }
 
     fn write(&mut self, caller: Caller, write: Write, since: Option<Instant>) -> io::Result<Decision> {
         let target = self.unsynced.look_up(caller.link(write.descriptor))?;
         let Some(file) = target.filter(|target| target.is_file) else { return Ok(CONTINUE) };
-        let extent = caller.extent(write)?;
-        let access = if extent.is_durable { Access::DurableWrite } else { Access::Write };
+        let extent = match check_write(caller, write)? {
+            WriteOutcome::Writes(extent) => extent,
+            WriteOutcome::Nothing => return Ok(CONTINUE),
+            WriteOutcome::Unsupported => return Ok(fail(Errno::EOPNOTSUPP)),
+        };
+        let start = extent.offset.unwrap_or(file.length);
+        let needs_space = self.lacks_space(&file, start..start.saturating_add(extent.length));
+        let access = Access::Write { is_durable: extent.is_durable, needs_space };
+        let sequence = Sequence::File(file.inode.number);
         if file.is_data
-            && let Some(decision) = self.disturb(access, since)
+            && let Some(decision) = self.disturb(access, since).or_else(|| {
+                (extent.is_durable && self.reports_error(caller, write.descriptor, sequence))
+                    .then_some(fail(Errno::EIO))
+            })
         {
             if decision.is_failure() {
                 self.unsynced.observe_write(caller, &file, write, extent, true);
@@ -359,16 +409,23 @@ impl State {
             return Ok(decision);
         }
         self.unsynced.write(caller, &file, extent);
-        let short_length = if file.is_data { self.shorten(caller, write) } else { None };
+        let short_length = if file.is_data { self.shorten(caller, write, access) } else { None };
         let length = short_length.map_or(extent.length, |length| length as u64);
         self.unsynced.observe_write(caller, &file, write, Extent { length, ..extent }, false);
         Ok(short_length
             .map_or(CONTINUE, |length| Decision::SyscallResponse(SyscallResponse::Return(length as i64))))
     }
 
+    /// Whether a fault fills the disk, and a file needs more space for these offsets.
+    fn lacks_space(&self, file: &CallTarget, offsets: Range<u64>) -> bool {
+        file.is_data
+            && self.faults.values().any(ActiveFault::fills_disk)
+            && !self.reservations.cover(file, offsets)
+    }
+
     /// Carries out a part of a write if a fault demands that, and returns the length of that part.
-    fn shorten(&mut self, caller: Caller, write: Write) -> Option<usize> {
-        let fault = self.faults.values_mut().find_map(|fault| fault.shortens().then_some(fault))?;
+    fn shorten(&mut self, caller: Caller, write: Write, access: Access) -> Option<usize> {
+        let fault = self.faults.values_mut().find_map(|fault| fault.shortens(access).then_some(fault))?;
         let length = short_write::perform(caller, write).unwrap_or_else(|error| {
             self.unshortened = Some(error.to_string());
             None
@@ -388,17 +445,25 @@ impl State {
     ) -> io::Result<Decision> {
         let mut synced = Vec::new();
         for request in requests {
+            // The kernel submits nothing after a request with an unsuitable descriptor.
+            let Ok(file) = caller.open_file(request.descriptor) else { break };
             let (decision, syncs) = match request.operation {
-                AioOperation::Write => {
-                    (self.write(caller, request.write, since)?, caller.extent(request.write)?.is_durable)
+                AioOperation::Write if file.is_writable() => {
+                    let outcome = check_write(caller, request.write)?;
+                    let is_durable = matches!(outcome, WriteOutcome::Writes(extent) if extent.is_durable);
+                    (self.write(caller, request.write, since)?, is_durable)
                 }
-                AioOperation::Sync => (self.sync(caller, request.descriptor, since)?, true),
-                AioOperation::Other => continue,
+                AioOperation::Sync if file.is_usable() => {
+                    (self.sync(caller, request.descriptor, since)?, true)
+                }
+                AioOperation::Other if file.is_usable() => continue,
+                _ => break,
             };
             if !matches!(decision, Decision::SyscallResponse(SyscallResponse::Continue)) {
                 return Ok(decision);
             }
             if syncs {
+                self.unsynced.note_return(caller);
                 synced.extend(self.unsynced.look_up(caller.link(request.descriptor))?);
             }
         }
@@ -408,18 +473,36 @@ impl State {
         Ok(CONTINUE)
     }
 
-    fn allocate(&mut self, caller: Caller, descriptor: i32, change: ContentChange) -> io::Result<Decision> {
-        let Some(file) = self.unsynced.look_up(caller.link(descriptor))? else { return Ok(CONTINUE) };
-        if file.is_data
-            && let Some(decision) = self.disturb(Access::Allocation, None)
-        {
-            return Ok(decision);
+    fn allocate(
+        &mut self,
+        caller: Caller,
+        descriptor: i32,
+        mode: AllocationMode,
+        offsets: Range<u64>,
+    ) -> io::Result<Decision> {
+        let target = self.unsynced.look_up(caller.link(descriptor))?;
+        let Some(file) = target.filter(|target| target.is_file) else { return Ok(CONTINUE) };
+        if !caller.open_file(descriptor)?.is_writable() {
+            return Ok(CONTINUE);
+        }
+        if matches!(mode, AllocationMode::Reserve | AllocationMode::Zero) {
+            if self.lacks_space(&file, offsets.clone())
+                && let Some(decision) = self.disturb(Access::Allocation, None)
+            {
+                return Ok(decision);
+            }
+            self.reservations.reserve(&file, offsets.clone());
         }
         self.unsynced.note_lengths();
-        match change {
-            ContentChange::None => {}
-            ContentChange::Zeros { offset, length } => self.unsynced.zero(caller, &file, offset, length),
-            ContentChange::Other => self.unsynced.erase(caller, &file),
+        match mode {
+            AllocationMode::Reserve => {}
+            AllocationMode::Zero => self.unsynced.zero(caller, &file, &offsets),
+            AllocationMode::PunchHole => {
+                self.reservations.release(&file, &offsets);
+                self.unsynced.zero(caller, &file, &offsets);
+            }
+            AllocationMode::Shift => self.unsynced.shift(caller, &file),
+            AllocationMode::Unsupported => return Ok(fail(Errno::EOPNOTSUPP)),
         }
         Ok(CONTINUE)
     }
@@ -429,6 +512,9 @@ impl State {
         // This keeps the link valid.
         let handle;
         let link = match file {
+            FileName::Descriptor(descriptor) if !caller.open_file(descriptor)?.is_writable() => {
+                return Ok(CONTINUE);
+            }
             FileName::Descriptor(descriptor) => caller.link(descriptor),
             FileName::Path { directory, address } => {
                 // Most such files do not exist yet, so they have nothing to lose.
@@ -438,6 +524,9 @@ impl State {
             }
         };
         if let Some(target) = self.unsynced.look_up(link)? {
+            if length <= target.length {
+                self.reservations.release(&target, &(length..u64::MAX));
+            }
             self.unsynced.resize(&target, length);
         }
         Ok(CONTINUE)
@@ -446,9 +535,14 @@ impl State {
     fn map(&mut self, caller: Caller, descriptor: i32, is_writable: bool) -> io::Result<Decision> {
         let target = self.unsynced.look_up(caller.link(descriptor))?;
         let Some(file) = target.filter(|target| target.is_file) else { return Ok(CONTINUE) };
+        // With any other descriptor, the call fails or its mapping can neither change nor sync the file.
+        let opened = caller.open_file(descriptor)?;
+        if !(opened.is_readable() && opened.is_writable()) {
+            return Ok(CONTINUE);
+        }
         if is_writable {
             self.unsynced.map(&file);
-        } else if caller.is_open_for_writing(descriptor)? {
+        } else {
             self.unsynced.map_for_reading(&file);
         }
         Ok(CONTINUE)
@@ -457,8 +551,8 @@ impl State {
     fn make_writable(&mut self, caller: Caller, address: u64, length: u64) -> io::Result<Decision> {
         // Allocators make this call often, and the list of mappings is long.
         if self.unsynced.has_mappings_for_reading() {
-            for (inode, _) in caller.mapped_at(&(address..address.saturating_add(length)))? {
-                self.unsynced.make_writable(inode)?;
+            for (mapping, _) in caller.shared_at(&(address..address.saturating_add(length)))? {
+                self.unsynced.make_writable(mapping.inode)?;
             }
         }
         Ok(CONTINUE)
@@ -466,22 +560,66 @@ impl State {
 
     fn sync(&mut self, caller: Caller, descriptor: i32, since: Option<Instant>) -> io::Result<Decision> {
         let Some(target) = self.unsynced.look_up(caller.link(descriptor))? else { return Ok(CONTINUE) };
+        if !caller.open_file(descriptor)?.is_usable() {
+            return Ok(CONTINUE);
+        }
         if target.is_data && self.holds_growth(target.inode, since) {
             return Ok(Decision::Wait(Instant::now() + HOLD));
         }
-        let descriptor = || Some(Descriptor { process: caller.process()?, number: descriptor });
+        let sequence = Sequence::File(target.inode.number);
         if target.is_data
-            && let Some(decision) = self.disturb_sync(&[target.inode.number], descriptor, since)
+            && let Some(decision) = self.disturb_sync(&[target.inode.number], since)
         {
             if decision.is_failure() {
+                self.reports_error(caller, descriptor, sequence);
                 self.unsynced.observe(&target, FileChange::Sync { has_failed: true });
             }
             return Ok(decision);
         }
-        self.unsynced.observe(&target, FileChange::Sync { has_failed: false });
-        self.unsynced.skip_failed_writes(target.inode, descriptor);
+        // A sync that reports an earlier error still writes what is dirty now.
+        let has_failed = target.is_data && self.reports_error(caller, descriptor, sequence);
+        self.unsynced.observe(&target, FileChange::Sync { has_failed });
         self.unsynced.sync(&target);
-        Ok(CONTINUE)
+        Ok(if has_failed { fail(Errno::EIO) } else { CONTINUE })
+    }
+
+    fn sync_file_system(
+        &mut self,
+        caller: Caller,
+        descriptor: i32,
+        since: Option<Instant>,
+    ) -> io::Result<Decision> {
+        if !caller.open_file(descriptor)?.is_usable()
+            || !file_system::is_synced_with(&self.data, &caller.link(descriptor))
+        {
+            return Ok(CONTINUE);
+        }
+        if let Some(decision) = self.disturb_sync(&self.unsynced.dirty_data(), since) {
+            if decision.is_failure() {
+                self.reports_error(caller, descriptor, Sequence::FileSystem);
+            }
+            return Ok(decision);
+        }
+        self.sync_all();
+        Ok(if self.reports_error(caller, descriptor, Sequence::FileSystem) {
+            fail(Errno::EIO)
+        } else {
+            CONTINUE
+        })
+    }
+
+    fn sync_all(&mut self) {
+        self.unsynced.observer.report(PathBuf::new(), None, FileChange::Sync { has_failed: false });
+        self.unsynced.sync_all();
+    }
+
+    /// Whether a sync through this descriptor reports a failed writeback.
+    fn reports_error(&mut self, caller: Caller, descriptor: i32, sequence: Sequence) -> bool {
+        let is_reported = self.sync_errors.report(&self.data, caller, descriptor, sequence);
+        if is_reported {
+            self.faults.values_mut().for_each(|fault| fault.transient.forget_syncs());
+        }
+        is_reported
     }
 
     /// Whether a [`SyscallFault::HeldGrowth`] blocks the sync of this file.
@@ -495,38 +633,44 @@ impl State {
         true
     }
 
+    /// Like Linux, this syncs the mapped parts of a range even if others are not mapped.
     fn sync_memory(
         &mut self,
         caller: Caller,
         address: u64,
         length: u64,
+        flags: i32,
         since: Option<Instant>,
     ) -> io::Result<Decision> {
-        let parts = caller.mapped_at(&(address..address.saturating_add(length)))?;
-        let mut inodes = Vec::from_iter(parts.iter().map(|(inode, _)| *inode));
+        let Some(mut addresses) = synced_addresses(address, length, flags) else { return Ok(CONTINUE) };
+        if flags & libc::MS_INVALIDATE != 0 {
+            // The call fails when it reaches locked memory.
+            addresses.end = Mapping::first_locked(caller.0, &addresses).unwrap_or(addresses.end);
+        }
+        let mut parts = caller.shared_at(&addresses)?;
+        parts.retain(|(mapping, _)| {
+            (mapping.is_writable || self.unsynced.may_be_mapped_for_writing(mapping.inode))
+                && file_system::may_hold(&self.data, mapping)
+        });
+        let mut inodes = Vec::from_iter(parts.iter().map(|(mapping, _)| mapping.inode));
         inodes.retain(|inode| self.unsynced.is_mapped_data(*inode));
         if !inodes.is_empty()
-            && let Some(decision) = self.disturb_sync(&inodes, || None, since)
+            && let Some(decision) = self.disturb_sync(&inodes, since)
         {
             return Ok(decision);
         }
-        for (inode, offsets) in parts {
-            self.unsynced.sync_part(inode, &offsets);
+        for (mapping, offsets) in parts {
+            self.unsynced.sync_mapping(&mapping, &offsets);
         }
         Ok(CONTINUE)
     }
 
     /// What the faults do with a sync of the inodes with these numbers; `None` if it takes place now.
-    fn disturb_sync(
-        &mut self,
-        inodes: &[u64],
-        descriptor: impl FnOnce() -> Option<Descriptor>,
-        since: Option<Instant>,
-    ) -> Option<Decision> {
+    fn disturb_sync(&mut self, inodes: &[u64], since: Option<Instant>) -> Option<Decision> {
         let access = if self.unsynced.has_data_in(inodes) { Access::Writeback } else { Access::Sync };
         let decision = self.disturb(access, since)?;
         if decision.is_failure() {
-            self.unsynced.note_failed_sync(inodes, descriptor());
+            self.sync_errors.record(&self.unsynced.note_failed_sync(inodes));
         }
         Some(decision)
     }
@@ -537,7 +681,7 @@ impl State {
         for fault in self.faults.values_mut() {
             if let Some(errno) = fault.fail(access) {
                 fault.effect.calls += 1;
-                return Some(Decision::SyscallResponse(SyscallResponse::Fail(errno)));
+                return Some(fail(errno));
             }
             if let SyscallFault::SlowSyncs(more) = fault.disturbance
                 && access.syncs()

@@ -10,8 +10,10 @@
 //! |---|---|
 //! | `watched`, `seccomp` | the calls to intercept, the seccomp filter and the kernel interface |
 //! | `call`, `write`, `caller`, `memory`, `mappings` | decoding calls, and accessing the calling thread's files and memory |
+//! | `arguments`, `file_system` | recognising calls that the kernel rejects, or that concern other files |
 //! | `service`, `decision` | the supervisor thread and its responses |
 //! | `access`, `transient`, `short_write` | disk errors, including those that pass by themselves |
+//! | `space`, `sync_errors` | which writes a full disk fails, and which syncs report an earlier failure |
 //! | `untraced` | the supervisor's own calls that the deterministic engine does not intercept |
 //! | `unsynced` | tracking what a power loss may undo |
 //! | `crash_points` | stopping the node between file operations and sends |
@@ -30,6 +32,7 @@
 
 mod access;
 mod aio;
+mod arguments;
 mod call;
 mod caller;
 mod clock;
@@ -39,6 +42,7 @@ mod data;
 mod decision;
 mod error;
 mod file_events;
+mod file_system;
 mod interruptions;
 mod mappings;
 mod memory;
@@ -46,7 +50,9 @@ mod restarts;
 mod seccomp;
 mod service;
 mod short_write;
+mod space;
 mod stalls;
+mod sync_errors;
 mod transient;
 mod unsynced;
 mod untraced;
@@ -71,6 +77,7 @@ pub use file_events::{FileChange, ObservedCall};
 pub use mappings::Mapping;
 pub use memory::{Buffers, Memory};
 pub use seccomp::{AttachHandle, bpf};
+use sync_errors::SyncErrors;
 pub use transient::{SinceError, TransientError};
 pub use unsynced::{DataLossMode, EntryChange, PowerLossReport};
 pub use watched::InterceptOptions;
@@ -127,7 +134,7 @@ impl Supervisor {
     /// Treats everything that the node has written so far as synced. Call this after modifying the node's
     /// files externally.
     pub fn declare_durable(&self) {
-        lock(&self.state).unsynced.sync_all();
+        lock(&self.state).unsynced.declare_durable();
     }
 
     /// Marks the installation as durable, including all directory entries and any files written by shells or
@@ -193,7 +200,9 @@ impl Supervisor {
         directories: bool,
         seed: u64,
     ) -> io::Result<PowerLossReport> {
-        lock(&self.state).unsynced.lose(loss, directories, seed)
+        let mut state = lock(&self.state);
+        state.sync_errors = SyncErrors::default();
+        state.unsynced.lose(loss, directories, seed)
     }
 
     /// Discards the data that failed syncs have left only in the page cache. Call this before each start of the node, because a
@@ -202,9 +211,10 @@ impl Supervisor {
     /// # Errors
     /// Fails if a file cannot be modified.
     pub fn evict_failed_writes(&self) -> io::Result<()> {
-        let unsynced = &mut lock(&self.state).unsynced;
-        if unsynced.has_failed_syncs() {
-            unsynced.lose(DataLossMode::OfFailedSyncs, false, 0)?;
+        let mut state = lock(&self.state);
+        state.sync_errors = SyncErrors::default();
+        if state.unsynced.has_failed_syncs() {
+            state.unsynced.lose(DataLossMode::OfFailedSyncs, false, 0)?;
         }
         Ok(())
     }

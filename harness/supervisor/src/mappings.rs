@@ -36,6 +36,20 @@ impl Mapping {
         Ok(String::from_utf8_lossy(&maps).lines().filter_map(Self::parse).collect())
     }
 
+    /// The first of these addresses whose memory is locked. The deterministic engine shows no locks.
+    pub(crate) fn first_locked(pid: i32, addresses: &Range<u64>) -> Option<u64> {
+        let details = fs::read(format!("/proc/{pid}/smaps")).ok()?;
+        let mut start = None;
+        for line in String::from_utf8_lossy(&details).lines() {
+            if let Some(mapping) = Self::parse(line) {
+                start = mapping.offsets_at(addresses).map(|_| mapping.addresses.start.max(addresses.start));
+            } else if start.is_some() && line.starts_with("VmFlags:") && line.contains(" lo ") {
+                return start;
+            }
+        }
+        None
+    }
+
     /// The offsets in its file that are mapped at these addresses. `None` if it has none of them.
     pub(crate) fn offsets_at(&self, addresses: &Range<u64>) -> Option<Range<u64>> {
         let from = addresses.start.max(self.addresses.start);

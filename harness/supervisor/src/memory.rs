@@ -46,6 +46,11 @@ impl Buffers {
         self.len() == 0
     }
 
+    /// The address of the first byte.
+    pub(crate) fn start(&self) -> Option<u64> {
+        self.0.iter().find(|buffer| buffer.len > 0).map(|buffer| buffer.base as u64)
+    }
+
     /// Returns the buffers that remain after skipping `skipped` bytes.
     #[must_use]
     pub fn after(&self, mut skipped: usize) -> Self {

@@ -20,7 +20,7 @@ pub enum TransientError {
         /// The number of such calls that succeed first.
         skip: u64,
     },
-    /// One write is short, and then writes and allocations fail with `ENOSPC` for this duration.
+    /// One write that needs space is short, and then all calls that need space fail with `ENOSPC` for this duration.
     BriefFull(Duration),
     /// Every second write is short for this duration.
     ShortWrites(Duration),
@@ -68,7 +68,10 @@ impl TransientProgress {
     }
 
     /// Counts a write that has not failed, and returns true if it should be short.
-    pub(crate) fn shortens(&mut self, error: TransientError) -> bool {
+    pub(crate) fn shortens(&mut self, error: TransientError, access: Access) -> bool {
+        if matches!(error, TransientError::BriefFull(_)) && !access.needs_space() {
+            return false;
+        }
         let first_write = *self.first_write.get_or_insert_with(Instant::now);
         match error {
             TransientError::BriefFull(_) => self.count() == 0,
@@ -83,6 +86,11 @@ impl TransientProgress {
     /// Records that a call has failed or was short.
     pub(crate) fn note_error(&mut self) {
         self.last_error = Some(Instant::now());
+        self.syncs_since_error = 0;
+    }
+
+    /// Discounts the syncs so far as evidence of a recovery.
+    pub(crate) fn forget_syncs(&mut self) {
         self.syncs_since_error = 0;
     }
 

@@ -10,7 +10,7 @@
 use std::ffi::CString;
 use std::fs::File;
 use std::io;
-use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
+use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
@@ -28,6 +28,7 @@ pub(crate) struct Stat {
     /// Such as `S_IFREG`.
     pub file_type: u32,
     pub length: u64,
+    pub allocated_bytes: u64,
 }
 
 /// The kernel ignores the upper half of a descriptor or a process ID, but a seccomp filter sees it.
@@ -66,6 +67,7 @@ pub(crate) fn stat(path: &Path) -> io::Result<Stat> {
         inode: stat.st_ino,
         file_type: stat.st_mode & libc::S_IFMT,
         length: stat.st_size.cast_unsigned(),
+        allocated_bytes: stat.st_blocks.cast_unsigned() * 512,
     })
 }
 
@@ -87,6 +89,20 @@ pub(crate) fn copy_descriptor(process: i32, descriptor: RawFd) -> io::Result<Own
         let copy = libc::syscall(libc::SYS_pidfd_getfd, marked(handle.as_raw_fd()), descriptor, 0);
         Ok(OwnedFd::from_raw_fd(Errno::result(copy)? as RawFd))
     }
+}
+
+/// The signal that an open file description sends when I/O becomes possible, or 0 for the default.
+pub(crate) fn io_signal(descriptor: BorrowedFd<'_>) -> io::Result<i32> {
+    const F_GETSIG: i32 = 11;
+    // SAFETY: this command takes no argument.
+    Ok(Errno::result(unsafe { libc::fcntl(descriptor.as_raw_fd(), F_GETSIG) })?)
+}
+
+/// Sets the [`io_signal`].
+pub(crate) fn set_io_signal(descriptor: BorrowedFd<'_>, signal: i32) -> io::Result<()> {
+    const F_SETSIG: i32 = 10;
+    // SAFETY: this command takes an integer.
+    Ok(Errno::result(unsafe { libc::fcntl(descriptor.as_raw_fd(), F_SETSIG, signal) }).map(drop)?)
 }
 
 /// Reads a structure from a non-blocking socket. Fails with `ENOENT` if none is there.

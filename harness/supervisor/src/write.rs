@@ -25,8 +25,29 @@ pub(crate) struct Write {
     pub length: Length,
     /// The flags of `pwritev2`.
     pub flags: i32,
-    /// The address of the buffer or the vectors. `None` for an asynchronous write, or a copy from another descriptor.
-    pub source: Option<u64>,
+    pub source: Source,
+}
+
+/// Where the bytes of a write come from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Source {
+    /// The address of the buffer or the vectors.
+    Memory(u64),
+    /// The same for an asynchronous write.
+    Request(u64),
+    Copy {
+        call: CopyCall,
+        descriptor: i32,
+        /// The address of the offset in that file. Null for its position.
+        offset_address: u64,
+    },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CopyCall {
+    Sendfile,
+    Splice,
+    FileRange { flags: u32 },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

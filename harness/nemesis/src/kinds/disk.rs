@@ -41,7 +41,7 @@ pub enum DiskFault {
         /// Milliseconds added to each write.
         delay_ms: u64,
     },
-    /// Writes fail with `ENOSPC`. A node whose write has failed is restarted when the fault ends.
+    /// Writes that need space fail with `ENOSPC`. A node whose write has failed is restarted when the fault ends.
     Full,
     /// Writes fail with `EIO`. A node whose write failed is restarted when the fault is healed.
     WriteError,

@@ -15,8 +15,8 @@ use crate::format;
 
 const MAX_FAULTS: usize = 3;
 
-const DIRECTORY_HINT: &str = "Syncing a file does not sync its name. If the system relies on its file system for that, set \
-    `directories = false` under [power_loss] in the target file.";
+const DIRECTORY_HINT: &str = "Only a sync of the directory makes a rename or a removal durable. If the system relies on its file \
+    system for that, set `directories = false` under [power_loss] in the target file.";
 
 impl<'a> Explanation<'a> {
     /// The faults that began before the finding was evident, and had an effect. A skipped fault has no duration.

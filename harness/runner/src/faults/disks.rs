@@ -133,7 +133,7 @@ async fn end_transient(
         other => return other.err().unwrap_or_default(),
     };
     let Some(SinceError { elapsed_ms, syncs }) = effect.since_error else {
-        return Outcome::observed(false, evidence::syscalls(node, &effect, None));
+        return Outcome::observed(effect.is_effective(), evidence::syscalls(node, &effect, None));
     };
     let has_recovered = world.placement.pid(node).is_some()
         && syncs >= SYNCS_AFTER_RECOVERY

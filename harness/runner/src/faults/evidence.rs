@@ -9,7 +9,8 @@ use ordalia_supervisor::{EntryChange, PowerLossReport, SinceError, SyscallFaultE
 /// error, and is `None` for other faults.
 pub(super) fn syscalls(node: NodeId, effect: &SyscallFaultEffect, restarted: Option<bool>) -> EvidenceItem {
     // Ignore `point`, because crash points are recorded as separate evidence items.
-    let SyscallFaultEffect { calls, read_ms, ahead_ms, since_error, point: _ } = *effect;
+    let SyscallFaultEffect { calls, read_ms, ahead_ms, since_error, point: _, preallocated_writes: _ } =
+        *effect;
     let since_error =
         since_error.map(|SinceError { elapsed_ms, syncs }| ActivitySinceError { elapsed_ms, syncs });
     EvidenceItem::Syscalls { node, calls, read_ms, ahead_ms, since_error, restarted }

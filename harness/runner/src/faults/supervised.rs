@@ -133,11 +133,11 @@ pub(super) async fn hit(world: &World<'_>, fault: u64, nodes: &[NodeId]) -> Vec<
     nodes.iter().zip(responses).filter(|(_, response)| is_hit(response)).map(|(node, _)| *node).collect()
 }
 
-/// Ends a system call fault. It took effect on a node if it affected at least one call.
+/// Ends a system call fault. It took effect on a node if at least one call was exposed to it.
 pub(super) async fn end(world: &World<'_>, fault: u64, nodes: &[NodeId]) -> Vec<Outcome> {
     let end = async |node: NodeId| match send_request(world, node, MachineRequest::End(fault)).await {
         Ok(MachineResponse::Effect(effect)) => {
-            Outcome::observed(effect.calls > 0, evidence::syscalls(node, &effect, None))
+            Outcome::observed(effect.is_effective(), evidence::syscalls(node, &effect, None))
         }
         other => other.err().unwrap_or_default(),
     };

@@ -11,7 +11,7 @@ use super::attributes;
 use super::disk::{Disk, LostBlockFilter};
 use super::image::{Image, MAX_COPIED_BYTES};
 use super::synced_parts::SyncedParts;
-use super::unwritten::{Descriptor, UnwrittenParts};
+use super::unwritten::UnwrittenParts;
 use crate::caller::Extent;
 use crate::data::path_of;
 use crate::untraced;
@@ -44,6 +44,8 @@ pub(super) struct Write {
     pub length_before: u64,
     /// The bytes that it has replaced. There are none beyond `length_before`.
     pub replaced: Vec<u8>,
+    /// The shortest length to which the file was truncated afterwards.
+    cut_at: u64,
 }
 
 impl Write {
@@ -51,7 +53,7 @@ impl Write {
     pub(super) fn part(&self, offsets: Range<u64>) -> Self {
         let index = |offset: u64| ((offset - self.offsets.start) as usize).min(self.replaced.len());
         let replaced = self.replaced[index(offsets.start)..index(offsets.end)].to_vec();
-        Self { number: self.number, offsets, length_before: self.length_before, replaced }
+        Self { offsets, replaced, ..*self }
     }
 }
 
@@ -89,10 +91,11 @@ pub(super) struct UnsyncedFile {
     image: Option<Image>,
     /// Whether it was truncated since its last full sync in a way that cannot be undone.
     pub has_kept_truncation: bool,
-    /// If its last sync has failed: the number of writes that the log had then.
-    failed_writes: Option<usize>,
-    /// The descriptor through which the last failure was reported.
-    failed_descriptor: Option<Descriptor>,
+    pub has_last_sync_failed: bool,
+    /// The number of writes that the log had when a sync last failed.
+    failed_writes: usize,
+    /// Whether the data of a failed sync is treated like other unsynced data, because stores may have replaced it.
+    pub has_kept_failure: bool,
     /// What earlier syncs have failed to write.
     unwritten: UnwrittenParts,
     /// Whether it was in the data directory at one of the calls in this log.
@@ -110,8 +113,9 @@ impl UnsyncedFile {
             synced: SyncedParts::default(),
             image: None,
             has_kept_truncation: false,
-            failed_writes: None,
-            failed_descriptor: None,
+            has_last_sync_failed: false,
+            failed_writes: 0,
+            has_kept_failure: false,
             unwritten: UnwrittenParts::default(),
             is_data,
         }
@@ -122,7 +126,7 @@ impl UnsyncedFile {
     }
 
     /// Unlike a `stat`, a seek is not intercepted in the deterministic engine.
-    fn length(&self) -> io::Result<u64> {
+    pub(super) fn length(&self) -> io::Result<u64> {
         (&self.file).seek(SeekFrom::End(0))
     }
 
@@ -199,44 +203,32 @@ impl UnsyncedFile {
         before_writes.chain(before_resizes).min().unwrap_or(u64::MAX).max(self.synced.length)
     }
 
-    pub(super) fn has_last_sync_failed(&self) -> bool {
-        self.failed_writes.is_some()
-    }
-
     /// Whether a failed sync may have left data only in the page cache.
     pub(super) fn has_failed_sync(&self) -> bool {
-        self.has_last_sync_failed() || !self.unwritten.parts().is_empty()
+        self.has_last_sync_failed || !self.unwritten.parts().is_empty()
     }
 
-    pub(super) fn note_failed_sync(&mut self, descriptor: Option<Descriptor>) {
-        self.failed_writes = Some(self.writes.len());
-        self.failed_descriptor = descriptor;
+    /// Excludes the writes so far from all later syncs.
+    pub(super) fn note_failed_sync(&mut self) -> io::Result<()> {
+        self.has_last_sync_failed = true;
+        if self.is_mapped() {
+            self.has_kept_failure = true;
+            return Ok(());
+        }
+        let length = self.length()?;
+        for write in &self.writes[self.failed_writes..] {
+            let offsets = write.offsets.start..write.offsets.end.min(write.cut_at).min(length);
+            for gap in self.synced.gaps(write.number, offsets) {
+                self.unwritten.add(write.part(gap));
+            }
+        }
+        self.failed_writes = self.writes.len();
+        Ok(())
     }
 
-    /// Excludes the writes of a failed sync from the successful sync through `descriptor` that is about to follow.
-    pub(super) fn skip_failed_writes(&mut self, descriptor: Option<Descriptor>) {
-        // Linux would report the failure once through each other descriptor, so a success there must be true.
-        let was_informed = descriptor.is_some() && descriptor == self.failed_descriptor;
-        // Otherwise the log does not show what was written again.
-        let is_complete = !self.is_mapped() && self.synced.is_empty();
-        if !was_informed || !is_complete {
-            return self.forget_failures();
-        }
-        let Some(count) = self.failed_writes.take() else { return };
-        let (failed, later) = self.writes.split_at(count);
-        self.unwritten.add(failed);
-        for write in later {
-            self.unwritten.remove(&write.offsets);
-        }
-        for resize in self.resizes.iter().filter(|resize| !resize.tail.is_empty()) {
-            self.unwritten.remove(&(resize.length_before - resize.tail.len() as u64..u64::MAX));
-        }
-    }
-
-    /// Treats the writes of failed syncs like other writes. A failed writeback may have reached the disk.
-    pub(super) fn forget_failures(&mut self) {
-        self.failed_writes = None;
-        self.unwritten = UnwrittenParts::default();
+    /// These offsets change in a way that the log does not show, which replaces what a sync has failed to write there.
+    pub(super) fn forget_failures(&mut self, offsets: &Range<u64>) {
+        self.unwritten.remove(offsets);
     }
 
     /// Whether the kernel syncs each write to this file.
@@ -252,24 +244,27 @@ impl UnsyncedFile {
         if offsets.is_empty() {
             return Ok(());
         }
+        let mut replaced = self.read(start..offsets.end.min(length_before))?;
+        self.unwritten.uncache(start, &mut replaced);
         self.unwritten.remove(&offsets);
-        let replaced = self.read(start..offsets.end.min(length_before))?;
         self.write_bytes += size_of::<Write>() + replaced.len();
-        self.writes.push(Write { number, offsets, length_before, replaced });
+        self.writes.push(Write { number, offsets, length_before, replaced, cut_at: u64::MAX });
         Ok(())
     }
 
     /// Keeps what a new length is about to cut off.
     pub(super) fn resize(&mut self, length: u64) -> io::Result<()> {
         let length_before = self.length()?;
+        self.note_length(length_before);
         if length == length_before {
             return Ok(());
         }
-        self.unwritten.remove(&(length.min(length_before)..u64::MAX));
+        if length < length_before {
+            self.writes.iter_mut().for_each(|write| write.cut_at = write.cut_at.min(length));
+        }
         // The order of stores through a mapping is not known, and a part that was synced alone must not be cut off again.
         if self.is_mapped() || !self.synced.is_empty() || self.syncs_writes() {
             self.has_kept_truncation |= length < length_before && !self.syncs_writes();
-            self.note_length(length_before);
             return Ok(());
         }
         let tail = self.read(length..length_before)?;
@@ -288,13 +283,13 @@ impl UnsyncedFile {
         self.resize_bytes = 0;
     }
 
-    /// Takes the image if there is none. Otherwise it loses what the file has lost by a truncation.
+    /// Takes the image if there is none.
     pub(super) fn map(&mut self) -> io::Result<()> {
         let length = self.length()?;
         self.note_length(length);
         self.keep_resizes();
         if self.image.is_none() {
-            self.unwritten = UnwrittenParts::default();
+            self.has_kept_failure = !std::mem::take(&mut self.unwritten).parts().is_empty();
             self.image.insert(Image::default()).update(&self.file, &(0..length))?;
         }
         Ok(())
@@ -305,12 +300,13 @@ impl UnsyncedFile {
         let length = self.length()?;
         self.note_length(length);
         self.keep_resizes();
-        self.failed_writes = None;
+        self.has_last_sync_failed = false;
         let start = offsets.start - offsets.start % MAX_PAGE_BYTES;
         let end = offsets.end.min(length).next_multiple_of(MAX_PAGE_BYTES).min(length);
         if start == 0 && end == length {
             self.has_kept_truncation = false;
             self.writes.clear();
+            self.failed_writes = 0;
             self.write_bytes = 0;
             self.synced = SyncedParts::default();
         } else if let Some(last) = self.writes.last() {
@@ -323,7 +319,7 @@ impl UnsyncedFile {
     }
 
     /// Forgets what is beyond the present length, because a truncation of a mapped or partly synced file stays.
-    fn note_length(&mut self, length: u64) {
+    pub(super) fn note_length(&mut self, length: u64) {
         self.synced.length = self.synced.length.min(length);
         self.unwritten.remove(&(length..u64::MAX));
         if let Some(image) = &mut self.image {
@@ -386,6 +382,8 @@ impl UnsyncedFile {
             (UndoScope::Growth, _) => lost += disk.cut(self.length_without_growth())?,
             (UndoScope::Unwritten, _) => {}
         }
+        // No later sync has written these bytes, whichever blocks it has covered.
+        let disk = Disk { file: disk.file, synced: &SyncedParts::default() };
         for part in self.unwritten.parts().iter().rev() {
             lost += disk.undo_blocks(part, &|_| true)?;
         }

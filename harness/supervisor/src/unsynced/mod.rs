@@ -33,23 +33,22 @@ mod writer;
 use std::collections::{BTreeMap, HashMap};
 use std::fs;
 use std::io;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use file::{Resizes, UnsyncedFile};
 use names::Names;
 use nix::libc;
-use pinned::PinnedInode;
+pub(crate) use pinned::PinnedInode;
 pub use power_loss::{DataLossMode, EntryChange, PowerLossReport};
 use unfollowed::UnfollowedFiles;
-pub(crate) use unwritten::Descriptor;
 use writer::Writer;
 
 use crate::caller::{Caller, Extent};
 use crate::data::{Inode, path_of};
 use crate::file_events::FileObserver;
-use crate::{DataDirectory, FileChange, untraced};
+use crate::{DataDirectory, FileChange, Mapping, untraced};
 
 /// The most memory for the log of one node. Beyond it, the oldest data counts as written back.
 const MAX_BYTES: usize = 256 << 20;
@@ -67,11 +66,12 @@ const WHOLE_FILE: Range<u64> = 0..u64::MAX;
 #[derive(Debug)]
 pub(crate) struct CallTarget {
     /// A path at which it can be opened while the call waits.
-    link: PathBuf,
+    pub link: PathBuf,
     pub inode: Inode,
     /// False for a directory.
     pub is_file: bool,
-    length: u64,
+    pub length: u64,
+    pub allocated_bytes: u64,
     /// Whether it is in the data directory. Otherwise it could be moved there.
     pub is_data: bool,
 }
@@ -81,6 +81,8 @@ pub(crate) struct CallTarget {
 struct PendingSync {
     inode: Inode,
     offsets: Range<u64>,
+    /// The lengths of the file afterwards that show that the call has failed.
+    failed_lengths: RangeInclusive<u64>,
 }
 
 #[derive(Debug)]
@@ -154,7 +156,8 @@ impl UnsyncedChanges {
         let is_known = self.files.get(&inode).is_some_and(|file| file.is_data);
         let is_data = is_known || self.data.holds(&fs::read_link(&link)?);
         let is_followed = is_data || self.device == Some(inode.device);
-        Ok(is_followed.then_some(CallTarget { link, inode, is_file, length: stat.length, is_data }))
+        let untraced::Stat { length, allocated_bytes, .. } = stat;
+        Ok(is_followed.then_some(CallTarget { link, inode, is_file, length, allocated_bytes, is_data }))
     }
 
     /// Whether a mapping belongs to the data. On some file systems a mapping shows another device than its file, so only the
@@ -164,11 +167,25 @@ impl UnsyncedChanges {
             || self.unfollowed.is_mapped(number)
     }
 
+    /// Whether the inode with this number has been mapped through a descriptor that is open for writing.
+    pub(crate) fn may_be_mapped_for_writing(&self, number: u64) -> bool {
+        self.files.iter().any(|(inode, file)| inode.number == number && file.is_mapped())
+            || self.mapped_for_reading.keys().any(|inode| inode.number == number)
+            || self.unfollowed.is_mapped(number)
+    }
+
     /// A thread makes another call, so its last one has returned.
     pub(crate) fn note_return(&mut self, caller: Caller) {
-        if let Some(PendingSync { inode, offsets }) = self.syncing.remove(&caller) {
-            self.sync_file(inode, &offsets);
-        }
+        let Some(PendingSync { inode, offsets, failed_lengths }) = self.syncing.remove(&caller) else {
+            return;
+        };
+        self.change(inode, |file| {
+            if failed_lengths.contains(&file.length()?) {
+                return Ok(());
+            }
+            file.forget_failures(&offsets);
+            file.sync(&offsets)
+        });
     }
 
     /// A write is about to be carried out.
@@ -194,24 +211,29 @@ impl UnsyncedChanges {
                 // Other writes can come first, and move this one towards the end.
                 offset => offset.unwrap_or(target.length)..u64::MAX,
             };
-            self.begin_syncing(caller, PendingSync { inode, offsets });
+            self.sync_name(target);
+            self.begin_syncing(caller, PendingSync { inode, failed_lengths: 0..=offsets.start, offsets });
         } else {
             self.change(inode, |file| file.note(number, length, extent));
         }
     }
 
     /// A part of a file is about to become zeros, as in a hole.
-    pub(crate) fn zero(&mut self, caller: Caller, target: &CallTarget, offset: u64, length: u64) {
-        if self.files.get(&target.inode).is_some_and(UnsyncedFile::is_mapped) {
-            self.erase(caller, target);
+    pub(crate) fn zero(&mut self, caller: Caller, target: &CallTarget, offsets: &Range<u64>) {
+        let inode = target.inode;
+        if self.files.get(&inode).is_some_and(UnsyncedFile::is_mapped) {
+            let failed_lengths = 0..=offsets.start;
+            self.begin_syncing(caller, PendingSync { inode, offsets: offsets.clone(), failed_lengths });
         } else {
-            self.write(caller, target, Extent { offset: Some(offset), length, is_durable: false });
+            let length = offsets.end - offsets.start;
+            self.write(caller, target, Extent { offset: Some(offsets.start), length, is_durable: false });
         }
     }
 
-    /// A part of a file is about to be erased or moved without a write. That is never undone, and neither is what came before.
-    pub(crate) fn erase(&mut self, caller: Caller, target: &CallTarget) {
-        self.begin_syncing(caller, PendingSync { inode: target.inode, offsets: WHOLE_FILE });
+    /// A part of a file is about to be cut out or inserted. That is never undone, and neither is what came before.
+    pub(crate) fn shift(&mut self, caller: Caller, target: &CallTarget) {
+        let failed_lengths = target.length..=target.length;
+        self.begin_syncing(caller, PendingSync { inode: target.inode, offsets: WHOLE_FILE, failed_lengths });
     }
 
     /// A file is about to get a new length.
@@ -231,9 +253,9 @@ impl UnsyncedChanges {
 
     /// A file may be about to grow. A truncation can be seen only until then, because it has many ways.
     pub(crate) fn note_lengths(&mut self) {
-        let mapped = self.files.iter().filter(|(_, file)| file.is_mapped());
-        for inode in Vec::from_iter(mapped.map(|(inode, _)| *inode)) {
-            self.change(inode, UnsyncedFile::map);
+        let concerned = self.files.iter().filter(|(_, file)| file.is_mapped() || file.has_failed_sync());
+        for inode in Vec::from_iter(concerned.map(|(inode, _)| *inode)) {
+            self.change(inode, |file| file.length().map(|length| file.note_length(length)));
         }
     }
 
@@ -246,9 +268,7 @@ impl UnsyncedChanges {
 
     /// A file that is open for writing is about to be mapped only for reading.
     pub(crate) fn map_for_reading(&mut self, target: &CallTarget) {
-        let exists =
-            |pinned: &PinnedInode| pinned.handle.metadata().is_ok_and(|metadata| metadata.nlink() > 0);
-        self.mapped_for_reading.retain(|_, pinned| exists(pinned));
+        self.mapped_for_reading.retain(|_, pinned| pinned.has_name());
         if let Ok(pinned) = PinnedInode::new(&target.link) {
             self.mapped_for_reading.insert(pinned.inode, pinned);
         }
@@ -274,6 +294,8 @@ impl UnsyncedChanges {
     pub(crate) fn sync(&mut self, target: &CallTarget) {
         let inode = target.inode;
         if target.is_file {
+            // A synchronous write that has returned may have replaced what a sync has failed to write.
+            self.note_returns_from(inode);
             self.unfollowed.sync(inode);
             self.sync_file(inode, &WHOLE_FILE);
         } else if let Some(names) = &mut self.names {
@@ -283,13 +305,36 @@ impl UnsyncedChanges {
                 names.sync_outside(&self.data, &target.link, inode);
             }
         }
+        self.sync_name(target);
+    }
+
+    fn sync_name(&mut self, target: &CallTarget) {
+        if let Some(names) = &mut self.names {
+            names.sync_own_name(&self.data, &target.link, target.inode);
+        }
     }
 
     /// A part of a mapped file is about to be synced.
-    pub(crate) fn sync_part(&mut self, number: u64, offsets: &Range<u64>) {
-        for inode in Vec::from_iter(self.files.keys().copied().filter(|inode| inode.number == number)) {
-            self.sync_file(inode, offsets);
+    pub(crate) fn sync_mapping(&mut self, mapping: &Mapping, offsets: &Range<u64>) {
+        for inode in Vec::from_iter(self.files.keys().copied().filter(|inode| inode.number == mapping.inode))
+        {
+            self.change(inode, |file| {
+                // The description behind a mapping is not known, so this call cannot report an earlier error.
+                file.forget_failures(offsets);
+                file.sync(offsets)
+            });
         }
+        if let Some(names) = &mut self.names
+            && let Ok(pinned) = PinnedInode::new(Path::new(&mapping.path))
+        {
+            names.sync_own_name(&self.data, &path_of(&pinned.handle), pinned.inode);
+        }
+    }
+
+    /// The numbers of the data files that may have unsynced contents.
+    pub(crate) fn dirty_data(&self) -> Vec<u64> {
+        let dirty = self.files.iter().filter(|(_, file)| file.is_data && file.has_dirty_pages());
+        dirty.map(|(inode, _)| inode.number).collect()
     }
 
     /// Whether one of the inodes with these numbers may have unsynced contents.
@@ -302,42 +347,21 @@ impl UnsyncedChanges {
         self.files.get(&inode).is_some_and(UnsyncedFile::has_growth_and_overwrite)
     }
 
-    /// A sync of the inodes with these numbers fails. There is no descriptor for `msync`.
-    pub(crate) fn note_failed_sync(&mut self, numbers: &[u64], descriptor: Option<Descriptor>) {
-        for (_, file) in self.files.iter_mut().filter(|(inode, _)| numbers.contains(&inode.number)) {
-            file.note_failed_sync(descriptor);
+    /// A sync of the inodes with these numbers fails. Returns the numbers of those whose data no later sync will write.
+    pub(crate) fn note_failed_sync(&mut self, numbers: &[u64]) -> Vec<u64> {
+        let mut failed =
+            Vec::from_iter(self.files.keys().copied().filter(|inode| numbers.contains(&inode.number)));
+        for inode in &failed {
+            self.note_returns_from(*inode);
+            self.change(*inode, UnsyncedFile::note_failed_sync);
         }
+        failed.retain(|inode| self.files.get(inode).is_some_and(|file| !file.is_mapped()));
+        failed.iter().map(|inode| inode.number).collect()
     }
 
     /// Whether a failed sync may have left data only in the page cache.
     pub(crate) fn has_failed_syncs(&self) -> bool {
         self.files.values().any(UnsyncedFile::has_failed_sync)
-    }
-
-    /// A file is about to be synced through a descriptor. That does not save what an earlier sync has failed to write.
-    pub(crate) fn skip_failed_writes(
-        &mut self,
-        inode: Inode,
-        descriptor: impl FnOnce() -> Option<Descriptor>,
-    ) {
-        if !self.files.get(&inode).is_some_and(UnsyncedFile::has_failed_sync) {
-            return;
-        }
-        if self.note_returns_from(inode) {
-            return self.forget_failures(inode);
-        }
-        self.change(inode, |file| {
-            file.skip_failed_writes(descriptor());
-            Ok(())
-        });
-    }
-
-    /// A file changes in a way that its log does not show, which may replace what a sync has failed to write.
-    fn forget_failures(&mut self, inode: Inode) {
-        self.change(inode, |file| {
-            file.forget_failures();
-            Ok(())
-        });
     }
 
     /// A call is about to be carried out that may make anything durable.
@@ -355,6 +379,18 @@ impl UnsyncedChanges {
         self.sync_all_except(&Vec::from_iter(writers.into_keys()));
     }
 
+    /// Takes the present contents of all files as durable, even those that a sync has failed to write.
+    pub(crate) fn declare_durable(&mut self) {
+        for inode in Vec::from_iter(self.files.keys().copied()) {
+            self.change(inode, |file| {
+                file.forget_failures(&WHOLE_FILE);
+                Ok(())
+            });
+        }
+        self.sync_all();
+    }
+
+    /// All files are about to be synced.
     pub(crate) fn sync_all(&mut self) {
         self.sync_all_except(&[]);
     }
@@ -362,7 +398,6 @@ impl UnsyncedChanges {
     fn sync_all_except(&mut self, unsynced: &[Inode]) {
         for inode in Vec::from_iter(self.files.keys().copied()) {
             if !unsynced.contains(&inode) {
-                self.forget_failures(inode);
                 self.sync_file(inode, &WHOLE_FILE);
             }
         }
@@ -387,7 +422,6 @@ impl UnsyncedChanges {
     }
 
     fn begin_syncing(&mut self, caller: Caller, syncing: PendingSync) {
-        self.forget_failures(syncing.inode);
         // Threads that share a descriptor can overtake each other, so the earlier calls may end up further back too.
         for earlier in self.syncing.values_mut().filter(|earlier| earlier.inode == syncing.inode) {
             earlier.offsets.end = u64::MAX;

@@ -2,10 +2,15 @@
 //!
 //! Each sync of a directory lists it. The durable tree consists of the listings that can be reached from the top. A file that
 //! has a place in that tree goes back there, and one that has none is removed. A file that was replaced or removed comes back.
+//!
+//! # A sync of a file also saves a new name
+//! ext4, XFS and btrfs all make the name of a new file or directory durable when that is synced, together with the new directories
+//! above it. The same holds for a rename to a free name. It does not hold for a rename over another file: ext4 keeps the old one
+//! after an `fdatasync` of an overwrite, and without a journal after any sync. See `ext4_sync_parent` in `fs/ext4/fsync.c`.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ffi::{OsStr, OsString};
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::os::unix::fs::{DirEntryExt, MetadataExt, chown};
 use std::path::{Path, PathBuf};
@@ -24,10 +29,15 @@ const WAITING_ROOM: &str = ".ordalia-renames";
 /// A directory that changes during so many attempts to list it is given up.
 const MAX_ATTEMPTS: usize = 8;
 
+/// After so many single names, a directory counts as written back. That releases the files that were removed meanwhile.
+const MAX_ADDED_NAMES: usize = 256;
+
 #[derive(Debug)]
 struct Listing {
     directory: PinnedInode,
     entries: BTreeMap<OsString, PinnedInode>,
+    /// The number of entries that were added since the directory was listed.
+    added: usize,
 }
 
 /// The directory changes that a power loss has undone.
@@ -63,7 +73,7 @@ impl Listing {
             let first = list(directory)?;
             match hold_all(directory, &first, former) {
                 Ok(entries) if list(directory)? == first => {
-                    return Ok(Self { directory: PinnedInode::new(directory)?, entries });
+                    return Ok(Self { directory: PinnedInode::new(directory)?, entries, added: 0 });
                 }
                 Ok(_) => {}
                 Err(error) => outcome = Err(error),
@@ -108,7 +118,10 @@ impl Names {
         let mut directories = Vec::from_iter(PinnedInode::new(data.path()));
         names.doubt = directories.is_empty().then(|| "it cannot be opened".to_owned());
         while let Some(PinnedInode { inode, handle }) = directories.pop() {
-            names.sync(&path_of(&handle), inode);
+            match Listing::new(&path_of(&handle), None) {
+                Ok(listing) => drop(names.listings.insert(inode, listing)),
+                Err(error) => names.doubt = Some(error.to_string()),
+            }
             let entries = names.listings.get(&inode).into_iter().flat_map(|listing| listing.entries.values());
             let inner =
                 entries.filter(|pinned| pinned.handle.metadata().is_ok_and(|metadata| metadata.is_dir()));
@@ -136,6 +149,89 @@ impl Names {
         }
     }
 
+    /// The file or the directory at a link is about to be synced.
+    pub(super) fn sync_own_name(&mut self, data: &DataDirectory, link: &Path, inode: Inode) {
+        if fs::read_link(link).and_then(|path| self.add_name(data, &path, inode, false)).is_err()
+            && let Ok(pinned) = PinnedInode::new(link)
+        {
+            self.keep(pinned);
+        }
+    }
+
+    /// Lets an inode keep whichever name it has at a power loss.
+    fn keep(&mut self, pinned: PinnedInode) {
+        if pinned.has_name() && self.moved.iter().all(|moved| moved.inode != pinned.inode) {
+            self.moved.retain(PinnedInode::has_name);
+            self.moved.push(pinned);
+        }
+    }
+
+    /// Makes a path durable as the name of an inode. Unless `is_forced`, a rename over another file stays unsynced. Fails if the
+    /// inode is not at that path.
+    fn add_name(
+        &mut self,
+        data: &DataDirectory,
+        path: &Path,
+        inode: Inode,
+        is_forced: bool,
+    ) -> io::Result<()> {
+        let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else { return Ok(()) };
+        if data.path().starts_with(parent) && parent != data.path() {
+            return Ok(());
+        }
+        let metadata = parent.metadata()?;
+        let directory = Inode::new(&metadata);
+        let former = self.listings.get(&directory).and_then(|listing| listing.entries.get(name)).cloned();
+        // An old directory that is moved into the data keeps all of its names anyway.
+        let is_followed = data.holds(parent) || metadata.created().is_ok_and(|created| created >= self.since);
+        if former.as_ref().is_some_and(|former| former.inode == inode) || !is_followed {
+            return Ok(());
+        }
+        let is_known = self.is_listed(inode);
+        if is_known && !is_forced && former.as_ref().is_some_and(|former| !former.has_name()) {
+            return Ok(());
+        }
+        let pinned = PinnedInode::from_entry(path)?;
+        if pinned.inode != inode {
+            return Err(io::ErrorKind::NotFound.into());
+        }
+        if is_known {
+            self.remove_old_names(&HashSet::from([inode]));
+        }
+        match self.listings.get_mut(&directory).filter(|listing| listing.added < MAX_ADDED_NAMES) {
+            Some(listing) => {
+                listing.entries.insert(name.to_owned(), pinned);
+                listing.added += 1;
+            }
+            None => self.list_again(&path_of(&PinnedInode::new(parent)?.handle), directory)?,
+        }
+        // What had this name before has made room, so its own rename is durable too.
+        if let Some(former) = former.filter(PinnedInode::has_name)
+            && former.last_path().and_then(|path| self.add_name(data, &path, former.inode, true)).is_err()
+        {
+            self.keep(former);
+        }
+        if self.is_listed(directory) { Ok(()) } else { self.add_name(data, parent, directory, true) }
+    }
+
+    fn is_listed(&self, inode: Inode) -> bool {
+        self.listings
+            .values()
+            .flat_map(|listing| listing.entries.values())
+            .any(|pinned| pinned.inode == inode)
+    }
+
+    /// Removes the entries from which these inodes have been moved.
+    fn remove_old_names(&mut self, inodes: &HashSet<Inode>) {
+        for Listing { directory, entries, .. } in self.listings.values_mut() {
+            entries.retain(|name, pinned| {
+                let present = || path_of(&directory.handle).join(name).symlink_metadata();
+                !inodes.contains(&pinned.inode)
+                    || present().is_ok_and(|found| Inode::new(&found) == pinned.inode)
+            });
+        }
+    }
+
     fn list_again(&mut self, directory: &Path, inode: Inode) -> io::Result<()> {
         // A node's descriptor belongs to its mount namespace, and nothing could be renamed from ours into that directory.
         let own = fs::read_link(directory)
@@ -145,11 +241,19 @@ impl Names {
         let directory = own.as_ref().map_or(directory.to_owned(), |own| path_of(&own.handle));
         let listing = Listing::new(&directory, self.listings.get(&inode))?;
         let staying: HashSet<Inode> = listing.entries.values().map(|pinned| pinned.inode).collect();
-        let Some(former) = self.listings.insert(inode, listing) else { return Ok(()) };
+        let former = self.listings.remove(&inode);
+        let mut arrived = staying.clone();
+        for pinned in former.iter().flat_map(|former| former.entries.values()) {
+            arrived.remove(&pinned.inode);
+        }
+        if !arrived.is_empty() {
+            self.remove_old_names(&arrived);
+        }
+        self.listings.insert(inode, listing);
+        let Some(former) = former else { return Ok(()) };
         self.moved.extend(former.entries.into_values().filter(|pinned| !staying.contains(&pinned.inode)));
-        let exists = |handle: &File| handle.metadata().is_ok_and(|metadata| metadata.nlink() > 0);
-        self.moved.retain(|pinned| exists(&pinned.handle));
-        self.listings.retain(|_, listing| exists(&listing.directory.handle));
+        self.moved.retain(PinnedInode::has_name);
+        self.listings.retain(|_, listing| listing.directory.has_name());
         Ok(())
     }
 

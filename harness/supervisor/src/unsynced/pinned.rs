@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::fs::File;
 use std::io;
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::{OpenOptionsExt, symlink};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -15,14 +15,14 @@ use crate::data::{Inode, copy, path_of};
 
 /// An inode that is held open, so that its number is not reused and its contents outlive its names.
 #[derive(Clone, Debug)]
-pub(super) struct PinnedInode {
+pub(crate) struct PinnedInode {
     pub inode: Inode,
     pub handle: Arc<File>,
 }
 
 impl PinnedInode {
     /// Holds what a path leads to.
-    pub(super) fn new(path: &Path) -> io::Result<Self> {
+    pub(crate) fn new(path: &Path) -> io::Result<Self> {
         Self::open(path, 0)
     }
 
@@ -34,6 +34,11 @@ impl PinnedInode {
     fn open(path: &Path, flags: i32) -> io::Result<Self> {
         let handle = File::options().read(true).custom_flags(libc::O_PATH | flags).open(path)?;
         Ok(Self { inode: Inode::new(&handle.metadata()?), handle: Arc::new(handle) })
+    }
+
+    /// False if it was removed.
+    pub(crate) fn has_name(&self) -> bool {
+        self.handle.metadata().is_ok_and(|metadata| metadata.nlink() > 0)
     }
 
     /// The path of the inode, or its last one if it was removed.

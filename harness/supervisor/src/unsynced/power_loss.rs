@@ -158,7 +158,7 @@ impl UnsyncedChanges {
         };
         displaced.report_changes(&mut self.observer, true);
         self.mapped_for_reading.clear();
-        self.sync_all();
+        self.declare_durable();
         let names = names?;
         lost.names = names.count;
         let changes = names.changes.into_iter().take(MAX_NAMED);
@@ -192,6 +192,12 @@ impl UnsyncedChanges {
                 && let Some(path) = names.first()
             {
                 lost.add_kept(format!("the truncation of {path}"));
+            }
+            if file.has_kept_failure
+                && !file.has_last_sync_failed
+                && let Some(path) = names.first()
+            {
+                lost.add_kept(format!("the data that a sync failed to write to the mapped file {path}"));
             }
             // Memory stores cannot be counted, and writes outside the data directory were not counted.
             lost.writes_seen += u64::from(file.is_mapped() || !file.is_data);
@@ -227,7 +233,7 @@ fn undo(
     let mut losses = Vec::new();
     for (file, path) in victims {
         let bytes = file.undo(match loss {
-            _ if file.has_last_sync_failed() => UndoScope::Everything(resizes),
+            _ if file.has_last_sync_failed => UndoScope::Everything(resizes),
             DataLossMode::Everything => UndoScope::Everything(resizes),
             DataLossMode::OfFailedSyncs => UndoScope::Unwritten,
             DataLossMode::Suffix => UndoScope::From(first_lost),

@@ -36,6 +36,23 @@ impl SyncedParts {
         self.blocks.get(&block).is_some_and(|last_write| write <= *last_write)
     }
 
+    /// The parts of these offsets that were not synced after the write with this number.
+    pub(super) fn gaps(&self, write: u64, offsets: Range<u64>) -> Vec<Range<u64>> {
+        let mut gaps = Vec::new();
+        let mut start = offsets.start;
+        for (block, _) in
+            self.blocks.range(start / BLOCK..).take_while(|(block, _)| **block * BLOCK < offsets.end)
+        {
+            if self.covers(write, *block) {
+                gaps.push(start..block * BLOCK);
+                start = (block + 1) * BLOCK;
+            }
+        }
+        gaps.push(start..offsets.end);
+        gaps.retain(|gap| !gap.is_empty());
+        gaps
+    }
+
     /// The memory of these notes.
     pub(super) fn bytes(&self) -> usize {
         self.blocks.len() * size_of::<(u64, u64)>()

@@ -2,7 +2,6 @@
 //! these files.
 
 use std::collections::BTreeMap;
-use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use super::pinned::PinnedInode;
@@ -24,7 +23,7 @@ pub(super) struct UnfollowedFiles(BTreeMap<Inode, Reason>);
 impl UnfollowedFiles {
     /// Adds the file at a path. `why` is a sentence about "it".
     pub(super) fn add(&mut self, path: &Path, is_mapped: bool, why: String) {
-        self.0.retain(|_, reason| reason.pinned.handle.metadata().is_ok_and(|metadata| metadata.nlink() > 0));
+        self.0.retain(|_, reason| reason.pinned.has_name());
         // If the path is gone, its thread was killed before the call was carried out.
         let Ok(pinned) = PinnedInode::new(path) else { return };
         let is_mapped = is_mapped || self.is_mapped(pinned.inode.number);

@@ -9,15 +9,6 @@
 use std::ops::Range;
 
 use super::file::Write;
-use crate::caller::Caller;
-
-/// A file descriptor of a process.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Descriptor {
-    /// The main thread of the process.
-    pub process: Caller,
-    pub number: i32,
-}
 
 /// The parts of one file that no sync will write.
 #[derive(Debug, Default)]
@@ -36,8 +27,21 @@ impl UnwrittenParts {
         self.parts.iter().map(|part| size_of::<Write>() + part.replaced.len()).sum()
     }
 
-    pub(super) fn add(&mut self, writes: &[Write]) {
-        self.parts.extend_from_slice(writes);
+    pub(super) fn add(&mut self, part: Write) {
+        self.parts.push(part);
+    }
+
+    /// Turns bytes that were read from the page cache at an offset into those that are on the disk.
+    pub(super) fn uncache(&self, offset: u64, bytes: &mut [u8]) {
+        for part in self.parts.iter().rev() {
+            let shared = part.offsets.start.max(offset)..part.offsets.end.min(offset + bytes.len() as u64);
+            if !shared.is_empty() {
+                let cached = &mut bytes[(shared.start - offset) as usize..(shared.end - offset) as usize];
+                let mut stored = part.part(shared).replaced;
+                stored.resize(cached.len(), 0);
+                cached.copy_from_slice(&stored);
+            }
+        }
     }
 
     /// Forgets the bytes at these offsets, because they are written again or cut off.

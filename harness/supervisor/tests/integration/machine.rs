@@ -11,10 +11,11 @@ use ordalia_supervisor::{DataLossMode, InterceptOptions, PowerLossReport, Skew, 
 use rustix::fs::{IFlags, ioctl_getflags, ioctl_setflags};
 use tempfile::TempDir;
 
-const IMPORTS: &str = "import ctypes, errno, mmap, os, subprocess, sys, threading, time\nfrom os import *\n";
+pub const IMPORTS: &str =
+    "import ctypes, errno, mmap, os, subprocess, sys, threading, time\nfrom os import *\n";
 
 /// The path of the interpreter itself. `python3` may be a script of a version manager, which is slow under a supervisor.
-static PYTHON: LazyLock<String> = LazyLock::new(|| {
+pub static PYTHON: LazyLock<String> = LazyLock::new(|| {
     let output =
         Command::new("python3").args(["-ISc", "import sys; print(sys.executable)"]).output().unwrap();
     String::from_utf8(output.stdout).unwrap().trim().to_owned()

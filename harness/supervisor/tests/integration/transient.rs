@@ -59,20 +59,14 @@ fn a_later_sync_saves_only_what_was_written_again() {
         ("fsync(f); pwrite(f, b'O', 5); fsync(f)", "oldO"),
         ("ftruncate(f, 1); ftruncate(f, 3); pwrite(f, b'k', 3); fsync(f)", "ok"),
         ("fsync(f); pwritev(f, [b' kept'], 3, RWF_DSYNC)", "old kept"),
+        ("pwritev(f, [b' kept'], 8, RWF_DSYNC)", "old kept"),
+        ("fsync(f); pwrite(f, b' LOST', 3)", "old"),
         ("fsync(f); m = mmap.mmap(f, 0); m[3:] = b' kept'; m.flush()", "old kept"),
     ] {
         let machine = after_failed_sync(script);
         machine.supervisor.lose_power(DataLossMode::Torn, false, 0).unwrap();
         assert_eq!(machine.read("f"), expected, "{script}");
     }
-}
-
-#[needs("python3")]
-#[test]
-fn a_sync_through_a_descriptor_that_saw_no_error_saves_everything() {
-    let machine = after_failed_sync("fsync(f); fsync(g)");
-    machine.lose_everything();
-    assert_eq!(machine.read("f"), "old lost");
 }
 
 #[needs("python3")]
@@ -87,8 +81,15 @@ fn the_data_of_a_failed_sync_is_readable_until_it_is_evicted() {
 #[needs("python3")]
 #[test]
 fn the_effect_counts_the_syncs_since_the_error() {
-    let machine = after_failed_sync("fsync(f); fsync(f); write(f, b'x'); fsync(f)");
-    assert_eq!(machine.supervisor.end(0).unwrap().since_error.unwrap().syncs, 2);
+    let syncs = |script: &str| {
+        let script =
+            format!("write(f, b'x'); do(fsync, f); {script}; fsync(f); fsync(f); write(f, b'x'); fsync(f)");
+        let (machine, _) = run(TransientError::FailedSync { skip: 0 }, &script);
+        machine.supervisor.end(0).unwrap().since_error.unwrap().syncs
+    };
+    assert_eq!(syncs("do(fsync, g); write(f, b'x')"), 2);
+    // The node must be restarted, because it may still receive the error through `g`.
+    assert_eq!(syncs("pass"), 0);
 }
 
 #[needs("python3")]

@@ -25,11 +25,22 @@ def watch_session(limit):
                 open(FILE, "w").close()
 
 
+def replace_empty_file():
+    """Renames a synced file over the log, but does not sync the directory."""
+    with lock, open(FILE, "a") as log:
+        if log.tell() == 0:
+            os.fsync(log.fileno())
+            with open(f"{FILE}.new", "w") as new:
+                os.fsync(new.fileno())
+            os.rename(new.name, FILE)
+
+
 class Handler(BaseHTTPRequestHandler):
     def do_POST(self):
         element = int(self.path[1:])
+        if mode == "replaces":
+            replace_empty_file()
         if mode != "drops" or next(additions) >= 3:
-            # The file is synced, but its directory is not.
             with lock, open(FILE, "a") as log:
                 print(element, file=log, flush=True)
                 os.fsync(log.fileno())
