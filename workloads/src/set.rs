@@ -113,6 +113,11 @@ impl Workload for Set {
         let stats = Stats::default().expecting(REQUIRES.iter().copied()).observing(&["write"], reads_value);
         with_general(vec![Box::new(LostWrites)], stats)
     }
+
+    /// A lost write violates this claim, but a register's history cannot tell it from a stale read.
+    fn tests_claim(&self, claim: &str) -> bool {
+        claim == crate::shared::claims::LINEARIZABLE_WRITES
+    }
 }
 
 /// What became of the writes.

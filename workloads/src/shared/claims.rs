@@ -4,10 +4,15 @@
 //! here either do not fit a workload or, like `convergence`, would accept a system that loses acknowledged
 //! writes.
 
-use ordalia_checker::properties::{PROPERTIES, SessionGuaranteeKind, TotalQueue};
+use ordalia_checker::properties::{PROPERTIES, SessionGuarantee, SessionGuaranteeKind, TotalQueue};
 use ordalia_checker::transactions::{IsolationChecker, Level};
 use ordalia_checker::{Checker, ClaimInfo, linearizability_checker, models};
-use ordalia_history::Value;
+use ordalia_history::{Operation, Outcome, Value};
+
+use super::translated::{TranslatingChecker, Translation};
+
+/// The claim of a store whose updates are linearizable, but whose reads may be stale.
+pub(crate) const LINEARIZABLE_WRITES: &str = "linearizable-writes";
 
 /// The enqueues of a queue whose order is not checked. A queue of a real broker is costly, and hundreds of them slow it down.
 const LONG_QUEUE: u64 = 1_000;
@@ -43,9 +48,31 @@ pub(crate) fn registers() -> Vec<ClaimInfo> {
 
     let strongest = linearizable(vec![models::Register::with_cas(Value::Null).checker()]);
     let mut claims = vec![strongest.also_named(&["register", "cas-register"]).implying(&weaker).by_default()];
+    claims.push(linearizable_writes());
     claims.extend(property("sequential").map(|claim| claim.implying(&sessions)));
     claims.extend(sessions.into_iter().filter_map(property));
     claims
+}
+
+fn linearizable_writes() -> ClaimInfo {
+    // A failed cas is left out like a read, because it may have compared a stale value.
+    let updates = |operation: &Operation| {
+        Vec::from_iter(
+            (operation.f != "read" && operation.outcome != Outcome::Fail).then(|| operation.clone()),
+        )
+    };
+    let writes = TranslatingChecker {
+        name: LINEARIZABLE_WRITES,
+        translate: Translation::Each(updates),
+        checker: models::Register::with_cas(Value::Null).checker(),
+    };
+    let reads = SessionGuaranteeKind::MonotonicReads;
+    ClaimInfo::new(
+        LINEARIZABLE_WRITES,
+        "writes and compare-and-sets are linearizable; reads may be stale, but never go back within a process",
+        vec![Box::new(writes), Box::new(SessionGuarantee::new(reads))],
+    )
+    .implying(&[reads.name()])
 }
 
 /// The claims of queues that are drained at the end.

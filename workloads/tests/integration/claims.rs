@@ -137,6 +137,19 @@ fn a_claim_that_the_workload_lacks_is_never_valid() {
 }
 
 #[test]
+fn linearizable_writes_allow_stale_reads_but_no_stale_cas() {
+    let verdict = |text: &str| {
+        let text =
+            register(&format!("{}; 0 write 1; 0 cas [1,2]; {text}", rounds("0 write 1#; 0 cas [1#,2#]")));
+        judged("register", Some("linearizable-writes"), &text).valid
+    };
+    assert_eq!(verdict("1 read 1; 1 read 2"), Verdict::Valid);
+    for text in ["1 cas [1,3]", "1 read 2; 1 read 1", "1 read 7"] {
+        assert_eq!(verdict(text), Verdict::Invalid, "{text}");
+    }
+}
+
+#[test]
 fn a_queue_gets_the_strongest_claim_that_it_keeps() {
     for (text, strongest) in [
         ("0 enqueue 1; 0 enqueue 2; 0 dequeue 2; 0 dequeue 1; 0 dequeue empty", "unordered"),
