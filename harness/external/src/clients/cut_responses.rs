@@ -136,6 +136,9 @@ async fn zookeeper() {
     };
     FakeNode::new("/key", &respond).check_client(&connect, &read(), "1234").await;
     FakeNode::new(VALUE, &respond).check_client(&connect, &cas(), "cas_ok").await;
+    // A delete must be a `setData` (5) without data, which keeps the znode's version.
+    let empties = FakeNode::new("\x05\0\0\0\x04/key\0\0\0\0", &respond);
+    empties.check_client(&connect, &json!({"type": "delete", "key": "key"}), "delete_ok").await;
 }
 
 #[cfg(feature = "postgres")]

@@ -1,7 +1,8 @@
-"""A store with the HTTP interface of Consul: `indexed.py HOST PORT [tls] [basic | bearer] [rewrites]`.
+"""A store with the HTTP interface of Consul: `indexed.py HOST PORT [tls] [basic | bearer] [rewrites] [restarts]`.
 
 With `tls` it demands a client certificate. With `basic` or `bearer` it demands the secret in right.txt, and quotes a wrong one.
 With `rewrites`, every other read is followed by a write of the same value. A read with `?keyed` answers `{KEY: ENTRY}`.
+With `restarts`, each key counts its own versions, from 1 after a delete, and a cas is delayed.
 """
 
 import base64
@@ -10,6 +11,7 @@ import json
 import ssl
 import sys
 import threading
+import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qs, urlparse
 
@@ -27,11 +29,15 @@ class Handler(BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         url = urlparse(self.path)
         key, query = url.path.split("/")[-1], parse_qs(url.query, keep_blank_values=True)
+        if "restarts" in modes and "cas" in query:
+            time.sleep(0.05)
         with lock:
             if self.headers.get("Authorization") != expected:
                 status, answer = 401, f"unknown: {self.headers.get('Authorization')}"
             elif key == "health":
                 status, answer = 200, "ok"
+            elif self.command == "DELETE":
+                status, answer = 200, bool(entries.pop(key, None))
             else:
                 status, answer = read(key, query) if self.command == "GET" else write(key, query, body)
         text = json.dumps(answer).encode()
@@ -40,7 +46,7 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(text)
 
-    do_GET = do_PUT = serve
+    do_GET = do_PUT = do_DELETE = serve
 
 
 def read(key, query):
@@ -55,7 +61,8 @@ def read(key, query):
 def write(key, query, body):
     if "cas" in query and int(query["cas"][0]) != entries.get(key, {}).get("ModifyIndex"):
         return 200, False
-    entries[key] = {"ModifyIndex": next(indexes), "Value": base64.b64encode(body).decode()}
+    version = entries.get(key, {}).get("ModifyIndex", 0) + 1 if "restarts" in modes else next(indexes)
+    entries[key] = {"ModifyIndex": version, "Value": base64.b64encode(body).decode()}
     return 200, True
 
 

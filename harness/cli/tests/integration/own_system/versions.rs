@@ -41,6 +41,14 @@ fn a_new_version_with_the_same_value_is_a_conflict_and_no_failed_precondition() 
     assert!(history.contains("txn-conflict") && history.contains("precondition-failed"));
 }
 
+#[needs("python3")]
+#[test]
+fn a_cas_is_atomic_although_versions_restart_after_a_delete() {
+    let delete = "[requests.delete]\nmethod = 'DELETE'\npath = '/v1/kv/{key}'\n[errors]";
+    let directory = store("restarts", &[("[errors]", delete)]);
+    expect_in(directory.path(), "run kv.toml -w store --faults none -t 4s -r max -c 4 --seed 1", 0, "VALID");
+}
+
 #[second_tier]
 #[test]
 fn a_version_must_be_both_read_and_sent() {
