@@ -35,6 +35,7 @@ pub(crate) fn requests(file: &TargetFile, supports: &[&str]) -> SampleRequests {
     let mut samples = if supports.contains(&"write") { store_samples(supports) } else { other_samples(file) };
     samples.in_order.push(succeeds(&json!({"type": "txn", "txn": [["r", 1, null]]})));
     samples.in_order.retain(|sample| supports.contains(&sample.request.kind()));
+    samples.observed_update.take_if(|(_, read)| !supports.contains(&read.request.kind()));
     if supports.contains(&"submit") {
         // The update is sent repeatedly, so give it a different key and job number than the `effects` sample checks.
         samples.update = Some(Body::new(&json!({"type": "submit", "key": "k0", "value": JOB + 1})));
@@ -84,6 +85,7 @@ fn store_samples(supports: &[&str]) -> SampleRequests {
         // Write twice, in case the store always lags one write behind.
         control: vec![succeeds(&write("k3", 0)), succeeds(&write("k3", 0)), holds("k3", 0, VALUE)],
         update: Some(Body::new(&write("k0", 1))),
+        observed_update: Some((Body::new(&write("observed", 6)), holds("observed", 6, VALUE))),
         after_restart: Some(holds("kept", 2, DATA_LOST)),
         ..SampleRequests::default()
     };
@@ -169,5 +171,8 @@ fn other_samples(file: &TargetFile) -> SampleRequests {
         is_awaited: true,
         remedy: EFFECTS,
     });
-    SampleRequests { in_order, ..SampleRequests::default() }
+    let enqueue = Body::new(&json!({"type": "enqueue", "key": "observed", "value": JOB}));
+    let dequeued = Ok(json!({"type": "dequeue_ok", "value": JOB}));
+    let dequeue = sample(&json!({"type": "dequeue", "key": "observed"}), dequeued, REQUEST);
+    SampleRequests { in_order, observed_update: Some((enqueue, dequeue)), ..SampleRequests::default() }
 }

@@ -84,6 +84,8 @@ pub struct SampleRequests {
     /// eventually returns the written value, the requests are described correctly, so an outdated reply to another
     /// sample is a real stale read.
     pub control: Vec<SampleRequest>,
+    /// An update to a key that no other sample uses, and a request that shows whether the update took effect.
+    pub observed_update: Option<(Body, SampleRequest)>,
     /// Suggested additions to the system's description.
     pub advice: Vec<String>,
 }

@@ -4,10 +4,12 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use ordalia_generator::Reply;
+use ordalia_nemesis::ConnectionResets;
 use ordalia_node::{Body, NodeId};
 use ordalia_store::record::{RunDirectory, StateHash};
 
 use crate::blame::stopped::GRACE;
+use crate::placement::Site;
 use crate::target::{Client, Target};
 use crate::world::World;
 use crate::{RunError, TestSettings};
@@ -23,7 +25,10 @@ impl<'t> LiveCluster<'t> {
         settings: &TestSettings,
         directory: &RunDirectory,
     ) -> Result<Self, RunError> {
-        let world = World::new(target, settings, directory, None).await?;
+        // A capture opens the client proxies, which `call_interrupted` needs. It is never stored.
+        let mut settings = settings.clone();
+        settings.plan.capture = !matches!(target.info().site, Site::Running(_));
+        let world = World::new(target, &settings, directory, None).await?;
         world.reset().await?;
         world.start().await?;
         Ok(Self(world))
@@ -83,6 +88,35 @@ impl<'t> LiveCluster<'t> {
             self.0.stopped.note_response(node, request, sent);
         }
         (reply, self.0.end_stop(node).await > 0 || is_probed)
+    }
+
+    /// Creates a client whose connections [`Self::call_interrupted`] can reset.
+    pub fn proxied_client(&self, node: NodeId) -> Box<dyn Client> {
+        self.0.target.client(node, self.0.client_address(node), "c0")
+    }
+
+    /// Sends a request to a paused node, and resets the client's connections after the time `wait`. The node then
+    /// resumes, and finds whatever the client has sent.
+    pub async fn call_interrupted(
+        &self,
+        node: NodeId,
+        client: &mut dyn Client,
+        request: &Body,
+        wait: Duration,
+        timeout: Duration,
+    ) -> Result<Reply, RunError> {
+        const FAULT: u64 = 0;
+        let proxies = self.0.client_proxies.as_ref();
+        self.pause(node).await?;
+        let reset = async {
+            tokio::time::sleep(wait).await;
+            proxies.map(|proxies| proxies.begin(FAULT, &[node], Some(ConnectionResets::Anytime)))
+        };
+        let (reply, _) = tokio::join!(client.call(request, timeout), reset);
+        if let Some(proxies) = proxies {
+            proxies.end(FAULT);
+        }
+        self.resume(node).await.map(|()| reply)
     }
 
     /// Resumes a paused node.

@@ -72,7 +72,7 @@ pub fn check(catalog: &Catalog, args: &TargetArgs, load: &LoadArgs, hosts: &Host
             operations: &operations,
             client_timeout,
             slowest: Duration::ZERO,
-            is_update_certain: true,
+            doubted: Vec::new(),
             problems: Vec::new(),
         };
         Box::pin(check.run(&samples)).await
@@ -114,6 +114,16 @@ fn line(head: &str, text: impl Display) {
     let _ = writeln!(stdout(), "{head:10}{text}");
 }
 
+/// Sends an update until the client has a working connection.
+async fn connect(client: &mut dyn Client, update: &Body) {
+    let begun = Instant::now();
+    while matches!(client.call(update, TIMEOUT).await, Reply::NotSent(_) | Reply::Lost(_))
+        && begun.elapsed() < PATIENCE
+    {
+        sleep(MOMENT).await;
+    }
+}
+
 /// `leader, term 2, commit index 8`, as far as the node reports that.
 fn role_of(status: &Status) -> String {
     let term = status.term.map(|term| format!(", term {term}"));
@@ -131,8 +141,8 @@ struct Check<'t> {
     client_timeout: Duration,
     /// The highest latency of any expected response.
     slowest: Duration,
-    /// False if the faults are tried with an operation of the workload, which may only read.
-    is_update_certain: bool,
+    /// The interrupted requests for which the client has reported a definite failure.
+    doubted: Vec<String>,
     /// What each problem says about the system; `None` for a problem of the description.
     problems: Vec<Option<Verdict>>,
 }
@@ -178,7 +188,6 @@ impl Check<'_> {
         let Some((node, mut client)) = clients.into_iter().find(|(node, _)| *node == attempt.node) else {
             return Ok(());
         };
-        self.is_update_certain = false;
         line("", format!("testing faults with {}", shorten(&attempt.request.to_string(), SHOWN)));
         self.try_faults(node, client.as_mut(), &attempt.request, samples).await
     }
@@ -199,8 +208,59 @@ impl Check<'_> {
             );
         } else if self.pause(node, client, update).await? && self.kill(node, client, update).await? {
             self.restart(node, samples.after_restart.as_ref()).await?;
+            return self.judge_doubted(update, samples).await;
         }
         Ok(())
+    }
+
+    /// Reports the definite failures of interrupted requests. They are a problem only if such a request is seen to take
+    /// effect, because a client may have been waiting for a handshake.
+    async fn judge_doubted(&mut self, update: &Body, samples: &SampleRequests) -> Result<(), RunError> {
+        if self.doubted.is_empty() {
+            return Ok(());
+        }
+        let evidence = self.effect_of_failed_update(update, samples).await?;
+        for what in std::mem::take(&mut self.doubted) {
+            match &evidence {
+                Some(evidence) => {
+                    self.report(
+                        &what,
+                        &format!("{evidence}; the client must report such an outcome as unknown"),
+                        None,
+                    );
+                }
+                None => line(
+                    "note",
+                    format!(
+                        "{what}; this is correct only if the operation had not been sent, or has no side effects"
+                    ),
+                ),
+            }
+        }
+        Ok(())
+    }
+
+    /// Interrupts an update that the node survives. Describes its effect if the client reports that it had none.
+    async fn effect_of_failed_update(
+        &self,
+        update: &Body,
+        samples: &SampleRequests,
+    ) -> Result<Option<String>, RunError> {
+        let Some((observed, read)) = &samples.observed_update else { return Ok(None) };
+        let Some((node, mut reader)) = self.serving(Some(update)).await else { return Ok(None) };
+        let mut client = self.live.proxied_client(node);
+        connect(client.as_mut(), update).await;
+        let reply = self.live.call_interrupted(node, client.as_mut(), observed, MOMENT, TIMEOUT).await?;
+        let begun = Instant::now();
+        while is_definite_failure(&reply) && begun.elapsed() < TIMEOUT {
+            sleep(MOMENT).await;
+            let found = reader.call(&read.request, self.timeout()).await;
+            if fits(&read.expected, &found) {
+                let (reply, found) = (describe(&reply), describe(&found));
+                return Ok(Some(format!("{observed} → {reply}, but then {} → {found}", read.request)));
+            }
+        }
+        Ok(None)
     }
 
     /// Sends the operations of the workload, and prints one of each kind.
@@ -460,12 +520,7 @@ impl Check<'_> {
     /// Tests what the client makes of a node that dies, and leaves the node down. Returns whether the kill had an effect.
     async fn kill(&mut self, node: NodeId, client: &mut dyn Client, update: &Body) -> Result<bool, RunError> {
         // A request that cannot even connect has certainly failed. So the client connects before the pause.
-        let begun = Instant::now();
-        while matches!(client.call(update, TIMEOUT).await, Reply::NotSent(_) | Reply::Lost(_))
-            && begun.elapsed() < PATIENCE
-        {
-            sleep(MOMENT).await;
-        }
+        connect(client, update).await;
         self.live.pause(node).await?;
         let kill = async {
             sleep(MOMENT).await;
@@ -486,18 +541,13 @@ impl Check<'_> {
     }
 
     fn expect_unknown(&mut self, case: &str, reply: &Reply) {
-        const REMEDY: &str =
-            "the request may still take effect, so the client must report its outcome as unknown";
         let what = format!("{case} → {}", describe(reply));
         match reply {
             // A stopped node cannot complete a TLS handshake, so a client that needs a new connection sends nothing.
             Reply::NotSent(_) => {
                 line("note", format!("{what}; no connection could be opened, so this case was not tried"))
             }
-            _ if is_definite_failure(reply) && !self.is_update_certain => {
-                line("note", format!("{what}; this is correct only if the operation has no side effects"))
-            }
-            _ if is_definite_failure(reply) => self.report(&what, REMEDY, None),
+            _ if is_definite_failure(reply) => self.doubted.push(what),
             _ => line("ok", what),
         }
     }

@@ -111,9 +111,8 @@ fn the_clients_in_all_languages_pass_the_check() {
     }
 }
 
-#[needs("python3")]
-#[test]
-fn a_client_that_takes_every_error_for_a_failure_does_not() {
+/// Checks the example client in Python after replacing `old` with `new` in it.
+fn check_changed_client(old: &str, new: &str, status: i32, text: &str) {
     let directory = results();
     let examples = format!("{ROOT}/harness/examples");
     let copy = |from: &str, to: &str, (old, new): (&str, &str)| {
@@ -123,13 +122,26 @@ fn a_client_that_takes_every_error_for_a_failure_does_not() {
         )
         .unwrap();
     };
-    copy("clients/client.py", "client.py", ("13", "11"));
+    copy("clients/client.py", "client.py", (old, new));
     copy("clients/clients.toml", "kv.toml", ("../python-kv/", ""));
     copy("python-kv/fixed.py", "fixed.py", ("", ""));
-    expect_in(
-        directory.path(),
-        "target check kv.toml -n 1",
-        254,
-        "PROBLEM   a connection that drops during a request",
+    expect_in(directory.path(), "target check kv.toml -n 1", status, text);
+}
+
+#[needs("python3")]
+#[test]
+fn a_client_that_takes_every_error_for_a_failure_does_not() {
+    check_changed_client("13", "11", 254, "PROBLEM   a connection that drops during a request");
+}
+
+#[needs("python3")]
+#[test]
+fn a_client_may_take_a_failed_handshake_for_a_failure() {
+    let handshake = "server.request('GET', '/kv/hello'); server.getresponse().read()";
+    check_changed_client(
+        "server.connect()",
+        handshake,
+        0,
+        "note      a connection that drops during a request",
     );
 }
