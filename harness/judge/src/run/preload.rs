@@ -53,10 +53,13 @@ fn judge_reads(check: &PreloadCheck, judgement: &mut Judgement) {
         if let Some(keys) = &reads.changed {
             judgement.broken("changed", describe(keys, "had changed"));
         }
-        if !check.allows_loss
-            && let Some(keys) = &reads.lost
-        {
-            judgement.broken("lost", describe(keys, "had been lost"));
+        match &reads.lost {
+            Some(keys) if check.allows_loss => {
+                let advice = "if the system is allowed to drop values, use --preload none";
+                judgement.unknown("lost", message!("{}; {advice}", describe(keys, "had been lost")));
+            }
+            Some(keys) => judgement.broken("lost", describe(keys, "had been lost")),
+            None => {}
         }
         if reads.unread > 0 {
             let number = count(reads.unread);
@@ -80,11 +83,6 @@ fn judge_reads(check: &PreloadCheck, judgement: &mut Judgement) {
                 count(check.unread)
             ),
         );
-    }
-    if check.allows_loss && check.nodes.iter().any(|reads| reads.lost.is_some()) {
-        judgement.set(&VerdictCaveat {
-            note: "some preloaded values were missing at the end, which the claim allows".to_owned(),
-        });
     }
 }
 
@@ -116,10 +114,10 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_value_is_a_violation_unless_the_claim_allows_it() {
+    fn a_lost_value_never_passes() {
         let reads = PreloadReads { lost: Some(one_key()), ..PreloadReads::default() };
         assert_eq!(with_reads(reads.clone(), false), Verdict::Invalid);
-        assert_eq!(with_reads(reads, true), Verdict::Valid);
+        assert_eq!(with_reads(reads, true), Verdict::Unknown);
     }
 
     #[test]

@@ -82,18 +82,21 @@ impl Test<'_> {
         self.observer.phase("reading the preloaded data");
 
         let readers = self.preload_readers(world);
+        let allows_loss = world.info.programs.model.is_some();
         let settings = ReadBack {
             timeout: self.preload_timeout(),
             progress_timeout: self.info.plan.liveness(),
             missing_keys: match self.missing_keys(world) {
-                MissingKeyPolicy::Retried if self.has_waited_for_data() => MissingKeyPolicy::Forbidden,
+                MissingKeyPolicy::Retried if self.has_waited_for_data() => MissingKeyPolicy::Final,
                 missing_keys => missing_keys,
             },
         };
         tokio::select! {
             biased;
             Ok(_) = self.interrupt.wait_for(|is_interrupted| *is_interrupted) => {}
-            check = settings.run(numbers, readers) => self.info.preload_check = Some(check),
+            check = settings.run(numbers, readers) => {
+                self.info.preload_check = Some(PreloadCheck { allows_loss, ..check });
+            }
         }
         world.check_target()
     }
@@ -136,22 +139,13 @@ impl Test<'_> {
         !may_refuse && !has_failed_probe
     }
 
-    /// Returns how to treat a missing key under the consistency model being tested (the *claim*). Missing keys are
-    /// allowed if the claim is weaker than the workload's default or the model is custom, because one client might then
-    /// never see another's write.
+    /// Returns how to treat a missing key. Only linearizability forbids a replica to lag, and a custom model may allow
+    /// stale reads even then.
     fn missing_keys(&self, world: &World<'_>) -> MissingKeyPolicy {
         let criteria = self.workload.criteria(self.settings.plan.claim.as_deref(), &self.info.target.options);
         let is_linearizable = criteria.checkers.iter().any(|checker| checker.name() == "linearizable");
-        let is_weaker = criteria.claim.is_some_and(|chosen| {
-            self.workload
-                .claims()
-                .iter()
-                .any(|claim| claim.is_default && claim.implies.contains(&chosen.name.as_str()))
-        });
-        if is_weaker || world.info.programs.model.is_some() {
-            MissingKeyPolicy::Allowed
-        } else if is_linearizable {
-            MissingKeyPolicy::Forbidden
+        if is_linearizable && world.info.programs.model.is_none() {
+            MissingKeyPolicy::Final
         } else {
             MissingKeyPolicy::Retried
         }
@@ -166,8 +160,7 @@ fn reader(world: &World<'_>, node: NodeId, must_serve: bool) -> Reader {
 /// final reads would see no progress. The results do not affect the verdict.
 async fn wait_for_replicas(world: &World<'_>, numbers: &[u64], timeout: Duration) {
     let readers = || Vec::from_iter(world.for_clients.iter().map(|node| reader(world, *node, false)));
-    let once =
-        ReadBack { timeout, progress_timeout: Duration::ZERO, missing_keys: MissingKeyPolicy::Allowed };
+    let once = ReadBack { timeout, progress_timeout: Duration::ZERO, missing_keys: MissingKeyPolicy::Final };
     let latest = once.run(&numbers[numbers.len().saturating_sub(SAMPLED_KEYS)..], readers()).await;
 
     // If every node served these reads, record that now, because some workloads send no reads during the load.

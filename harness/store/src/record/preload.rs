@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 pub struct PreloadCheck {
     /// The number of keys whose write was acknowledged.
     pub keys: u64,
-    /// Whether the test's claim allows the system to lose an acknowledged write. It never allows a changed value.
+    /// Whether the system may be allowed to lose an acknowledged write, as under a custom model. It is never allowed to
+    /// change a value.
     pub allows_loss: bool,
     /// The number of keys for which no node returned a result.
     pub unread: u64,

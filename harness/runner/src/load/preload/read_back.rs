@@ -51,12 +51,10 @@ pub(crate) struct ReadBack {
 /// How to treat a missing key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum MissingKeyPolicy {
-    /// The consistency model allows the key to stay missing.
-    Allowed,
     /// The key may not have been replicated yet, so it is read again.
     Retried,
-    /// A missing key is a violation, because stale reads are forbidden or the replica has had enough time to catch up.
-    Forbidden,
+    /// The key is not read again, because stale reads are forbidden or the replica has had enough time to catch up.
+    Final,
 }
 
 impl ReadBack {
@@ -78,12 +76,7 @@ impl ReadBack {
             let is_done = unread == 0 && readers.iter().all(|reader| reader.is_done(self));
             if is_done || (is_last && last_progress.get() == before) {
                 let nodes = readers.into_iter().map(Reader::into_record).collect();
-                return PreloadCheck {
-                    keys: numbers.len() as u64,
-                    allows_loss: self.missing_keys == MissingKeyPolicy::Allowed,
-                    unread,
-                    nodes,
-                };
+                return PreloadCheck { keys: numbers.len() as u64, allows_loss: false, unread, nodes };
             }
             sleep(5 * RETRY_DELAY).await;
         }
@@ -245,7 +238,7 @@ mod tests {
         let late = |reads| if reads == 0 { absent(reads) } else { intact(reads) };
         let hour = Duration::from_secs(3_600);
         let settings =
-            ReadBack { timeout: hour, progress_timeout: hour, missing_keys: MissingKeyPolicy::Forbidden };
+            ReadBack { timeout: hour, progress_timeout: hour, missing_keys: MissingKeyPolicy::Final };
         assert!(second_node_with(settings, late, true).await.lost.is_some());
     }
 
