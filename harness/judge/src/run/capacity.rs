@@ -10,10 +10,22 @@ use super::probe::KIND_NOT_RECOVERED;
 /// The [`LIVENESS`](crate::LIVENESS) finding kind for a store that has run out of space.
 pub const STORE_FULL: &str = "store-full";
 
-/// Phrases that common stores use to report that they have reached a size limit.
-const PHRASES: [&str; 6] =
-    ["no space", "out of space", "space exceeded", "enospc", "maxmemory", "insufficient storage"];
-/// If an error contains one of these words, its "full" does not refer to storage, so it is not excused. A queue that
+/// The standard errors for a lack of space, each as its code and its text, and the phrases that common stores use for
+/// their own size limits.
+const PHRASES: [&str; 9] = [
+    "http 507",
+    "insufficient storage",
+    "enospc",
+    "no space",
+    "edquot",
+    "out of space",
+    "out of disk",
+    "space exceeded",
+    "maxmemory",
+];
+/// An error that names one of these limits, and says that it was reached, reports a lack of space.
+const LIMITS: [&str; 4] = ["quota", "storage limit", "size limit", "capacity"];
+/// If an error contains one of these words, its limit or its "full" does not refer to storage, so it is not excused. A queue that
 /// never drains, for example, is a bug.
 const OTHER_SUBJECTS: [&str; 7] = ["queue", "buffer", "pool", "backlog", "channel", "window", "sync"];
 
@@ -46,13 +58,10 @@ pub(super) fn excuse_full_store(info: &RunInfo, schedule: &Schedule, liveness: &
 
 fn means_full(error: &OpError) -> bool {
     let text = error.to_string().to_lowercase();
-    let is_over_quota =
-        text.contains("quota") && ["exceed", "reached", "over quota"].iter().any(|word| text.contains(word));
-    if is_over_quota || PHRASES.iter().any(|phrase| text.contains(phrase)) {
-        return true;
-    }
+    let has_any = |phrases: &[&str]| phrases.iter().any(|phrase| text.contains(phrase));
+    let is_at_limit = has_any(&LIMITS) && has_any(&["exceed", "reached", "over quota"]);
     let has_full = text.split(|letter: char| !letter.is_alphabetic()).any(|word| word == "full");
-    has_full && !OTHER_SUBJECTS.iter().any(|subject| text.contains(subject))
+    has_any(&PHRASES) || (is_at_limit || has_full) && !has_any(&OTHER_SUBJECTS)
 }
 
 #[cfg(test)]
@@ -88,9 +97,15 @@ mod tests {
 
     #[test]
     fn a_full_store_is_not_blamed() {
-        for message in
-            ["mvcc: database space exceeded", "used memory > 'maxmemory'", "The table 'kv' is full"]
-        {
+        for message in [
+            "mvcc: database space exceeded",
+            "used memory > 'maxmemory'",
+            "The table 'kv' is full",
+            "HTTP 507",
+            r#"HTTP 507 {"error": "E42"}"#,
+            "HTTP 500 storage limit reached",
+            "Disk quota exceeded",
+        ] {
             assert_eq!(verdict(message), Verdict::Unknown, "{message}");
         }
     }
@@ -100,6 +115,8 @@ mod tests {
         for message in [
             "quota manager not initialized",
             "proposal queue is full",
+            "queue capacity exceeded",
+            "HTTP 500",
             "full resync in progress",
             "not fully started",
         ] {
