@@ -26,8 +26,9 @@ pub struct ClientExceptions {
 
 impl Details for ClientExceptions {}
 
-/// The number of unexplained exceptions to tolerate, because a cluster may change leader once more after a fault ends.
-const MAX_UNEXPLAINED: usize = 2;
+/// The number of unexplained exceptions to tolerate once there has been a fault, because a cluster may change leader once
+/// more after a fault ends. Before the first fault, none is tolerated.
+const MAX_AFTER_FAULTS: usize = 2;
 
 /// The maximum number of exception types that are counted separately.
 const MAX_TYPES: usize = 20;
@@ -112,23 +113,24 @@ fn judge_exceptions(history: &dyn OperationSource, concurrency: u64, judgement: 
     let mut last_responses = HashMap::new();
     let mut first = None;
     let mut count = 0;
+    let mut precedes_faults = false;
     history.each_of_clients(&mut |op| {
         let Process::Client(process) = op.process else { unreachable!("only client operations are visited") };
         let connection = (process % concurrency.max(1), op.node.clone());
+        let ended_ns = op.completed_ns.unwrap_or(op.invoked_ns);
         if op.received_response() {
             last_responses.insert(connection, op.invoked_ns);
         } else if op.has_error(CLIENT_EXCEPTION)
             && let Some(&responded_ns) = last_responses.get(&connection)
-            && !faults
-                .iter()
-                .any(|fault| fault.overlaps(responded_ns, op.completed_ns.unwrap_or(op.invoked_ns)))
+            && !faults.iter().any(|fault| fault.overlaps(responded_ns, ended_ns))
         {
             first.get_or_insert_with(|| op.clone());
             count += 1;
+            precedes_faults |= faults.iter().all(|fault| fault.start_ns > ended_ns);
         }
     });
 
-    if count <= MAX_UNEXPLAINED {
+    if count <= MAX_AFTER_FAULTS && !precedes_faults {
         return;
     }
     let first = first.expect("the first unexplained exception is kept");
@@ -200,7 +202,14 @@ mod tests {
 
     #[test]
     fn exceptions_without_a_fault_prevent_a_pass() {
-        assert_eq!(verdict(&["ok", CLIENT_EXCEPTION, CLIENT_EXCEPTION, CLIENT_EXCEPTION]), Verdict::Unknown);
+        assert_eq!(verdict(&["ok", CLIENT_EXCEPTION, "ok"]), Verdict::Unknown);
+        assert_eq!(verdict(&["ok", CLIENT_EXCEPTION, "ok", "kill", "ok"]), Verdict::Unknown);
+    }
+
+    #[test]
+    fn two_exceptions_are_tolerated_in_the_aftermath_of_a_fault() {
+        let after_fault = |count| verdict(&[&["kill", "ok"], &[CLIENT_EXCEPTION; 3][..count]].concat());
+        assert_eq!([2, 3].map(after_fault), [Verdict::Valid, Verdict::Unknown]);
     }
 
     #[test]
