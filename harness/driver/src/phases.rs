@@ -110,6 +110,11 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
     /// Runs the load under faults. Returns its generator, from which the probe takes more operations.
     async fn run_load(&mut self) -> Result<Option<SuspendedLoad<'a>>, E::Error> {
         self.engine.show_activity("load and faults");
+        let info = self.engine.info();
+        let criteria = self.workload.criteria(info.plan.claim.as_deref(), &info.target.options);
+        if criteria.checkers.iter().any(|checker| checker.inputs().sessions) {
+            self.engine.interpreter().bind_sessions_to_nodes();
+        }
         let now_ns = self.engine.now_ns();
         self.engine.interpreter().begin(self.workload.load(), now_ns);
         if self.engine.info().plan.targeted_reads {

@@ -10,6 +10,7 @@ use ordalia_history::verdict::{FinalReadResults, LivenessProbeResults, probe_kin
 use ordalia_history::{Event, EventType, Process, Value};
 use ordalia_node::NodeId;
 
+use crate::sessions::Sessions;
 use crate::{
     Completion, Context, ConvergenceReads, FinalReadRound, Generator, LivenessProbe, NextOp, Op,
     StaleReadProbes, Thread,
@@ -91,6 +92,8 @@ struct ThreadState {
     open: Option<Op>,
     /// The node that the process was created for, if that is not the one that the thread prefers.
     guest_of: Option<NodeId>,
+    /// The process numbers that replace `process` in the history, if sessions are bound to nodes. Generators never see them.
+    sessions: Option<Sessions>,
 }
 
 /// Operations that are invoked ahead of their time.
@@ -128,7 +131,8 @@ pub struct Interpreter<'g> {
 impl<'g> Interpreter<'g> {
     /// Creates an interpreter with idle threads and no generator. Thread `t` starts as process `t`.
     pub fn new(threads: usize) -> Self {
-        let state = |thread| ThreadState { process: thread as u64, open: None, guest_of: None };
+        let state =
+            |thread| ThreadState { process: thread as u64, open: None, guest_of: None, sessions: None };
         Self {
             threads: (0..threads).map(state).collect(),
             free: (0..threads).collect(),
@@ -141,6 +145,23 @@ impl<'g> Interpreter<'g> {
             phase_start: 0,
             burst: Burst::default(),
             skipped_ns: 0,
+        }
+    }
+
+    /// Gives each thread a separate process number at each node from now on. This is necessary if a checker treats a
+    /// process as a session.
+    pub fn bind_sessions_to_nodes(&mut self) {
+        let threads = self.threads.len();
+        for (thread, state) in self.threads.iter_mut().enumerate() {
+            state.sessions = Some(Sessions::new(thread, threads));
+        }
+    }
+
+    /// Addresses an invocation to the node that the driver has chosen. Call this before recording its event.
+    pub fn address(&mut self, invocation: &mut Invocation, node: NodeId) {
+        if let Some(sessions) = &mut self.threads[invocation.thread].sessions {
+            invocation.process = sessions.invoke(node);
+            invocation.event.process = Process::Client(invocation.process);
         }
     }
 
@@ -330,6 +351,7 @@ impl<'g> Interpreter<'g> {
         if kind == EventType::Info {
             state.process += threads;
         }
+        let session = state.sessions.as_mut().and_then(|sessions| sessions.complete(kind == EventType::Info));
 
         // Free the thread, and keep the list sorted.
         let position = self.free.partition_point(|free| *free < thread);
@@ -347,7 +369,7 @@ impl<'g> Interpreter<'g> {
             probe.count(now_ns.saturating_sub(self.phase_start), thread, &event);
         }
         self.update(now_ns, &event);
-        Some(event)
+        Some(Event { process: session.map_or(event.process, Process::Client), ..event })
     }
 
     /// Tells the driver to wait while any operation is open, and then that the phase is finished.
@@ -455,6 +477,34 @@ mod tests {
         assert_eq!(invoked(interpreter.poll(103)), (0, Process::Client(2)));
         assert!(interpreter.complete(104, 1, Completion::ok(Value::Null)).is_some());
         assert_eq!(invoked(interpreter.poll(105)), (1, Process::Client(1)));
+    }
+
+    /// The processes of one thread's operations, given their nodes and whether they are indeterminate.
+    fn processes(mut interpreter: Interpreter<'_>, steps: &[(u16, bool)]) -> Vec<u64> {
+        interpreter.begin(Box::new(Writes(0)), 0);
+        let perform = |&(node, is_lost): &(u16, bool)| {
+            let InterpreterAction::Invoke(mut invocation) = interpreter.poll(0) else {
+                panic!("no invocation")
+            };
+            interpreter.address(&mut invocation, NodeId::new(node));
+            let complete = if is_lost { Completion::info } else { Completion::fail };
+            let completion = interpreter.complete(0, 0, complete(Value::Null, OpError::new("down"))).unwrap();
+            assert_eq!(
+                [invocation.event.process, completion.process],
+                [Process::Client(invocation.process); 2]
+            );
+            invocation.process
+        };
+        steps.iter().map(perform).collect()
+    }
+
+    #[test]
+    fn a_bound_session_stays_at_its_node_until_an_info() {
+        let steps = [(1, false), (2, false), (1, false), (2, true), (2, false), (1, false)];
+        assert_eq!(processes(Interpreter::new(2), &steps), [0, 0, 0, 0, 2, 2]);
+        let mut bound = Interpreter::new(2);
+        bound.bind_sessions_to_nodes();
+        assert_eq!(processes(bound, &steps), [0, 2, 0, 2, 4, 0]);
     }
 
     #[test]

@@ -18,6 +18,7 @@ pub mod generators;
 mod interpreter;
 mod probe;
 mod routing;
+mod sessions;
 mod shape;
 mod targeted_reads;
 mod workload;

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use ordalia_history::verdict::details::{ConsistencyLevelVerdicts, Details};
-use ordalia_history::verdict::{Budget, Checker, HistoryView, Judgement, Message, Verdict, message, wording};
+use ordalia_history::verdict::{
+    Budget, Checker, CheckerInputs, HistoryView, Judgement, Message, Verdict, message, wording,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::transactions::history::Access;
@@ -40,6 +42,10 @@ impl Details for IsolationDetails {}
 impl Checker for IsolationChecker {
     fn name(&self) -> &str {
         Self::NAME
+    }
+
+    fn inputs(&self) -> CheckerInputs {
+        CheckerInputs { sessions: self.0.1 == OrderConstraint::Session, ..CheckerInputs::default() }
     }
 
     fn judges_prefixes(&self) -> bool {

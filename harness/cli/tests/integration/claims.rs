@@ -25,3 +25,11 @@ fn a_stored_run_keeps_its_claim() {
         expect_in(directory.path(), command, 0, "claim       sequential: ");
     }
 }
+
+#[test]
+fn a_session_does_not_span_replicas() {
+    // Each replica only moves forward, but a client that times out moves to another one.
+    let command = "sim raft-kv -w plain-register --reads local --claim monotonic-reads --faults partition \
+                   -n 3 -r 200 --keys 2 --client-timeout 200ms -t 4s --seeds 0..3";
+    expect_in(results().path(), command, 0, "3 valid");
+}

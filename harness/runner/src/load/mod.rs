@@ -168,7 +168,8 @@ impl Load<'_> {
     }
 
     /// Records an invocation and passes its request to the thread's client.
-    fn send(&mut self, invocation: Invocation, node: NodeId) -> io::Result<()> {
+    fn send(&mut self, mut invocation: Invocation, node: NodeId) -> io::Result<()> {
+        self.interpreter.address(&mut invocation, node);
         let Invocation { thread, process, op, event, .. } = invocation;
         // Record the invocation before sending the request, so that the operation cannot take effect before its
         // recorded start time.

@@ -151,11 +151,13 @@ impl World<'_> {
         }
     }
 
-    fn invoke(&mut self, invocation: Invocation) {
-        let Invocation { thread, process, op, event, node } = invocation;
+    fn invoke(&mut self, mut invocation: Invocation) {
+        let Invocation { thread, ref op, node, .. } = invocation;
         let now = self.load_ns();
         let id =
-            node.unwrap_or_else(|| self.clients.routing.node_for(thread, now, self.workload.keeps_node(&op)));
+            node.unwrap_or_else(|| self.clients.routing.node_for(thread, now, self.workload.keeps_node(op)));
+        self.clients.interpreter.address(&mut invocation, id);
+        let Invocation { process, op, event, .. } = invocation;
         self.record(Event { node: Some(self.nodes[id.index()].name.clone()), ..event });
         self.clients.invoked += u64::from(node.is_none());
         if let Some(aim) = self.clients.interpreter.targeted_reads() {

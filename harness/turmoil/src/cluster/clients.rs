@@ -50,14 +50,16 @@ impl Cluster<'_> {
         }
     }
 
-    fn invoke(&mut self, invocation: Invocation) {
-        let Invocation { thread, process, op, event, node } = invocation;
+    fn invoke(&mut self, mut invocation: Invocation) {
+        let Invocation { thread, ref op, node, .. } = invocation;
         // Only probes and targeted reads choose their nodes, and they are not counted.
         self.log.run.effort.operations += u64::from(node.is_none());
         let now_ns = self.log.load_ns();
         let number = self.log.run.events.len() as u64;
         let node = node
-            .unwrap_or_else(|| self.clients.routing.node_for(thread, now_ns, self.workload.keeps_node(&op)));
+            .unwrap_or_else(|| self.clients.routing.node_for(thread, now_ns, self.workload.keeps_node(op)));
+        self.clients.interpreter.address(&mut invocation, node);
+        let Invocation { process, op, event, .. } = invocation;
         if let Some(aim) = self.clients.interpreter.targeted_reads() {
             aim.note_request(thread, node);
         }
