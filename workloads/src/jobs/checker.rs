@@ -19,6 +19,8 @@ const MISSING: &str = "missing-job";
 /// The kind of finding for a job whose effect was read, but which a node lacks at the end.
 const LOST_EFFECT: &str = "lost-effect";
 const DUPLICATED: &str = "duplicated-job";
+/// The kind of finding that replaces [`STUCK`] if the system may take longer than the test has waited.
+const STILL_PENDING: &str = "still-pending";
 
 /// The number of jobs that a finding names.
 const MAX_NAMED: usize = 10;
@@ -28,6 +30,8 @@ pub(super) struct JobEffects {
     /// A job without an effect is reported only if it was read this long after the last submission. A run needs no such
     /// limit, because it records whether its final phase was complete.
     pub min_wait_ns: u64,
+    /// Whether the reads waited as long as the user allows a redelivery to take. Otherwise a pending job may still run.
+    pub has_deadline: bool,
 }
 
 impl JobEffects {
@@ -238,12 +242,21 @@ impl Checker for JobEffects {
                     time(waited_ns)
                 );
                 judgement.unknown("still-arriving", why);
+            } else if kind == STUCK && !self.has_deadline {
+                let why = format!(
+                    "the system still had {} pending {} after the last submission, and may yet redeliver \
+                     them; set --liveness to the longest time that a redelivery may take",
+                    many(cases.len(), "job"),
+                    time(waited_ns)
+                );
+                judgement.unknown(STILL_PENDING, why);
             } else if kind != DUPLICATED || !self.allows_duplicates {
                 judgement.broken(kind, describe_cases(&fates, kind, what).unwrap_or_default());
             }
         }
         if judgement.valid == Verdict::Invalid {
-            let lost = fates.anomalies.iter().filter(|(kind, _)| **kind != DUPLICATED);
+            let is_lost = |kind| kind != DUPLICATED && (kind != STUCK || self.has_deadline);
+            let lost = fates.anomalies.iter().filter(|(kind, _)| is_lost(**kind));
             judgement.set(&LossCount { lost_count: lost.map(|(_, cases)| cases.len() as u64).sum() });
         }
         if let Some((job, read)) = fates.unexpected {
@@ -283,7 +296,7 @@ mod tests {
 
     /// The findings after job 0 was accepted, job 1 timed out and job 2 was rejected. A read of null has failed.
     fn kinds(allows_duplicates: bool, reads: &[Value]) -> String {
-        kinds_of(&JobEffects { allows_duplicates, min_wait_ns: 0 }, reads)
+        kinds_of(&JobEffects { allows_duplicates, min_wait_ns: 0, has_deadline: true }, reads)
     }
 
     fn kinds_of(checker: &dyn Checker, reads: &[Value]) -> String {
@@ -322,6 +335,14 @@ mod tests {
     fn a_job_is_called_lost_only_if_the_system_no_longer_has_it() {
         for (pending, kind) in [(json!([]), LOST), (json!([0]), STUCK), (Value::Null, MISSING)] {
             assert_eq!(kinds(true, &[json!({"values": [], "pending": pending})]), kind);
+        }
+    }
+
+    #[test]
+    fn without_a_deadline_only_a_pending_job_is_excused() {
+        let checker = JobEffects { allows_duplicates: true, min_wait_ns: 0, has_deadline: false };
+        for (pending, kind) in [(json!([]), LOST), (json!([0]), STILL_PENDING), (Value::Null, MISSING)] {
+            assert_eq!(kinds_of(&checker, &[json!({"values": [], "pending": pending})]), kind);
         }
     }
 

@@ -32,7 +32,7 @@ pub(crate) const REQUIRES: &[&str] = &["submit", "effects"];
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: JobEffects::NAME,
     about: "each accepted job eventually takes effect, and no other job does",
-    make: |_| Box::new(JobEffects { allows_duplicates: true, min_wait_ns: MIN_WAIT_NS }),
+    make: |_| Box::new(JobEffects { allows_duplicates: true, min_wait_ns: MIN_WAIT_NS, has_deadline: false }),
 }];
 
 /// How long a history without its run must have waited for a job before that job is reported.
@@ -163,8 +163,13 @@ impl Workload for Jobs {
     }
 
     fn claims(&self) -> Vec<ClaimInfo> {
+        let has_deadline = !self.settings.shape.is_redelivery_guessed;
         let claim = |name, about, allows_duplicates| {
-            ClaimInfo::new(name, about, vec![Box::new(JobEffects { allows_duplicates, min_wait_ns: 0 })])
+            ClaimInfo::new(
+                name,
+                about,
+                vec![Box::new(JobEffects { allows_duplicates, min_wait_ns: 0, has_deadline })],
+            )
         };
         vec![
             claim("exactly-once", "each accepted job eventually takes effect exactly once", false)

@@ -294,6 +294,10 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
         let limit = rate_for_values(size.max, plan.time_limit());
         plan.rate = Some(Rate(Some(plan.real_rate().0.unwrap_or(f64::MAX).min(limit))));
     }
+    let has_declared_limit = plan.liveness.is_some() || plan.timeouts.is_some();
+    plan.is_redelivery_guessed |=
+        plan.workload.as_deref() == Some("jobs") && !plan.is_simulated() && !has_declared_limit;
+
     let Some(timing) = plan.system_timing() else { return };
     let failover = Duration::from_millis(timing.failover_ms.unwrap_or(0));
     let recovery = Duration::from_millis(timing.recovery_ms);
@@ -485,5 +489,13 @@ mod tests {
     fn a_queue_gets_time_to_redeliver_messages() {
         let quick = [("failover-time", "none"), ("recovery-time", "1s"), ("workload", "queue")];
         assert_eq!(fitted(&slow_system(&quick)).liveness(), REDELIVERY_TIME);
+    }
+
+    #[test]
+    fn the_redelivery_of_jobs_is_guessed_unless_a_limit_is_declared() {
+        let is_guessed =
+            |setting| fitted(&slow_system(&[("workload", "jobs"), setting])).is_redelivery_guessed;
+        let settings = [("rate", "10"), ("liveness", "150s"), ("timeouts", "10s")];
+        assert_eq!(settings.map(is_guessed), [true, false, false]);
     }
 }

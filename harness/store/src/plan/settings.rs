@@ -53,6 +53,8 @@ macro_rules! settings {
             /// The CRC-32 of the `schedule` file, in hexadecimal, so that changing the schedule changes the
             /// plan.
             pub schedule_checksum: Option<String>,
+            /// Whether the liveness limit is only a guess at how long the system takes to redeliver a job.
+            pub is_redelivery_guessed: bool,
             /// The seeds, one for each run.
             pub seeds: Seeds,
             $($(#[doc = $help])+ pub $field: $type,)+

@@ -26,24 +26,64 @@ pub(super) struct StoredPlan {
     settings: SettingsTable,
     #[serde(rename = "schedule-checksum", default, skip_serializing_if = "Option::is_none")]
     schedule_checksum: Option<String>,
+    #[serde(rename = "redelivery-guessed", default, skip_serializing_if = "std::ops::Not::not")]
+    is_redelivery_guessed: bool,
     #[serde(default)]
     seeds: Seeds,
 }
 
 impl From<TestPlan> for StoredPlan {
     fn from(plan: TestPlan) -> Self {
-        let TestPlan { target, options, bugs, executable, hosts, schedule_checksum, seeds, .. } =
-            plan.clone();
+        let TestPlan {
+            target,
+            options,
+            bugs,
+            executable,
+            hosts,
+            schedule_checksum,
+            is_redelivery_guessed,
+            seeds,
+            ..
+        } = plan.clone();
         let settings = SettingsTable(plan);
-        Self { target, options, bugs, executable, hosts, settings, schedule_checksum, seeds }
+        Self {
+            target,
+            options,
+            bugs,
+            executable,
+            hosts,
+            settings,
+            schedule_checksum,
+            is_redelivery_guessed,
+            seeds,
+        }
     }
 }
 
 impl From<StoredPlan> for TestPlan {
     fn from(stored: StoredPlan) -> Self {
-        let StoredPlan { target, options, bugs, executable, hosts, settings, schedule_checksum, seeds } =
-            stored;
-        Self { target, options, bugs, executable, hosts, schedule_checksum, seeds, ..settings.0 }
+        let StoredPlan {
+            target,
+            options,
+            bugs,
+            executable,
+            hosts,
+            settings,
+            schedule_checksum,
+            is_redelivery_guessed,
+            seeds,
+        } = stored;
+        Self {
+            target,
+            options,
+            bugs,
+            executable,
+            hosts,
+            schedule_checksum,
+            is_redelivery_guessed,
+            seeds,
+            ..settings.0
+        }
     }
 }
 

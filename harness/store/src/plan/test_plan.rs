@@ -41,6 +41,7 @@ impl TestPlan {
             max_writes_per_key,
             write_once_percent: self.write_once,
             lock_ttl_ms: self.lock_ttl.map(super::span::in_ms),
+            is_redelivery_guessed: self.is_redelivery_guessed,
             bursts,
             // The simulator runs many seeds, and in most of them clients race even without faults.
             mismatched_cas: !self.is_simulated(),
