@@ -278,3 +278,23 @@ fn only_what_the_server_itself_wrote_at_its_first_start_is_lost() {
     machine.lose_everything();
     assert_eq!(["config", "copy", "manifest"].map(|name| machine.read(name)), ["new", "new", ""]);
 }
+
+#[needs("python3")]
+#[test]
+fn a_launcher_is_told_from_a_server_with_children_by_its_port() {
+    let listen = "import socket; port = socket.create_server(('127.0.0.1', 0))";
+    for (role, expected) in [("", "new"), (listen, "")] {
+        let machine = Machine::new();
+        let script = format!(
+            "import os, subprocess\n{role}\nos.write(os.open('config', os.O_CREAT | os.O_WRONLY), b'new')\n\
+             subprocess.call(['sh', '-c', 'echo; read line'])"
+        );
+        let mut node = machine.talk_to_python(&script);
+        node.hear();
+        machine.supervisor.end_first_start();
+        node.tell("");
+        assert!(node.lines.next().is_none());
+        machine.lose_everything();
+        assert_eq!(machine.read("config"), expected, "{role}");
+    }
+}
