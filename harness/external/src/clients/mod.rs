@@ -12,6 +12,7 @@
 mod call;
 #[cfg(test)]
 mod cut_responses;
+mod error_text;
 pub(crate) mod etcd;
 mod http;
 mod json_lines;

@@ -112,7 +112,7 @@ impl RawResponse {
     pub(super) fn matches(&self, pattern: &Pattern) -> bool {
         match pattern {
             Pattern::Number(number) => self.number == Some(*number),
-            Pattern::Text(part) => contains(&self.text, part),
+            Pattern::Text(part) => super::error_text::mentions(&self.text, part),
         }
     }
 
