@@ -75,6 +75,10 @@ impl CampaignDirectory {
             }
             match record.system.check(&stored.system) {
                 Ok(()) => return Ok(StoredCampaign::Unfinished(directory)),
+                // The user can vouch only that the system is the same as in the latest campaign.
+                Err(stale) if !record.system.is_complete() => {
+                    return Ok(StoredCampaign::Outdated(directory, stale));
+                }
                 Err(stale) if other == StoredCampaign::Nothing => {
                     other = StoredCampaign::Outdated(directory, stale)
                 }

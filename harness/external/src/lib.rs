@@ -9,7 +9,7 @@
 //! | `built_in.rs` | target files embedded in the binary, with their supporting programs |
 //! | `system.rs` | a target file as a catalog entry; `samples.rs` defines the requests that `target check` sends |
 //! | `target/`, `deployment.rs`, `probe.rs` | a target file instantiated for one run: commands, addresses, readiness |
-//! | `fingerprint.rs`, `sources/` | the files that make up one version of a system |
+//! | `fingerprint.rs`, `test_rules.rs` | what shows that a system has changed, or that its test has become weaker |
 //! | `clients/` | the client protocols, each described by a `ProtocolSpec` |
 //! | `programs/` | workloads, models and checkers implemented as external programs |
 //! | `access/` | users, passwords, TLS, and the initial login check |
@@ -34,11 +34,11 @@ pub mod programs;
 mod samples;
 mod sink;
 mod socket;
-mod sources;
 mod stdio;
 mod system;
 mod target;
 mod template;
+mod test_rules;
 mod triggers;
 
 use ordalia_runner::lock;

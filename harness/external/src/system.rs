@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use ordalia_node::{ClusterSizeError, DeclaredOption, OptionInfo, TargetDeclaration};
 use ordalia_runner::placement::installed_program;
-use ordalia_runner::target::{SampleRequests, System, Target, TargetError};
+use ordalia_runner::target::{SampleRequests, System, Target, TargetError, TestRules};
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{Fingerprint, Programs};
 
@@ -268,6 +268,10 @@ impl System for ExternalSystem {
 
     fn add_to_fingerprint(&self, plan: &TestPlan, fingerprint: &mut Fingerprint) {
         crate::fingerprint::add(self, plan, fingerprint);
+    }
+
+    fn test_rules(&self, plan: &TestPlan) -> TestRules {
+        crate::test_rules::collect(&self.file, plan, &self.directory)
     }
 
     fn samples(&self) -> SampleRequests {

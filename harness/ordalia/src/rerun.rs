@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use ordalia_campaign::{CheckerVerdict, not_valid, pool};
 use ordalia_checker::{TestVerdict, Verdict};
@@ -24,6 +24,9 @@ pub(crate) const RESULTS: &str = "results";
 
 /// The accepted chance that a test passes all its reruns although nothing was fixed.
 pub(crate) const SIGNIFICANCE: f64 = 0.01;
+
+/// A stopped run seems to hang if it has taken this much more than twice the time of any finished one.
+const HANG_MARGIN: Duration = Duration::from_secs(5);
 
 /// The most reruns that a test may need.
 const MAX_NEEDED_RUNS: u64 = 10_000;
@@ -166,6 +169,9 @@ pub(crate) struct Reruns<'a> {
     /// No test begins after this time.
     pub deadline: Option<Instant>,
     pub interrupted: watch::Receiver<bool>,
+    /// Whether an interrupted run counts if it has a violation or seems to hang. That biases a failure rate, but a pass must hide
+    /// neither.
+    pub judges_stopped_runs: bool,
 }
 
 impl Reruns<'_> {
@@ -176,7 +182,8 @@ impl Reruns<'_> {
             test.allow_hazards();
         }
         let ran = test.run_without_cross_check(&NoopObserver, &self.interrupted);
-        if !*self.interrupted.borrow() {
+        let is_invalid = ran.as_ref().is_ok_and(|(_, verdict)| verdict.valid == Verdict::Invalid);
+        if !*self.interrupted.borrow() || (is_invalid && self.judges_stopped_runs) {
             return ran.map(|(run, verdict)| Some((run, verdict.into_judgements())));
         }
         if let Ok((run, _)) = ran {
@@ -202,11 +209,22 @@ impl Reruns<'_> {
         mut on_run: impl FnMut(Recurrence, Option<PathBuf>) -> ControlFlow<()>,
     ) -> Result<(), Error> {
         let mut is_first = true;
-        let execute = |plan: &TestPlan| Ok(self.run(plan));
-        pool::run_each(plans.take_while(|_| self.has_time()), self.jobs, execute, |_, ran| {
+        let mut longest = None;
+        let execute = |plan: &TestPlan| {
+            let begun = Instant::now();
+            Ok((self.run(plan), begun.elapsed()))
+        };
+        pool::run_each(plans.take_while(|_| self.has_time()), self.jobs, execute, |_, (ran, time)| {
             let may_fail = !std::mem::take(&mut is_first);
             let (run, verdict) = match ran {
                 Ok(Some(ran)) => ran,
+                Ok(None)
+                    if self.judges_stopped_runs
+                        && longest.is_some_and(|longest| time > longest * 2 + HANG_MARGIN) =>
+                {
+                    let why = "it was stopped after more than twice the time of any other run".to_owned();
+                    return Ok(on_run(Recurrence::Undecided(why), None));
+                }
                 Ok(None) => return Ok(ControlFlow::Break(())),
                 Err(failure) => {
                     if let Some(full) = DiskFull::diagnose(&failure, &self.directory) {
@@ -218,6 +236,7 @@ impl Reruns<'_> {
                     return Ok(on_run(Recurrence::Undecided(failure.to_string()), None));
                 }
             };
+            longest = longest.max(Some(time));
             let recurrence = finding.recurrence(&verdict);
             if !recurrence.is_absent() {
                 return Ok(on_run(recurrence, Some(run.root().to_owned())));

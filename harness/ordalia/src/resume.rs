@@ -1,4 +1,7 @@
 //! Finds the results of an earlier process that ran the same batch on the same version of the system.
+//!
+//! That is certain only for built-in targets. For any other system, the user must vouch for it with `--resume`, which the batches
+//! call `is_unchanged`.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -23,6 +26,8 @@ pub struct ResumeOptions<'a> {
     pub directory: &'a Path,
     /// True to drop the results of earlier processes.
     pub fresh: bool,
+    /// Whether the user vouches that the system under test is the same as in the invocation that is resumed.
+    pub is_unchanged: bool,
 }
 
 impl<'a> ResumeOptions<'a> {
@@ -35,6 +40,7 @@ impl<'a> ResumeOptions<'a> {
         note: NoteCallback<'a>,
     ) -> Result<StoredBatch<'a>, Error> {
         let name = format!("{kind}-{}", checksum(&serde_json::to_vec(settings)?));
+        let system = system.vouched_for(self.is_unchanged);
         Ok(StoredBatch { directory: self.directory, fresh: self.fresh, name, system, note })
     }
 }

@@ -12,7 +12,9 @@ use serde_json::Value;
 
 use crate::shard::file::VerifiedContent;
 use crate::shard::outdated::outdated_attempts;
-use crate::shard::{FORMAT, Header, SETTINGS, Settings, Shard, ShardError, ShardSet, checksum, ranges};
+use crate::shard::{
+    AttemptStart, FORMAT, Header, SETTINGS, Settings, Shard, ShardError, ShardSet, checksum, ranges,
+};
 
 /// The result of one test: a line in the result of a shard.
 pub trait TestResult: Serialize + DeserializeOwned {
@@ -181,7 +183,17 @@ impl Shards {
             gaps: Vec::new(),
         };
         let mut results = Vec::new();
+        let mut starts = Vec::new();
         for set in &self.sets {
+            for name in set.starts()? {
+                match serde_json::from_slice::<AttemptStart>(&set.get(&name)?) {
+                    Ok(start) => starts.push(start),
+                    Err(error) => merged.gaps.push(MissingResults::Damaged {
+                        address: set.address_of(&name),
+                        why: format!("expected the start of an attempt: {error}"),
+                    }),
+                }
+            }
             for name in set.results()? {
                 let address = set.address_of(&name);
                 match self.read(set, &name, &belongs) {
@@ -196,7 +208,7 @@ impl Shards {
             }
         }
         let headers: Vec<&Header<X>> = results.iter().map(|(attempt, _)| &attempt.header).collect();
-        let outdated = outdated_attempts(&headers, self.common.shards);
+        let outdated = outdated_attempts(starts, &headers, self.common.shards);
         merged.outdated = outdated.len();
         // A growing vector would leave its former copies behind, and the allocator returns them to the system only later.
         merged.tests.reserve_exact(results.iter().map(|(_, tests)| tests.len()).sum());

@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `settings.json` | [`Settings`]: the build, the number of shards, and the tests; every worker writes the same bytes |
 //! | `campaign.toml` | a copy of the campaign's file |
+//! | `I-of-N.ATTEMPT.start.json` | [`AttemptStart`]: written before any real test, unless a scheduler has started the shard |
 //! | `I-of-N.ATTEMPT.jsonl` | the result of one attempt at a shard: a [`Header`], a line for each test, and a checksum |
 //! | `I-of-N.ATTEMPT.interrupted.jsonl` | the same, of an attempt that was interrupted |
 //! | `runs/I-of-N.ATTEMPT/` | the files of the runs that the result refers to; they are written before it |
@@ -28,5 +29,6 @@ pub use error::ShardError;
 pub use file::{Header, RunFiles, checksum};
 pub use merge::{Attempt, MergedResults, MissingResults, Shards, TestResult};
 pub use number::{Shard, ranges};
+pub use outdated::AttemptStart;
 pub use set::{FORMAT, SETTINGS, SHARDS, Settings, ShardSet};
 pub use storage::{DirectoryStorage, Storage};

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::shard::file::{encode, hide};
-use crate::shard::{Header, Shard, Storage};
+use crate::shard::{AttemptStart, Header, Shard, Storage};
 use ordalia_store::record::RecordError;
 
 /// The subdirectory of the results directory that holds shards.
@@ -19,6 +19,7 @@ pub const SETTINGS: &str = "settings.json";
 /// The shard file format version. Other versions are rejected.
 pub const FORMAT: u32 = 1;
 
+const START: &str = ".start.json";
 const RESULT: &str = ".jsonl";
 const INTERRUPTED: &str = ".interrupted.jsonl";
 
@@ -137,6 +138,22 @@ impl ShardSet {
             source: io::Error::from(error),
         })?;
         self.put(&name, &content).map(|()| address)
+    }
+
+    /// Records that an attempt has begun.
+    ///
+    /// # Errors
+    /// Fails if the storage cannot be reached, is full, or refuses the file.
+    pub fn put_start(&self, start: &AttemptStart) -> Result<(), RecordError> {
+        let name = format!("{}.{}{START}", start.shard.file_name(), start.attempt);
+        let content = serde_json::to_vec(start)
+            .map_err(|error| RecordError::Io { path: self.address_of(&name).into(), source: error.into() })?;
+        self.put(&name, &content)
+    }
+
+    /// The names of the records of all attempts that have begun.
+    pub(super) fn starts(&self) -> Result<Vec<String>, RecordError> {
+        Ok(self.files()?.into_iter().filter(|name| name.ends_with(START)).collect())
     }
 
     fn files(&self) -> Result<Vec<String>, RecordError> {

@@ -67,15 +67,20 @@ impl Fixture {
         self.set.put_result(&self.header(shard, attempt), tests).unwrap()
     }
 
-    /// Writes the result of a real test that ran for an hour from this hour on.
-    fn put_real(&self, shard: &str, hour: u8, test: Seed) {
+    /// Records that a real test has begun at this hour, and returns the header of its result an hour later.
+    fn start_real(&self, shard: &str, hour: u8, continues: bool) -> Header<()> {
         let header = Header {
             started: format!("2026-01-01T{hour:02}:00:00Z"),
             ended: format!("2026-01-01T{hour:02}:59:00Z"),
             can_be_outdated: true,
-            ..self.header(shard, &format!("{hour}x{}", test.1))
+            ..self.header(shard, &hour.to_string())
         };
-        self.set.put_result(&header, &[test]).unwrap();
+        self.set.put_start(&AttemptStart { continues, ..AttemptStart::of(&header) }).unwrap();
+        header
+    }
+
+    fn put_real(&self, shard: &str, hour: u8, test: Seed) {
+        self.set.put_result(&self.start_real(shard, hour, false), &[test]).unwrap();
     }
 
     fn merge(&self) -> Result<MergedResults<(), Seed>, ShardError> {
@@ -120,11 +125,29 @@ fn a_violation_of_an_earlier_submission_does_not_count() {
 }
 
 #[test]
-fn a_retry_before_the_last_shard_has_finished_belongs_to_the_same_submission() {
+fn a_shard_of_an_unfinished_submission_does_not_complete_the_next_one() {
+    let fixture = Fixture::new("build", "tests");
+    fixture.start_real("1/2", 1, false);
+    fixture.put_real("2/2", 1, Seed(1, Valid));
+    fixture.put_real("1/2", 9, Seed(0, Valid));
+    assert_eq!(fixture.merge().unwrap().gaps, [MissingResults::Missing { shards: vec![2], of: 2 }]);
+}
+
+#[test]
+fn a_submission_without_any_result_replaces_the_earlier_one() {
+    let fixture = Fixture::new("build", "tests");
+    fixture.put_real("1/2", 1, Seed(0, Valid));
+    fixture.put_real("2/2", 1, Seed(1, Valid));
+    fixture.start_real("1/2", 9, false);
+    assert_eq!(fixture.merge().unwrap().gaps, [MissingResults::Missing { shards: vec![1, 2], of: 2 }]);
+}
+
+#[test]
+fn a_resumed_retry_before_the_last_shard_has_finished_belongs_to_the_same_submission() {
     let fixture = Fixture::new("build", "tests");
     fixture.put_real("1/2", 1, Seed(0, Invalid));
     fixture.put_real("2/2", 2, Seed(1, Valid));
-    fixture.put_real("1/2", 2, Seed(0, Valid));
+    fixture.set.put_result(&fixture.start_real("1/2", 2, true), &[Seed(0, Valid)]).unwrap();
     let merged = fixture.merge().unwrap();
     assert_eq!((merged.outdated, &merged.tests[0].1), (0, &Seed(0, Invalid)));
 }

@@ -24,6 +24,9 @@ pub struct LimitArgs {
     /// Start over instead of resuming an unfinished batch of tests
     #[arg(long, help_heading = BATCH)]
     pub fresh: bool,
+    /// Continue an unfinished batch, confirming that the system under test has not changed. Built-in targets resume without this flag
+    #[arg(long, conflicts_with = "fresh", help_heading = BATCH)]
+    pub resume: bool,
 }
 
 impl LimitArgs {

@@ -57,7 +57,7 @@ const CHECK: &[Example] = &[
 
 const CAMPAIGN: &[Example] = &[
     (
-        "Run every test in a campaign file (rerun the command to resume after an interruption)",
+        "Run every test in a campaign file (add --resume to continue after an interruption)",
         "campaign nightly.toml",
     ),
     ("Run the second of eight shards", "campaign nightly.toml --shard 2/8"),
@@ -85,7 +85,7 @@ const OTHERS: &[Example] = &[
         "Search for an hour using only kills and partitions",
         "search TARGET --budget 1h --faults kill,partition",
     ),
-    ("Shrink the latest run, or resume shrinking after an interruption", "shrink"),
+    ("Shrink the latest run (add --resume to continue after an interruption)", "shrink"),
     ("Allow more time for a failure that is hard to reproduce", "shrink RUN --budget 1h"),
     ("Tell whether your change has fixed the latest run's finding", "verify"),
     ("Verify a fix that is an option of the target", "verify RUN --sync always"),

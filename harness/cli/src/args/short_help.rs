@@ -9,7 +9,7 @@ const COMMON_FLAGS: [(&str, &str); 7] = [
     ("sim", "workload nodes time-limit faults seeds seed budget fail-fast shrink bug junit json"),
     ("compare", "workload nodes time-limit concurrency rate faults seeds budget by engine runs json"),
     ("check", "model level checker initial format map check-time html minimal json"),
-    ("campaign", "budget jobs real-jobs fail-fast shrink fresh shard on junit json"),
+    ("campaign", "budget jobs real-jobs fail-fast shrink resume shard on junit json"),
     ("gate", "baseline campaign update accept budget jobs markdown github junit"),
 ];
 

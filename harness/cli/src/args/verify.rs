@@ -18,7 +18,7 @@ pub struct VerifyFixArgs {
     /// Target options that override the run's options.
     #[arg(skip)]
     pub options: BTreeMap<String, String>,
-    /// Stop starting new tests once this much time has elapsed [default: 10m]
+    /// Rerun the test for this long, unless it fails. More time rules out lower failure rates [default: 10m]
     #[arg(long, value_name = "TIME", value_parser = span::parse)]
     pub budget: Option<Duration>,
     /// Number of tests to run in parallel [default: 2 per CPU, or 1 if tests would share hosts or files]

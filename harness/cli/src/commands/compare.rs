@@ -44,6 +44,7 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
         deadline: limits.deadline(),
         is_sequential: args.seeds.is_none() && limits.deadline().is_some(),
         fresh: limits.fresh && args.batch.is_local(),
+        is_unchanged: limits.resume,
     };
     // Before any thread: a side may need a user namespace, which only a single thread can enter.
     sides.prepare();
@@ -63,7 +64,8 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
         return Submitter { has_job_for_each_cpu: args.plan().is_simulated(), ..submitter }.submit(on);
     }
 
-    let interrupted = interrupt::flag("comparing the runs so far; run the same command to resume")?;
+    let interrupted =
+        interrupt::flag("comparing the runs so far; to continue, rerun the command with --resume")?;
     let view = View::new("compare", outputs.plain);
     if let Some(assignment) = &assignment {
         let published = sides.run_shard(assignment, &view, &interrupted)?;

@@ -63,7 +63,7 @@ pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
     consent::ask_about_hazards(&mut search.first, args.processes.yes)?;
     // Only now may there be a second thread: the target may have had to enter a user namespace.
     let interrupted = interrupt::flag("stopping the tests")?;
-    let search = search.calibrated(&CalibrationPrinter, &interrupted)?;
+    let search = search.calibrated(limits.resume, &CalibrationPrinter, &interrupted)?;
     note!(
         "searching {} for {}{}, up to {} at a time",
         plan.target_words(),
@@ -78,7 +78,7 @@ pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
     if let Some(assignment) = assignment {
         return batch::conclude_shard(&assignment, &search.run_shard(&assignment, watcher)?, "test");
     }
-    let searched = search.run(limits.fresh, watcher)?;
+    let searched = search.run(limits.fresh, limits.resume, watcher)?;
     if let Some(accepting) = accepting {
         accepting.store(&searched.findings)?;
         note!("added {} to the baseline", many(searched.findings.len(), "finding"));

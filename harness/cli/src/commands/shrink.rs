@@ -50,7 +50,7 @@ pub fn follow_finding(
     }
     let args = ShrinkArgs {
         run: run.root().to_owned(),
-        limits: LimitArgs { budget: None, fresh: false, ..common.batch.limits },
+        limits: LimitArgs { budget: None, fresh: false, resume: false, ..common.batch.limits },
         // The user has already consented to this test.
         yes: true,
         executable: processes.executable.clone(),
@@ -81,6 +81,7 @@ fn shrink_real(
     consent::ask_unless_made_here(catalog, run.root(), &plan, args.yes)?;
     let mut shrink = RunShrinker::new(catalog, run, plan, args.limits.jobs())?;
     consent::ask_about_hazards(&mut shrink.first, args.yes)?;
+    shrink.is_unchanged = args.limits.resume;
     if args.limits.fresh {
         shrink.forget()?;
     }
@@ -165,7 +166,7 @@ fn print(catalog: &Catalog, shrunk: &ShrinkSummary, original: &Path) -> Result<(
         } else {
             "the time budget ran out"
         };
-        lines.push(format!("unfinished  {why}; to continue: {}", command(&["shrink"], original)));
+        lines.push(format!("unfinished  {why}; to continue: {}", command(&["shrink", "--resume"], original)));
     }
     lines.push(format!("reproduce   {}", command(&["run", "--replay"], run)));
     lines.push(format!("verify      after a fix: {}", command(&["verify"], original)));

@@ -20,16 +20,18 @@ pub fn verify(catalog: &Catalog, args: &VerifyFixArgs) -> Outcome {
     let (test, _) = failing_test(&run)?;
     consent::ask_unless_made_here(catalog, test.root(), &replay_plan(test.root())?, args.yes)?;
     let mut verifier = Verifier::new(catalog, &run, args.options.clone())?;
-    consent::ask_about_hazards(&mut verifier.first, args.yes)?;
+    if let Some(first) = &mut verifier.first {
+        consent::ask_about_hazards(first, args.yes)?;
+    }
 
     // Only now may there be a second thread: the target may have had to enter a user namespace.
-    let interrupted = interrupt::flag("stopping the tests")?;
+    let interrupted = interrupt::flag("concluding from the runs so far")?;
     let options = String::from_iter(args.options.iter().map(|(name, value)| format!(" --{name} {value}")));
     let change =
         if options.is_empty() { verifier.program().to_string() } else { format!("the fix is{options}") };
     note!("verifying the fix for {} in {}; {change}", verifier.finding(), run.root().display());
     let budget = args.budget.unwrap_or(DEFAULT_BUDGET);
-    let report = verifier.run(budget, args.jobs.map(usize::from), interrupted, &show)?;
+    let report = verifier.run(budget, args.jobs.map(usize::from), &interrupted, &show)?;
     if args.display.json {
         print_json(&report)?;
     } else {
@@ -38,11 +40,11 @@ pub fn verify(catalog: &Catalog, args: &VerifyFixArgs) -> Outcome {
     Ok(Some(report.conclusion.verdict()))
 }
 
-/// `with the fix, run 3 of 12: passes`
-fn show(Progress { stage, counts, needed, recurrence }: Progress<'_>) {
+/// `rerun 3: passes`
+fn show(Progress { stage, counts, recurrence }: Progress<'_>) {
     let stage = match stage {
         Stage::Before => "without the fix, run",
-        Stage::After => "with the fix, run",
+        Stage::After => "rerun",
         Stage::Nearby => "similar test",
     };
     let outcome = match recurrence {
@@ -53,6 +55,5 @@ fn show(Progress { stage, counts, needed, recurrence }: Progress<'_>) {
         Recurrence::Undecided(why) => format!("undecided: {}", shorten(why, 200)),
     };
     let number = counts.decided() + u32::from(counts.undecided);
-    let total = needed.map(|needed| format!(" of {}", needed.max(number.into()))).unwrap_or_default();
-    note!("{stage} {number}{total}: {outcome}");
+    note!("{stage} {number}: {outcome}");
 }

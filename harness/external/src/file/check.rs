@@ -60,16 +60,6 @@ pub(super) fn all(file: &mut TargetFile, root: &DeTable<'_>) -> Result<(), Locat
     });
     file.words_on_nodes = on_nodes.map(|entry| entry.text.to_owned()).collect();
 
-    // Collect the strings that may name files to fingerprint. Data and log paths are outputs, so skip them.
-    let references = entries.iter().filter(|entry| match entry.keys[..] {
-        ["defaults", key] => key == "schedule",
-        ["name" | "about" | "install" | "directory" | "options" | "requests" | "errors", ..] => false,
-        ["client", "password" | "token", ..] | ["secrets", ..] => false,
-        [.., "data" | "log" | "working_directory" | "http" | "pointer" | "contains"] => false,
-        _ => !entry.text.is_empty(),
-    });
-    file.references = references.map(|entry| entry.text.to_owned()).collect();
-
     // Only the first error is reported, so the order of the checks determines what the user sees.
     let validator = Validator { file, entries };
     validator.names()?;

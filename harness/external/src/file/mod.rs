@@ -143,9 +143,9 @@ pub(crate) struct TargetFile {
     /// Every command and environment value that is used on a node's machine.
     #[serde(skip)]
     pub words_on_nodes: Vec<String>,
-    /// All strings that may refer to one of the system's programs or files.
+    /// All keys and their values, as written.
     #[serde(skip)]
-    pub references: Vec<String>,
+    pub table: serde_json::Value,
     /// The reason, if any, why the requests are unsafe on a system that also holds other data.
     #[serde(skip)]
     pub shares_data: Option<String>,

@@ -75,6 +75,8 @@ impl Source {
         let mut file = deserialize(root.clone())?;
         file.complete();
         check::all(&mut file, root.get_ref())?;
+        file.table =
+            Deserialize::deserialize(Deserializer::from(root)).map_err(|error| explain_error(&error))?;
         Ok(file)
     }
 }

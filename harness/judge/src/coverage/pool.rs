@@ -128,7 +128,7 @@ impl CoveragePool {
     pub fn require_completion(&mut self, is_interrupted: bool, gaps: &[impl Display]) {
         self.require(Requirement::Completion, !is_interrupted && gaps.is_empty(), || {
             if gaps.is_empty() {
-                return "it was interrupted; rerun the same command to resume".to_owned();
+                return "it was interrupted; to continue, rerun the command with --resume".to_owned();
             }
             format!(
                 "{}; run those shards again",

@@ -140,7 +140,7 @@ impl Test<RealProcessEngine> {
             if self.allows_hazards {
                 test.allow_hazards();
             }
-            let test = match test.calibrated(&self.catalog, &NoopObserver, &never) {
+            let test = match test.calibrated(&self.catalog, false, &NoopObserver, &never) {
                 Err(Error::Calibration(invalid)) => {
                     return self.describe(
                         "the calibration",

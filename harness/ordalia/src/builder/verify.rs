@@ -39,20 +39,26 @@ impl Verification {
         self
     }
 
-    /// Sets the time after which no further test begins. The default is ten minutes.
+    /// Sets how long the verification takes, unless a test fails. A longer one rules out lower failure rates. The default is ten
+    /// minutes.
     pub fn budget(self, budget: Duration) -> Self {
         Self { budget, ..self }
     }
 
-    /// Reruns the failing test as often as its failure rate requires, and then runs similar tests.
+    /// Reruns the failing test and similar ones, until one fails or the budget ends.
     ///
     /// # Errors
     /// Fails if the run is corrupt or has no violation, or if its test cannot be run. A test that still fails is not an error:
     /// check [`VerifyReport::conclusion`].
     pub fn run(self) -> Result<VerifyReport, Error> {
+        if tokio::runtime::Handle::try_current().is_ok() {
+            return Err(Error::usage(
+                "a verification starts its own runtime; call it from a #[test], not from async code",
+            ));
+        }
         let catalog = catalog_with_files();
         let run = RunDirectory::open(&self.run)?;
         let (_sender, never) = watch::channel(false);
-        Verifier::new(&catalog, &run, self.options)?.run(self.budget, None, never, &|_| {})
+        Verifier::new(&catalog, &run, self.options)?.run(self.budget, None, &never, &|_| {})
     }
 }

@@ -1,8 +1,14 @@
 //! The timings that earlier calibrations have measured.
+//!
+//! The system may have changed since another process has calibrated it, so such a timing is only a starting point. A batch uses it
+//! only to resume. A single test uses it at once, but [confirms it](crate::run::RealTest::recalibrated) before blaming the system.
 
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 
 use ordalia_campaign::shard::checksum;
+use ordalia_runner::lock;
 use ordalia_store::plan::{SettingsTable, TestPlan};
 use ordalia_store::record::{
     ConfinedPath, Fingerprint, RecordError, StaleReason, read_snapshot, write_snapshot,
@@ -10,6 +16,9 @@ use ordalia_store::record::{
 
 use super::DIRECTORY;
 use crate::{Catalog, Error};
+
+/// The files that this process has written.
+static MEASURED_HERE: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
 /// The file for one system with one kind of load.
 pub(super) struct Cache {
@@ -24,11 +33,12 @@ impl Cache {
         let identity = serde_json::to_vec(plan)?;
         let directory = ConfinedPath::new(results).join(DIRECTORY);
         let file = directory.join(format!("{}.json", checksum(&identity)));
-        Ok(Self { directory, file, system: catalog.fingerprint([plan]) })
+        Ok(Self { directory, file, system: catalog.fingerprint([plan]).vouched_for(true) })
     }
 
-    pub(super) fn path(&self) -> &Path {
-        self.file.path()
+    /// Whether this process has measured the timing.
+    pub(super) fn is_current(&self) -> bool {
+        lock(&MEASURED_HERE).contains(self.file.path())
     }
 
     /// Returns the cached timing, if there is one. The next calibration replaces a stale file.
@@ -41,6 +51,8 @@ impl Cache {
 
     pub(super) fn write(&self, timing: &TestPlan) -> Result<(), Error> {
         self.directory.create_dir_all().map_err(RecordError::at(&self.directory))?;
-        Ok(write_snapshot(&self.file, &self.system, &SettingsTable(timing.clone()))?)
+        write_snapshot(&self.file, &self.system, &SettingsTable(timing.clone()))?;
+        lock(&MEASURED_HERE).insert(self.file.path().to_owned());
+        Ok(())
     }
 }

@@ -27,7 +27,7 @@ use std::time::Duration;
 
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::one_line;
-use ordalia_judge::{RunVerdict, STORE_FULL};
+use ordalia_judge::{LIVENESS, REQUIRED_AVAILABILITY, RunVerdict, STORE_FULL};
 use ordalia_nemesis::{FaultSelection, Schedule};
 use ordalia_runner::placement::Site;
 use ordalia_runner::{ControllerLog, Observer, lock};
@@ -119,36 +119,75 @@ impl RealTest {
         }
     }
 
-    /// Returns this test adapted to its system's timing, which is measured unless it is specified or cached.
+    /// Returns this test adapted to its system's timing, which is [measured](Self::timing) unless it is specified.
     ///
     /// # Errors
     /// Fails if [`RealTest::timing`] fails, or if the plan's time limit is too short for the system.
     pub fn calibrated(
         self,
         catalog: &Catalog,
+        is_unchanged: bool,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<Self, Error> {
         if !self.needs_calibration(catalog) {
             return Ok(self);
         }
-        let timing = self.timing(catalog, observer, interrupted)?;
-        self.with_plan(catalog, &with_timing(catalog, self.given(), &timing)?)
+        let timing = self.timing(catalog, is_unchanged, observer, interrupted)?;
+        self.with_timing(catalog, &timing)
     }
 
-    /// Returns this test adapted to its system's cached timing, or `None` if nothing is cached. Does not
-    /// start any processes.
+    /// Returns the timing that an earlier process has cached, if a single test can begin with it. Does not start any processes.
+    ///
+    /// # Errors
+    /// Fails if the calibration cannot be planned.
+    pub fn provisional_timing(&self, catalog: &Catalog) -> Result<Option<TestPlan>, Error> {
+        if !self.needs_calibration(catalog) {
+            return Ok(None);
+        }
+        // No verdict would reveal that the system has since learnt to store large values or to fail over.
+        let preload = self.calibration_plan(catalog)?.preload;
+        let tests_everything = |timing: &TestPlan| {
+            timing.preload == preload && timing.failover_time != Some(FailoverExpectation::Unknown)
+        };
+        Ok(self.cache(catalog)?.read().ok().flatten().filter(tests_everything))
+    }
+
+    /// Returns this test adapted to a timing.
     ///
     /// # Errors
     /// Fails if the plan's time limit is too short for the system.
-    pub fn with_cached_timing(&self, catalog: &Catalog) -> Result<Option<Self>, Error> {
-        let cache = self.cache(catalog)?;
-        let Ok(Some(timing)) = cache.read() else { return Ok(None) };
-        self.with_plan(catalog, &with_timing(catalog, self.given(), &timing)?).map(Some)
+    pub fn with_timing(&self, catalog: &Catalog, timing: &TestPlan) -> Result<Self, Error> {
+        self.with_plan(catalog, &with_timing(catalog, self.given(), timing)?)
     }
 
-    /// Returns the system's cached or newly measured timing, as a plan that contains only timing settings. If
-    /// the system never served a request, the plan is empty and the test itself will show why.
+    /// Calibrates again if a [provisional timing](Self::provisional_timing) may have caused `verdict`. Returns the test to run
+    /// instead if the system has become slower, and `None` if the verdict stands.
+    ///
+    /// # Errors
+    /// Fails for the same reasons as [`RealTest::calibrated`].
+    pub fn recalibrated(
+        &self,
+        catalog: &Catalog,
+        provisional: &TestPlan,
+        verdict: &RunVerdict,
+        observer: &dyn Observer,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<Option<Self>, Error> {
+        let has_other_violation = verdict.checkers.iter().any(|(name, judgement)| {
+            judgement.valid == Verdict::Invalid && ![LIVENESS, REQUIRED_AVAILABILITY].contains(&name.as_str())
+        });
+        if verdict.valid == Verdict::Valid || has_other_violation || *interrupted.borrow() {
+            return Ok(None);
+        }
+        observer.note("the verdict may be due to the cached calibration, so the system is measured again");
+        let timing = self.timing(catalog, false, observer, interrupted)?;
+        timing::has_outgrown(&timing, provisional).then(|| self.with_timing(catalog, &timing)).transpose()
+    }
+
+    /// Returns the system's timing, as a plan that contains only timing settings. It is measured once per process, unless the user
+    /// vouches that the system `is_unchanged` since it was cached. If the system never served a request, the plan is empty and the
+    /// test itself will show why.
     ///
     /// # Errors
     /// Fails if the calibration cannot run or is interrupted, and with [`Error::Calibration`] if it finds a
@@ -156,22 +195,17 @@ impl RealTest {
     pub fn timing(
         &self,
         catalog: &Catalog,
+        is_unchanged: bool,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<TestPlan, Error> {
         self.check_consent()?;
         let _only_one = lock(&CALIBRATING);
         let cache = self.cache(catalog)?;
-        let cached = cache.read().unwrap_or_else(|stale| {
-            observer.note(&format!("{stale}, so the earlier calibration is discarded"));
-            None
-        });
-        if let Some(timing) = cached {
-            let summary = lines(&timing).join(", ");
-            observer.note(&format!(
-                "using the cached calibration: {summary}; delete {} to recalibrate",
-                cache.path().display()
-            ));
+        if (is_unchanged || cache.is_current())
+            && let Ok(Some(timing)) = cache.read()
+        {
+            observer.note(&format!("using the cached calibration: {}", lines(&timing).join(", ")));
             return Ok(timing);
         }
 

@@ -345,6 +345,23 @@ pub fn with_timing(catalog: &Catalog, plan: &TestPlan, timing: &TestPlan) -> Res
     Ok(plan)
 }
 
+/// Whether a test that was planned for the timing `earlier` is unfair to a system with the timing `now`.
+pub(super) fn has_outgrown(now: &TestPlan, earlier: &TestPlan) -> bool {
+    /// Two calibrations of one system often differ by less than this factor.
+    const TOLERANCE: f64 = 1.5;
+    let costs = |timing: &TestPlan| {
+        let failover = match timing.failover_time {
+            Some(FailoverExpectation::After(time)) => Some(time),
+            _ => None,
+        };
+        let times = [timing.first_write_time, failover, timing.recovery_time];
+        let time_per_request = timing.sustained_rate.map_or(0.0, |rate| 1.0 / rate as f64);
+        times.map(|time| time.unwrap_or_default().as_secs_f64()).into_iter().chain([time_per_request])
+    };
+    now.preload < earlier.preload
+        || costs(now).zip(costs(earlier)).any(|(now, earlier)| now > earlier * TOLERANCE)
+}
+
 /// Returns a timing that suits all of these systems: the longest times, the lowest rate, and preloaded data
 /// only if all can store it.
 pub fn slowest(timings: &[TestPlan]) -> TestPlan {
@@ -381,6 +398,19 @@ mod tests {
             plan.set(name, value).unwrap();
         }
         plan
+    }
+
+    #[test]
+    fn a_timing_is_outgrown_only_by_a_clearly_slower_system() {
+        for (name, earlier, similar, slower) in [
+            ("failover-time", "2s", "2500ms", "4s"),
+            ("recovery-time", "2s", "100ms", "4s"),
+            ("sustained-rate", "100", "80", "50"),
+            ("preload", "500000", "500000", "none"),
+        ] {
+            let outgrows = |now| has_outgrown(&timing(&[(name, now)]), &timing(&[(name, earlier)]));
+            assert_eq!([similar, slower].map(outgrows), [false, true], "{name}");
+        }
     }
 
     #[test]

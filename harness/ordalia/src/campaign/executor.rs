@@ -222,7 +222,8 @@ impl<'a> LocalExecutor<'a> {
         // Other jobs wait for the calibration, because they would disturb it.
         let mut timings = self.timings.lock().unwrap_or_else(PoisonError::into_inner);
         if !timings.contains_key(&cell.name) && test.needs_calibration(catalog) {
-            let timing = test.timing(catalog, &NoteObserver(self.observer), &self.interrupted)?;
+            let observer = NoteObserver(self.observer);
+            let timing = test.timing(catalog, self.campaign.is_unchanged, &observer, &self.interrupted)?;
             timings.insert(cell.name.clone(), timing);
         }
         if let Some(timing) = timings.get(&cell.name) {

@@ -84,6 +84,8 @@ pub struct Campaign<'a> {
     pub shrink: Option<Duration>,
     /// True to start a new campaign, even if an unfinished one could be resumed.
     pub fresh: bool,
+    /// Whether the user vouches that the systems under test are the same as in the invocation that is resumed.
+    pub is_unchanged: bool,
     /// Timings that real cells use instead of calibrating, keyed by cell name.
     pub timings: BTreeMap<String, TestPlan>,
     /// True if real tests are never extended to gather evidence, so that their faults depend only on the seed and the timing.
@@ -196,7 +198,7 @@ impl Campaign<'_> {
         let mut system = self.catalog.fingerprint(self.plan.cells.iter().map(|cell| &cell.plan));
         system.add_value("a checker limit", format!("{:?} {:?}", self.check_time, self.check_memory));
         system.add_value("a cell's timing", serde_json::to_vec(&self.timings).unwrap_or_default());
-        system
+        system.vouched_for(self.is_unchanged)
     }
 
     /// The directory of the campaign to resume, or a new directory.
@@ -210,7 +212,7 @@ impl Campaign<'_> {
         match stored {
             StoredCampaign::Unfinished(directory) => {
                 observer.note(&format!("resuming {}", directory.root().display()));
-                let record = directory.record()?;
+                let record = PlanRecord { system: record.system, ..directory.record()? };
                 return Ok((directory, record));
             }
             StoredCampaign::Outdated(directory, stale) => {

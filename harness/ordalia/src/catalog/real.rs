@@ -72,6 +72,24 @@ pub struct ExternalEnsembleEntry {
     pub note: &'static str,
 }
 
+impl RunnableTarget {
+    /// Adds the programs that are not part of this executable to a fingerprint. Their version can never be determined.
+    pub(crate) fn add_to_fingerprint(&self, plan: &TestPlan, fingerprint: &mut Fingerprint) {
+        match self {
+            Self::Own(entry) => {
+                if let Some(store) = entry.chosen_store(plan) {
+                    fingerprint.mark_unverifiable(store.option.1);
+                }
+            }
+            Self::Mixed(_, mixed) => fingerprint.mark_unverifiable(mixed.system),
+            Self::System(system) => {
+                fingerprint.mark_unverifiable(&format!("the system {}", system.info().name));
+                system.add_to_fingerprint(plan, fingerprint);
+            }
+        }
+    }
+}
+
 impl TargetEntry {
     /// Returns the function that runs one node in this process.
     ///
@@ -252,7 +270,7 @@ impl Catalog {
         Ok(self.mixed.iter().find(is_requested).map_or(found, |mixed| RunnableTarget::Mixed(entry, *mixed)))
     }
 
-    /// Returns the version of everything that the tests of these plans run. All stored state is tied to it.
+    /// Returns what is known about the version of everything that the tests of these plans run. All stored state is tied to it.
     pub fn fingerprint<'a>(&self, plans: impl IntoIterator<Item = &'a TestPlan> + Clone) -> Fingerprint {
         let mut fingerprint = plan_fingerprint(plans.clone());
         let mut targets = BTreeSet::new();
@@ -261,9 +279,7 @@ impl Catalog {
                 continue;
             }
             match self.startable_with(&plan.target, &plan.options) {
-                Ok(RunnableTarget::Own(_)) => {}
-                Ok(RunnableTarget::System(system)) => system.add_to_fingerprint(plan, &mut fingerprint),
-                Ok(RunnableTarget::Mixed(_, mixed)) => fingerprint.mark_unverifiable(mixed.system),
+                Ok(target) => target.add_to_fingerprint(plan, &mut fingerprint),
                 Err(_) => fingerprint.mark_unverifiable(&plan.target),
             }
         }

@@ -105,7 +105,7 @@ impl ComparisonRequest<'_> {
             timings.push(with_timing(
                 self.catalog,
                 &plan,
-                &test.timing(self.catalog, observer, interrupted)?,
+                &test.timing(self.catalog, self.is_unchanged, observer, interrupted)?,
             )?);
         }
         self.plan = self.plan.or_defaults(&slowest(&timings));

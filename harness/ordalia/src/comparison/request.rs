@@ -32,4 +32,6 @@ pub struct ComparisonRequest<'a> {
     pub is_sequential: bool,
     /// True to start over, even if an unfinished comparison could be resumed.
     pub fresh: bool,
+    /// Whether the user vouches that the systems under test are the same as in the invocation that is resumed.
+    pub is_unchanged: bool,
 }

@@ -73,9 +73,11 @@ impl ComparisonRequest<'_> {
     ) -> Result<Progress, Error> {
         let settings = (self.command().to_string(), by.map(VariedSetting::to_string));
         let plans: Vec<TestPlan> = sides.iter().map(|side| side.plan(&conditions.plan)).collect();
-        let resume = ResumeOptions { directory: self.results, fresh: self.fresh };
+        let resume =
+            ResumeOptions { directory: self.results, fresh: self.fresh, is_unchanged: self.is_unchanged };
         let note = |text: &str| observer.note(text);
-        let batch = resume.batch("compare", &(settings, &plans), self.catalog.fingerprint(&plans), &note)?;
+        let system = self.catalog.fingerprint(&plans);
+        let batch = resume.batch("compare", &(settings, &plans), system, &note)?;
         let (mut checkpoint, lines) = batch.open::<FinishedSeed>()?;
         checkpoint.lock()?;
 

@@ -89,7 +89,12 @@ impl ComparisonRequest<'_> {
         let own = assignment.shard.part(&self.plan.seeds.range().unwrap_or_default());
         let worker = Worker::begin(assignment, self.definition(assignment.shard.count())?)?;
         let work = worker.directory();
-        let here = ComparisonRequest { plan: self.plan.clone(), results: &work, ..*self };
+        let here = ComparisonRequest {
+            plan: self.plan.clone(),
+            results: &work,
+            is_unchanged: assignment.is_unchanged,
+            ..*self
+        };
         // The journal is removed with the work directory.
         let mut progress = here.open_progress(&sides, &conditions, None, observer)?;
         if self.warm_up.is_some() {

@@ -124,13 +124,14 @@ impl<'a> Search<'a> {
     /// finding.
     pub fn calibrated(
         mut self,
+        is_unchanged: bool,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<Self, Error> {
         // The user may have taken a while to consent.
         self.started = Instant::now();
         let first = self.first.with_plan(self.catalog, self.first.given())?;
-        match first.calibrated(self.catalog, observer, interrupted) {
+        match first.calibrated(self.catalog, is_unchanged, observer, interrupted) {
             Err(Error::Calibration(invalid)) => {
                 // Only a search that continues needs the timing, so only then must it suit the user's settings.
                 if self.continues_after(&self.calibration_result(&invalid, 0)) {
@@ -204,13 +205,18 @@ impl<'a> Search<'a> {
 
     /// Starts tests until the [policy](Self::policy) stops at a violation, the search is interrupted, or time runs out. Unless `fresh` is
     /// true, this resumes an earlier search with the same plan that was interrupted, or that found nothing
-    /// with a smaller budget.
+    /// with a smaller budget. For an external system, that requires the user to vouch that it `is_unchanged`.
     ///
     /// # Errors
     /// Fails if no test could be completed, if another process is running the same search, or if a file
     /// cannot be written.
-    pub fn run(&self, fresh: bool, watcher: SearchWatcher<'_>) -> Result<SearchSummary, Error> {
-        let resume = ResumeOptions { directory: self.results, fresh };
+    pub fn run(
+        &self,
+        fresh: bool,
+        is_unchanged: bool,
+        watcher: SearchWatcher<'_>,
+    ) -> Result<SearchSummary, Error> {
+        let resume = ResumeOptions { directory: self.results, fresh, is_unchanged };
         let end_seed = self.seeds.as_ref().map(|seeds| seeds.end);
         let (tests, expected) = self.run_tests(self.first.settings().seed(), end_seed, resume, watcher)?;
         let searched = SearchSummary::new(&tests, &expected, *watcher.interrupted.borrow(), &[]);

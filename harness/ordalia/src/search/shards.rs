@@ -58,7 +58,8 @@ impl Search<'_> {
             Some(own) => (own.start, Some(own.end)),
             None => (self.first.settings().seed().wrapping_add(offset), None),
         };
-        let resume = ResumeOptions { directory: &directory, fresh: false };
+        let resume =
+            ResumeOptions { directory: &directory, fresh: false, is_unchanged: assignment.is_unchanged };
         let (mut tests, expected) = self.run_tests(first_seed, end_seed, resume, watcher)?;
 
         // The merge copies each run to another place.

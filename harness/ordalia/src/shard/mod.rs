@@ -44,6 +44,8 @@ pub struct Assignment {
     pub submission: Option<Submission>,
     /// True to start over, even if an earlier attempt at the shard left a work directory behind.
     pub fresh: bool,
+    /// Whether the system under test is the same as in earlier attempts, according to the user or the submitter.
+    pub is_unchanged: bool,
 }
 
 /// Converts a shard error. Everything except a storage error is a usage error.
@@ -59,8 +61,8 @@ pub(crate) fn note_attempts<X, T>(merged: &MergedResults<X, T>, note: NoteCallba
     if merged.outdated > 0 {
         let results = many(merged.outdated, "result");
         note(&format!(
-            "ignoring {results} from an earlier submission, because a shard was rerun after all shards \
-             had finished"
+            "ignoring {results} from an earlier submission, because a shard was started again; pass --resume \
+             to a shard that only replaces a lost attempt"
         ));
     }
     let headers = merged.attempts.iter().map(|attempt| &attempt.header);

@@ -76,7 +76,8 @@ pub fn sweep_shard(
     let directory = worker.directory();
     let seeds = assignment.shard.part(&settings.seeds);
     let planned = seeds.end - seeds.start;
-    let resume = Some(ResumeOptions { directory: &directory, fresh: false });
+    let resume =
+        Some(ResumeOptions { directory: &directory, fresh: false, is_unchanged: assignment.is_unchanged });
     let sweep = Sweep { resume, ..settings.sweep(tests, seeds, jobs) };
 
     let mut results = Vec::new();

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use anyhow::anyhow;
 use ordalia_campaign::shard::{
-    DirectoryStorage, Header, RunFiles, SHARDS, Shard, ShardSet, Storage, TestResult, checksum,
+    AttemptStart, DirectoryStorage, Header, RunFiles, SHARDS, Shard, ShardSet, Storage, TestResult, checksum,
 };
 use ordalia_checker::Verdict;
 use ordalia_store::record::{
@@ -33,6 +33,7 @@ const RESUMABLE: &str = "resumable";
 /// An attempt at a shard. Its tests run in a work directory, which is removed once their results are published.
 pub struct Worker {
     definition: ShardSetDefinition,
+    system: Fingerprint,
     set: ShardSet,
     /// The same directory on this machine. It differs from `set` only if that is in a bucket.
     local_set: ShardSet,
@@ -79,13 +80,13 @@ impl<X, T> Outcome<'_, X, T> {
 }
 
 impl Worker {
-    /// Checks that results can be written, and locks a work directory. Unless the assignment is fresh, this
-    /// reuses the directory of any earlier attempt that has not published to the same destination.
+    /// Checks that results can be written, and locks a work directory. If the system is unchanged and the
+    /// assignment is not fresh, this reuses the directory of any earlier attempt that has not published to the same destination.
     ///
     /// # Errors
     /// Fails if the worker does not match its submitter, or if the storage or work directory is not writable.
     pub fn begin(assignment: &Assignment, definition: ShardSetDefinition) -> Result<Self, Error> {
-        let Assignment { shard, destination, submission, fresh } = assignment;
+        let Assignment { shard, destination, submission, fresh, is_unchanged } = assignment;
         if let Some(submission) = &submission {
             definition.check(submission)?;
         }
@@ -96,8 +97,14 @@ impl Worker {
         let is_repeated = submission.is_none() && set.finished()?.contains(&shard.number());
         let attempt = format!("{:012x}", rand::random::<u64>() >> 16);
         let parent = Path::new(SHARDS).join(&name).join("work");
-        let earlier = if *fresh { None } else { abandoned(&local, &parent, *shard, &set) };
-        let (work, lock) = match earlier {
+        let system = definition.system().clone().vouched_for(*is_unchanged);
+        let continues = !fresh && (*is_unchanged || system.is_complete());
+        // Otherwise a later attempt could take the tests of an older version for those of this one.
+        while !continues && let Some((work, _lock)) = abandoned(&local, &parent, *shard, &set) {
+            let marker = ConfinedPath::new(&local).join(work).join(RESUMABLE);
+            marker.remove().map_err(RecordError::at(&marker))?;
+        }
+        let (work, lock) = match abandoned(&local, &parent, *shard, &set) {
             Some(found) => found,
             None => create(&local, parent.join(format!("{}.{attempt}", shard.file_name())), &set)?,
         };
@@ -113,8 +120,11 @@ impl Worker {
             runs: BTreeMap::new(),
             totals: (),
         };
+        if header.can_be_outdated {
+            set.put_start(&AttemptStart { continues, ..AttemptStart::of(&header) })?;
+        }
         let local_set = ShardSet::new(&(Arc::new(DirectoryStorage::new(&local)) as Arc<dyn Storage>), &name);
-        Ok(Self { definition, set, local_set, local, work, lock, header, is_repeated })
+        Ok(Self { definition, system, set, local_set, local, work, lock, header, is_repeated })
     }
 
     /// Returns the shard that this worker runs.
@@ -124,7 +134,7 @@ impl Worker {
 
     /// The version of the system that this worker tests.
     pub(crate) fn system(&self) -> &Fingerprint {
-        self.definition.system()
+        &self.system
     }
 
     /// Returns the work directory, which acts as the results directory until the shard is published.
@@ -144,8 +154,8 @@ impl Worker {
         let address = address.map_err(|error| self.keep_here(&error, outcome))?;
         if self.is_repeated {
             note(&format!(
-                "{} already contains a result for this shard; if the system under test has changed \
-                 since then, rerun all the other shards too, or use a different --results location",
+                "{} already contains a result for this shard; unless this attempt replaces a lost one with \
+                 --resume, rerun all the other shards too",
                 self.set.address()
             ));
         }

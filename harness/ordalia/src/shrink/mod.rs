@@ -150,6 +150,8 @@ pub struct RunShrinker<'a> {
     original: FailingRun,
     /// The test of the run itself. [Consent to its hazards](RealTest::allow_hazards) applies to the smaller tests too.
     pub first: RealTest,
+    /// Whether the user vouches that the system is the same as in an earlier call, whose trials are then reused.
+    pub is_unchanged: bool,
     jobs: usize,
 }
 
@@ -202,6 +204,7 @@ impl<'a> RunShrinker<'a> {
             original,
             jobs: first.jobs(jobs)?,
             first,
+            is_unchanged: false,
         })
     }
 

@@ -64,7 +64,8 @@ impl<'a> RealTrials<'a> {
         on_progress: &'a dyn Fn(Progress<'_>),
     ) -> Result<Self, Error> {
         let path = ConfinedPath::new(&directory).join(JOURNAL);
-        let (journal, restored) = Journal::<Line>::open(&path, &shrink.catalog.fingerprint([&shrink.plan]))?;
+        let system = shrink.catalog.fingerprint([&shrink.plan]).vouched_for(shrink.is_unchanged);
+        let (journal, restored) = Journal::<Line>::open(&path, &system)?;
         if let Err(stale) = &restored {
             on_progress(Progress::Discarded(stale));
         }
@@ -80,6 +81,7 @@ impl<'a> RealTrials<'a> {
             jobs: shrink.jobs,
             deadline: None,
             interrupted,
+            judges_stopped_runs: false,
         };
         Ok(Self { shrink, reruns, journal, known, overhead: Duration::ZERO, is_native: false, on_progress })
     }

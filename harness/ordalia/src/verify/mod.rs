@@ -1,11 +1,13 @@
 //! Tells whether a fix works.
 //!
-//! One passing run proves little, because most failures are intermittent. So the failing test is rerun as often as its failure
-//! rate before the fix requires, and then similar tests look for a partial fix. That rate comes from `shrink`, from an earlier
-//! call with the unchanged program, or from runs with the old options. All runs are stored in the `verify` directory of the run.
+//! No number of passing runs shows that a failure is impossible. They rule out failure rates above some bound, so the failing test
+//! is rerun until the budget ends, and similar tests look for a partial fix. A fix counts once that bound is clearly below the
+//! rate before it, and only if the test has not become weaker. All runs are stored in the `verify` directory of the run.
 
+mod cutoff;
 mod nearby;
 mod program;
+mod rates;
 mod report;
 
 use std::collections::BTreeMap;
@@ -18,11 +20,12 @@ use ordalia_judge::{Coverage, Requirement, stores_plain_values};
 use ordalia_nemesis::FaultKind;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{
-    ConfinedPath, DirectoryLock, RecordError, ReproductionCounts, RunDirectory, ShrinkExperiment, inside,
-    read_json, write_json,
+    DirectoryLock, RecordError, ReproductionCounts, RunDirectory, ShrinkExperiment, inside, read_json,
 };
 pub use program::ProgramChange;
+use program::ProgramRecord;
 pub(crate) use program::record_program;
+use rates::StoredRates;
 pub use report::{Conclusion, VerifyReport};
 use report::{Evidence, Failure};
 use tokio::sync::watch;
@@ -34,8 +37,12 @@ use crate::{Catalog, Error};
 /// The directory of the reruns, under the run directory.
 const DIRECTORY: &str = "verify";
 
-/// The time after which no further test begins, unless the user sets another.
+/// How long a verification takes unless a test fails, or the user sets another time.
 pub const DEFAULT_BUDGET: Duration = Duration::from_secs(600);
+/// The end of the budget is reserved for stopping the tests in progress.
+const SHUTDOWN_TIME: Duration = Duration::from_secs(3);
+/// The first test gets twice its time limit and this long to start and recover, even if the budget is shorter.
+const FIRST_TEST_OVERHEAD: Duration = Duration::from_secs(20);
 
 /// A failure rate is measured until this many runs were made and so many have failed, or for up to the maximum of further runs.
 /// Each failure pays off: 1 in 10 requires 990 passes, but 5 in 50 only 73.
@@ -43,8 +50,10 @@ const MIN_MEASURED_RUNS: u32 = 10;
 const MEASURED_FAILURES: u16 = 5;
 const MAX_MEASURED_RUNS: usize = 80;
 /// The fixed program must pass at least this many runs, however reliable the failure was.
-const MIN_RUNS: u64 = 5;
-/// It must then pass this many similar tests.
+const MIN_RUNS: u16 = 5;
+/// The reruns end after this many passes, even if the budget does not.
+const MAX_RUNS: u16 = 10_000;
+/// It must also pass this many similar tests.
 const NEARBY_TESTS: u16 = 12;
 /// The reruns are given up if this many more have tested too little than have passed.
 const MAX_EXCESS_THIN: u16 = 8;
@@ -52,7 +61,7 @@ const MAX_EXCESS_THIN: u16 = 8;
 /// The three groups of runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stage {
-    /// The test runs without the fix, to measure its failure rate.
+    /// The test runs as it did when it failed, to measure its failure rate.
     Before,
     /// The test runs with the fix.
     After,
@@ -67,8 +76,6 @@ pub struct Progress<'a> {
     pub stage: Stage,
     /// The runs of that group so far, including this one.
     pub counts: ReproductionCounts,
-    /// The number of runs that the group needs, if that is known.
-    pub needed: Option<u64>,
     /// The outcome of the run.
     pub recurrence: &'a Recurrence,
 }
@@ -79,10 +86,14 @@ pub struct Verifier<'a> {
     run: &'a RunDirectory,
     /// The failing test with the options of the run.
     old_plan: TestPlan,
-    /// Where its failure rate is remembered.
-    rate_file: ConfinedPath,
-    /// The same test with the changed options. [Consent to its hazards](RealTest::allow_hazards) applies to all runs.
-    pub first: RealTest,
+    /// The same test with the changed options.
+    plan: TestPlan,
+    /// Its first run. [Consent to its hazards](RealTest::allow_hazards) applies to all runs. `None` if the test has become weaker,
+    /// in which case nothing is run.
+    pub first: Option<RealTest>,
+    rates: StoredRates,
+    /// The number of repetitions of `plan` that were started.
+    repetitions: u64,
     /// The requirements that the failing run has not met. A rerun may lack these events too, but no others.
     unmet: Vec<Requirement>,
     evidence: Evidence,
@@ -121,7 +132,11 @@ pub fn failing_test(run: &RunDirectory) -> Result<(RunDirectory, ReproductionCou
 /// Fails if the run or its target cannot be read.
 pub fn program_change(catalog: &Catalog, run: &RunDirectory) -> Result<ProgramChange, Error> {
     let plan = replay_plan(run.root())?;
-    Ok(ProgramChange::since(run, &catalog.startable_with(&plan.target, &plan.options)?, &plan))
+    let target = catalog.startable_with(&plan.target, &plan.options)?;
+    Ok(match ProgramRecord::read(run)? {
+        Some(record) => record.program_change(&target, &plan),
+        None => ProgramChange::Unknown("the run does not record its program".to_owned()),
+    })
 }
 
 impl<'a> Verifier<'a> {
@@ -134,31 +149,27 @@ impl<'a> Verifier<'a> {
         run: &'a RunDirectory,
         mut options: BTreeMap<String, String>,
     ) -> Result<Self, Error> {
-        let (test, mut before) = failing_test(run)?;
-        // Each run has its final phase, in which a checker may find what the original has found earlier.
-        let old_plan = TestPlan { fail_fast: false, ..replay_plan(test.root())? };
-        // An earlier call has added its own runs to those of `shrink`.
+        let (test, shrunk) = failing_test(run)?;
         let test_name = test.root().file_name().unwrap_or_default().to_string_lossy();
-        let rate_file = run.file(DIRECTORY).join(format!("before-{test_name}.json"));
-        let stored: ReproductionCounts = read_json(&rate_file, "a failure rate").unwrap_or_default();
-        if stored.decided() > before.decided() {
-            before = stored;
-        }
+        let rates = StoredRates::read(&run.file(DIRECTORY), &test_name, shrunk);
 
+        let mut stored_plan = replay_plan(test.root())?;
+        // Each run has its final phase, in which a checker may find what the original has found earlier.
+        let old_plan = TestPlan { fail_fast: false, ..stored_plan.clone() };
         options.retain(|name, value| old_plan.options.get(name) != Some(value));
-        let mut plan = old_plan.clone();
-        plan.options.extend(options.clone());
+        stored_plan.options.extend(options.clone());
+        let plan = TestPlan { fail_fast: false, ..stored_plan.clone() };
+
+        let target = catalog.startable_with(&plan.target, &plan.options)?;
+        let record = ProgramRecord::read(run)?;
+        let weakened = record.map(|record| record.weakened(&target, &stored_plan)).unwrap_or_default();
+        let first = weakened.is_empty().then(|| RealTest::new(catalog, &plan, Path::new(RESULTS)));
         let evidence = Evidence {
-            finding: FindingKind::of(run)?,
-            program: program_change(catalog, run)?,
             options,
-            before,
-            after: ReproductionCounts::default(),
-            nearby: ReproductionCounts::default(),
-            thin: None,
-            failure: None,
-            undecided: None,
-            has_moved_data: false,
+            weakened,
+            before: rates.before,
+            partial: rates.partial,
+            ..Evidence::new(FindingKind::of(run)?, program_change(catalog, run)?)
         };
         let coverage = Coverage::from_verdict(&read_json(&test.verdict(), "a verdict")?).unwrap_or_default();
         Ok(Self {
@@ -166,8 +177,10 @@ impl<'a> Verifier<'a> {
             catalog,
             run,
             old_plan,
-            rate_file,
-            first: RealTest::new(catalog, &plan, Path::new(RESULTS))?,
+            plan,
+            first: first.transpose()?,
+            rates,
+            repetitions: 0,
             evidence,
         })
     }
@@ -182,7 +195,7 @@ impl<'a> Verifier<'a> {
         &self.evidence.program
     }
 
-    /// Runs tests until the conclusion is clear, `budget` is used up, or `interrupted` becomes true. `jobs` is interpreted as in
+    /// Runs tests until one fails, `budget` is used up, or `interrupted` becomes true. `jobs` is interpreted as in
     /// [`RealTest::jobs`].
     ///
     /// # Errors
@@ -191,38 +204,33 @@ impl<'a> Verifier<'a> {
         mut self,
         budget: Duration,
         jobs: Option<usize>,
-        interrupted: watch::Receiver<bool>,
+        interrupted: &watch::Receiver<bool>,
         on_progress: &dyn Fn(Progress<'_>),
     ) -> Result<VerifyReport, Error> {
+        let Some(first) = self.first.take() else { return Ok(self.evidence.conclude()) };
         let directory = self.run.file(DIRECTORY);
         directory.create_dir_all().map_err(RecordError::at(&directory))?;
         let _lock = DirectoryLock::new(directory.path())?;
-        let reruns = Reruns {
-            catalog: self.catalog,
-            directory: directory.path().to_owned(),
-            allows_hazards: self.first.settings().allows_hazards,
-            jobs: self.first.jobs(jobs)?,
-            deadline: Instant::now().checked_add(budget),
-            interrupted,
-        };
 
-        // The old behaviour can be measured only while the old program is still there.
-        let needs_rate = !is_measured(self.evidence.before) || !self.evidence.has_change();
-        if self.evidence.program == ProgramChange::Unchanged && needs_rate {
-            self.measure_rate(&reruns, on_progress)?;
-            write_json(&self.rate_file, &self.evidence.before)?;
-        }
-        if self.evidence.has_change() {
-            self.rerun_test(&reruns, on_progress)?;
-            if !self.evidence.is_settled()
-                && u64::from(self.evidence.after.passed) >= self.evidence.needed_runs()
-            {
-                self.run_nearby(&reruns, on_progress)?;
+        let begun = Instant::now();
+        let time = budget.saturating_sub(SHUTDOWN_TIME).max(budget / 2);
+        let first_test = self.plan.time_limit().saturating_mul(2).saturating_add(FIRST_TEST_OVERHEAD);
+        cutoff::with_cutoff(begun.checked_add(time.max(first_test)), interrupted, |stopped| {
+            let reruns = Reruns {
+                catalog: self.catalog,
+                directory: directory.path().to_owned(),
+                allows_hazards: first.settings().allows_hazards,
+                jobs: first.jobs(jobs)?,
+                deadline: begun.checked_add(time),
+                interrupted: stopped,
+                judges_stopped_runs: true,
+            };
+            if !self.evidence.options.is_empty() && !self.has_changed_program() {
+                let half = Reruns { deadline: begun.checked_add(time / 2), ..reruns.clone() };
+                self.measure_rate(&half, on_progress)?;
             }
-            if !self.evidence.is_settled() && self.evidence.nearby.passed >= NEARBY_TESTS {
-                self.check_data_directory(&reruns)?;
-            }
-        }
+            self.test_fix(&reruns, on_progress)
+        })?;
 
         if let Some(failure) = &self.evidence.failure {
             self.catalog.render(&RunDirectory::open(&failure.run)?)?;
@@ -230,45 +238,79 @@ impl<'a> Verifier<'a> {
         Ok(self.evidence.conclude())
     }
 
-    /// Runs the test without the fix.
-    fn measure_rate(&mut self, reruns: &Reruns<'_>, on_progress: &dyn Fn(Progress<'_>)) -> Result<(), Error> {
-        let evidence = &mut self.evidence;
-        let finding = evidence.finding.clone();
-        // A deterministic test must not repeat the seeds that were counted already.
-        let earlier = evidence.before.decided() as usize + usize::from(evidence.before.undecided);
-        let plans = repetitions(&self.old_plan).skip(earlier).take(MAX_MEASURED_RUNS);
-        reruns.run_each(&finding, plans, |recurrence, run| {
-            recurrence.count_in(&mut evidence.before);
-            on_progress(Progress {
-                stage: Stage::Before,
-                counts: evidence.before,
-                needed: None,
-                recurrence: &recurrence,
-            });
-            // With changed options, these failures are expected.
-            if evidence.has_change() {
-                return stop_if(is_measured(evidence.before));
-            }
-            evidence.note(&recurrence, run, Stage::Before);
-            stop_if(is_measured(evidence.before) && evidence.failure.is_some())
-        })
+    fn has_changed_program(&self) -> bool {
+        matches!(self.evidence.program, ProgramChange::Changed(_))
     }
 
-    /// Runs the test with the fix, until it fails or has passed often enough.
-    fn rerun_test(&mut self, reruns: &Reruns<'_>, on_progress: &dyn Fn(Progress<'_>)) -> Result<(), Error> {
-        let needed = self.evidence.needed_runs();
-        let plan = self.first.given().clone();
-        // The seed of a deterministic run is the one most likely to fail again.
-        let plans = plan.is_deterministic().then(|| plan.clone()).into_iter().chain(repetitions(&plan));
-        self.run_until_passed(reruns, Stage::After, plans, needed, on_progress)
+    /// Runs the test with the current program and options.
+    fn test_fix(&mut self, reruns: &Reruns<'_>, on_progress: &dyn Fn(Progress<'_>)) -> Result<(), Error> {
+        self.rerun_test(reruns, MIN_RUNS, on_progress)?;
+        if self.evidence.may_have_fix() {
+            self.run_nearby(reruns, on_progress)?;
+            if !self.evidence.is_settled() && self.evidence.nearby.passed >= NEARBY_TESTS {
+                self.check_data_directory(reruns)?;
+                self.rerun_test(reruns, MAX_RUNS, on_progress)?;
+            }
+        } else {
+            self.rerun_test(reruns, MAX_MEASURED_RUNS as u16, on_progress)?;
+        }
+
+        // If the failing program may be the original one, a later call needs its rate.
+        let has_changed = self.has_changed_program() || !self.evidence.options.is_empty();
+        let after = self.evidence.after;
+        self.rates.add(after, has_changed)?;
+        if !has_changed && after.failed > 0 && !rates::is_rarer(after, self.evidence.before) {
+            self.evidence.before = self.rates.before;
+            self.evidence.after = ReproductionCounts::default();
+            self.measure_rate(reruns, on_progress)?;
+        }
+        Ok(())
+    }
+
+    /// Runs the test with the options of the failing run, until its failure rate is known.
+    fn measure_rate(&mut self, reruns: &Reruns<'_>, on_progress: &dyn Fn(Progress<'_>)) -> Result<(), Error> {
+        let earlier = self.rates.before;
+        if is_measured(earlier) {
+            return Ok(());
+        }
+        // A deterministic test must not repeat the seeds that were counted already.
+        let counted = u64::from(earlier.decided()) + u64::from(earlier.undecided);
+        let plans = (counted + 1..).map(|number| repetition(&self.old_plan, number)).take(MAX_MEASURED_RUNS);
+        let mut runs = ReproductionCounts::default();
+        reruns.run_each(&self.evidence.finding, plans, |recurrence, _| {
+            recurrence.count_in(&mut runs);
+            let counts = rates::sum(earlier, runs);
+            on_progress(Progress { stage: Stage::Before, counts, recurrence: &recurrence });
+            stop_if(is_measured(counts) || has_too_many_thin(runs))
+        })?;
+        self.evidence.before = rates::sum(earlier, runs);
+        self.rates.add(runs, false)
+    }
+
+    /// Runs the test with the fix, until it fails or has passed `passes` runs in all.
+    fn rerun_test(
+        &mut self,
+        reruns: &Reruns<'_>,
+        passes: u16,
+        on_progress: &dyn Fn(Progress<'_>),
+    ) -> Result<(), Error> {
+        let plan = self.plan.clone();
+        let mut numbers = self.repetitions..;
+        let plans = numbers.by_ref().map(|number| repetition(&plan, number));
+        self.run_until_passed(reruns, Stage::After, plans, passes, on_progress)?;
+        self.repetitions = numbers.start;
+        Ok(())
     }
 
     /// Runs variants of the test, until one fails or enough have passed.
     fn run_nearby(&mut self, reruns: &Reruns<'_>, on_progress: &dyn Fn(Progress<'_>)) -> Result<(), Error> {
+        if self.evidence.is_settled() || self.evidence.after.passed < MIN_RUNS {
+            return Ok(());
+        }
         // Longer faults may exceed what the target claims to tolerate.
         let is_possible = |plan: &TestPlan| RealTest::new(self.catalog, plan, Path::new(RESULTS)).is_ok();
-        let plans = nearby::nearby_tests(self.run, self.first.given(), &reruns.directory, is_possible)?;
-        self.run_until_passed(reruns, Stage::Nearby, plans, NEARBY_TESTS.into(), on_progress)
+        let plans = nearby::nearby_tests(self.run, &self.plan, &reruns.directory, is_possible)?;
+        self.run_until_passed(reruns, Stage::Nearby, plans, NEARBY_TESTS, on_progress)
     }
 
     /// A power loss cannot discard data outside the data directory, so moving it there would pass for a fix. If the failing run
@@ -281,9 +323,9 @@ impl<'a> Verifier<'a> {
         {
             return Ok(());
         }
-        let plan = TestPlan { capture: true, ..self.first.given().clone() };
+        let plan = TestPlan { capture: true, ..self.plan.clone() };
         let Some((run, verdict)) = reruns.run(&plan)? else {
-            self.evidence.undecided = Some("it was interrupted".to_owned());
+            self.evidence.undecided = Some("it was stopped before its end".to_owned());
             return Ok(());
         };
         self.evidence.has_moved_data = stores_plain_values(&run)? == Some(false);
@@ -296,28 +338,26 @@ impl<'a> Verifier<'a> {
         Ok(())
     }
 
-    /// Runs tests with the fix until `needed` have passed. A run that has tested too little is replaced by the next of the
-    /// endless `plans`.
+    /// Runs tests with the fix until `passes` of this stage have passed. A run that has tested too little is replaced by the next
+    /// of the endless `plans`.
     fn run_until_passed(
         &mut self,
         reruns: &Reruns<'_>,
         stage: Stage,
         mut plans: impl Iterator<Item = TestPlan>,
-        needed: u64,
+        passes: u16,
         on_progress: &dyn Fn(Progress<'_>),
     ) -> Result<(), Error> {
         let Self { evidence, unmet, .. } = self;
         let finding = evidence.finding.clone();
-        let mut counts = ReproductionCounts::default();
-        let must_stop = |evidence: &Evidence, counts: ReproductionCounts| {
-            evidence.is_settled() || counts.undecided > counts.passed.saturating_add(MAX_EXCESS_THIN)
-        };
-        while u64::from(counts.passed) < needed && !must_stop(evidence, counts) && reruns.has_time() {
-            let batch = plans.by_ref().take((needed - u64::from(counts.passed)) as usize);
+        let mut counts = if stage == Stage::Nearby { evidence.nearby } else { evidence.after };
+        let must_stop = |evidence: &Evidence, counts| evidence.is_settled() || has_too_many_thin(counts);
+        while counts.passed < passes && !must_stop(evidence, counts) && reruns.has_time() {
+            let batch = plans.by_ref().take(usize::from(passes - counts.passed));
             reruns.run_each(&finding, batch, |recurrence, run| {
                 let recurrence = demand_events(recurrence, unmet);
                 recurrence.count_in(&mut counts);
-                on_progress(Progress { stage, counts, needed: Some(needed), recurrence: &recurrence });
+                on_progress(Progress { stage, counts, recurrence: &recurrence });
                 evidence.note(&recurrence, run, stage);
                 stop_if(must_stop(evidence, counts))
             })?;
@@ -325,6 +365,10 @@ impl<'a> Verifier<'a> {
         *(if stage == Stage::Nearby { &mut evidence.nearby } else { &mut evidence.after }) = counts;
         Ok(())
     }
+}
+
+fn has_too_many_thin(counts: ReproductionCounts) -> bool {
+    u32::from(counts.undecided) > counts.decided() + u32::from(MAX_EXCESS_THIN)
 }
 
 /// Whether further runs without the fix would take longer than the reruns that they save.
@@ -344,7 +388,7 @@ fn demand_events(recurrence: Recurrence, unmet: &[Requirement]) -> Recurrence {
 impl Evidence {
     /// Whether no further run can make the conclusion "fixed".
     fn is_settled(&self) -> bool {
-        self.failure.is_some() || self.undecided.is_some()
+        self.failure.is_some() || self.undecided.is_some() || self.has_moved_data
     }
 
     /// Remembers the first failing run, and why a run did not count.
@@ -369,12 +413,11 @@ impl Evidence {
     }
 }
 
-/// Endless repetitions of a test. A deterministic test would do the same again, so each of its repetitions has another seed.
-fn repetitions(plan: &TestPlan) -> impl Iterator<Item = TestPlan> {
+/// A repetition of a test. A deterministic test would do the same again, so only repetition 0 has its seed, which is the most
+/// likely to fail.
+fn repetition(plan: &TestPlan, number: u64) -> TestPlan {
     let seed = plan.seeds.get(0).unwrap_or_default();
-    (1..).map(move |number| {
-        plan.with_seed(if plan.is_deterministic() { seed.wrapping_add(number) } else { seed })
-    })
+    plan.with_seed(if plan.is_deterministic() { seed.wrapping_add(number) } else { seed })
 }
 
 fn stop_if(is_done: bool) -> ControlFlow<()> {

@@ -1,13 +1,17 @@
-//! Tells whether the program under test has changed since a run.
+//! Tells what has changed since an invalid run: in the program under test, and in the test itself.
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use ordalia_campaign::shard::checksum;
+use ordalia_runner::target::TestRules;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{Fingerprint, RunDirectory, StaleReason, read_json, write_json};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::Error;
 use crate::catalog::RunnableTarget;
 
-/// The file of the fingerprint. Only invalid runs have one, because it takes time to read a large program.
+/// The file of the [`ProgramRecord`]. Only invalid runs have one.
 const FILE: &str = "program.json";
 
 /// How the program under test has changed since a stored run.
@@ -15,29 +19,12 @@ const FILE: &str = "program.json";
 #[serde(rename_all = "kebab-case", tag = "status", content = "reason")]
 #[non_exhaustive]
 pub enum ProgramChange {
-    /// The target file, and the programs and files that it names, are the same.
+    /// The nodes are part of this executable, which is the same.
     Unchanged,
     /// These inputs differ, as in `server.py has changed`.
     Changed(String),
-    /// The programs cannot be compared, for this reason.
+    /// The program may have changed, for this reason.
     Unknown(String),
-}
-
-impl ProgramChange {
-    /// Compares the program of an invalid run with the one that `plan` would start now.
-    pub(crate) fn since(run: &RunDirectory, target: &RunnableTarget, plan: &TestPlan) -> Self {
-        let Ok(stored) = read_json::<Fingerprint>(&run.file(FILE), "a fingerprint") else {
-            return Self::Unknown("the run does not record its program".to_owned());
-        };
-        match fingerprint(target, plan).check(&stored) {
-            Ok(()) => Self::Unchanged,
-            Err(StaleReason::OtherBuild) => {
-                Self::Changed("the binary that contains the nodes has changed".to_owned())
-            }
-            Err(changed @ StaleReason::Changed(_)) => Self::Changed(changed.to_string()),
-            Err(other) => Self::Unknown(other.to_string()),
-        }
-    }
 }
 
 impl std::fmt::Display for ProgramChange {
@@ -49,24 +36,91 @@ impl std::fmt::Display for ProgramChange {
     }
 }
 
-/// Stores the version of the program of an invalid run.
+/// What an invalid run records about its program and its test.
+#[derive(Serialize, Deserialize)]
+pub(super) struct ProgramRecord {
+    #[serde(flatten)]
+    program: Fingerprint,
+    /// The rules of the test. Their values are checksums, because a command may contain a password.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    rules: Option<TestRules>,
+    /// The settings that the target supplies if a plan lacks them.
+    #[serde(default)]
+    defaults: BTreeMap<String, String>,
+}
+
+impl ProgramRecord {
+    /// Reads the record of an invalid run, if it has one.
+    pub fn read(run: &RunDirectory) -> Result<Option<Self>, Error> {
+        let file = run.file(FILE);
+        Ok(file.exists().then(|| read_json(&file, "a record of the program")).transpose()?)
+    }
+
+    /// Compares the recorded program with the one that `plan` would start now.
+    pub fn program_change(&self, target: &RunnableTarget, plan: &TestPlan) -> ProgramChange {
+        let now = fingerprint(target, plan);
+        if now.is_complete() {
+            return match now.check(&self.program) {
+                Ok(()) => ProgramChange::Unchanged,
+                Err(_) => ProgramChange::Changed("the binary that contains the nodes has changed".to_owned()),
+            };
+        }
+        match now.modified_since(&self.program) {
+            names if names.is_empty() => ProgramChange::Unknown(
+                "no change is known, but libraries, modules and variables are not compared".to_owned(),
+            ),
+            names => ProgramChange::Changed(StaleReason::Changed(names).to_string()),
+        }
+    }
+
+    /// Names the changes that may make a test of `plan` weaker than the recorded one.
+    pub fn weakened(&self, target: &RunnableTarget, plan: &TestPlan) -> BTreeSet<String> {
+        let Some(before) = &self.rules else {
+            let modified = fingerprint(target, plan).modified_since(&self.program);
+            return modified.into_iter().filter(|name| *name == plan.target).collect();
+        };
+        let mut weakened = rules(target, plan).weakened_since(before);
+        for (setting, value) in target.with_defaults(plan.clone()).given() {
+            if setting.get(plan).is_none() && self.defaults.get(setting.spec.name) != Some(&value) {
+                weakened.insert(format!("defaults.{}", setting.spec.name));
+            }
+        }
+        weakened
+    }
+}
+
+/// Stores the version of the program and the test of an invalid run.
 pub(crate) fn record_program(
     run: &RunDirectory,
     target: &RunnableTarget,
     plan: &TestPlan,
 ) -> Result<(), Error> {
-    Ok(write_json(&run.file(FILE), &fingerprint(target, plan))?)
+    let defaults = target.with_defaults(TestPlan::default());
+    let record = ProgramRecord {
+        program: fingerprint(target, plan),
+        rules: Some(rules(target, plan)),
+        defaults: defaults.given().map(|(setting, value)| (setting.spec.name.to_owned(), value)).collect(),
+    };
+    Ok(write_json(&run.file(FILE), &record)?)
 }
 
 /// The version of the program alone. Ordalia's own build counts only if the nodes are part of it.
 fn fingerprint(target: &RunnableTarget, plan: &TestPlan) -> Fingerprint {
     let mut fingerprint = Fingerprint::default();
     match (target, &plan.executable) {
-        (RunnableTarget::System(system), _) => system.add_to_fingerprint(plan, &mut fingerprint),
-        (RunnableTarget::Mixed(_, mixed), _) => fingerprint.mark_unverifiable(mixed.system),
         // A stored run cannot name an executable, so its reruns use this one.
         (RunnableTarget::Own(_), Some(_)) => fingerprint.mark_unverifiable("the executable of the nodes"),
         (RunnableTarget::Own(_), None) => fingerprint = Fingerprint::current_build(),
+        _ => {}
     }
+    target.add_to_fingerprint(plan, &mut fingerprint);
     fingerprint
+}
+
+fn rules(target: &RunnableTarget, plan: &TestPlan) -> TestRules {
+    let RunnableTarget::System(system) = target else { return TestRules::default() };
+    let TestRules { demands, allowances } = system.test_rules(plan);
+    let [demands, allowances] = [demands, allowances]
+        .map(|rules| rules.into_iter().map(|(name, value)| (name, checksum(value.as_bytes()))).collect());
+    TestRules { demands, allowances }
 }

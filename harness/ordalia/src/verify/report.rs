@@ -1,6 +1,6 @@
 //! The evidence about a fix, and the conclusion that follows from it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::PathBuf;
 
@@ -10,14 +10,16 @@ use ordalia_store::metrics::Proportion;
 use ordalia_store::record::ReproductionCounts;
 use serde::Serialize;
 
+use super::rates::{is_rarer, ruled_out_rate, runs_to_rule_out};
 use super::{MIN_RUNS, NEARBY_TESTS, ProgramChange, is_measured};
-use crate::rerun::{FindingKind, chance_of_passing, needed_runs};
+use crate::rerun::{FindingKind, SIGNIFICANCE, chance_of_passing, needed_runs};
 
 /// Whether a fix works.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Conclusion {
-    /// The test passed too often for chance, and similar tests passed too.
+    /// The test passed too often for chance, and similar tests passed too. It may still fail at a rate below
+    /// [`VerifyReport::ruled_out_rate`].
     Fixed,
     /// The test or a similar one has a violation.
     StillFails,
@@ -53,8 +55,12 @@ pub(super) struct Evidence {
     pub program: ProgramChange,
     /// The target options that have changed since the run.
     pub options: BTreeMap<String, String>,
+    /// The keys and scripts whose change may have weakened the test.
+    pub weakened: BTreeSet<String>,
     /// The reruns of the test before the fix, without the run itself.
     pub before: ReproductionCounts,
+    /// The reruns of an earlier attempt at a fix, in which the finding recurred.
+    pub partial: ReproductionCounts,
     /// The reruns of the test after the fix.
     pub after: ReproductionCounts,
     /// The variants of the test after the fix.
@@ -70,8 +76,26 @@ pub(super) struct Evidence {
 }
 
 impl Evidence {
-    /// Whether there is any change that could be a fix.
-    pub(super) fn has_change(&self) -> bool {
+    /// The evidence before any rerun.
+    pub(super) fn new(finding: FindingKind, program: ProgramChange) -> Self {
+        Self {
+            finding,
+            program,
+            options: BTreeMap::new(),
+            weakened: BTreeSet::new(),
+            before: ReproductionCounts::default(),
+            partial: ReproductionCounts::default(),
+            after: ReproductionCounts::default(),
+            nearby: ReproductionCounts::default(),
+            failure: None,
+            thin: None,
+            undecided: None,
+            has_moved_data: false,
+        }
+    }
+
+    /// Whether anything may have changed that could be a fix.
+    pub(super) fn may_have_fix(&self) -> bool {
         self.program != ProgramChange::Unchanged || !self.options.is_empty()
     }
 
@@ -84,16 +108,28 @@ impl Evidence {
         Proportion::new(1, u64::from(self.before.passed) + 1)
     }
 
-    /// The number of reruns that the fixed program must pass.
-    pub(super) fn needed_runs(&self) -> u64 {
-        needed_runs(self.rate_before()).max(MIN_RUNS)
+    /// The number of reruns that the fixed program must pass. They must also tell it from an earlier attempt at a fix.
+    fn needed_runs(&self) -> u64 {
+        let needed = needed_runs(self.rate_before()).max(MIN_RUNS.into());
+        if self.partial.failed == 0 {
+            return needed;
+        }
+        needed.max(runs_to_rule_out(self.partial.proportion().rate()))
     }
 
     /// Returns why the evidence does not show a fix, although no run has failed.
     fn shortcoming(&self) -> Option<String> {
-        if !self.has_change() {
-            return Some("the finding did not recur, but nothing has changed that Ordalia can see; either the bug is rare, or the \
-                 fix is in a library or a variable that the target file does not name".to_owned());
+        if !self.weakened.is_empty() {
+            let names = Vec::from_iter(self.weakened.iter().map(String::as_str)).join(", ");
+            return Some(format!(
+                "the test may have become weaker, because of a change to {names}; undo that change, or use \
+                 `ordalia search` if it is intended"
+            ));
+        }
+        if !self.may_have_fix() {
+            return Some(
+                "the finding did not recur, but the program is unchanged, so the bug is rare".to_owned(),
+            );
         }
         if let Some(why) = &self.undecided {
             return Some(format!("a run has no verdict, and may hide a violation: {}", shorten(why, 300)));
@@ -106,6 +142,13 @@ impl Evidence {
             );
         }
         let passed = u64::from(self.after.passed);
+        if passed == 0 && self.thin.is_none() {
+            return Some(
+                "no rerun reached its end in time; check with `ordalia run --replay` that the system still serves \
+                 requests, or use a longer --budget"
+                    .to_owned(),
+            );
+        }
         let lacking = if passed < self.needed_runs() {
             format!("the test must pass {} runs, and has passed {passed} so far", self.needed_runs())
         } else if self.nearby.passed < NEARBY_TESTS {
@@ -119,8 +162,8 @@ impl Evidence {
                 shorten(why, 300)
             ),
             None if passed < self.needed_runs() && !is_measured(self.before) => format!(
-                "no run has failed, but {lacking}; fewer may suffice if you first verify without the fix, which measures the \
-                 failure rate more precisely"
+                "no run has failed, but {lacking}; use a longer --budget, or first verify without the fix, which \
+                 measures the failure rate so that fewer runs may suffice"
             ),
             None => format!("no run has failed, but {lacking}; use a longer --budget"),
         })
@@ -135,8 +178,11 @@ impl Evidence {
         let chance = chance_of_passing(self.rate_before(), self.after.passed.into());
         let confidence = (conclusion == Conclusion::Fixed).then_some(1.0 - chance);
         let failing_run = self.failure.as_ref().map(|failure| failure.run.clone());
+        // A run without a verdict may have been a failure, and moved data is not tested at all.
+        let ruled_out_rate = ruled_out_rate(self.after.passed).filter(|_| !self.is_settled());
+        let summary = String::new();
         let mut report =
-            VerifyReport { conclusion, confidence, failing_run, summary: String::new(), evidence: self };
+            VerifyReport { conclusion, confidence, ruled_out_rate, failing_run, summary, evidence: self };
         report.summary = report.describe(&reason);
         report
     }
@@ -147,6 +193,9 @@ impl Evidence {
             Some(checker) => format!("{place} has a different violation ({checker})"),
             None if failure.is_nearby => {
                 format!("the finding recurred in {place}, so the fix is only partial")
+            }
+            None if is_rarer(self.after, self.before) => {
+                format!("the finding has become rarer, but recurred in {place}")
             }
             None => format!("the finding recurred in {place}"),
         }
@@ -161,6 +210,9 @@ pub struct VerifyReport {
     pub conclusion: Conclusion,
     /// For a fix that works, one minus the p-value of Fisher's exact test on the failure rates before and after it. At least 0.99.
     pub confidence: Option<f64>,
+    /// The fraction of runs above which failure rates of the test are ruled out, with 99 % confidence. A rarer failure is still
+    /// possible. `None` unless every rerun that counts has passed.
+    pub ruled_out_rate: Option<f64>,
     /// The directory of a run that still fails.
     pub failing_run: Option<PathBuf>,
     summary: String,
@@ -179,13 +231,11 @@ impl VerifyReport {
     }
 
     fn describe(&self, reason: &str) -> String {
-        let Evidence { finding, program, options, before, after, nearby, .. } = &self.evidence;
+        let Evidence { finding, program, options, before, partial, after, nearby, .. } = &self.evidence;
+        let bound = self.ruled_out_rate.map(percent_above);
         let headline = match self.conclusion {
             Conclusion::Fixed => {
-                // The confidence is rounded down, so that it never claims certainty.
-                let percent =
-                    (self.confidence.unwrap_or_default() * 1_000.0 + 1e-6).floor().min(999.0) / 10.0;
-                format!("FIXED, with {percent} % confidence")
+                format!("FIXED, or rarer than {} of runs", bound.as_deref().unwrap_or_default())
             }
             Conclusion::StillFails => format!("STILL FAILS: {reason}"),
             Conclusion::Inconclusive => format!("INCONCLUSIVE: {reason}"),
@@ -199,6 +249,12 @@ impl VerifyReport {
             0 => "before      the test failed once; its failure rate was not measured".to_owned(),
             _ => format!("before      the test failed {}", describe_counts(*before)),
         });
+        if partial.failed > 0 {
+            lines.push(format!(
+                "earlier     with another attempt at a fix, it failed {}",
+                describe_counts(*partial)
+            ));
+        }
         if *after != ReproductionCounts::default() {
             lines.push(format!("after       the test failed {}", describe_counts(*after)));
         }
@@ -208,11 +264,25 @@ impl VerifyReport {
                 describe_counts(*nearby)
             ));
         }
+        if let Some(bound) = bound {
+            let confidence = (1.0 - SIGNIFICANCE) * 100.0;
+            lines.push(format!(
+                "ruled out   failure rates above {bound}, with {confidence:.0} % confidence; a longer --budget lowers this bound"
+            ));
+        }
         if let Some(run) = &self.failing_run {
             lines.push(format!("report      {}", run.join("report/index.html").display()));
         }
         lines.join("\n")
     }
+}
+
+/// Formats a rate with two digits. It is rounded up, so that it never claims too much.
+fn percent_above(rate: f64) -> String {
+    let percent = rate * 100.0;
+    let decimals = (1.0 - percent.log10().floor()).max(0.0);
+    let scale = 10_f64.powf(decimals);
+    format!("{:.*} %", decimals as usize, (percent * scale).ceil() / scale)
 }
 
 fn describe_counts(counts: ReproductionCounts) -> String {
@@ -240,24 +310,45 @@ mod tests {
 
     /// A test that failed in half of its runs, and has passed everything since its program changed.
     fn fixed() -> Evidence {
+        let finding = FindingKind { checker: "lost-writes".to_owned(), kind: "lost".to_owned() };
         Evidence {
-            finding: FindingKind { checker: "lost-writes".to_owned(), kind: "lost".to_owned() },
-            program: ProgramChange::Changed("server.py has changed".to_owned()),
-            options: BTreeMap::new(),
             before: counts(5, 5),
             after: counts(0, 12),
             nearby: counts(0, 12),
-            thin: None,
-            failure: None,
-            undecided: None,
-            has_moved_data: false,
+            ..Evidence::new(finding, ProgramChange::Changed("server.py has changed".to_owned()))
         }
     }
 
     #[test]
     fn enough_passes_show_a_fix() {
         let report = fixed().conclude();
-        assert!(report.summary.starts_with("verify      FIXED, with 99 % confidence"), "{report}");
+        assert!(report.summary.starts_with("verify      FIXED, or rarer than 32 % of runs"), "{report}");
+    }
+
+    #[test]
+    fn more_passes_lower_the_bound() {
+        let bounds = [99, 459, 10_000].map(|passed| {
+            let report = Evidence { after: counts(0, passed), ..fixed() }.conclude();
+            percent_above(report.ruled_out_rate.unwrap())
+        });
+        assert_eq!(bounds, ["4.6 %", "1.00 %", "0.047 %"]);
+    }
+
+    #[test]
+    fn a_weaker_test_is_never_fixed() {
+        let report = Evidence { weakened: ["durable".to_owned()].into(), ..fixed() }.conclude();
+        assert_eq!(report.conclusion, Conclusion::Inconclusive);
+    }
+
+    #[test]
+    fn a_fix_must_rule_out_the_rate_of_an_earlier_attempt() {
+        assert_eq!(Evidence { partial: counts(1, 99), ..fixed() }.needed_runs(), 459);
+    }
+
+    #[test]
+    fn a_change_need_not_be_known() {
+        let evidence = Evidence { program: ProgramChange::Unknown(String::new()), ..fixed() };
+        assert_eq!(evidence.conclude().conclusion, Conclusion::Fixed);
     }
 
     #[test]

@@ -77,7 +77,7 @@ def run(
 
 
 def verify(run: Result | Path, **flags: Any) -> Verification:
-    """Tells whether a fix works, by rerunning a failing test as often as its failure rate requires, and then similar tests.
+    """Tells whether a fix works, by rerunning a failing test and similar ones until one fails or the budget ends.
 
     Args:
         run: The invalid result of `run`, or the directory of an invalid run.

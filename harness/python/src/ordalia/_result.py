@@ -117,6 +117,8 @@ class Verification:
     """One of "fixed", "still-fails" and "inconclusive"."""
     confidence: float | None
     """For a fix that works, a number from 0.99 to 1. Otherwise None."""
+    ruled_out_rate: float | None
+    """The fraction of runs above which failure rates are ruled out, with 99 % confidence. None unless the reruns passed."""
     failing_run: str | None
     """The directory of a run that still fails."""
     summary: str
@@ -124,6 +126,7 @@ class Verification:
 
     def __init__(self, report: dict[str, Any]) -> None:
         self.conclusion, self.confidence = report["conclusion"], report["confidence"]
+        self.ruled_out_rate = report["ruled_out_rate"]
         self.failing_run, self.summary = report["failing_run"], report["summary"]
 
     def assert_fixed(self) -> None:

@@ -69,7 +69,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use containers::{
-    Compose, EngineChoice, NodeService, Project, ProjectSettings, ResolvedProject, image_id, replica_names,
+    Compose, EngineChoice, NodeService, Project, ProjectSettings, ResolvedProject, replica_names,
 };
 pub(crate) use data_claim::belongs_to_tests;
 pub use error::PlacementError;

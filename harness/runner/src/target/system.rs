@@ -8,7 +8,7 @@ use ordalia_node::{Body, ClusterSizeError, ErrorCode, TargetDeclaration};
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::Fingerprint;
 
-use crate::target::{Target, TargetError};
+use crate::target::{Target, TargetError, TestRules};
 
 /// The description of an external system. The simulator cannot run it.
 pub trait System: Debug + Send + Sync {
@@ -61,10 +61,12 @@ pub trait System: Debug + Send + Sync {
     /// Fails with an explanation if the options or hosts are not supported.
     fn target(&self, plan: &TestPlan) -> Result<Box<dyn Target>, TargetError>;
 
-    /// Adds the programs and files that the system uses under `plan` to a fingerprint. By default, the system's version
-    /// is unknown, so stored results are never reused.
-    fn add_to_fingerprint(&self, _plan: &TestPlan, fingerprint: &mut Fingerprint) {
-        fingerprint.mark_unverifiable(&self.info().name);
+    /// Adds the files that are certain to be part of the system under `plan` to a fingerprint. They never determine its version.
+    fn add_to_fingerprint(&self, _plan: &TestPlan, _fingerprint: &mut Fingerprint) {}
+
+    /// Returns the parts of the description that decide how strictly the system is tested under `plan`.
+    fn test_rules(&self, _plan: &TestPlan) -> TestRules {
+        TestRules::default()
     }
 
     /// Returns sample requests that verify the system's description.

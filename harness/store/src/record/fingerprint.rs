@@ -1,6 +1,9 @@
 //! Identifies one version of the system under test.
 //!
 //! Journals and caches store the [`Fingerprint`] under which they were written, and are used only while it still matches.
+//!
+//! Only the version of a built-in target is known, because it is part of this executable. An external program may depend on any
+//! library or variable. Its fingerprint can therefore show a change, but only the user can vouch that there was none.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -15,7 +18,10 @@ use crate::record::binary_checksum;
 /// The maximum number of changed inputs that a notice names.
 const MAX_NAMED: usize = 3;
 
-/// The checksums of everything that determines the behaviour of a system under test, by name.
+/// A larger file is identified by its length alone, so that a fingerprint never delays a test.
+const MAX_READ_BYTES: u64 = 64 << 20;
+
+/// The checksums of the known inputs of a system under test, by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fingerprint {
     build: String,
@@ -23,6 +29,9 @@ pub struct Fingerprint {
     local: BTreeMap<String, String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     unverifiable: Option<String>,
+    /// Whether the user vouches that the unverifiable part is unchanged. That holds for one invocation only.
+    #[serde(skip)]
+    is_vouched_for: bool,
 }
 
 /// Whether an input of a [`Fingerprint`] must be identical on all machines that share a batch.
@@ -30,7 +39,7 @@ pub struct Fingerprint {
 pub enum Portability {
     /// The input belongs to the project, so every machine must have the same content.
     Portable,
-    /// The input belongs to this machine, such as an installed interpreter.
+    /// The input belongs to this machine, such as a program with an absolute path.
     Local,
 }
 
@@ -47,7 +56,7 @@ pub enum StaleReason {
     #[error("{}", describe_changes(.0))]
     Changed(Vec<String>),
     /// The version of this part of the system cannot be determined, so it may have changed.
-    #[error("Ordalia cannot tell whether {0} has changed")]
+    #[error("{0} may have changed, and --resume was not given")]
     Unverifiable(String),
 }
 
@@ -72,6 +81,9 @@ impl Fingerprint {
     /// Adds the content of a file under `name`. Anything but a regular file is ignored, because reading a pipe could block.
     pub fn add_file(&mut self, name: &str, path: &Path, portability: Portability) {
         let Some(metadata) = fs::metadata(path).ok().filter(fs::Metadata::is_file) else { return };
+        if metadata.len() > MAX_READ_BYTES {
+            return self.insert(name, crc32fast::hash(&metadata.len().to_le_bytes()), portability);
+        }
         match file_checksum(path) {
             Ok(checksum) => self.insert(name, checksum, portability),
             // A program may be executable without being readable.
@@ -79,15 +91,39 @@ impl Fingerprint {
         }
     }
 
-    /// Adds an input that is not a file, such as the ID of a container image. It is [local](Portability::Local).
+    /// Adds an input that is not a file, such as a setting. It is [local](Portability::Local).
     pub fn add_value(&mut self, name: &str, value: impl AsRef<[u8]>) {
         self.insert(name, crc32fast::hash(value.as_ref()), Portability::Local);
     }
 
     /// Records that the version of `part`, such as "a running system", cannot be determined. The fingerprint then matches no
-    /// other, and not even itself.
+    /// other, and not even itself, unless the user [vouches](Self::vouched_for) for it.
     pub fn mark_unverifiable(&mut self, part: &str) {
         self.unverifiable.get_or_insert_with(|| part.to_owned());
+    }
+
+    /// Returns this fingerprint, which assumes that its unverifiable part is the same as before if `is_unchanged` is true.
+    #[must_use]
+    pub fn vouched_for(self, is_unchanged: bool) -> Self {
+        Self { is_vouched_for: is_unchanged, ..self }
+    }
+
+    /// Returns whether the fingerprint covers the whole system.
+    pub fn is_complete(&self) -> bool {
+        self.unverifiable.is_none()
+    }
+
+    /// Returns the names of the inputs that both fingerprints have, but with different contents.
+    pub fn modified_since(&self, stored: &Self) -> Vec<String> {
+        let mut modified = Vec::new();
+        for (now, before) in [(&self.portable, &stored.portable), (&self.local, &stored.local)] {
+            for (name, checksum) in now {
+                if before.get(name).is_some_and(|before| before != checksum) {
+                    modified.push(name.clone());
+                }
+            }
+        }
+        modified
     }
 
     /// Returns the checksums of the [portable](Portability::Portable) inputs, by name.
@@ -98,7 +134,7 @@ impl Fingerprint {
     /// Checks that state which was stored under the fingerprint `stored` belongs to this version of the system.
     ///
     /// # Errors
-    /// Fails if an input differs, or if either version cannot be determined.
+    /// Fails if an input differs, or if either version cannot be determined and the user has not vouched for it.
     pub fn check(&self, stored: &Self) -> Result<(), StaleReason> {
         if self.build != stored.build {
             return Err(StaleReason::OtherBuild);
@@ -115,8 +151,8 @@ impl Fingerprint {
             return Err(StaleReason::Changed(changed.into_iter().collect()));
         }
         match self.unverifiable.as_ref().or(stored.unverifiable.as_ref()) {
-            Some(part) => Err(StaleReason::Unverifiable(part.clone())),
-            None => Ok(()),
+            Some(part) if !self.is_vouched_for => Err(StaleReason::Unverifiable(part.clone())),
+            _ => Ok(()),
         }
     }
 
@@ -176,6 +212,20 @@ mod tests {
         assert_eq!(
             fingerprint.check(&fingerprint),
             Err(StaleReason::Unverifiable("a running system".to_owned()))
+        );
+    }
+
+    #[test]
+    fn the_user_can_vouch_only_for_what_is_not_known_to_have_changed() {
+        let partial = |version| {
+            let mut fingerprint = with_values(&[("server.py", version)]);
+            fingerprint.mark_unverifiable("kv.toml");
+            fingerprint.vouched_for(true)
+        };
+        assert_eq!(partial("1").check(&partial("1")), Ok(()));
+        assert_eq!(
+            partial("2").check(&partial("1")),
+            Err(StaleReason::Changed(vec!["server.py".to_owned()]))
         );
     }
 

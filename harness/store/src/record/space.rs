@@ -14,7 +14,7 @@ const EXHAUSTED_INODES: u64 = 8;
 
 /// A test could not be completed for lack of disk space.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{symptom}\nthe disk is full; free some space for {}, and run the same command again", results.display())]
+#[error("{symptom}\nthe disk is full; free some space for {}, and run the command again; --resume continues a batch", results.display())]
 pub struct DiskFull {
     /// The directory in which the run was to be stored.
     pub results: PathBuf,

@@ -43,6 +43,7 @@ pub fn run(catalog: &Catalog, plan: &Plan, args: &CampaignArgs) -> Result<Summar
         check_memory: None,
         shrink: None,
         fresh: args.fresh,
+        is_unchanged: false,
         timings: Default::default(),
         has_fixed_schedules: false,
         stores_simulated: false,

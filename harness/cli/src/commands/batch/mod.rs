@@ -105,6 +105,7 @@ pub fn assignment(
         submission: batch.submission.clone(),
         // A worker that the scheduler starts again must resume.
         fresh: batch.limits.fresh && !is_submitted,
+        is_unchanged: batch.limits.resume || is_submitted,
     }))
 }
 

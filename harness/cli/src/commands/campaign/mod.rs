@@ -22,7 +22,7 @@ use crate::exit::Outcome;
 use crate::view::waiting;
 
 /// What happens when a campaign is interrupted.
-pub const INTERRUPTED: &str = "stopping the campaign; run the same command to resume it";
+pub const INTERRUPTED: &str = "stopping the campaign; to continue, rerun the command with --resume";
 
 /// Runs the campaign of a file, or resumes it.
 pub fn campaign(catalog: &Catalog, args: &CampaignArgs) -> Outcome {
@@ -60,6 +60,7 @@ pub fn new<'a>(catalog: &'a Catalog, plan: &'a Plan, limits: &LimitArgs, outputs
         check_memory: None,
         shrink: None,
         fresh: limits.fresh,
+        is_unchanged: limits.resume,
         timings: Default::default(),
         has_fixed_schedules: false,
         stores_simulated: true,

@@ -31,7 +31,11 @@ pub fn print(directory: &CampaignDirectory, summary: &Summary, json: bool) -> an
         writeln!(out, "stopped early: {why}")?;
     }
     if summary.interrupted {
-        writeln!(out, "interrupted: {} left; run the same command to resume", many(jobs - done, "run"))?;
+        writeln!(
+            out,
+            "interrupted: {} left; to continue, rerun the command with --resume",
+            many(jobs - done, "run")
+        )?;
     }
     for gap in &summary.gaps {
         writeln!(out, "incomplete: {gap}")?;

@@ -9,7 +9,7 @@ use std::path::Path;
 use ordalia::Catalog;
 use ordalia::deterministic::{OriginalRun, ReplayStopPoint};
 use ordalia::run::{RealTest, as_usage, block_on, replay_plan};
-use ordalia::{Error, InvalidCalibration};
+use ordalia::{Error, InvalidCalibration, calibration};
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_judge::{CoverageEntry, RequirementScope, RunVerdict};
@@ -20,7 +20,7 @@ use ordalia_store::record::{RunDirectory, read_json};
 use tokio::sync::watch;
 
 use self::replay::Replay;
-use crate::args::{RunArgs, random_seed};
+use crate::args::{LimitArgs, RunArgs, random_seed};
 use crate::commands::report::show;
 use crate::commands::{consent, interrupt, shrink};
 use crate::exit::Outcome;
@@ -66,17 +66,43 @@ fn run_single(catalog: &Catalog, args: &RunArgs, test: RealTest) -> Outcome {
     if let Some(at) = args.stop_at {
         return stop(original, at, display.plain, &interrupted);
     }
-    let test = match test.calibrated(catalog, &CalibrationPrinter, &interrupted) {
-        Err(Error::Calibration(invalid)) => return show_calibration(catalog, &invalid, display.json),
-        calibrated => calibrated?,
-    };
     if let Some(directory) = &args.replay {
         let replay = Replay { catalog, args, run: RunDirectory::open(directory)?, interrupted: &interrupted };
         return replay.run(test, original);
     }
-    let (directory, verdict) = execute(args, &test, &interrupted)?;
+    let (test, directory, verdict) = match execute_calibrated(catalog, args, test, &interrupted) {
+        Err(Error::Calibration(invalid)) => return show_calibration(catalog, &invalid, display.json),
+        executed => executed?,
+    };
     present(catalog, args, &test, &directory, &verdict)?;
     Ok(Some(verdict.valid))
+}
+
+/// Runs one test with the timing of its system. It is repeated if a cached timing turns out to be outdated.
+fn execute_calibrated(
+    catalog: &Catalog,
+    args: &RunArgs,
+    uncalibrated: RealTest,
+    interrupted: &watch::Receiver<bool>,
+) -> Result<(RealTest, RunDirectory, RunVerdict), Error> {
+    let run = |test| execute(args, &test, interrupted).map(|(directory, verdict)| (test, directory, verdict));
+    let LimitArgs { fresh, resume, .. } = args.common.batch.limits;
+    let cached = if fresh || resume { None } else { uncalibrated.provisional_timing(catalog)? };
+    // The time limit may be too short only for the cached timing.
+    let first = cached.and_then(|timing| Some((uncalibrated.with_timing(catalog, &timing).ok()?, timing)));
+    let Some((test, timing)) = first else {
+        return run(uncalibrated.calibrated(catalog, resume, &CalibrationPrinter, interrupted)?);
+    };
+
+    note!("using the cached calibration: {}; --fresh measures again", calibration::lines(&timing).join(", "));
+    let (test, directory, verdict) = run(test)?;
+    match uncalibrated.recalibrated(catalog, &timing, &verdict, &CalibrationPrinter, interrupted)? {
+        Some(slower) => {
+            note!("the system has become slower, so {} is disregarded", directory.root().display());
+            run(slower)
+        }
+        None => Ok((test, directory, verdict)),
+    }
 }
 
 /// Returns the plan of the stored run that `--replay` names.
@@ -168,8 +194,8 @@ fn stop(
 fn print_dry_run(catalog: &Catalog, mut test: RealTest, is_batch: bool) -> Outcome {
     let mut calibration = None;
     if test.needs_calibration(catalog) {
-        if let Some(calibrated) = test.with_cached_timing(catalog)? {
-            test = calibrated;
+        if let Some(timing) = test.provisional_timing(catalog)? {
+            test = test.with_timing(catalog, &timing)?;
         } else {
             note!(
                 "an actual run calibrates the system first, so its faults, rate and duration will \

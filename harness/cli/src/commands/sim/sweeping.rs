@@ -44,7 +44,11 @@ pub fn sweep(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimA
         fail_fast: args.fails_fast(),
         check_determinism: args.check_determinism,
         requires_points: args.require_coverage,
-        resume: Some(ResumeOptions { directory: &outputs.results, fresh: limits.fresh }),
+        resume: Some(ResumeOptions {
+            directory: &outputs.results,
+            fresh: limits.fresh,
+            is_unchanged: limits.resume,
+        }),
     };
     let swept = with_progress(&sweep.seeds, args, |watcher| sweep.run(watcher))?;
     conclude(catalog, tests, &swept, &StorageOptions::new(args), &outputs)

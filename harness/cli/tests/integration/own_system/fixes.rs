@@ -2,7 +2,9 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::{Duration, Instant};
 
+use ordalia::Conclusion;
 use ordalia_tiers::{needs, nightly, second_tier};
 use tempfile::TempDir;
 
@@ -101,7 +103,7 @@ fn a_replay_that_passes_says_that_it_proves_little() {
     let run = failing_run(directory.path(), DROPPING);
     let said =
         expect_in(directory.path(), &format!("run --replay {run} --mode sound"), 0, "One run proves little");
-    assert!(said.contains("did not recur; the program is unchanged"), "{said}");
+    assert!(said.contains("did not recur; no change is known"), "{said}");
 }
 
 #[needs("python3")]
@@ -136,8 +138,85 @@ fn a_fix_is_verified_without_touching_the_original_run() {
             .map(|name| fs::read(Path::new(&run).join(name)).unwrap())
     };
     let before = evidence();
-    expect_in(directory.path(), "verify --mode sound --json", 0, r#""conclusion": "fixed""#);
+    expect_in(directory.path(), "verify --mode sound --budget 2m --json", 0, r#""conclusion": "fixed""#);
     assert!(evidence() == before);
+}
+
+#[needs("python3")]
+#[second_tier]
+#[test]
+fn a_weaker_target_file_is_no_fix() {
+    let directory = roster();
+    let here = directory.path();
+    failing_run(here, DROPPING);
+    let weaker = [include_str!("roster.toml"), "[power_loss]\ndirectories = false\n"].concat();
+    fs::write(here.join("roster.toml"), weaker).unwrap();
+    expect_in(here, "verify --mode sound", 2, "power_loss.directories");
+}
+
+#[needs("python3")]
+#[second_tier]
+#[test]
+fn runs_with_an_unseen_fix_are_not_taken_for_the_rate_before_it() {
+    let directory = roster();
+    let here = directory.path();
+    // The target file names only `main.py`.
+    fs::write(here.join("main.py"), "import roster").unwrap();
+    fs::write(here.join("roster.toml"), include_str!("roster.toml").replace("roster.py", "main.py")).unwrap();
+    let run = failing_run(here, DROPPING);
+    fs::write(here.join("roster.py"), include_str!("roster.py").replace(">= 3", ">= 0")).unwrap();
+
+    let report = ordalia().current_dir(here).args(["verify", "--budget", "1s", "--json"]).output().unwrap();
+    let report: serde_json::Value = serde_json::from_slice(&report.stdout).unwrap();
+    assert_ne!(report["after"], report["before"], "{report}");
+    assert_eq!(report["before"], serde_json::json!({"failed": 0, "passed": 0, "undecided": 0}));
+    let files = fs::read_dir(Path::new(&run).join("verify")).unwrap().flatten();
+    assert_eq!(files.filter(|file| file.file_name().to_string_lossy().starts_with("before")).count(), 0);
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
+fn a_system_that_hangs_does_not_overrun_the_budget() {
+    let directory = roster();
+    let here = directory.path();
+    failing_run(here, &format!("{DROPPING} --liveness 5m"));
+    let hanging = include_str!("roster.py").replace("element = int(self.path[1:])", "time.sleep(600)");
+    fs::write(here.join("roster.py"), hanging).unwrap();
+    let begun = Instant::now();
+    expect_in(here, "verify --budget 30s", 2, "INCONCLUSIVE");
+    assert!(begun.elapsed() < Duration::from_secs(60), "{:?}", begun.elapsed());
+}
+
+/// Runs a test that fails through the library, and prepares its verification.
+fn verification(here: &Path) -> ordalia::Verification {
+    let test = ordalia::system(here.join("roster.toml").to_str().unwrap()).option("mode", "drops");
+    let report = test.faults("none").time_limit(Duration::from_secs(1)).results(here.join("results")).run();
+    ordalia::verify(report.unwrap().failed_run.unwrap().directory.unwrap())
+}
+
+#[needs("python3")]
+#[second_tier]
+#[test]
+fn the_library_finds_that_a_test_still_fails() {
+    let directory = roster();
+    let verification = verification(directory.path());
+    fs::write(directory.path().join("roster.py"), [include_str!("roster.py"), "# fixed\n"].concat()).unwrap();
+    let report = verification.run().unwrap();
+    assert_eq!((report.conclusion, report.ruled_out_rate), (Conclusion::StillFails, None), "{report}");
+    assert!(report.failing_run.unwrap().join("report/index.html").is_file());
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
+fn the_library_verifies_a_fix() {
+    let directory = roster();
+    let verification = verification(directory.path()).option("mode", "sound");
+    let report = verification.budget(Duration::from_secs(120)).run().unwrap();
+    report.assert_fixed();
+    // The five runs that a reliable failure requires rule out only 60 %.
+    assert!(report.ruled_out_rate.unwrap() < 0.5, "{report}");
 }
 
 #[needs("python3")]

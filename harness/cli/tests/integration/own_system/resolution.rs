@@ -103,6 +103,7 @@ fn campaign_test(
         check_time: None,
         check_memory: None,
         shrink: None,
+        is_unchanged: false,
         fresh: true,
         timings: Default::default(),
         has_fixed_schedules,

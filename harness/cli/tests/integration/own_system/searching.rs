@@ -77,7 +77,7 @@ fn a_run_is_shrunk_to_the_fault_that_it_needs_although_that_is_interrupted() {
         said.contains("it was interrupted; to continue") && said.contains("Not shown by experiment"),
         "{said}"
     );
-    let said = expect_in(here, "shrink -j 5", 1, "resuming after");
+    let said = expect_in(here, "shrink -j 5 --resume", 1, "resuming after");
     assert!(said.contains("to 1 fault in") && said.contains("fault 2 of the run"), "{said}");
     let experiment = json(&run.join("experiment.json"));
     assert_eq!(
@@ -150,9 +150,9 @@ fn an_interrupted_search_is_unknown_and_goes_on() {
         "search python-kv.toml --server fixed.py -n 2 -t 2s -r 100 -j 1 --faults pause:one --seed 0";
     let journal = || Some(fs::read_dir(here.join("results/unfinished")).ok()?.next()?.ok()?.path());
     let (status, said) = interrupted(here, command, journal);
-    assert!(status == Some(2) && said.contains("rerun the same command to resume"), "{said}");
+    assert!(status == Some(2) && said.contains("rerun the command with --resume"), "{said}");
     // The time of the first call counts, so this one runs nothing.
-    let said = expect_in(here, &format!("{command} --budget 1s"), 0, "resuming after");
+    let said = expect_in(here, &format!("{command} --budget 1s --resume"), 0, "resuming after");
     assert!(said.lines().any(|line| line.starts_with("tested") && line.contains("pause")), "{said}");
 }
 
@@ -165,8 +165,8 @@ fn a_search_that_has_found_nothing_goes_on_only_with_a_larger_budget() {
     let command =
         "search python-kv.toml --server fixed.py -n 2 -t 2s -r 100 -j 1 --faults none --seed 0 --budget";
     expect_in(here, &format!("{command} 1s"), 0, "seed 0");
-    expect_in(here, &format!("{command} 1500ms"), 0, "resuming after 1 test");
-    let said = expect_in(here, &format!("{command} 1500ms"), 0, "seed 0");
+    expect_in(here, &format!("{command} 1500ms --resume"), 0, "resuming after 1 test");
+    let said = expect_in(here, &format!("{command} 1500ms --resume"), 0, "seed 0");
     assert!(!said.contains("resuming"), "{said}");
 }
 
@@ -179,8 +179,31 @@ fn a_search_starts_over_if_its_program_has_changed() {
         "search python-kv.toml --server fixed.py -n 2 -t 1s -r 100 -j 1 --faults none --seed 0 --budget";
     expect_in(here, &format!("{command} 500ms"), 0, "seed 0");
     fs::write(here.join("fixed.py"), "raise SystemExit(3)").unwrap();
-    let (status, said) = crate::support::command_in(here, &format!("{command} 501ms"));
+    let (status, said) = crate::support::command_in(here, &format!("{command} 501ms --resume"));
     assert!(status != 0 && said.contains("fixed.py has changed"), "{said}");
+}
+
+#[needs("python3")]
+#[test]
+fn a_batch_of_an_external_system_is_resumed_only_on_request() {
+    let directory = example();
+    let here = directory.path();
+    let command = "run python-kv.toml --server fixed.py -n 2 -t 1s -r 100 --faults none --seeds 0..3";
+    let interrupt = || {
+        let earlier = fs::read_link(here.join("results/campaigns/run/latest")).ok();
+        let journal = || {
+            let latest = here.join("results/campaigns/run/latest");
+            let journal = latest.join("journal.jsonl");
+            let is_new = fs::read_link(&latest).ok() != earlier;
+            (is_new && fs::read_to_string(&journal).ok()?.contains("\"done\"")).then_some(journal)
+        };
+        interrupted(here, command, journal);
+        fs::read_link(here.join("results/campaigns/run/latest")).unwrap()
+    };
+    let (first, second) = (interrupt(), interrupt());
+    assert_ne!(first, second);
+    let (_, said) = crate::support::command_in(here, &format!("{command} --resume"));
+    assert!(said.contains(&format!("resuming results/campaigns/run/{}", second.display())), "{said}");
 }
 
 #[needs("python3")]

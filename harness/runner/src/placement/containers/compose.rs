@@ -91,12 +91,6 @@ impl Compose {
     }
 }
 
-/// Returns the ID of a local image, or `None` if no engine responds or the image has not been pulled. This blocks.
-pub fn image_id(choice: EngineChoice, image: &str) -> Option<String> {
-    let engine = find_engine(choice).ok()?;
-    query(Path::new("/"), &[engine, "image", "inspect", "--format", "{{.Id}}", "--", image]).ok()
-}
-
 fn find_engine(choice: EngineChoice) -> Result<&'static str, TargetError> {
     let candidates: &[&str] = match choice {
         EngineChoice::Auto => &["docker", "podman"],

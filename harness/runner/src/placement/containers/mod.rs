@@ -31,7 +31,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use compose::{Compose, EngineChoice, ResolvedProject, image_id};
+pub use compose::{Compose, EngineChoice, ResolvedProject};
 use container::Container;
 use engine::Engine;
 use futures_util::future::join_all;

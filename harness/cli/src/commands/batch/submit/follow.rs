@@ -102,8 +102,9 @@ impl<S: Scheduler> JobMonitor<'_, S> {
                     return Err(error);
                 }
                 polled => {
-                    return polled
-                        .context("the job was left running; run the same command to reattach to it");
+                    return polled.context(
+                        "the job was left running; to reattach to it, rerun the command with --resume",
+                    );
                 }
             }
             self.pause(PAUSES[1]);

@@ -4,7 +4,7 @@
 //! same way.
 //!
 //! The submitter has almost no state. Which shards are done is read from their results, and its job is found by a name that
-//! follows from the submission. So it can be killed at any time, and the same command continues.
+//! follows from the submission. So it can be killed at any time, and the same command continues with `--resume`.
 
 mod carried_file;
 mod follow;
@@ -122,14 +122,14 @@ impl<'a> Submitter<'a> {
 
         // An unfinished submission of the same tests is followed again.
         let Destination { storage, local } = storage::open(&self.outputs.results)?;
-        let state =
-            State::open(&local, &definition, (S::NAME, &storage.address("")), self.batch.limits.fresh)?;
+        let state = State::open(&local, &definition, (S::NAME, &storage.address("")), &self.batch.limits)?;
         let set = ShardSet::new(&storage, &definition.directory(Some(state.submission())));
         let scheduler = new_scheduler(self.job(&definition, workers, state.submission())?)?;
         definition.write(&set)?;
         note!("{} {}", if state.is_resumed() { "resuming" } else { "the shards write to" }, set.address());
 
-        let interrupted = interrupt::flag("cancelling the job; run the same command to resume it")?;
+        let interrupted =
+            interrupt::flag("cancelling the job; to continue, rerun the command with --resume")?;
         let follower = JobMonitor { scheduler: &scheduler, set: &set, shards: workers.shards, interrupted };
         let is_complete = follower.run(self.outputs.plain)?;
 
@@ -139,7 +139,7 @@ impl<'a> Submitter<'a> {
         if is_complete {
             state.finish()?;
         } else {
-            note!("run the same command to submit the missing shards");
+            note!("to submit the missing shards, rerun the command with --resume");
         }
         Ok(verdict)
     }

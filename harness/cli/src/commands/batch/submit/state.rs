@@ -10,6 +10,7 @@ use ordalia_store::record::{
 };
 use serde::{Deserialize, Serialize};
 
+use crate::args::LimitArgs;
 use crate::streams::note;
 
 /// The state directory. It is separate from the shard directory, because locking a directory removes any
@@ -38,27 +39,27 @@ pub struct State {
 }
 
 impl State {
-    /// Resumes the newest unfinished submission of these shards to this scheduler and these results, unless `fresh` is set.
-    /// Otherwise it records a new one.
+    /// Resumes the latest submission of these shards to this scheduler and these results, if it is unfinished and its system is
+    /// unchanged. Otherwise it records a new one.
     pub fn open(
         local: &Path,
         definition: &ShardSetDefinition,
         (scheduler, results): (&str, &str),
-        fresh: bool,
+        limits: &LimitArgs,
     ) -> Result<Self, Error> {
         let shards_directory = ConfinedPath::new(local).join(SHARDS);
         // The same directory of results has many paths, but its state is found only in it.
         let results = if crate::storage::is_url(Path::new(results)) { results } else { "" };
-        let unfinished = |name: &String| {
+        let submission = |name: &String| {
             let stored: SubmissionRecord =
                 read_json(&shards_directory.join(name).join(SUBMITTER).join(FILE), "a submission").ok()?;
             let is_own = *name == definition.directory(Some(&stored.submission));
-            (is_own && stored.scheduler == scheduler && stored.results == results && !stored.finished)
-                .then_some(stored)
+            (is_own && stored.scheduler == scheduler && stored.results == results).then_some(stored)
         };
-        let mut found =
-            if fresh { None } else { directories(&shards_directory)?.iter().rev().find_map(unfinished) };
-        if let Some(Err(stale)) = found.as_ref().map(|stored| definition.system().check(&stored.system)) {
+        let latest = directories(&shards_directory)?.iter().rev().find_map(submission);
+        let mut found = latest.filter(|stored| !stored.finished && !limits.fresh);
+        let system = definition.system().clone().vouched_for(limits.resume);
+        if let Some(Err(stale)) = found.as_ref().map(|stored| system.check(&stored.system)) {
             note!("{stale}, so the unfinished submission is not resumed");
             found = None;
         }
@@ -66,7 +67,6 @@ impl State {
         let stored = found.unwrap_or_else(|| {
             let scheduler = scheduler.to_owned();
             let results = results.to_owned();
-            let system = definition.system().clone();
             SubmissionRecord {
                 submission: definition.submission(),
                 system,
