@@ -1,6 +1,6 @@
 //! Parses initial values from the command line.
 
-use ordalia_history::Value;
+use ordalia_history::{Value, jsonl};
 use serde_json::Map;
 use thiserror::Error;
 
@@ -35,7 +35,7 @@ fn simple(text: &str) -> Option<Value> {
         "nil" | "free" => Some(Value::Null),
         "empty" => Some(Value::String(String::new())),
         "held" => Some(Value::from("held")),
-        json => serde_json::from_str(json).ok(),
+        json => jsonl::parse_value(json),
     }
 }
 
@@ -55,6 +55,7 @@ mod tests {
             ("held", json!("held")),
             (" 0 ", json!(0)),
             ("[1, 2]", json!([1, 2])),
+            ("[1.5, 1.50]", json!([1.5, "1.50"])),
             ("\"a=b\"", json!("a=b")),
             ("{\"x\": 0}", json!({"x": 0})),
             ("x=0 y=nil", json!({"x": 0, "y": null})),

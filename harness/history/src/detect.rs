@@ -1,6 +1,6 @@
 //! Detects the format of a history from its first bytes.
 
-use crate::import::{has_more_than_registers, is_header, is_jepsen};
+use crate::import::{has_header, has_more_than_registers, is_jepsen};
 use crate::read_error::excerpt;
 use crate::{Format, ParseError, edn, porcupine, sessions};
 
@@ -22,10 +22,11 @@ pub fn detect(head: &[u8]) -> Result<Format, ParseError> {
             [b'{', inside @ ..] => brace(inside),
             _ => Format::Edn,
         }),
-        Some(b'(' | b'#') => Ok(Format::Edn),
+        // A tag of EDN has no space after its `#`, but a remark above a table has.
+        Some(b'(' | b'#') if !content.starts_with(b"# ") => Ok(Format::Edn),
         _ if porcupine::is_log(content) && !has_more_than_registers(content) => Ok(Format::Porcupine),
         _ if is_jepsen(content) => Ok(Format::Jepsen),
-        _ if is_header(content) => Ok(Format::Csv),
+        _ if has_header(head) => Ok(Format::Csv),
         _ => {
             Err(ParseError::Foreign(excerpt(content.split(|byte| *byte == b'\n').next().unwrap_or_default())))
         }

@@ -1,4 +1,6 @@
-//! Reads the integers that most of a large history consists of.
+//! Reads numbers without changing them.
+
+use serde_json::{Number, Value};
 
 /// The maximum number of digits guaranteed to fit in 64 bits.
 const MAX_DIGITS: usize = 19;
@@ -14,6 +16,13 @@ pub(crate) fn leading_integer(text: &[u8]) -> Option<(u64, usize)> {
         length += 1;
     }
     (length == 1 || (2..=MAX_DIGITS).contains(&length) && text[0] != b'0').then_some((number, length))
+}
+
+/// The value of a number with a fraction or an exponent. It is the float only if that is printed as `text` again, and
+/// otherwise the text. So no digit is lost, and `1.10` stays apart from `1.1`, as two versions or keys must.
+pub(crate) fn decimal(float: Number, text: &str) -> Value {
+    // The two zeros are equal as floats.
+    if float.to_string() == text && text != "-0.0" { Value::Number(float) } else { text.into() }
 }
 
 #[cfg(test)]

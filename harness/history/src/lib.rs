@@ -48,6 +48,7 @@ pub mod verdict;
 mod window;
 
 pub use detect::detect;
+pub use encoding::decode;
 pub use event::{Event, EventType, OpError, nanos};
 pub use fault_effect::FaultEffect;
 pub use faults::{FaultPhase, FaultWindow, FaultWindowTracker, fault_event_value, fault_windows};

@@ -49,6 +49,16 @@ pub enum ReadError {
         /// A description of the ambiguity and the flags that resolve it.
         why: String,
     },
+    /// The content exceeds a limit.
+    #[error("{}:{line}: {why}", path.display())]
+    Limit {
+        /// The path of the history file.
+        path: PathBuf,
+        /// The 1-based line number.
+        line: u64,
+        /// A description of the limit.
+        why: String,
+    },
     /// The file could not be opened, read or decompressed.
     #[error("{}: {source}", path.display())]
     Io {
@@ -83,6 +93,16 @@ pub enum ReadError {
     },
 }
 
+impl ReadError {
+    /// Returns whether the file exceeds one of the limits for histories.
+    pub fn exceeds_limit(&self) -> bool {
+        match self {
+            Self::Io { source, .. } => source.kind() == io::ErrorKind::FileTooLarge,
+            other => matches!(other, Self::Limit { .. }),
+        }
+    }
+}
+
 /// The error returned when a history cannot be parsed from an unnamed input.
 #[derive(Debug, Error)]
 #[non_exhaustive]
@@ -104,6 +124,14 @@ pub enum ParseError {
         /// The 1-based line number.
         line: u64,
         /// A description of the ambiguity and the flags that resolve it.
+        why: String,
+    },
+    /// The content exceeds a limit.
+    #[error("line {line}: {why}")]
+    Limit {
+        /// The 1-based line number.
+        line: u64,
+        /// A description of the limit.
         why: String,
     },
     /// The input could not be read.
@@ -144,6 +172,10 @@ impl ParseError {
         ParseError::Form { line, expected: expected.into(), found: found.into() }
     }
 
+    pub(crate) fn limit(line: u64, expected: impl std::fmt::Display) -> Self {
+        ParseError::Limit { line, why: format!("expected {expected}, found more") }
+    }
+
     /// Converts the error to a [`ReadError`] that names the file.
     pub(crate) fn in_file(self, path: &Path) -> ReadError {
         let path = path.to_owned();
@@ -151,6 +183,7 @@ impl ParseError {
             ParseError::Foreign(found) => ReadError::Foreign { path, found },
             ParseError::Refused { line, why } => ReadError::Refused { path, line, why },
             ParseError::Ambiguous { line, why } => ReadError::Ambiguous { path, line, why },
+            ParseError::Limit { line, why } => ReadError::Limit { path, line, why },
             ParseError::Io(source) => ReadError::Io { path, source },
             ParseError::Index { line, expected, found } => ReadError::Index { path, line, expected, found },
             ParseError::Form { line, expected, found } => ReadError::Form { path, line, expected, found },

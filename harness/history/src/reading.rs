@@ -21,6 +21,8 @@ pub struct ImportReport {
     pub assumed_ok: u64,
     /// Whether the operations lack processes, in which case nothing is known about sessions.
     pub lacks_processes: bool,
+    /// Whether the file has only reads and writes, and no field with their values.
+    pub lacks_values: bool,
     /// An ignored field that may identify sessions.
     pub session_candidate: Option<String>,
 }

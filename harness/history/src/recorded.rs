@@ -22,6 +22,8 @@ pub struct LoadedHistory {
     pub torn_tail: bool,
     /// Whether each record has both a call and a return, in which case the order of records is irrelevant.
     pub has_whole_operations: bool,
+    /// Whether two operations of one client are concurrent if they touch, as they are in Porcupine.
+    pub has_closed_intervals: bool,
     /// The value that the file uses for unwritten keys, if it is not nil. Go uses the empty string.
     pub initial: Option<Value>,
     /// User-facing notices about the repairs made during import.

@@ -10,6 +10,11 @@ use crate::{ParseError, ReadError};
 /// The longest line or operation. A longer one is an error, and must not fill the memory.
 pub(crate) const MAX_FORM_BYTES: usize = 32 << 20;
 
+/// The error for a line or a record that exceeds [`MAX_FORM_BYTES`].
+pub(crate) fn too_long(line: u64, what: &str) -> ParseError {
+    ParseError::limit(line, format_args!("{what} of at most {} MiB", MAX_FORM_BYTES >> 20))
+}
+
 /// The number of bytes that are read at a time.
 pub(crate) const CHUNK_BYTES: usize = 64 << 10;
 
@@ -108,7 +113,7 @@ impl<R: Read> Read for DecompressedStream<R> {
             let mib = EXPANDED_BYTES >> 20;
             let expected =
                 format!("expected at most {mib} MiB from a compressed file this small, found more");
-            io::Error::new(io::ErrorKind::InvalidData, format!("{expected}; decompress it first"))
+            io::Error::new(io::ErrorKind::FileTooLarge, format!("{expected}; decompress it first"))
         })?;
         Ok(length)
     }
@@ -131,8 +136,7 @@ pub(crate) fn read_line(
     text.clear();
     let read = reader.take(MAX_FORM_BYTES as u64 + 1).read_until(b'\n', text)?;
     if read > MAX_FORM_BYTES {
-        let expected = format!("a line of at most {MAX_FORM_BYTES} bytes");
-        return Err(ParseError::form(line, expected, "a longer one"));
+        return Err(too_long(line, "a line"));
     }
     Ok(read > 0)
 }

@@ -12,7 +12,8 @@ pub struct ImportArgs {
     /// Input file format
     #[arg(long, value_enum, default_value_t = Format::Auto)]
     format: Format,
-    /// Map a history field to the name used in the input file, such as time=t_ns (may be repeated)
+    /// Map a history field to the name used in the input file, such as time=t_ns (may be repeated). Use
+    /// key=F.argument if the argument of operation F names its object
     #[arg(long = "map", value_name = "FIELD=NAME", value_delimiter = ',', value_parser = field)]
     fields: Vec<(String, String)>,
     /// Ignore a field even if it looks like an outcome, key, session or argument (may be repeated). Use
@@ -26,7 +27,7 @@ pub struct ImportArgs {
     /// keys
     #[arg(long)]
     plain_keys: bool,
-    /// Treat values such as "812" and 812.0 as the integer 812
+    /// Treat different spellings as the same value, such as "812", 812.0 and 812, or 1.50 and 1.5
     #[arg(long)]
     coerce: bool,
     /// Value to treat as nil, such as NotFound or -1

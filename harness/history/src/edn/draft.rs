@@ -21,6 +21,7 @@ impl Parser<'_> {
             self.at = at;
             self.line = line;
             self.items.clear();
+            self.tokens.clear();
         }
         is_read
     }
@@ -97,7 +98,7 @@ impl Parser<'_> {
                     *micro_ops = Some(steps);
                     self.at += length;
                 } else {
-                    event.value = self.value().ok()?;
+                    event.value = self.datum(Field::Value).ok()?;
                 }
             }
             Field::Value => {
@@ -110,7 +111,7 @@ impl Parser<'_> {
                     event.key = if key.is_null() { None } else { Some(key) };
                 }
             }
-            Field::Key => event.key = Some(self.value().ok()?).filter(|key| !key.is_null()),
+            Field::Key => event.key = Some(self.datum(Field::Key).ok()?).filter(|key| !key.is_null()),
             Field::Node => event.node = Some(names.name(self.value().ok()?.as_str()?)),
             _ => *error = self.value().ok()?,
         }

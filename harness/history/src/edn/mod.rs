@@ -2,9 +2,9 @@
 //!
 //! A history is a sequence of operation maps, optionally wrapped in a vector or list: `{:process 0, :type
 //! :invoke, :f :cas, :value [1 2], :time 123, :index 4}`. Each map may be tagged `#jepsen.history.Op`. Fields
-//! and values may be keywords or strings; both become strings. Lists, vectors and sets become arrays. Maps
-//! become objects, and a map key that is neither a keyword nor a string is replaced with its JSON
-//! representation. Unknown fields are ignored.
+//! and values may be keywords or strings; both become strings. Lists, vectors and sets become arrays, and
+//! a set is sorted. Maps become objects, and a map key that is neither a keyword nor a string is replaced
+//! with its JSON representation. Unknown fields are ignored.
 //!
 //! Events are sorted by time and then numbered. As in Elle, an operation with a vector value and no `:f` is a
 //! `txn`. If no operation has a `:process`, each is assigned its own, in which case operations must not
@@ -12,13 +12,14 @@
 //!
 //! An independent test's `[key value]` tuple is indistinguishable from a plain vector, so it is treated as
 //! the value unless it is tagged (`#jepsen.independent/tuple`, `#jepsen.independent.Tuple` or
-//! `#clojure.lang.MapEntry`) or [`KeyEncoding::Plain`] is used. Other tags are dropped. Numbers that would lose
-//! precision, such as ratios and exact decimals, are kept as strings.
+//! `#clojure.lang.MapEntry`) or [`KeyEncoding::Plain`] is used. Other tags are dropped. Numbers that would
+//! change, such as ratios, exact decimals and `1.10`, are kept as strings.
 
 mod draft;
 mod number;
 mod operations;
 mod parser;
+mod set;
 mod text;
 mod writer;
 

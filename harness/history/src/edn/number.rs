@@ -2,10 +2,12 @@
 
 use serde_json::{Number, Value};
 
+use crate::digits::decimal;
+
 /// Parses a word that begins like a number. `None` if JSON has no such number.
 pub(super) fn number(word: &str) -> Option<Value> {
     if word.contains(['.', 'e', 'E']) {
-        return Number::from_f64(word.parse().ok()?).map(Value::Number);
+        return Number::from_f64(word.parse().ok()?).map(|float| decimal(float, word));
     }
     // The suffix N only says that Clojure used a wider type.
     let digits = word.strip_suffix('N').unwrap_or(word);
@@ -32,7 +34,8 @@ mod tests {
             ("18446744073709551615", json!(u64::MAX)),
             ("-9223372036854775808", json!(i64::MIN)),
             ("1.5", json!(1.5)),
-            ("2e3", json!(2000.0)),
+            ("1.50", json!("1.50")),
+            ("2e3", json!("2e3")),
         ] {
             assert_eq!(number(word), Some(value), "{word}");
         }

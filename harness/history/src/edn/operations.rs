@@ -5,19 +5,19 @@ use std::io::Read;
 use serde_json::Value;
 
 use super::parser::{Parser, closing};
-use crate::import::{Draft, Entries, Entry};
-use crate::source::MAX_FORM_BYTES;
+use crate::ParseError;
+use crate::import::{Draft, Entries, Entry, Field, Spellings};
+use crate::source::too_long;
 use crate::window::Window;
-use crate::{ImportOptions, ParseError};
 
 /// Passes on the operations of a text. With a draft, those with Jepsen's names take a faster way.
 pub(crate) fn read(
     input: impl Read,
-    import: &ImportOptions,
+    spellings: &mut Spellings,
     draft: Option<Draft>,
     entries: Entries<'_>,
 ) -> Result<(), ParseError> {
-    let mut operations = Operations { import, draft, items: Vec::new(), line: 1, around: None };
+    let mut operations = Operations { spellings, draft, items: Vec::new(), line: 1, around: None };
     let mut window = Window::new(input);
     let mut is_last = false;
     loop {
@@ -27,15 +27,14 @@ pub(crate) fn read(
         }
         window.advance(length);
         if window.is_too_long() {
-            let expected = format!("an operation of at most {MAX_FORM_BYTES} bytes");
-            return Err(ParseError::form(operations.line, expected, "a longer one"));
+            return Err(too_long(operations.line, "an operation"));
         }
         is_last = !window.grow()?;
     }
 }
 
 struct Operations<'a> {
-    import: &'a ImportOptions,
+    spellings: &'a mut Spellings,
     draft: Option<Draft>,
     /// The memory for [`Parser::items`].
     items: Vec<Value>,
@@ -58,7 +57,6 @@ impl Operations<'_> {
     /// Reads up to the end of the last operation that ends in a text. Returns the number of bytes that were read.
     fn read_whole(&mut self, text: &[u8], is_last: bool, entries: Entries<'_>) -> Result<usize, ParseError> {
         let mut parser = Parser::new(text, self.line);
-        parser.import = Some(self.import);
         parser.items = std::mem::take(&mut self.items);
         let mut length = 0;
         loop {
@@ -90,12 +88,25 @@ impl Operations<'_> {
             (Some(_), _) => {
                 let line = parser.line;
                 if self.draft.as_mut().is_some_and(|draft| parser.draft(draft)) {
+                    self.note_spellings(parser, line);
                     return Ok(TopLevelItem::Draft(line));
                 }
-                return Ok(TopLevelItem::Record(parser.operation()?, line));
+                let record = parser.operation()?;
+                if record.get("process").is_some_and(|process| process == "nemesis") {
+                    parser.tokens.clear();
+                }
+                self.note_spellings(parser, line);
+                return Ok(TopLevelItem::Record(record, line));
             }
         }
         parser.at += 1;
         Ok(TopLevelItem::Bracket)
+    }
+
+    #[inline]
+    fn note_spellings(&mut self, parser: &mut Parser<'_>, line: u64) {
+        while let Some((field, token)) = parser.tokens.pop() {
+            self.spellings.note_token(field == Field::Key, token, line);
+        }
     }
 }

@@ -3,10 +3,12 @@
 use serde_json::{Map, Value};
 
 use super::number::number;
+use super::set;
+use crate::ParseError;
 use crate::digits::leading_integer;
 use crate::encoding::utf8;
+use crate::import::Field;
 use crate::read_error::excerpt;
-use crate::{ImportOptions, ParseError};
 
 /// The maximum nesting depth.
 const MAX_DEPTH: u32 = 128;
@@ -59,16 +61,16 @@ pub(crate) struct Parser<'a> {
     pub(super) depth: u32,
     /// The items of all open vectors.
     pub(super) items: Vec<Value>,
-    /// The import settings, which say which members of an operation are times.
-    pub(super) import: Option<&'a ImportOptions>,
-    /// The text of the last number that became a float.
-    float: &'a str,
+    /// The field whose form is being read, if it is the key or the value of an operation.
+    data: Option<Field>,
+    /// The words and strings in those fields, as the text has them.
+    pub(super) tokens: Vec<(Field, &'a [u8])>,
 }
 
 impl<'a> Parser<'a> {
     /// Starts at the given line number.
     pub(crate) fn new(text: &'a [u8], line: u64) -> Self {
-        Self { text, at: 0, line, depth: 0, items: Vec::new(), import: None, float: "" }
+        Self { text, at: 0, line, depth: 0, items: Vec::new(), data: None, tokens: Vec::new() }
     }
 
     /// The next byte, or the one `ahead` bytes later; `None` at the end.
@@ -87,7 +89,7 @@ impl<'a> Parser<'a> {
     }
 
     #[inline]
-    pub(super) fn rest(&self) -> &'a [u8] {
+    pub(crate) fn rest(&self) -> &'a [u8] {
         self.text.get(self.at..).unwrap_or_default()
     }
 
@@ -130,8 +132,8 @@ impl<'a> Parser<'a> {
     pub(crate) fn value(&mut self) -> ParseResult<Value> {
         match self.next_form()? {
             None => Err(self.ends("a value")),
-            Some(b'[') => self.nested(|parser| parser.sequence(b']')),
-            Some(b'(') => self.nested(|parser| parser.sequence(b')')),
+            Some(b'[') => self.nested(|parser| parser.sequence(b']')).map(Value::Array),
+            Some(b'(') => self.nested(|parser| parser.sequence(b')')).map(Value::Array),
             Some(b'{') => self.nested(|parser| parser.map(false)).map(Value::Object),
             Some(b'"') => self.string(),
             Some(b'\\') => self.character(),
@@ -139,6 +141,26 @@ impl<'a> Parser<'a> {
             Some(closer @ (b']' | b')' | b'}')) => Err(refuse(self.line, "a value", char::from(closer))),
             Some(_) => self.integer().map_or_else(|| self.word_value(), |number| Ok(number.into())),
         }
+    }
+
+    /// The next form, which is the key or the value of an operation. Blanks before a word or a string must have been skipped.
+    #[inline]
+    pub(super) fn datum(&mut self, field: Field) -> ParseResult<Value> {
+        self.data = Some(field);
+        let value = self.noted_value();
+        self.data = None;
+        value
+    }
+
+    /// The next form, which no blank precedes. Its token is noted if it is a part of a key or value, and becomes a string.
+    #[inline]
+    fn noted_value(&mut self) -> ParseResult<Value> {
+        let begun = self.at;
+        let value = self.value()?;
+        if let (Some(field), Value::String(_)) = (self.data, &value) {
+            self.tokens.push((field, &self.text[begun..self.at]));
+        }
+        Ok(value)
     }
 
     /// Takes a non-negative integer, if one is next that is not very large.
@@ -179,11 +201,7 @@ impl<'a> Parser<'a> {
     #[inline]
     fn nested<T>(&mut self, read: impl FnOnce(&mut Self) -> ParseResult<T>) -> ParseResult<T> {
         if self.depth == MAX_DEPTH {
-            return Err(refuse(
-                self.line,
-                format!("forms nested at most {MAX_DEPTH} deep"),
-                "deeper nesting",
-            ));
+            return Err(ParseError::limit(self.line, format!("forms nested at most {MAX_DEPTH} deep")).into());
         }
         self.depth += 1;
         let form = read(self);
@@ -192,17 +210,19 @@ impl<'a> Parser<'a> {
     }
 
     /// The forms up to a closing bracket; the opening one is next.
-    fn sequence(&mut self, closer: u8) -> ParseResult<Value> {
+    fn sequence(&mut self, closer: u8) -> ParseResult<Vec<Value>> {
         let begun = self.line;
         let first = self.items.len();
         self.at += 1;
         while !self.closes(closer, begun)? {
             match self.integer() {
                 Some(number) => self.items.push(number.into()),
-                None => self.value().map(|item| self.items.push(item))?,
+                // The first item may be the name of a step, such as `:r`, which is no value.
+                None if self.items.len() == first => self.value().map(|item| self.items.push(item))?,
+                None => self.noted_value().map(|item| self.items.push(item))?,
             }
         }
-        Ok(Value::Array(self.items.drain(first..).collect()))
+        Ok(self.items.drain(first..).collect())
     }
 
     /// The members of a map; its opening brace is next.
@@ -219,12 +239,11 @@ impl<'a> Parser<'a> {
             if self.closes(b'}', begun)? {
                 return Err(refuse(line, format!("a value for {}", excerpt(name.as_bytes())), "}"));
             }
-            let (key, value) =
-                if of_operation && name == "value" { self.keyed()? } else { (None, self.value()?) };
-            // A float has too few digits for a time.
-            let is_time =
-                of_operation && value.is_f64() && self.import.is_some_and(|import| import.is_time(&name));
-            let value = if is_time { self.float.trim_start_matches('+').into() } else { value };
+            let (key, value) = match name.as_str() {
+                "value" if of_operation => self.keyed()?,
+                "key" if of_operation => (None, self.datum(Field::Key)?),
+                _ => (None, self.value()?),
+            };
             key.map(|key| insert(&mut members, "key".to_owned(), key, line)).transpose()?;
             insert(&mut members, name, value, line)?;
         }
@@ -247,14 +266,15 @@ impl<'a> Parser<'a> {
     /// The next form, with its key if it is a tagged pair.
     pub(super) fn keyed(&mut self) -> ParseResult<(Option<Value>, Value)> {
         if self.next_form()? != Some(b'#') || matches!(self.peek(1), Some(b'{' | b'#' | b'\'')) {
-            return Ok((None, self.value()?));
+            return Ok((None, self.datum(Field::Value)?));
         }
-        let line = self.line;
+        let (begun, line) = (self.at, self.line);
         let tag = self.tag()?;
-        let mut found = self.nested(Self::value)?;
         if !TUPLES.contains(&tag) {
-            return Ok((None, found));
+            (self.at, self.line) = (begun, line);
+            return Ok((None, self.datum(Field::Value)?));
         }
+        let mut found = self.nested(|parser| parser.datum(Field::Value))?;
         match &mut found {
             Value::Array(parts) if parts.len() == 2 => Ok((Some(parts[0].take()), parts[1].take())),
             Value::Object(parts) if parts.contains_key("key") && parts.contains_key("value") => {
@@ -270,7 +290,7 @@ impl<'a> Parser<'a> {
     fn dispatch(&mut self) -> ParseResult<Value> {
         if self.peek(1) == Some(b'{') {
             self.at += 1;
-            return self.nested(|parser| parser.sequence(b'}'));
+            return self.nested(|parser| parser.sequence(b'}')).map(set::sorted);
         }
         let tag = self.tag()?;
         // ##NaN, ##Inf and #'name have no form after them.
@@ -292,13 +312,7 @@ impl<'a> Parser<'a> {
                 return Err(refuse(self.line, "a keyword such as :read", excerpt(word.as_bytes())));
             }
             [b':', ..] => word[1..].into(),
-            [b'0'..=b'9', ..] | [b'+' | b'-', b'0'..=b'9', ..] => {
-                let number = number(word);
-                if number.as_ref().is_some_and(Value::is_f64) {
-                    self.float = word;
-                }
-                number.unwrap_or_else(|| word.into())
-            }
+            [b'0'..=b'9', ..] | [b'+' | b'-', b'0'..=b'9', ..] => number(word).unwrap_or_else(|| word.into()),
             b"nil" => Value::Null,
             b"true" => Value::Bool(true),
             b"false" => Value::Bool(false),

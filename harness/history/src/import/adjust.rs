@@ -1,20 +1,25 @@
 //! Changes of events that the user asks for: names, keys and types of values.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::ops::BitOr;
 
+use foldhash::HashMap;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::settings::{ImportOptions, KeyEncoding, RESULT};
+use super::settings::{ARGUMENT, ImportOptions, KeyEncoding, RESULT};
 use super::words::text;
-use crate::{Event, EventType, ImportSetting, LoadedHistory, PackedEvents, Process};
+use crate::{Event, EventType, ImportSetting, LoadedHistory, PackedEvents, ParseError, Process};
 
 /// Applies the settings of an import to events, and remembers which settings have changed something.
 pub(super) struct Effects<'a> {
     import: &'a ImportOptions,
     /// For each rename: the type of event that its new name stands for, if it does, and whether it was applied.
     renames: Vec<(Option<EventType>, Cell<bool>)>,
+    /// The operations whose argument is their key, and whether the file has one.
+    keyed: Vec<(&'a str, Cell<bool>)>,
+    /// The argument of each process's open operation, if it has become the key.
+    open_keys: RefCell<HashMap<Process, Value>>,
     has_split: Cell<bool>,
     has_coerced: Cell<bool>,
     has_nil: Cell<bool>,
@@ -26,9 +31,13 @@ impl<'a> Effects<'a> {
             (EventType::deserialize(Value::from(new.as_str())).ok(), Cell::new(false))
         };
         let renames = import.renames.iter().map(rename).collect();
+        let keys = import.fields.iter().filter(|(ours, _)| ours == "key");
+        let keyed = keys.filter_map(|(_, theirs)| Some((theirs.strip_suffix(ARGUMENT)?, Cell::new(false))));
         Self {
             import,
             renames,
+            keyed: keyed.collect(),
+            open_keys: RefCell::default(),
             has_split: Cell::new(false),
             has_coerced: Cell::new(false),
             has_nil: Cell::new(false),
@@ -101,6 +110,10 @@ impl<'a> Effects<'a> {
             split_key(event);
             self.has_split.set(true);
         }
+        if let Some((_, is_applied)) = self.keyed.iter().find(|(f, _)| event.f == *f) {
+            self.move_argument_to_key(event);
+            is_applied.set(true);
+        }
         if event.kind == EventType::Ok && self.ignores_result(&event.f) {
             event.value = Value::Null;
         }
@@ -120,6 +133,37 @@ impl<'a> Effects<'a> {
         {
             self.has_nil.set(true);
         }
+    }
+
+    /// Makes the argument of an operation its key, or the last part of its key. A result that repeats the argument is removed.
+    fn move_argument_to_key(&self, event: &mut Event) {
+        let mut open_keys = self.open_keys.borrow_mut();
+        let argument = if event.kind == EventType::Invoke {
+            open_keys.insert(event.process, event.value.clone());
+            event.value.take()
+        } else {
+            let argument = open_keys.remove(&event.process).unwrap_or_default();
+            if event.value == argument {
+                event.value = Value::Null;
+            }
+            // A completion without a key has that of its invocation.
+            if event.key.is_none() {
+                return;
+            }
+            argument
+        };
+        if !argument.is_null() {
+            event.key = Some(match event.key.take() {
+                Some(key) => Value::Array(vec![key, argument]),
+                None => argument,
+            });
+        }
+    }
+
+    /// Accepts two spellings of a value if the user has said that they are the same, and otherwise returns the error.
+    pub fn merge_spellings(&self, conflict: ParseError) -> Result<(), ParseError> {
+        self.has_coerced.set(true);
+        if self.import.coerce { Ok(()) } else { Err(conflict) }
     }
 
     /// Renames a step of a transaction, which is a list that begins with its name, or an object.
@@ -149,6 +193,9 @@ impl<'a> Effects<'a> {
                 idle.push(ImportSetting::Rename(old.clone(), new.clone()));
             }
         }
+        for (f, _) in self.keyed.iter().filter(|(_, is_applied)| !is_applied.get()) {
+            idle.push(ImportSetting::Map("key".to_owned(), format!("{f}{ARGUMENT}")));
+        }
         if self.import.keys == KeyEncoding::Plain && !self.has_split.get() {
             idle.push(ImportSetting::PlainKeys);
         }
@@ -164,19 +211,34 @@ impl<'a> Effects<'a> {
     }
 }
 
-/// Turns texts and floats that are integers into integers, at any depth. Returns whether there was one.
+/// Turns texts that are numbers into numbers, and floats that are integers into integers, at any depth. Returns whether there
+/// was one.
 pub fn coerce(value: &mut Value) -> bool {
-    let whole = match value {
-        Value::String(text) => text.parse::<i64>().ok().filter(|number| number.to_string() == *text),
-        Value::Number(number) if number.is_f64() => number
-            .as_f64()
-            .filter(|float| float.fract() == 0.0 && float.abs() < 1e15)
-            .map(|float| float as i64),
+    let whole = |float: f64| (float.fract() == 0.0 && float.abs() < 1e15).then(|| Value::from(float as i64));
+    let number = match value {
+        Value::String(text) => match text.parse::<i64>() {
+            Ok(number) => (number.to_string() == *text).then(|| number.into()),
+            Err(_) => short_decimal(text).map(|float| whole(float).unwrap_or_else(|| float.into())),
+        },
+        Value::Number(number) if number.is_f64() => number.as_f64().and_then(whole),
         Value::Array(items) => return items.iter_mut().map(coerce).fold(false, BitOr::bitor),
         Value::Object(members) => return members.values_mut().map(coerce).fold(false, BitOr::bitor),
         _ => None,
     };
-    whole.map(|whole| *value = whole.into()).is_some()
+    number.map(|number| *value = number).is_some()
+}
+
+/// Parses a JSON number with a fraction or an exponent, if it has so few digits that no other one rounds to the same float.
+fn short_decimal(text: &str) -> Option<f64> {
+    if !text.starts_with(|first: char| first == '-' || first.is_ascii_digit())
+        || !text.contains(['.', 'e', 'E'])
+    {
+        return None;
+    }
+    let float = text.parse::<serde_json::Number>().ok()?.as_f64()?;
+    let mantissa = text.split(['e', 'E']).next()?.trim_matches(['-', '0', '.']);
+    let digits = mantissa.bytes().filter(u8::is_ascii_digit).count();
+    (digits == 0 || digits <= f64::DIGITS as usize && float.is_normal()).then_some(float)
 }
 
 /// Whether the value of an event is `[key value]`, or `[key from to]` of a cas.

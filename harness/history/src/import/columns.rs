@@ -109,7 +109,7 @@ impl<'a> Columns<'a> {
             return Ok(*at);
         }
         if self.all.len() == MAX_COLUMNS {
-            return Err(ParseError::form(line, format!("at most {MAX_COLUMNS} different fields"), "more"));
+            return Err(ParseError::limit(line, format!("at most {MAX_COLUMNS} different fields")));
         }
         let plain = folded(name);
         let is_dismissed = self.import.ignored.iter().any(|ignored| folded(ignored) == plain);
@@ -271,7 +271,9 @@ impl<'a> Columns<'a> {
         let is_used = move |ours: &str, theirs: &str| {
             named(theirs).any(|column| column.used_as.is_some_and(|field| FIELDS[field as usize].0 == ours))
         };
-        let maps = self.import.fields.iter().filter(move |(ours, theirs)| !is_used(ours, theirs));
+        let maps = self.import.fields.iter().filter(move |(ours, theirs)| {
+            !is_used(ours, theirs) && !(ours == "key" && theirs.ends_with(ARGUMENT))
+        });
         let ignored =
             self.import.ignored.iter().filter(|name| !name.ends_with(RESULT) && !name.ends_with(ARGUMENT));
         let ignored = ignored.filter(move |name| named(name).next().is_none());

@@ -136,11 +136,6 @@ impl ImportOptions {
     pub(super) fn names_field(&self, plain: &str) -> bool {
         self.mapped(plain).is_some() || self.ignored.iter().any(|name| folded(name) == plain)
     }
-
-    /// Whether a field has times. These must keep all their digits.
-    pub(crate) fn is_time(&self, name: &str) -> bool {
-        matches!(self.role(name), Some((Field::Time | Field::Call | Field::Return | Field::Commit, _)))
-    }
 }
 
 /// The field in which Jepsen's Kafka tests note which keys were rebalanced during a transaction.

@@ -51,6 +51,11 @@ fn form(parser: &mut Parser<'_>) -> Result<Value, ParseError> {
     parser.next_form()?.map_or(Ok(Value::Null), |_| Ok(parser.value()?))
 }
 
+fn is_one_form(text: &str) -> bool {
+    let mut parser = Parser::new(text.as_bytes(), 0);
+    parser.value().is_ok() && parser.rest().is_empty()
+}
+
 /// Returns the number of lines that were skipped in a file that is no log, and the first of them.
 pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<(u64, Vec<u64>), ParseError> {
     let mut bytes = Vec::new();
@@ -85,7 +90,7 @@ pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<(u64
             .split('\t')
             .nth(1)
             .map(str::trim)
-            .filter(|text| text.starts_with(char::is_alphabetic) && text.contains(' '));
+            .filter(|text| text.starts_with(char::is_alphanumeric) && !is_one_form(text));
         let value = words.map_or(value, |words| Ok(words.into()));
         let value =
             if kind == ":info" { value.unwrap_or_else(|_| excerpt(rest.as_bytes()).into()) } else { value? };

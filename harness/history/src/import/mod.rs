@@ -19,6 +19,7 @@ mod overlaps;
 mod processes;
 mod records;
 mod settings;
+mod spellings;
 /// The callback of [`ImportOptions::stream`]. An error stops the import, and is reported with the current line number.
 pub type Receiver<'a> =
     dyn FnMut(StreamItem<'_>) -> Result<(), Box<dyn std::error::Error + Send + Sync>> + 'a;
@@ -29,12 +30,12 @@ mod time;
 mod unused_data;
 mod words;
 
-use std::io::BufRead;
+use std::io::{self, BufRead, BufReader};
 use std::path::Path;
 
+pub(crate) use self::csv::has_header;
 use adjust::Effects;
 pub use adjust::coerce;
-pub(crate) use csv::is_header;
 pub(crate) use draft::{Draft, FieldSet};
 use entry::Events;
 pub(crate) use entry::{Entries, Entry};
@@ -45,11 +46,13 @@ pub use nil::replace_by_nil;
 use order::Collector;
 use records::Records;
 pub use settings::{ImportOptions, KeyEncoding};
+pub(crate) use spellings::Spellings;
 use time::Time;
 
-use crate::encoding::require_utf8;
+use crate::encoding::decode;
 use crate::sessions::{self, SessionTxn};
 use crate::source::{CHUNK_BYTES, open, with_head};
+use crate::verdict::text::many;
 use crate::{
     Event, Format, LoadedHistory, MicroOps, PackedEvents, ParseError, ReadError, RecordDropReason, detect,
     edn, jsonl, porcupine,
@@ -179,19 +182,11 @@ impl ImportOptions {
             return inside
                 .iter()
                 .find(|file| file.is_file())
-                .map_or(Ok((Format::Cobra, Box::new(std::io::empty()))), |file| self.open(file));
+                .map_or(Ok((Format::Cobra, Box::new(io::empty()))), |file| self.open(file));
         }
-        let (head, mut input) =
-            with_head(open(path)?, CHUNK_BYTES).map_err(|error| ParseError::Io(error).in_file(path))?;
-        let text = head.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&head);
-        input.consume(head.len() - text.len());
-        if self.format != Some(Format::Dbcop) {
-            require_utf8(text).map_err(|error| error.in_file(path))?;
-        }
-        Ok((
-            self.format.map_or_else(|| detect(text), Ok).map_err(|error| error.in_file(path))?,
-            Box::new(input),
-        ))
+        let (head, input) = as_text(open(path)?).map_err(|error| ParseError::Io(error).in_file(path))?;
+        let format = self.format.map_or_else(|| detect(&head), Ok).map_err(|error| error.in_file(path))?;
+        Ok((format, input))
     }
 
     fn scan(
@@ -205,6 +200,8 @@ impl ImportOptions {
         let effects = Effects::new(self);
         let mut recorded = LoadedHistory { format, ..LoadedHistory::default() };
         let mut records = Records::new(self, format, &effects);
+
+        let mut spellings = Spellings::default();
 
         // The settings of the user are applied to each event before it is passed on.
         let events: Events<'_> = &mut |event, micro_ops, time, line| {
@@ -222,8 +219,10 @@ impl ImportOptions {
         // The reader of each format yields entries, which `records` turns into events.
         let entries: Entries<'_> = &mut |entry, line| records.take(entry, line, events);
         match format {
-            Format::Jsonl => recorded.torn_tail = jsonl::objects::read(input, self, draft, entries)?,
-            Format::Edn => edn::read(input, self, draft, entries)?,
+            Format::Jsonl => {
+                recorded.torn_tail = jsonl::objects::read(input, &mut spellings, draft, entries)?
+            }
+            Format::Edn => edn::read(input, &mut spellings, draft, entries)?,
             Format::Jepsen => {
                 let (count, first) = jepsen::read(input, entries)?;
                 recorded.reading.drop_records(RecordDropReason::NoOperation, count);
@@ -233,8 +232,13 @@ impl ImportOptions {
                         .push(format!("skipped lines that are not operations, starting with {first:?}"));
                 }
             }
-            Format::Csv => csv::read(input, self, entries)?,
-            Format::Porcupine => porcupine::read(input, self, draft, entries)?,
+            Format::Csv => {
+                let skipped = csv::read(input, self, &mut spellings, entries)?;
+                if skipped > 0 {
+                    recorded.notices.push(format!("skipped {} above the header", many(skipped, "line")));
+                }
+            }
+            Format::Porcupine => porcupine::read(input, &mut spellings, draft, entries)?,
             Format::Plume | Format::Dbcop | Format::Cobra => {
                 sessions::read(format, input, path, &mut |txn, line| {
                     entries(Entry::Record(txn.record()), line)
@@ -243,10 +247,24 @@ impl ImportOptions {
         }
 
         records.flush(events)?;
+        if let Some(conflict) = spellings.conflict() {
+            effects.merge_spellings(conflict)?;
+        }
         records.finish(&mut recorded)?;
         recorded.reading.idle.extend(effects.idle());
         Ok(recorded)
     }
+}
+
+/// Decodes a file, and returns its first bytes too. dbcop's bincode is left alone: it begins with a number that may look like
+/// a byte order mark.
+fn as_text(file: Box<dyn BufRead>) -> io::Result<(Vec<u8>, Box<dyn BufRead>)> {
+    let (head, file) = with_head(file, CHUNK_BYTES)?;
+    if sessions::is_bincode(&head) {
+        return Ok((head, Box::new(file)));
+    }
+    let (head, text) = with_head(BufReader::with_capacity(CHUNK_BYTES, decode(file)), CHUNK_BYTES)?;
+    Ok((head, Box::new(text)))
 }
 
 /// Reads a history in a known format.

@@ -1,7 +1,8 @@
 //! Collects events, and brings them into the order of their times.
 
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 
+use super::overlaps;
 use super::time::{BILLION, Time};
 use crate::{
     Event, EventHeader, EventLineNumbers, EventType, LoadedHistory, PackedEvents, PackedHistory, ParseError,
@@ -62,7 +63,7 @@ impl Collector {
         if bytes(&self.events) + SORTING_BYTES * self.times.len() as u64 > max_bytes
             || self.events.len() > PackedHistory::MAX_EVENTS
         {
-            return Err(ParseError::Refused { line, why: crate::too_large(max_bytes) });
+            return Err(ParseError::Limit { line, why: crate::too_large(max_bytes) });
         }
         Ok(())
     }
@@ -86,12 +87,16 @@ impl Collector {
         let scale = Scale::new(&times);
         let mut heads = Vec::from_iter(self.events.heads());
         history.numbering.time_zero = (scale.zero != 0).then(|| scale.first.to_string());
-        if history.has_whole_operations {
-            super::overlaps::separate(&mut heads, &times, history);
+        let are_whole = history.has_whole_operations && overlaps::are_whole(&heads);
+        if are_whole {
+            overlaps::separate(&mut heads, &times, history);
         }
         let mut order = Vec::from_iter(0..times.len() as u64);
         if history.has_whole_operations || !times.is_sorted() {
             sort(&mut order, &heads, &times);
+            if are_whole {
+                keep_order_of_instant_operations(&mut order, &heads, &times);
+            }
             history.numbering = history.numbering.reordered(order.iter().copied());
             history
                 .notices
@@ -190,5 +195,36 @@ fn sort(order: &mut [u64], heads: &[EventHeader], times: &[Time]) {
         for (place, (_, at)) in instant.iter_mut().zip(&turns) {
             *place = *at;
         }
+    }
+}
+
+/// Keeps the order of the file among operations that begin and end at the same time, as it is kept for single events. The
+/// clock is too coarse for these operations, and making them all concurrent would let any history pass.
+///
+/// The calls of whole operations have the even positions, and their returns the odd ones.
+fn keep_order_of_instant_operations(order: &mut [u64], heads: &[EventHeader], times: &[Time]) {
+    let is_instant = |at: u64| times[at as usize] == times[at as usize ^ 1];
+    let is_call = |at: u64| at.is_multiple_of(2);
+    let process = |at: u64| heads[at as usize].process;
+    for instant in order.chunk_by_mut(|earlier, next| times[*earlier as usize] == times[*next as usize]) {
+        let is_instant_and_ok = |at: &&u64| heads[**at as usize].kind == EventType::Ok && is_instant(**at);
+        if instant.len() < 4 || instant.iter().filter(is_instant_and_ok).count() < 2 {
+            continue;
+        }
+        let processes = |has: &dyn Fn(u64) -> bool| -> HashSet<_> {
+            instant.iter().filter(|at| has(**at)).map(|at| process(*at)).collect()
+        };
+        let (calling, returning) = (processes(&is_call), processes(&|at| !is_call(at)));
+        // Longer operations overlap them, as far as the order of each process allows.
+        instant.sort_by_key(|at| {
+            let rank = match is_call(*at) {
+                _ if is_instant(*at) => 2,
+                true if returning.contains(&process(*at)) => 3,
+                true => 0,
+                false if calling.contains(&process(*at)) => 1,
+                false => 4,
+            };
+            (rank, *at)
+        });
     }
 }

@@ -9,20 +9,22 @@ use std::collections::{BTreeMap, BinaryHeap};
 use super::time::Time;
 use crate::{EventHeader, EventType, LoadedHistory, Process};
 
+/// Whether the events are the calls and returns of whole operations in turn. Otherwise the file has single events too, which
+/// only their process pairs.
+pub(super) fn are_whole(events: &[EventHeader]) -> bool {
+    events.chunks(2).all(|pair| {
+        matches!(pair, [call, end] if call.kind == EventType::Invoke && end.kind != call.kind && call.process == end.process)
+    })
+}
+
 /// Spreads the operations of each client whose operations overlap over several processes, which keep the client's name. The
 /// history then has no sessions. `events` are the calls and returns of whole operations in turn, and `times` has their times.
 pub(super) fn separate(events: &mut [EventHeader], times: &[Time], history: &mut LoadedHistory) {
     let time = |at: usize| times.get(at);
     let mut calls = BTreeMap::<u64, Vec<usize>>::new();
-    for (at, pair) in events.chunks(2).enumerate() {
-        match pair {
-            [call, end] if call.kind == EventType::Invoke && call.process == end.process => {
-                if let Process::Client(number) = call.process {
-                    calls.entry(number).or_default().push(2 * at);
-                }
-            }
-            // The file has single events too, which only their process pairs.
-            _ => return,
+    for (at, call) in events.iter().enumerate().step_by(2) {
+        if let Process::Client(number) = call.process {
+            calls.entry(number).or_default().push(at);
         }
     }
     let used = Vec::from_iter(calls.keys().copied());
@@ -30,7 +32,14 @@ pub(super) fn separate(events: &mut [EventHeader], times: &[Time], history: &mut
     let mut unused = (0..).filter(|number| used.binary_search(number).is_err());
     for (client, mut calls) in calls {
         calls.sort_by_key(|at| (time(*at), time(at + 1)));
-        if calls.windows(2).all(|pair| time(pair[0] + 1) <= time(pair[1])) {
+        // The return of an indeterminate operation is put at its call, so it touches nothing.
+        let follows = |pair: &[usize]| {
+            let (end, next) = (time(pair[0] + 1), time(pair[1]));
+            end < next
+                || end == next
+                    && (!history.has_closed_intervals || events[pair[0] + 1].kind == EventType::Info)
+        };
+        if calls.windows(2).all(follows) {
             continue;
         }
         let name = history.numbering.names.get(&client).cloned().unwrap_or_else(|| client.to_string());

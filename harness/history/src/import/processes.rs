@@ -93,7 +93,9 @@ impl Processes {
 
     fn client(&mut self, found: &Value) -> Process {
         let number = if self.has_numbers || self.named.is_empty() {
-            found.as_u64().or_else(|| found.as_str()?.parse().ok())
+            // The processes `01` and `1` are not the same.
+            let spelled = |text: &str| text.parse().ok().filter(|number: &u64| number.to_string() == text);
+            found.as_u64().or_else(|| spelled(found.as_str()?))
         } else {
             None
         };

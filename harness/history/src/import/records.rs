@@ -43,6 +43,8 @@ pub(super) struct Records<'a> {
     stated_ok: Vec<Name>,
     /// Whether a record had a call and a return.
     has_whole_operations: bool,
+    /// Whether a record was an operation of Porcupine.
+    is_of_porcupine: bool,
     has_values: bool,
     /// Whether an operation was on an object, and no transaction with its keys inside.
     has_objects: bool,
@@ -66,7 +68,14 @@ impl Times {
             || fields.has(Field::Return) && !fields.is_of_jepsen)
             && fields.peek(Field::Type).and_then(kind) != Some(EventType::Invoke);
         let mut take = |field| {
-            let wrong = |found: &Value| wrong(line, "a time: a number or a date", Some(found), "time");
+            let wrong = |found: &Value| {
+                wrong(
+                    line,
+                    "a time: a number such as 1.5, or a date such as 2026-01-31T10:00:00Z",
+                    Some(found),
+                    "time",
+                )
+            };
             fields.take(field).map(|time| Time::new(&time).ok_or_else(|| wrong(&time))).transpose()
         };
         let call = if is_whole { take(Field::Call)? } else { None };
@@ -93,6 +102,7 @@ impl<'a> Records<'a> {
             own_fields: FieldSet::default(),
             stated_ok: Vec::new(),
             has_whole_operations: false,
+            is_of_porcupine: false,
             has_values: false,
             has_objects: false,
             of_nemesis: 0,
@@ -167,7 +177,9 @@ impl<'a> Records<'a> {
     ) -> Result<(), ParseError> {
         self.has_values |= record.contains_key("value");
         go::rewrite_watch(&mut record, line);
+        self.is_of_porcupine = self.is_of_porcupine || record.contains_key("ClientId");
         if go::is_operation(&record) {
+            self.is_of_porcupine = true;
             record = go::flatten(record, self.effects, &mut self.columns, &mut self.empty_values, line)?;
         }
         let mut fields = Fields::new(record, &mut self.columns, self.effects, line)?;
@@ -191,11 +203,16 @@ impl<'a> Records<'a> {
         let process = self.processes.resolve(fields.take(Field::Process).as_ref(), origin, line)?;
         // Locks need no values, but reads and writes do.
         self.has_values |= fields.has(Field::F) && !fields.is(READS) && !fields.is(WRITES);
+        // Tests with Jepsen add many fields of their own.
+        if self.format != Format::Edn && process.is_client() {
+            require_one_argument(&fields, &outcome, is_whole, line)?;
+        }
+        let is_read = fields.is(READS);
         let (argument, mut value) = values(&mut fields, &outcome, is_whole, line)?;
         if outcome.kind != EventType::Invoke && process.is_client() {
             commit::append(&mut fields, &mut value, line)?;
         }
-        self.has_values |= !value.is_null() || argument.is_some();
+        self.has_values |= !value.is_null() || argument.is_some() && !is_read;
         let f = name(fields.take(Field::F), &value, process, is_whole, &mut self.names, line)?;
         let node = fields
             .take(Field::Node)
@@ -204,7 +221,7 @@ impl<'a> Records<'a> {
         let intended = fields.take(Field::Intended).and_then(|time| time.as_u64());
         let ignored = fields.into_ignored();
         self.require_outcome(&f, &outcome, line)?;
-        if argument.as_ref().is_some_and(|argument| !argument.is_null()) {
+        if !is_read && argument.as_ref().is_some_and(|argument| !argument.is_null()) {
             self.columns.note_value(&f);
         }
         let kind = outcome.kind;
@@ -270,11 +287,13 @@ impl<'a> Records<'a> {
         reading.drop_records(RecordDropReason::Torn, history.torn_tail.into());
         reading.records = self.numbers.records + reading.dropped.values().sum::<u64>();
         reading.drop_records(RecordDropReason::Nemesis, self.of_nemesis);
+        reading.lacks_values = self.numbers.records > 0 && !self.has_values;
         reading.lacks_processes = self.processes.are_invented();
         history.notices.extend(self.notices());
         history.notices.extend(self.false_outcomes.finish()?);
         history.initial = self.empty_values.initial();
         history.has_whole_operations = self.has_whole_operations;
+        history.has_closed_intervals = self.is_of_porcupine;
         history.numbering =
             if self.format.has_only_sessions() { EventNumbering::default() } else { self.numbers.finish() };
         history.numbering.names = self.processes.names();
@@ -318,6 +337,29 @@ fn has_name_as_type(fields: &Fields<'_, '_>) -> bool {
         && !fields.column(Field::Type).is_some_and(|(_, column)| column.is_mapped)
 }
 
+/// Refuses a record whose value is neither its argument nor its result, because other fields have these.
+fn require_one_argument(
+    fields: &Fields<'_, '_>,
+    outcome: &Outcome,
+    is_whole: bool,
+    line: u64,
+) -> Result<(), ParseError> {
+    let (Some(input), Some(value)) = (fields.peek(Field::Input), fields.peek(Field::Value)) else {
+        return Ok(());
+    };
+    let has_other_result = is_whole && fields.peek(Field::Output).is_some_and(|output| output != value);
+    if input == value || outcome.kind != EventType::Invoke && !has_other_result {
+        return Ok(());
+    }
+    let name = |field| fields.column(field).map_or("", |(_, column)| column.name.as_str());
+    let (input, value) = (name(Field::Input), name(Field::Value));
+    let why = format!(
+        "the fields {input} and {value} both look like arguments, but an operation has only one; use \
+         --map key={input}, --ignore {input} or --ignore {value}"
+    );
+    Err(ParseError::Ambiguous { line, why })
+}
+
 /// The argument of the operation, if the record has one, and the value of the event.
 fn values(
     fields: &mut Fields<'_, '_>,
@@ -350,17 +392,14 @@ fn values(
     let input = fields.take(Field::Input);
     let value = fields.take(Field::Value);
     let output = fields.take(Field::Output);
-    let argument = if is_read {
-        None
-    } else if is_whole {
-        input.or_else(|| value.clone())
-    } else {
-        input
-    };
+    // The only value of a read is its result.
+    let may_be_argument = is_whole && (!is_read || output.is_some());
+    let argument = input.or_else(|| value.clone().filter(|_| may_be_argument));
     if returns_null {
         return Ok((argument, Value::Null));
     }
-    let value = if is_whole { output.or(value) } else { value.or(output) }.or_else(|| argument.clone());
+    let value = if is_whole { output.or(value) } else { value.or(output) };
+    let value = value.or_else(|| argument.clone().filter(|_| !is_read || outcome.kind == EventType::Invoke));
     Ok((argument, value.unwrap_or_default()))
 }
 

@@ -5,7 +5,8 @@ use crate::Format;
 /// The end of an entry of [`ImportOptions::ignored`] that stands for the results of an operation, as in `delete.result`.
 pub(super) const RESULT: &str = ".result";
 
-/// The same for its arguments. These are still read: the entry only tells the caller not to insist on them.
+/// The same for its arguments. These are still read: the entry only tells the caller not to insist on them. In
+/// [`ImportOptions::fields`], such an entry makes the argument the key.
 pub(super) const ARGUMENT: &str = ".argument";
 
 /// How an EDN history encodes an operation's key.
@@ -27,6 +28,7 @@ pub struct ImportOptions {
     /// How an EDN history encodes an operation's key.
     pub keys: KeyEncoding,
     /// Maps entries in `FIELDS` to their names in the file. Several fields can be combined to form the key.
+    /// As a key, `F.argument` refers to the argument of operation F.
     pub fields: Vec<(String, String)>,
     /// The fields in the file to ignore, regardless of their contents. `F.result` refers to the results of
     /// operation F.
@@ -35,7 +37,7 @@ pub struct ImportOptions {
     pub renames: Vec<(String, String)>,
     /// Whether to convert operation names to lower case.
     pub fold_case: bool,
-    /// Whether strings that hold an integer become numbers: `"812"` becomes 812.
+    /// Whether different spellings of a value are the same value: `"812"` becomes 812, and `1.50` becomes 1.5.
     pub coerce: bool,
     /// A placeholder value that represents nil, such as `NotFound`.
     pub nil: Option<String>,

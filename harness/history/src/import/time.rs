@@ -30,7 +30,6 @@ impl std::fmt::Display for Time {
 
 impl Time {
     pub fn new(value: &Value) -> Option<Self> {
-        let date = |text: &str| text.parse::<jiff::Timestamp>().or_else(|_| format!("{text}Z").parse()).ok();
         match value {
             Value::String(text) => {
                 Self::decimal(text).or_else(|| Some(Self(date(text)?.as_nanosecond() * BILLION)))
@@ -46,6 +45,7 @@ impl Time {
     /// Parses a number such as `-1.5`, `1.6e12` or Clojure's `1.5M`. Digits beyond the ninth decimal place are cut off.
     fn decimal(text: &str) -> Option<Self> {
         let text = text.strip_suffix('M').unwrap_or(text);
+        let text = text.strip_prefix('+').unwrap_or(text);
         let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
         let (sign, mantissa) = mantissa.strip_prefix('-').map_or((1, mantissa), |rest| (-1, rest));
         let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
@@ -72,9 +72,48 @@ impl Time {
     }
 }
 
+/// Parses a date in RFC 3339, or as Go's `log` and `time.Time`, databases and `date` print it, with the year first. A date
+/// without an offset is in UTC.
+fn date(text: &str) -> Option<jiff::Timestamp> {
+    let parse = |text: &str| text.parse().or_else(|_| format!("{text}Z").parse()).ok();
+    parse(text).or_else(|| {
+        // Go appends the name of the zone and the reading of its monotonic clock.
+        let words = Vec::from_iter(text.split_whitespace().filter(|word| !word.starts_with("m=")));
+        let (day, time, offset) = match words[..] {
+            [day, time] | [day, time, "UTC" | "GMT"] => (day, time, ""),
+            [day, time, offset] | [day, time, offset, _] if offset.starts_with(['+', '-']) => {
+                (day, time, offset)
+            }
+            _ => return None,
+        };
+        parse(&format!("{}T{time}{offset}", day.replace('/', "-")))
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn dates_begin_with_their_year() {
+        let expected = date("2026-01-02T10:00:00.000001Z");
+        assert!(expected.is_some());
+        for text in [
+            "2026-01-02 10:00:00.000001",
+            "2026-01-02 11:00:00.000001+01",
+            "2026/01/02 10:00:00.000001",
+            "2026-01-02 10:00:00.000001 UTC",
+            "2026-01-02 11:00:00.000001 +0100",
+            "2026-01-02 05:00:00.000001 -0500 EST m=+0.000012345",
+        ] {
+            assert_eq!(date(text), expected, "{text}");
+        }
+        for text in
+            ["01/02/2026 10:00:00", "26/01/02 10:00:00", "2026-01-02 10:00:00 CST", "2026-01-02 10:00:00 PM"]
+        {
+            assert_eq!(date(text), None, "{text}");
+        }
+    }
 
     #[test]
     fn decimals_keep_their_digits() {

@@ -8,12 +8,15 @@ use std::borrow::Cow;
 
 use serde_json::{Map, Number, Value};
 
-use crate::digits::leading_integer;
+use crate::Name;
+use crate::digits::{decimal, leading_integer};
 use crate::name::Names;
-use crate::{ImportOptions, Name};
 
 /// The maximum nesting depth.
 const MAX_DEPTH: u32 = 128;
+
+/// What is expected at a value that exceeds it.
+pub(super) const SHALLOW: &str = "values nested at most 128 deep";
 
 /// What is expected at a byte of another encoding.
 pub(super) const UTF8: &str = "UTF-8 text";
@@ -36,15 +39,18 @@ pub(super) struct Reader<'a> {
     pub(super) items: Vec<Value>,
     /// The number of newlines that were skipped.
     pub(super) newlines: u64,
-    /// Whether a number with a fraction or an exponent was read.
-    pub(super) has_floats: bool,
-    /// The import settings, which say which members are times. A float has too few digits for a time, so times are kept as text.
-    pub(super) import: Option<&'a ImportOptions>,
+    /// If numbers keep their spelling: the numbers that became strings, and the strings that could be mistaken for them.
+    pub(super) decimals: Option<Vec<&'a [u8]>>,
 }
 
 impl<'a> Reader<'a> {
     pub(super) fn new(text: &'a [u8]) -> Self {
-        Self { text, at: 0, depth: 0, items: Vec::new(), newlines: 0, has_floats: false, import: None }
+        Self { text, at: 0, depth: 0, items: Vec::new(), newlines: 0, decimals: None }
+    }
+
+    /// A reader for a user's text, in which numbers keep their spelling; see [`decimal`].
+    pub(super) fn exact(text: &'a [u8]) -> Self {
+        Self { decimals: Some(Vec::new()), ..Self::new(text) }
     }
 
     /// The text that is not read yet.
@@ -120,8 +126,8 @@ impl<'a> Reader<'a> {
 
     fn other_value(&mut self) -> Result<Value, Refusal> {
         match self.peek() {
-            Some(b'"') => self.string().map(|text| Value::String(text.into_owned())),
-            Some(b'-' | b'0'..=b'9') => self.number().map(Value::Number),
+            Some(b'"') => self.string_value(),
+            Some(b'-' | b'0'..=b'9') => self.number_value(),
             Some(b'[') => self.nested(Self::array),
             Some(b'{') => self.nested(Self::object),
             _ if self.take_word(b"null") => Ok(Value::Null),
@@ -131,10 +137,34 @@ impl<'a> Reader<'a> {
         }
     }
 
+    fn string_value(&mut self) -> Result<Value, Refusal> {
+        let begun = self.at;
+        let text = self.string()?;
+        if let Some(decimals) = &mut self.decimals
+            && matches!(text.as_bytes(), [b'-' | b'0'..=b'9', ..])
+            && text.contains('.')
+        {
+            decimals.push(&self.text[begun..self.at]);
+        }
+        Ok(Value::String(text.into_owned()))
+    }
+
+    fn number_value(&mut self) -> Result<Value, Refusal> {
+        let begun = self.at;
+        let number = self.number()?;
+        let Some(decimals) = self.decimals.as_mut().filter(|_| number.is_f64()) else {
+            return Ok(Value::Number(number));
+        };
+        let text = &self.text[begun..self.at];
+        let value = decimal(number, &String::from_utf8_lossy(text));
+        decimals.extend(value.is_string().then_some(text));
+        Ok(value)
+    }
+
     /// Reads a nested value, if it is not too deep.
     fn nested(&mut self, read: impl FnOnce(&mut Self) -> Result<Value, Refusal>) -> Result<Value, Refusal> {
         if self.depth == MAX_DEPTH {
-            return self.refuse(format!("values nested at most {MAX_DEPTH} deep"));
+            return self.refuse(SHALLOW);
         }
         self.depth += 1;
         let value = read(self)?;
@@ -170,7 +200,7 @@ impl<'a> Reader<'a> {
                 if members.contains_key(&name) {
                     return Err(Refusal { expected: "unique object keys".into(), at: begun });
                 }
-                let value = self.member(&name)?;
+                let value = self.value()?;
                 members.insert(name, value);
                 if !self.take(b',') {
                     break;
@@ -179,20 +209,6 @@ impl<'a> Reader<'a> {
             self.expect(b'}', ", or }")?;
         }
         Ok(Value::Object(members))
-    }
-
-    /// Parses the value of the member with this name.
-    fn member(&mut self, name: &str) -> Result<Value, Refusal> {
-        let begun = self.at;
-        let value = self.value()?;
-        // Records are at the top, or in a list in an object around them.
-        if value.is_f64()
-            && matches!(self.depth, 1 | 3)
-            && self.import.is_some_and(|import| import.is_time(name))
-        {
-            return Ok(String::from_utf8_lossy(self.text[begun..self.at].trim_ascii()).into());
-        }
-        Ok(value)
     }
 
     /// The name of a member, and its colon.
@@ -357,7 +373,6 @@ impl<'a> Reader<'a> {
 
     /// A number with a fraction or an exponent.
     fn float(&mut self, begun: usize) -> Result<Number, Refusal> {
-        self.has_floats = true;
         let body = begun + usize::from(self.text[begun] == b'-');
         let whole = self.at - body;
         let mut well_formed = whole == 1 || (whole > 1 && self.text[body] != b'0');

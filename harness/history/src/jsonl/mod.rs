@@ -12,13 +12,14 @@ use std::io::{self, BufRead, Write};
 use std::path::Path;
 
 use memchr::memchr;
+use serde_json::Value;
 
 use self::blocks::{Blocks, SplitError};
-use self::json::Refusal;
+use self::json::{Reader, Refusal};
 use crate::import::Draft;
 use crate::parallel::in_order;
 use crate::read_error::excerpt;
-use crate::source::{MAX_FORM_BYTES, open};
+use crate::source::{open, too_long};
 use crate::{Event, EventLineNumbers, ParseError};
 pub use crate::{LoadedHistory, ReadError};
 
@@ -65,10 +66,7 @@ fn parse_blocks(reader: impl BufRead, take: &mut dyn FnMut(Vec<Event>)) -> Resul
     let mut draft = Draft::default();
     let cut = |cut: SplitError, line: u64| match cut {
         SplitError::Io(error) => ParseError::Io(error),
-        SplitError::TooLong => {
-            let expected = format!("a line of at most {MAX_FORM_BYTES} bytes");
-            ParseError::form(line, expected, "a longer one")
-        }
+        SplitError::TooLong => too_long(line, "a line"),
     };
     let mut failed = None;
     let next = || match blocks.next() {
@@ -157,12 +155,22 @@ fn refused(line: u64, refusal: &Refusal, text: &[u8]) -> ParseError {
     let Refusal { expected, at } = refusal;
     let example = r#"{"index":0,"time":12,"process":3,"type":"invoke","f":"read","value":null}"#;
     let rest = text.get(*at..).unwrap_or_default().trim_ascii();
+    if expected == json::SHALLOW {
+        return ParseError::limit(line, expected);
+    }
     if expected == json::UTF8 {
         let found = crate::encoding::not_utf8(rest.first().copied().unwrap_or_default());
         return ParseError::form(line, format!("{expected} after {at} bytes"), found);
     }
     let found = if rest.is_empty() { Cow::from("the end of the line") } else { excerpt(rest).into() };
     ParseError::form(line, format!("an event such as {example}: after {at} bytes {expected}"), found)
+}
+
+/// Parses a text that is one JSON value, in the same way as a value in an imported history: a number such as `1.10`,
+/// which a float would not reproduce, becomes a string.
+pub fn parse_value(text: &str) -> Option<Value> {
+    let mut reader = Reader::exact(text.as_bytes());
+    reader.value().ok().filter(|_| reader.peek().is_none())
 }
 
 /// Writes one event, followed by a newline.

@@ -7,11 +7,11 @@ use serde_json::{Map, Value};
 
 use super::json::Reader;
 use super::line;
-use crate::import::{Draft, Entries, Entry, Field, FieldSet};
+use crate::ParseError;
+use crate::import::{Draft, Entries, Entry, Field, FieldSet, Spellings};
 use crate::read_error::excerpt;
-use crate::source::MAX_FORM_BYTES;
+use crate::source::too_long;
 use crate::window::Window;
-use crate::{ImportOptions, ParseError};
 
 /// The members under which one object may have the whole history.
 const WRAPPERS: [&str; 4] = ["history", "events", "operations", "ops"];
@@ -20,19 +20,18 @@ const WRAPPERS: [&str; 4] = ["history", "events", "operations", "ops"];
 /// faster way.
 pub(crate) fn read(
     input: impl Read,
-    import: &ImportOptions,
+    spellings: &mut Spellings,
     draft: Option<Draft>,
     entries: Entries<'_>,
 ) -> Result<bool, ParseError> {
     let mut objects =
-        Objects { import, draft, items: Vec::new(), line: 1, is_in_array: false, has_objects: false };
+        Objects { spellings, draft, items: Vec::new(), line: 1, is_in_array: false, has_objects: false };
     let mut window = Window::new(input);
     loop {
         let length = objects.read_whole(window.text(), entries)?;
         window.advance(length);
         if window.is_too_long() {
-            let expected = format!("an object of at most {MAX_FORM_BYTES} bytes");
-            return Err(ParseError::form(objects.line, expected, "a longer one, or one that is not closed"));
+            return Err(too_long(objects.line, "a closed object"));
         }
         if !window.grow()? {
             return objects.end(window.text());
@@ -41,7 +40,7 @@ pub(crate) fn read(
 }
 
 struct Objects<'a> {
-    import: &'a ImportOptions,
+    spellings: &'a mut Spellings,
     draft: Option<Draft>,
     /// The memory for [`Reader::items`].
     items: Vec<Value>,
@@ -82,11 +81,12 @@ impl Objects<'_> {
     #[inline]
     fn object(&mut self, text: &[u8], entries: Entries<'_>) -> Result<Option<usize>, ParseError> {
         if let Some(draft) = &mut self.draft {
-            let mut reader = Reader::new(text);
+            let mut reader = Reader::exact(text);
             reader.items = std::mem::take(&mut self.items);
-            let is_event = line::object(&mut reader, draft).is_ok() && finish(draft, &reader);
+            let is_event = line::object(&mut reader, draft).is_ok() && finish(draft);
             self.items = std::mem::take(&mut reader.items);
             if is_event {
+                note_decimals(&reader, self.spellings, self.line);
                 entries(Entry::Event(draft), self.line)?;
                 self.line += reader.newlines;
                 return Ok(Some(text.len() - reader.rest().len()));
@@ -94,7 +94,7 @@ impl Objects<'_> {
             self.items.clear();
         }
         let Some(object) = first_object(text) else { return Ok(None) };
-        unwrapped(record(object, self.import, self.line)?, self.line, entries)?;
+        unwrapped(record(object, self.spellings, self.line)?, self.line, entries)?;
         self.line += memchr_iter(b'\n', object).count() as u64;
         Ok(Some(object.len()))
     }
@@ -103,7 +103,7 @@ impl Objects<'_> {
     fn end(self, rest: &[u8]) -> Result<bool, ParseError> {
         let is_torn = !rest.is_empty() && self.has_objects && !rest.contains(&b'\n');
         if !rest.is_empty() && !is_torn {
-            record(rest, self.import, self.line)?;
+            record(rest, self.spellings, self.line)?;
         }
         if self.is_in_array {
             return Err(ParseError::form(self.line, "] to close the array", "the end of the input"));
@@ -114,10 +114,9 @@ impl Objects<'_> {
 
 /// Finishes a draft. Returns false if the object must be read as a map after all.
 #[inline]
-fn finish(draft: &mut Draft, reader: &Reader<'_>) -> bool {
+fn finish(draft: &mut Draft) -> bool {
     if !draft.fields.has_all(FieldSet::OWN) {
-        // In a map, a float with the name of a time becomes a text.
-        return !reader.has_floats && draft.finish();
+        return draft.finish();
     }
     line::finish_own(draft);
     // Our own files may have further members, unless they may be the key or the result.
@@ -145,10 +144,18 @@ fn first_object(text: &[u8]) -> Option<&[u8]> {
     None
 }
 
-fn record(text: &[u8], import: &ImportOptions, line: u64) -> Result<Map<String, Value>, ParseError> {
-    let mut reader = Reader::new(text);
-    reader.import = Some(import);
-    match reader.value().map_err(|refusal| super::refused(line, &refusal, text))? {
+#[inline]
+fn note_decimals(reader: &Reader<'_>, spellings: &mut Spellings, line: u64) {
+    for token in reader.decimals.iter().flatten() {
+        spellings.note_token(false, token, line);
+    }
+}
+
+fn record(text: &[u8], spellings: &mut Spellings, line: u64) -> Result<Map<String, Value>, ParseError> {
+    let mut reader = Reader::exact(text);
+    let value = reader.value().map_err(|refusal| super::refused(line, &refusal, text))?;
+    note_decimals(&reader, spellings, line);
+    match value {
         Value::Object(record) => Ok(record),
         _ => Ok(Map::new()),
     }

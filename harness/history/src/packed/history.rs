@@ -5,6 +5,7 @@ use std::sync::OnceLock;
 use serde_json::Value;
 
 use super::events::{EventFields, EventHeader, PackedEvents, PartialEvent};
+use super::value::NULL;
 use crate::name::SharedName;
 use crate::operation::{OpenOperations, begin, outcome};
 use crate::verdict::History;
@@ -27,13 +28,15 @@ pub struct PackedHistory {
     unpacked: Vec<OnceLock<Vec<Operation>>>,
 }
 
-/// How the completions of operations that are ok differ from their invocations.
+/// How the completions of operations that are ok differ from their invocations, and which invocations have a value.
 #[derive(Clone, Debug)]
 struct Differences {
     /// Whether a completion has a key that its invocation does not have.
     in_keys: bool,
     /// For the number of each name: whether a result may differ from its argument.
     in_values: Vec<bool>,
+    /// For the number of each name: whether an argument is not null.
+    with_arguments: Vec<bool>,
 }
 
 impl Differences {
@@ -60,7 +63,8 @@ impl PackedHistory {
         let mut open = OpenOperations::default();
         let mut previous = 0;
         let name = |f: usize| events.names()[f].clone();
-        let mut differences = Differences { in_keys: false, in_values: vec![false; events.names().len()] };
+        let none = vec![false; events.names().len()];
+        let mut differences = Differences { in_keys: false, in_values: none.clone(), with_arguments: none };
         for at in 0..events.len() {
             let event @ PartialEvent { head: EventHeader { index, time, process, kind }, f, .. } =
                 events.begin(at);
@@ -77,6 +81,8 @@ impl PackedHistory {
                     return Err(EventPairingError::AlreadyOpen { index, process, f: name(f), open });
                 }
                 operations.push([at as u32, NONE]);
+                let has_argument = &mut differences.with_arguments[f];
+                *has_argument = *has_argument || !matches!(event.key_and_value().1, [NULL]);
                 continue;
             }
             let nothing_open = || EventPairingError::NothingOpen { index, process, f: name(f) };
@@ -162,6 +168,11 @@ impl PackedHistory {
     /// Whether it is certain that all operations of this name that are ok have their argument as their result.
     pub(super) fn echoes(&self, name: &str) -> bool {
         !self.events.names().iter().zip(&self.differences.in_values).any(|(f, differs)| *differs && f == name)
+    }
+
+    /// Whether an operation of this name has an argument that is not null.
+    pub(super) fn has_arguments(&self, name: &str) -> bool {
+        self.events.names().iter().zip(&self.differences.with_arguments).any(|(f, has)| *has && f == name)
     }
 
     /// An operation to [read](Self::read) into.

@@ -84,6 +84,17 @@ impl<'a> Operations<'a> {
         })
     }
 
+    /// Returns the first operation that has one of the given names and an argument, and satisfies the predicate.
+    /// For a packed history, this returns immediately if no candidate has an argument.
+    pub fn find_argument(self, names: &[&str], test: &dyn Fn(&Operation) -> bool) -> Option<&'a Operation> {
+        if matches!(self, Self::Packed(history) if !names.iter().any(|name| history.has_arguments(name))) {
+            return None;
+        }
+        self.find(&mut |_, operation| {
+            !operation.input.is_null() && names.contains(&operation.f.as_str()) && test(operation)
+        })
+    }
+
     /// Iterates over each operation's process, name and outcome, in order. This is much faster than unpacking
     /// the operations.
     pub fn briefs(self) -> impl Iterator<Item = (Process, &'a Name, Outcome)> {

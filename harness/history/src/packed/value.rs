@@ -4,7 +4,7 @@
 
 use serde_json::{Number, Value};
 
-const NULL: u8 = 0;
+pub(super) const NULL: u8 = 0;
 const FALSE: u8 = 1;
 const TRUE: u8 = 2;
 const UNSIGNED: u8 = 3;

@@ -25,7 +25,7 @@ use std::path::Path;
 pub(crate) use etcd::is_log;
 
 use crate::edn::{self, after_blanks};
-use crate::import::{Draft, Entries};
+use crate::import::{Draft, Entries, Spellings};
 use crate::source::{CHUNK_BYTES, with_head};
 use crate::{Event, Format, ImportOptions, ParseError};
 
@@ -39,7 +39,7 @@ pub fn parse(input: impl BufRead) -> Result<Vec<Event>, ParseError> {
 
 pub(crate) fn read(
     input: impl BufRead,
-    import: &ImportOptions,
+    spellings: &mut Spellings,
     draft: Option<Draft>,
     entries: Entries<'_>,
 ) -> Result<(), ParseError> {
@@ -52,5 +52,9 @@ pub(crate) fn read(
              serialized from Go";
         return Err(ParseError::Foreign(found.to_owned()));
     }
-    if text.starts_with(b"{") { edn::read(input, import, draft, entries) } else { etcd::read(input, entries) }
+    if text.starts_with(b"{") {
+        edn::read(input, spellings, draft, entries)
+    } else {
+        etcd::read(input, entries)
+    }
 }

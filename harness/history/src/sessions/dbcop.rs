@@ -19,11 +19,12 @@ pub(super) fn begins(head: &[u8]) -> bool {
         && has("\"events\"")
         && !has("\"type\"")
         && (has("\"committed\"") || has("\"variable\""));
-    // Five parameters and the length of a text, all small numbers of eight bytes; and at least one session.
-    is_json
-        || head.len() > 64
-            && head[8..48].chunks(8).all(|number| number[4..] == [0; 4])
-            && head[8..12] != [0; 4]
+    is_json || is_bincode(head)
+}
+
+/// Whether a file begins with five parameters and the length of a text, all small numbers of eight bytes, and has a session.
+pub(crate) fn is_bincode(head: &[u8]) -> bool {
+    head.len() > 64 && head[8..48].chunks(8).all(|number| number[4..] == [0; 4]) && head[8..12] != [0; 4]
 }
 
 pub(super) fn read(mut input: impl BufRead, txns: Txns<'_>) -> Result<(), ParseError> {
@@ -72,13 +73,12 @@ impl Parts {
 }
 
 fn json(input: impl Read, txns: Txns<'_>) -> Result<(), ParseError> {
-    let document: Value = serde_json::from_reader(input.take(MAX_JSON)).map_err(|error| {
-        ParseError::form(
-            error.line() as u64,
-            format!("at most {} MiB of JSON", MAX_JSON >> 20),
-            error.to_string(),
-        )
-    })?;
+    let mut text = Vec::new();
+    if input.take(MAX_JSON + 1).read_to_end(&mut text)? as u64 > MAX_JSON {
+        return Err(ParseError::limit(1, format!("at most {} MiB of JSON", MAX_JSON >> 20)));
+    }
+    let document: Value = serde_json::from_slice(&text)
+        .map_err(|error| ParseError::form(error.line() as u64, "JSON", error.to_string()))?;
     let wrong =
         |expected: &str, found: &Value| ParseError::form(1, expected, excerpt(found.to_string().as_bytes()));
     let list = |value| {

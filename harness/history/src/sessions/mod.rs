@@ -9,6 +9,7 @@ mod txn;
 use std::io::BufRead;
 use std::path::Path;
 
+pub(crate) use dbcop::is_bincode;
 pub(crate) use txn::Txns;
 pub use txn::{SessionOp, SessionTxn};
 

@@ -102,6 +102,18 @@ fn edn_values_become_json() {
 }
 
 #[test]
+fn equal_sets_become_equal_arrays() {
+    for (texts, value) in [
+        (["#{10 -1 2}", "#{2 10 -1}"], json!([-1, 2, 10])),
+        (["#{:b :a}", "#{:a :b}"], json!(["a", "b"])),
+        (["#{#{2 1} nil 3}", "#{3 nil #{1 2}}"], json!([3, [1, 2], null])),
+        (["{#{2 1} 0}", "{#{1 2} 0}"], json!({"[1,2]": 0})),
+    ] {
+        assert_eq!(texts.map(edn_value), [value.clone(), value], "{texts:?}");
+    }
+}
+
+#[test]
 fn only_tagged_pairs_are_a_key_and_a_value() {
     let plain = edn_events("{:process 0 :type :invoke :f :write :value [7 3]}").remove(0);
     assert_eq!((plain.key, plain.value), (None, json!([7, 3])));
@@ -271,34 +283,33 @@ fn format_and_compression_are_detected() {
 }
 
 #[test]
-fn other_encodings_are_named_with_their_place() {
-    let error = |content: &[u8]| file(content, None).unwrap_err().to_string();
-    for text in [EDN, ETCD, JSONL] {
+fn a_byte_order_mark_selects_the_encoding() {
+    for text in [EDN, ETCD, JSONL, "process,type,f,value\r\n0,invoke,write,é😀\r\n"] {
         let marked = format!("\u{feff}{text}");
-        assert_eq!(
-            file(marked.as_bytes(), None).unwrap().events,
-            file(text.as_bytes(), None).unwrap().events
-        );
-        for (content, name) in [
-            (Vec::from_iter(marked.encode_utf16().flat_map(u16::to_le_bytes)), "UTF-16"),
-            (Vec::from_iter(marked.encode_utf16().flat_map(u16::to_be_bytes)), "UTF-16"),
-            (Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes)), "UTF-16LE"),
-            (Vec::from_iter(text.encode_utf16().flat_map(u16::to_be_bytes)), "UTF-16BE"),
-            (Vec::from_iter(marked.chars().flat_map(|one| u32::from(one).to_le_bytes())), "UTF-32"),
-        ] {
-            let expected = format!(
-                "history:1: expected UTF-8 text, found {name}; convert the file with `iconv -f {name} -t UTF-8`"
-            );
-            assert!(error(&content).contains(&expected), "{}", error(&content));
+        let little = Vec::from_iter(marked.encode_utf16().flat_map(u16::to_le_bytes));
+        let big = Vec::from_iter(marked.encode_utf16().flat_map(u16::to_be_bytes));
+        for content in [marked.as_bytes(), &little, &big, &gzip(&little)] {
+            assert_eq!(file(content, None).unwrap().events, file(text.as_bytes(), None).unwrap().events);
         }
     }
+}
+
+#[test]
+fn a_binary_history_may_begin_like_a_byte_order_mark() {
+    let original = include_bytes!("../forms/dbcop.bincode");
+    let marked = [&[0xff, 0xfe], &original[2..]].concat();
+    assert_eq!(file(&marked, None).unwrap().events, file(original, None).unwrap().events);
+}
+
+#[test]
+fn a_byte_that_is_not_utf8_is_named_with_its_place() {
     for latin1 in [
         &b"\n{\"process\":0,\"type\":\"invoke\",\"f\":\"write\",\"value\":\"caf\xe9\"}\n"[..],
         b"\n{:process 0 :type :invoke :f :write :value \"caf\xe9\"}",
         b"\n0\t:invoke\t:write\tcaf\xe9\n",
         b"process,type,f,value\n0,invoke,write,caf\xe9\n",
     ] {
-        let error = error(latin1);
+        let error = file(latin1, None).unwrap_err().to_string();
         assert!(
             error.contains("history:2: expected UTF-8 text after") && error.contains("the byte 0xe9"),
             "{error}"
@@ -388,7 +399,7 @@ fn edn_and_json() -> impl Strategy<Value = (String, Value)> {
     let leaf = prop_oneof![
         Just(("nil".to_owned(), Value::Null)),
         any::<i64>().prop_map(|number| (number.to_string(), json!(number))),
-        "[a-z][a-z-]{0,8}".prop_map(|word| (format!(":{word}"), json!(word))),
+        "[A-Z][a-z-]{0,8}".prop_map(|word| (format!(":{word}"), json!(word))),
         "[a-z \\\\\"\n\téλ😀]{0,8}".prop_map(|text| (serde_json::to_string(&text).unwrap(), json!(text))),
     ];
     leaf.prop_recursive(4, 40, 6, |inner| {
@@ -400,7 +411,7 @@ fn edn_and_json() -> impl Strategy<Value = (String, Value)> {
                 let members = values.into_iter().enumerate().map(|(at, value)| (format!("k{at}"), value));
                 return (text, Value::Object(members.collect()));
             }
-            let (opener, closer) = [("[", "]"), ("(", " )"), ("#{", ";}\n}")][kind];
+            let (opener, closer) = [("[", "]"), ("(", " )"), ("[", ";]\n]")][kind];
             (format!("{opener}{}{closer}", texts.join(" #_[] ")), Value::Array(values))
         })
     })

@@ -5,3 +5,5 @@
 mod formats;
 mod fuzz;
 mod roundtrip;
+mod spellings;
+mod tables;

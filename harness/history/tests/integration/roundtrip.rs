@@ -30,7 +30,10 @@ fn value() -> impl Strategy<Value = Value> {
         any::<bool>().prop_map(Value::from),
         any::<i64>().prop_map(Value::from),
         any::<u64>().prop_map(Value::from),
-        any::<f64>().prop_filter("JSON has no other", |float| float.is_finite()).prop_map(Value::from),
+        any::<f64>()
+            .prop_filter("only these are read as floats", |float| float.is_finite()
+                && float.to_string() != "-0")
+            .prop_map(Value::from),
         text().prop_map(Value::from),
     ];
     leaf.prop_recursive(3, 24, 5, |inner| {

@@ -210,7 +210,7 @@ fn why_idle(setting: &ImportSetting) -> String {
             ("--plain-keys".to_owned(), "no keyless operation has a value of the form [key value]")
         }
         ImportSetting::Nil(word) => (format!("--nil {word}"), "no operation has that value"),
-        ImportSetting::Coerce => ("--coerce".to_owned(), "no integer is encoded as a string or a float"),
+        ImportSetting::Coerce => ("--coerce".to_owned(), "no value has another spelling"),
     };
     format!("{flag} has no effect: {why}")
 }

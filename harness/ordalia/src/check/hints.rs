@@ -105,7 +105,7 @@ impl Trial<'_> {
         }
         let example = example?;
         Some(format!(
-            "hint: a number was read back as a string, or vice versa, as in {example}; the history is \
+            "hint: a number is written in more than one way, as in {example}; the history is \
              valid with --coerce"
         ))
     }

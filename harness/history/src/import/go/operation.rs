@@ -99,6 +99,7 @@ impl Operation<'_> {
             return self.set_versioned_put(argument, result);
         }
         if is_read && (has_version || shows_version) {
+            self.set("input", argument);
             return self.set_versioned_get(result);
         }
 
