@@ -50,9 +50,6 @@ const VERSION: u64 = 1;
 /// The maximum number of parallel tests.
 const MAX_PARALLEL_JOBS: u64 = 256;
 
-/// The maximum size of a file, in bytes.
-const MAX_FILE_BYTES: usize = 4 << 20;
-
 /// Reads and validates a campaign file.
 ///
 /// # Errors
@@ -62,7 +59,7 @@ pub fn read_plan(path: &Path, catalog: &dyn PlanCatalog) -> Result<(Plan, String
     Ok((parse_plan(&text, path, catalog)?, text))
 }
 
-/// Parses and validates the contents of a campaign file. `path` is used in messages, and its stem is the
+/// Parses and validates the contents of a campaign file. `path` is used in messages, and its stem gives the
 /// default campaign name.
 ///
 /// # Errors
@@ -90,13 +87,20 @@ pub fn read_schedulers(path: &Path, catalog: &dyn PlanCatalog) -> Result<Schedul
 }
 
 fn parse_document(source: Source<'_>) -> Result<Spanned<DeTable<'_>>, FileError> {
-    if source.text.len() > MAX_FILE_BYTES {
-        return Err(source.wrong(1, format!("expected at most {MAX_FILE_BYTES} bytes")));
-    }
     DeTable::parse(source.text).map_err(|error| {
         let line = error.span().map_or(1, |span| source.line(span.start));
         source.wrong(line, format!("invalid TOML: {}", error.message().replace('\n', ", ")))
     })
+}
+
+/// The file's stem in lower case, with a hyphen for each character that a name cannot have.
+fn default_name(path: &Path) -> String {
+    let stem = path.file_stem().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
+    let name = stem.replace(|character: char| !character.is_ascii_alphanumeric(), "-");
+    match name.trim_start_matches('-') {
+        "" => "campaign".to_owned(),
+        name => name.chars().take(64).collect(),
+    }
 }
 
 /// The whole file, parsed.
@@ -184,16 +188,10 @@ impl<'i> File<'_, 'i> {
     }
 
     fn name(&self) -> Result<String, FileError> {
-        let (line, name) = match self.table.get("name") {
-            Some(value) => {
-                (self.reader.line(value), self.reader.text(value, "name", "a string such as \"nightly\"")?)
-            }
-            None => {
-                let stem = self.reader.source.path.file_stem();
-                (1, stem.map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default())
-            }
-        };
-        Plan::check_name(&name).map(|()| name).map_err(|why| self.reader.source.wrong(line, why.to_string()))
+        let Some(value) = self.table.get("name") else { return Ok(default_name(self.reader.source.path)) };
+        let name = self.reader.text(value, "name", "a string such as \"nightly\"")?;
+        let wrong = |why: ValueError| self.reader.source.wrong(self.reader.line(value), why.to_string());
+        Plan::check_name(&name).map(|()| name).map_err(wrong)
     }
 
     fn parallel(&self, key: &str) -> Result<Option<usize>, FileError> {

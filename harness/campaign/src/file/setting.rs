@@ -9,7 +9,7 @@ use toml::de::{DeArray, DeInteger, DeTable, DeValue};
 use super::error::{FileError, Source};
 use crate::{Expectation, PlanCatalog};
 use ordalia_store::plan::{SETTINGS, Seeds, TestPlan};
-use ordalia_store::record::read_text;
+use ordalia_store::record::read_generated_text;
 
 /// The maximum number of seeds of a cell. A larger number is probably a mistake.
 const MAX_SEEDS: u64 = 1_000_000;
@@ -177,8 +177,8 @@ impl Reader<'_> {
         SETTINGS[position].set(&mut plan, &text).map_err(|why| self.because(value, key, &why.to_string()))?;
         if let Some(schedule) = &mut plan.schedule {
             *schedule = self.beside_file(schedule);
-            let content =
-                read_text(schedule).map_err(|error| self.because(value, key, &error.to_string()))?;
+            let content = read_generated_text(schedule)
+                .map_err(|error| self.because(value, key, &error.to_string()))?;
             plan.schedule_checksum = Some(format!("{:08x}", crc32fast::hash(content.as_bytes())));
         }
         Ok(plan)

@@ -275,3 +275,19 @@ fn an_unknown_expected_checker_is_an_error_at_its_line() {
     let error = parse_plan(text, Path::new("nightly.toml"), &FakeCatalog).unwrap_err().to_string();
     assert!(error.starts_with("nightly.toml:5:") && error.contains("linearizable"), "{error}");
 }
+
+#[test]
+fn any_file_name_gives_a_valid_campaign_name() {
+    let long = "x".repeat(100);
+    for (file, name) in [
+        ("ci/night-2.toml", "night-2"),
+        ("nightly_run.toml", "nightly-run"),
+        ("CI.TOML", "ci"),
+        (".my tests.v2.toml", "my-tests-v2"),
+        ("ночь.toml", "campaign"),
+        (&long, &long[..64]),
+    ] {
+        assert_eq!(super::default_name(Path::new(file)), name);
+        Plan::check_name(name).unwrap();
+    }
+}

@@ -12,10 +12,10 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, OnceLock};
 use std::time::{Duration, Instant};
-use std::{env, fs, io};
+use std::{env, io};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use ordalia_store::record::Redactor;
+use ordalia_store::record::{RecordError, Redactor, read_text};
 pub(crate) use secrets::{deployed_secrets, early_secrets, has_secrets, share_secrets};
 use thiserror::Error;
 pub(crate) use tls::Tls;
@@ -61,8 +61,8 @@ pub(crate) struct Access {
 pub(crate) enum AccessError {
     #[error("{key}: the environment variable {name} is not set, or is empty")]
     Variable { key: String, name: String },
-    #[error("{key}: cannot read {}: {source}", path.display())]
-    Unreadable { key: String, path: PathBuf, source: io::Error },
+    #[error("{key}: cannot read {source}")]
+    Unreadable { key: String, source: RecordError },
     #[error("{key}: expected {expected} in {}", path.display())]
     Content { key: String, path: PathBuf, expected: &'static str },
     #[error("client.tls.server_name: expected a host name or an IP address, found {0:?}")]
@@ -187,9 +187,9 @@ fn read_file<T>(
     parse: impl FnOnce(&[u8]) -> Option<T>,
 ) -> Result<T, AccessError> {
     let key = key.to_owned();
-    match fs::read(&path) {
-        Ok(bytes) => parse(&bytes).ok_or(AccessError::Content { key, path, expected }),
-        Err(source) => Err(AccessError::Unreadable { key, path, source }),
+    match read_text(&path) {
+        Ok(text) => parse(text.as_bytes()).ok_or(AccessError::Content { key, path, expected }),
+        Err(source) => Err(AccessError::Unreadable { key, source }),
     }
 }
 
@@ -199,6 +199,18 @@ mod tests {
 
     fn with_token(forbidden_grace: Duration) -> Access {
         Access { authorization: Some("Bearer s3cret".to_owned()), forbidden_grace, ..Access::default() }
+    }
+
+    #[test]
+    fn a_password_file_may_be_saved_on_windows() {
+        let directory = tempfile::tempdir().unwrap();
+        let values = Values::from([("directory".to_owned(), directory.path().display().to_string())]);
+        let secret: Secret = toml::from_str("file = 'password.txt'").unwrap();
+        let marked = "\u{feff}s3cret\r\n";
+        for content in [marked.into(), Vec::from_iter(marked.encode_utf16().flat_map(u16::to_le_bytes))] {
+            std::fs::write(directory.path().join("password.txt"), content).unwrap();
+            assert_eq!(read_secret("password", &secret, &values).unwrap(), "s3cret");
+        }
     }
 
     #[test]

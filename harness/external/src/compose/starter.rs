@@ -6,6 +6,7 @@ use std::io::Write;
 use std::path::Path;
 
 use ordalia_runner::target::TargetError;
+use ordalia_store::record::read_text;
 use serde_json::Value;
 
 use super::{Document, SECTION, read};
@@ -93,8 +94,15 @@ pub fn add_section(path: &Path) -> Result<StarterSection, TargetError> {
     }
     let section = section(&document)
         .ok_or_else(|| TargetError::Config(format!("{name}: expected a Compose file with `services`")))?;
-    let text = std::fs::read_to_string(path)
-        .map_err(|error| TargetError::caused(format!("{name}: {error}"), error))?;
+    let text = read_text(path).map_err(TargetError::other)?;
+    let bytes =
+        std::fs::read(path).map_err(|error| TargetError::caused(format!("{name}: {error}"), error))?;
+    if !bytes.ends_with(text.as_bytes()) {
+        return Err(TargetError::Config(format!(
+            "cannot append to {name} because it is in UTF-16; save it as UTF-8, or add this section manually:\n{}",
+            section.text
+        )));
+    }
     let added = format!("{}\n{}", if text.ends_with('\n') { "" } else { "\n" }, section.text);
     if super::yaml::parse(&(text + &added)).is_err() {
         return Err(TargetError::Config(format!(
@@ -184,6 +192,18 @@ mod tests {
             let error = crate::load(&file).err().unwrap().to_string();
             assert!(error.contains("http"), "{error}");
         }
+    }
+
+    #[test]
+    fn a_file_in_utf16_is_read_but_not_appended_to() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("compose.yml");
+        let text = "\u{feff}services:\r\n  db: {image: redis}\r\n";
+        let bytes = Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
+        std::fs::write(&file, &bytes).unwrap();
+        let error = add_section(&file).unwrap_err().to_string();
+        assert!(error.contains("UTF-16") && error.contains("protocol: redis"), "{error}");
+        assert_eq!(std::fs::read(&file).unwrap(), bytes);
     }
 
     #[test]

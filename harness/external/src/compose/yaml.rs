@@ -29,7 +29,7 @@ impl Document {
 }
 
 pub(super) fn parse(text: &str) -> Result<Document, LocatedError> {
-    let parser = Parser::new_from_str(text.trim_start_matches('\u{feff}'));
+    let parser = Parser::new_from_str(text);
     let mut reader =
         Reader { parser, line: 1, anchors: BTreeMap::new(), alias_bytes: 0, lines: BTreeMap::new() };
     let value = match reader.next()? {

@@ -12,6 +12,10 @@ use crate::template::Values;
 /// Keys that `[when]` cannot override, because they are read before the options are known.
 const FIXED_KEYS: [&str; 3] = ["name", "directory", "options"];
 
+/// The most options of a target, and the most values of all its options. The file is validated once for each value.
+const MAX_OPTIONS: usize = 100;
+const MAX_OPTION_VALUES: usize = 1_000;
+
 /// The unparsed text of a target file.
 #[derive(Clone, Debug)]
 pub(crate) struct Source {
@@ -41,6 +45,7 @@ impl Source {
 
     fn try_read(&self, given: &Values) -> Result<TargetFile, LocatedError> {
         let mut root = DeTable::parse(&self.text).map_err(|error| explain_error(&error))?;
+        check_option_count(root.get_ref())?;
         let when = root.get_mut().remove("when");
         let deserialize =
             |root| TargetFile::deserialize(Deserializer::from(root)).map_err(|error| explain_error(&error));
@@ -79,6 +84,24 @@ impl Source {
             Deserialize::deserialize(Deserializer::from(root)).map_err(|error| explain_error(&error))?;
         Ok(file)
     }
+}
+
+fn check_option_count(root: &DeTable<'_>) -> Result<(), LocatedError> {
+    let Some(options) = root.get("options") else { return Ok(()) };
+    let at = options.span().start;
+    let options = table(options)?;
+    let lists = options
+        .values()
+        .filter_map(|option| option.get_ref().as_table()?.get("values")?.get_ref().as_array());
+    let values: usize = lists.map(|list| list.len()).sum();
+    if options.len() > MAX_OPTIONS || values > MAX_OPTION_VALUES {
+        let why = format!(
+            "expected at most {MAX_OPTIONS} options with {MAX_OPTION_VALUES} values in all, found {} with {values}",
+            options.len()
+        );
+        return Err((at, why));
+    }
+    Ok(())
 }
 
 fn table<'a, 'i>(value: &'a toml::Spanned<DeValue<'i>>) -> Result<&'a DeTable<'i>, LocatedError> {
@@ -157,4 +180,21 @@ fn explain_error(error: &toml::de::Error) -> LocatedError {
         _ => message.to_owned(),
     };
     (error.span().map_or(0, |span| span.start), why)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn options_and_their_values_are_limited() {
+        let error = |options: usize, values: usize| {
+            let values = Vec::from_iter((0..values).map(|value| value.to_string()));
+            let text = (0..options).map(|option| format!("[options.o{option}]\nvalues = {values:?}\n"));
+            Source::new("t.toml".to_owned(), text.collect()).read(&Values::new()).err().unwrap().to_string()
+        };
+        assert!(error(101, 1).contains("t.toml:1: expected at most 100 options"), "{}", error(101, 1));
+        assert!(error(1, 1_001).ends_with("1000 values in all, found 1 with 1001"), "{}", error(1, 1_001));
+        assert!(!error(100, 10).contains("at most"), "{}", error(100, 10));
+    }
 }

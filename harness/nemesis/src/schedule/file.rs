@@ -67,13 +67,14 @@ impl Schedule {
         head.check().map_err(|error| input.invalid(1, error))?;
         let mut faults: Vec<TimedFault> = Vec::with_capacity(raw.len());
         for raw in raw {
-            let line = input.line_of(raw);
-            let fault: TimedFault =
-                serde_json::from_str(raw.get()).map_err(|source| input.json(line, EXPECTED_FAULT, source))?;
+            // Counting the lines before every fault would take quadratic time.
+            let line = || input.line_of(raw);
+            let fault: TimedFault = serde_json::from_str(raw.get())
+                .map_err(|source| input.json(line(), EXPECTED_FAULT, source))?;
             let previous_ms = faults.last().map_or(0, |fault| fault.at_ms);
             fault
                 .check(faults.len() as u64, previous_ms, nodes)
-                .map_err(|error| input.invalid(line, error))?;
+                .map_err(|error| input.invalid(line(), error))?;
             faults.push(fault);
         }
         Ok(Schedule { faults, ..head })

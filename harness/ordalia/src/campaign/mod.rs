@@ -56,9 +56,9 @@ pub fn declarations(catalog: &Catalog, cell: &Cell) -> Result<Declarations, Erro
 }
 
 fn file_failure(error: FileError) -> Error {
-    match error {
-        FileError::Read(_) => Error::harness(error),
-        FileError::Wrong { .. } => Error::usage_from(error),
+    match &error {
+        FileError::Read(cause) if !cause.is_bad_content() => Error::harness(error),
+        _ => Error::usage_from(error),
     }
 }
 

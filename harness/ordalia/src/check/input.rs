@@ -12,7 +12,7 @@ use ordalia_history::{
     Event, EventPairingError, LoadedHistory, Outcome, PackedEvents, ReadError, RecordDropReason, StreamItem,
     Value, too_large,
 };
-use ordalia_store::record::{ConfinedPath, RunInfo};
+use ordalia_store::record::{ConfinedPath, RecordError, RunInfo};
 
 use super::{Check, flags, keys};
 
@@ -37,13 +37,18 @@ fn is_elle_transaction(event: &Event) -> bool {
         || ["r", "w"].contains(&verb.as_str()) && !["read", "write"].contains(&event.f.as_str())
 }
 
-/// Converts an error of the reader. A foreign or ambiguous file is a usage error.
+/// Converts an error of the reader. A file that is foreign, ambiguous or too large is a usage error.
 fn failure(error: ReadError) -> Error {
-    if matches!(error, ReadError::Foreign { .. } | ReadError::Ambiguous { .. }) {
+    if matches!(error, ReadError::Foreign { .. } | ReadError::Ambiguous { .. }) || error.exceeds_limit() {
         Error::usage_from(error)
     } else {
         error.into()
     }
+}
+
+/// Converts an error for another input file, which is a usage error if its content is at fault.
+pub fn unreadable(error: RecordError) -> Error {
+    if error.is_bad_content() { Error::usage_from(error) } else { error.into() }
 }
 
 /// Notes what the reader has repaired or ignored.
@@ -105,7 +110,7 @@ pub fn read_events(check: &Check) -> Result<Source, Error> {
 pub fn require_room(check: &Check, events: &PackedEvents, source: &Source) -> Result<(), Error> {
     let max_bytes = check.max_history_bytes();
     let Some(beyond) = events.first_beyond(max_bytes) else { return Ok(()) };
-    Err(anyhow!("{}: {}", source.lines.location(&check.file, beyond), too_large(max_bytes)).into())
+    Err(Error::usage(format!("{}: {}", source.lines.location(&check.file, beyond), too_large(max_bytes))))
 }
 
 /// Puts packed events into their source.
@@ -235,6 +240,8 @@ fn streamed(
             flags::for_reading(&mut recorded)?;
             Ok(Some(transactions(builder.finish(), recorded)))
         }
+
+        Err(error) if builder.bytes() > max_bytes => Err(Error::usage_from(error)),
 
         // The events take far more memory than the transactions, so reading such a large file again would not succeed.
         Err(error) if builder.bytes() > max_bytes / 10 => Err(failure(error)),

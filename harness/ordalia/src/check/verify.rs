@@ -14,7 +14,7 @@ use ordalia_checker::transactions::{
 use ordalia_checker::{Certificate, History, Verdict};
 use ordalia_history::Value;
 use ordalia_history::verdict::text::{many, shorten};
-use ordalia_store::record::read_text;
+use ordalia_store::record::read_generated_text;
 
 use std::path::Path;
 
@@ -45,7 +45,7 @@ impl Check {
         let mut check = self.clone();
         check.level = check.level_name.as_deref().map(levels::named).transpose()?;
         let initial = check.initial_value()?;
-        let text = read_text(certificate)?;
+        let text = read_generated_text(certificate).map_err(super::input::unreadable)?;
         let as_transactions = match &check.model {
             Some(model) => is_of_transactions(model),
             None => check.level.is_some() || serde_json::from_str::<IsolationCertificate>(&text).is_ok(),

@@ -6,7 +6,7 @@ use std::{env, fs};
 
 use ordalia_deterministic::{CodeLocation, GUEST_DIRECTORY, Settings, next_start_date_s};
 use ordalia_runner::TestSettings;
-use ordalia_store::record::{ConfinedPath, RunDirectory};
+use ordalia_store::record::{ConfinedPath, RunDirectory, read_text};
 use serde::{Deserialize, Serialize};
 
 use super::{GUEST_COMMAND, environment};
@@ -75,7 +75,7 @@ impl Job {
     /// The variables of this process that the target file or an option mentions. Their values are not stored.
     pub fn mentioned_variables(&self) -> BTreeMap<String, String> {
         let plan = &self.test.plan;
-        let description = fs::read_to_string(&plan.target).unwrap_or_default();
+        let description = read_text(Path::new(&plan.target)).unwrap_or_default();
         let text = format!("{description} {:?} {:?}", plan.options, self.extra_variables);
         let mut variables = environment::mentioned_in(text.as_bytes());
         variables.retain(|name, _| !self.environment.contains_key(name));
@@ -88,7 +88,7 @@ impl Job {
         let test = serde_json::to_string(&self.test)?;
         let mut visible = vec![program.clone()];
         let plan = &self.test.plan;
-        let description = fs::read_to_string(&plan.target).unwrap_or_default();
+        let description = read_text(Path::new(&plan.target)).unwrap_or_default();
         let mut environment = self.mentioned_variables();
         environment.extend(self.environment.clone());
         for text in environment.values().chain([&test, &description]) {

@@ -3,7 +3,6 @@
 use crate::script::Script;
 use ordalia_nemesis::{ClusterUnderTest, CustomKind};
 use ordalia_node::NodeGroup;
-use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -12,7 +11,7 @@ use ordalia_nemesis::Schedule;
 use ordalia_node::TargetDeclaration;
 use ordalia_store::format::SCHEDULE;
 use ordalia_store::plan::TestPlan;
-use ordalia_store::record::{RecordError, TargetSettings, read_text};
+use ordalia_store::record::{TargetSettings, read_generated_text, read_text};
 
 #[cfg(feature = "real")]
 use crate::catalog::RunnableTarget;
@@ -206,10 +205,9 @@ fn check_own(own: &TargetEntry, plan: &TestPlan, nodes: Option<u16>) -> Result<(
 
 /// Reads a recorded schedule or a script. Invalid content is a usage error, whereas an I/O error is a failure of the harness.
 fn read_schedule(path: &Path, plan: &TestPlan, cluster: Cluster<'_>) -> Result<Schedule, Error> {
-    let text = read_text(path).map_err(|error| {
-        let cannot_read =
-            matches!(&error, RecordError::Io { source, .. } if source.kind() != ErrorKind::InvalidData);
-        if cannot_read { Error::harness(error) } else { Error::setting_from("schedule", error) }
+    let text = if Script::is_script(path) { read_text(path) } else { read_generated_text(path) };
+    let text = text.map_err(|error| {
+        if error.is_bad_content() { Error::setting_from("schedule", error) } else { Error::harness(error) }
     })?;
     let name = path.display().to_string();
     if !Script::is_script(path) {

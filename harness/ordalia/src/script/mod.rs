@@ -49,7 +49,7 @@ pub struct Script {
 impl Script {
     /// Returns true if a `--schedule` file is a script rather than a JSON schedule.
     pub fn is_script(path: &Path) -> bool {
-        path.extension().is_some_and(|extension| extension == "toml")
+        path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml"))
     }
 }
 

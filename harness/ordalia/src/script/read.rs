@@ -9,8 +9,12 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use toml::Spanned;
+use toml::de::{DeTable, Deserializer};
 
 use super::{RENAMED_SETTINGS, Script};
+
+/// The most steps of a script.
+const MAX_STEPS: usize = 10_000;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -46,11 +50,24 @@ impl Script {
     /// # Errors
     /// Fails if the text is not a script. The message names the line, and says what was expected.
     pub fn parse(text: &str, name: &str) -> Result<Self, ScriptError> {
-        let source = Source { text, name };
-        let file: File = toml::from_str(text).map_err(|error| {
+        let newlines = Vec::from_iter(text.match_indices('\n').map(|(offset, _)| offset));
+        let source = Source { newlines: &newlines, name };
+        let locate = |error: toml::de::Error| {
             let offset = error.span().map_or(0, |span| span.start);
             ScriptError::Toml { place: source.place(offset), source: Box::new(error) }
-        })?;
+        };
+        let root = DeTable::parse(text).map_err(locate)?;
+        let count = root
+            .get_ref()
+            .get("step")
+            .and_then(|steps| steps.get_ref().as_array())
+            .map_or(0, |steps| steps.len());
+        if count > MAX_STEPS {
+            return Err(ScriptError::Invalid(format!(
+                "{name}: expected at most {MAX_STEPS} steps, found {count}"
+            )));
+        }
+        let file = File::deserialize(Deserializer::from(root)).map_err(locate)?;
         if file.step.is_empty() {
             return Err(ScriptError::Invalid(format!(
                 "{name}: expected at least one [[step]], such as fault = \"kill:leader\""
@@ -72,14 +89,15 @@ impl Script {
 
 #[derive(Clone, Copy)]
 struct Source<'a> {
-    text: &'a str,
+    /// The offsets of the text's newlines.
+    newlines: &'a [usize],
     name: &'a str,
 }
 
 impl Source<'_> {
     /// `FILE:LINE` for an offset in the text.
     fn place(self, offset: usize) -> String {
-        let line = 1 + self.text.bytes().take(offset).filter(|byte| *byte == b'\n').count();
+        let line = 1 + self.newlines.partition_point(|newline| *newline < offset);
         format!("{}:{line}", self.name)
     }
 }

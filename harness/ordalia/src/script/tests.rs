@@ -40,6 +40,12 @@ fn a_script_without_steps_is_refused() {
 }
 
 #[test]
+fn a_script_has_a_limited_number_of_steps() {
+    let error = Script::parse(&"[[step]]\n".repeat(10_001), "faults.toml").unwrap_err().to_string();
+    assert_eq!(error, "faults.toml: expected at most 10000 steps, found 10001");
+}
+
+#[test]
 fn an_empty_list_of_nodes_is_refused() {
     let error =
         Script::parse("[[step]]\nfault = \"kill\"\nnodes = []\n", "faults.toml").unwrap_err().to_string();

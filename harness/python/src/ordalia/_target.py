@@ -47,8 +47,9 @@ def describe(node: Any, caller: Path | None) -> dict[str, Any]:
     if isinstance(node, os.PathLike) or isinstance(node, str) and node.endswith(".toml") and " " not in node:
         file = directory / node
         try:
-            directory, keys = file.parent, tomllib.loads(file.read_text(encoding="utf-8"))
-        except (OSError, tomllib.TOMLDecodeError) as error:
+            content = file.read_bytes()
+            directory, keys = file.parent, tomllib.loads(content.decode(json.detect_encoding(content)))
+        except (OSError, UnicodeDecodeError, tomllib.TOMLDecodeError) as error:
             raise OrdaliaError(f"{file}: {error}") from None
     else:
         keys = dict(node) if isinstance(node, Mapping) else {"node": {"command": node}}

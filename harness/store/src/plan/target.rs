@@ -71,11 +71,12 @@ impl TestPlan {
 
     /// Returns true if `target` is the path to a target file.
     pub fn is_file(target: &str) -> bool {
-        target.ends_with(".toml") || Self::is_compose_file(target)
+        target.to_ascii_lowercase().ends_with(".toml") || Self::is_compose_file(target)
     }
 
     /// Returns true if `target` is the path to a Compose file.
     pub fn is_compose_file(target: &str) -> bool {
+        let target = target.to_ascii_lowercase();
         target.ends_with(".yaml") || target.ends_with(".yml")
     }
 

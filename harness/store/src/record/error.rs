@@ -71,6 +71,14 @@ pub enum RecordError {
 }
 
 impl RecordError {
+    /// Returns whether the file could be opened, but is too large or is no text.
+    pub fn is_bad_content(&self) -> bool {
+        match self {
+            Self::Io { source, .. } => source.kind() == io::ErrorKind::InvalidData,
+            other => matches!(other, Self::TooLarge { .. }),
+        }
+    }
+
     /// Returns a function that attaches the path to an I/O error.
     pub fn at(path: &ConfinedPath) -> impl Fn(io::Error) -> Self + Copy {
         move |source| Self::Io { path: path.path().to_owned(), source }

@@ -103,8 +103,8 @@ pub use ordalia_nemesis::FaultRecord;
 pub use preload::{PreloadCheck, PreloadKeys, PreloadReads};
 pub use programs::{Program, Programs};
 pub use reading::{
-    each_json_line, each_line, last_lines, max_file_bytes, read_bytes, read_json, read_json_lines, read_text,
-    read_versioned,
+    each_json_line, each_line, last_lines, max_file_bytes, read_bytes, read_generated_text, read_json,
+    read_json_lines, read_text, read_versioned,
 };
 pub use redaction::{RedactedStream, Redactor};
 pub use samples::{DiskTotals, LinkTotals, LogSizeSample, ReportedStatusField, StateHash, StatusSample};

@@ -19,6 +19,9 @@ const MAX_MIB: u64 = 256;
 /// The environment variable that replaces this limit.
 const MAX_MIB_VARIABLE: &str = "ORDALIA_MAX_FILE_MIB";
 
+/// The largest file that a person writes, such as a target file, in MiB.
+const MAX_HANDWRITTEN_MIB: u64 = 4;
+
 /// The longest line, in MiB; the same as in histories.
 const LONGEST_LINE_MIB: u64 = 32;
 
@@ -46,7 +49,11 @@ pub fn max_file_bytes() -> u64 {
 /// # Errors
 /// Fails if the file cannot be read, or has more than [`max_file_bytes`].
 pub fn read_bytes(path: &ConfinedPath) -> Result<Vec<u8>, RecordError> {
-    let max_bytes = max_file_bytes();
+    read_at_most(path, max_file_bytes())?.ok_or_else(|| too_large(path))
+}
+
+/// Reads a whole file; `None` if it is larger.
+fn read_at_most(path: &ConfinedPath, max_bytes: u64) -> Result<Option<Vec<u8>>, RecordError> {
     let read = || {
         let file = path.open()?;
         let length = file.metadata()?.len();
@@ -62,18 +69,40 @@ pub fn read_bytes(path: &ConfinedPath) -> Result<Vec<u8>, RecordError> {
         limited.read_to_end(&mut bytes)?;
         Ok((bytes.len() as u64 <= max_bytes).then_some(bytes))
     };
-    read().map_err(RecordError::at(path))?.ok_or_else(|| too_large(path))
+    read().map_err(RecordError::at(path))
 }
 
-/// Reads a user-specified text file.
+/// Reads a text file that a person has written, such as a target file or a password.
 ///
 /// # Errors
-/// Fails if the file cannot be read, is too large, or is not UTF-8.
+/// Fails if the file cannot be read, is too large, or is neither UTF-8 nor UTF-16 with a byte order mark.
 pub fn read_text(path: &Path) -> Result<String, RecordError> {
-    let path = &ConfinedPath::new(path);
-    String::from_utf8(read_bytes(path)?).map_err(|error| {
-        let source = std::io::Error::new(std::io::ErrorKind::InvalidData, error.utf8_error());
-        RecordError::Io { path: path.path().to_owned(), source }
+    let file = &ConfinedPath::new(path);
+    let Some(content) = read_at_most(file, bytes(MAX_HANDWRITTEN_MIB))? else {
+        let expected = format!("at most {MAX_HANDWRITTEN_MIB} MiB");
+        return Err(RecordError::TooLarge { path: path.to_owned(), expected });
+    };
+    decode(file, &content)
+}
+
+/// Reads a text file that Ordalia has written, and that a person may have saved again, such as a schedule.
+///
+/// # Errors
+/// Fails like [`read_text`], but the file may have up to [`max_file_bytes`].
+pub fn read_generated_text(path: &Path) -> Result<String, RecordError> {
+    let file = &ConfinedPath::new(path);
+    decode(file, &read_bytes(file)?)
+}
+
+/// The text of a file. An error does not quote the content, which may be a secret.
+fn decode(path: &ConfinedPath, content: &[u8]) -> Result<String, RecordError> {
+    let mut text = Vec::with_capacity(content.len());
+    ordalia_history::decode(content).read_to_end(&mut text).map_err(RecordError::at(path))?;
+    String::from_utf8(text).map_err(|error| {
+        let valid = &error.as_bytes()[..error.utf8_error().valid_up_to()];
+        let line = valid.split(|byte| *byte == b'\n').count();
+        let why = format!("line {line} is not UTF-8; save the file as UTF-8");
+        RecordError::at(path)(io::Error::new(io::ErrorKind::InvalidData, why))
     })
 }
 
@@ -85,7 +114,7 @@ pub fn read_json<T: DeserializeOwned>(path: &ConfinedPath, expected: &'static st
     parse(path, &migrated(path, &read_bytes(path)?), expected)
 }
 
-/// Reads a JSON file that states which version of `format` it has.
+/// Reads a JSON file that states which version of `format` it has. A person may have saved it again, as with a baseline.
 ///
 /// # Errors
 /// Fails like [`read_json`], and if this build cannot read that version.
@@ -94,7 +123,7 @@ pub fn read_versioned<T: DeserializeOwned>(
     path: &ConfinedPath,
     expected: &'static str,
 ) -> Result<T, RecordError> {
-    parse(path, &format.upgrade(path.path(), &read_bytes(path)?)?, expected)
+    parse(path, &format.upgrade(path.path(), decode(path, &read_bytes(path)?)?.as_bytes())?, expected)
 }
 
 /// Converts one JSON value from a file of a run to the current format.
@@ -293,10 +322,32 @@ mod tests {
     fn files_and_lines_without_an_end_are_refused() {
         // The kernel's zeros have no end and no newline.
         let zeros = Path::new("/dev/zero");
-        let whole = read_text(zeros).unwrap_err().to_string();
+        let whole = read_generated_text(zeros).unwrap_err().to_string();
         assert!(whole.contains("/dev/zero: expected at most 256 MiB (set ORDALIA_MAX_FILE_MIB"), "{whole}");
         let line = each_line(&ConfinedPath::new(zeros), |_, _| Ok(())).unwrap_err().to_string();
         assert_eq!(line, "/dev/zero: expected lines of at most 32 MiB, found more");
+    }
+
+    #[test]
+    fn a_handwritten_file_has_a_small_limit() {
+        let error = read_text(Path::new("/dev/zero")).unwrap_err();
+        assert!(error.is_bad_content());
+        assert_eq!(error.to_string(), "/dev/zero: expected at most 4 MiB, found more");
+    }
+
+    #[test]
+    fn a_byte_order_mark_selects_the_encoding() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let read = |content: &[u8]| fs::write(&file, content).map(|()| read_text(file.path())).unwrap();
+        let marked = "\u{feff}é😀\r\n";
+        let little = Vec::from_iter(marked.encode_utf16().flat_map(u16::to_le_bytes));
+        let big = Vec::from_iter(marked.encode_utf16().flat_map(u16::to_be_bytes));
+        for content in [marked.as_bytes(), &little, &big] {
+            assert_eq!(read(content).unwrap(), "é😀\r\n");
+        }
+        let error = read(b"a\ns3cr\xe9t").unwrap_err();
+        assert!(error.is_bad_content());
+        assert!(error.to_string().ends_with(": line 2 is not UTF-8; save the file as UTF-8"), "{error}");
     }
 
     /// A block of a zstd frame (RFC 8878, section 3.1.1.2).

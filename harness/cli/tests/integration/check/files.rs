@@ -359,7 +359,7 @@ fn equal_times_order_only_the_operations_of_one_process() {
 fn deeply_nested_values_get_a_message_or_a_verdict() {
     for depth in [120, 200, 100_000] {
         let deep = "[".repeat(depth) + &"]".repeat(depth);
-        let (status, text) = if depth < 128 { (1, "false") } else { (255, "nested at most 128 deep") };
+        let (status, text) = if depth < 128 { (1, "false") } else { (254, "nested at most 128 deep") };
         let json = format!(
             "{{\"f\":\"write\",\"value\":1,\"call\":1,\"return\":2}}\n{{\"f\":\"read\",\"value\":{deep},\"call\":3,\"return\":4}}\n"
         );
