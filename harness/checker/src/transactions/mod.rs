@@ -41,6 +41,8 @@ mod visibility;
 pub use analysis::Analysis;
 pub use certificate::{Certificate, CertificateError};
 pub use explanation::{AnomalyExample, AnomalyTransaction, CycleEdge};
+#[doc(hidden)]
+pub use history::COARSE_CLOCK_OPERATIONS;
 pub use history::{HistoryAssumptions, TransactionEventError, TransactionHistory, TransactionHistoryBuilder};
 pub use judgement::{IsolationChecker, IsolationDetails};
 pub use level::{BaseIsolationLevel, Level, OrderConstraint, ParseIsolationLevelError};

@@ -23,6 +23,7 @@
 mod alternatives;
 mod any_initial;
 mod appends;
+mod arguments;
 mod checked;
 mod choice;
 mod errors;

@@ -9,15 +9,15 @@ use crate::Catalog;
 use crate::Error;
 use ordalia_checker::linearizable::{CheckProgress, LinearizabilityAnalysis, LinearizabilityChecker};
 use ordalia_checker::properties::RevisionOrderChecker;
-use ordalia_checker::{Checker, CheckerScope, History, TestVerdict, Verdict, wording};
+use ordalia_checker::{Checker, CheckerScope, History, TestVerdict, Verdict};
 use ordalia_history::verdict::details::{CheckDuration, CompatibleModels, ImportHints};
-use ordalia_history::verdict::message;
 use ordalia_history::{EventNumbering, PackedEvents, RecordDropReason, Value};
 
+use super::arguments::{self, Examiner};
 use super::jepsen::Test;
 use super::loaded::CheckInput;
 use super::proof::CheckedHistory;
-use super::ties::TieBreakOrder;
+use super::ties::{self, TieBreakOrder};
 use super::{
     CheckedHistoryKind, ClientOutcomeCounts, HistoryCheckResult, Phase, alternatives, any_initial, choice,
     errors, flags, hints, input, model::make, properties, report, results, scans, timeline, writes,
@@ -175,6 +175,16 @@ impl<'a> Checks<'a> {
         let check = self.check;
         let initial = self.initial;
 
+        // The original checker of a test has dropped the same arguments.
+        let is_of_test = has_test || !input::has_ties(&check.file);
+        arguments::require_keys(history.operations(), &check.import)?;
+        let checkers = self.others.iter().map(|checker| Examiner::Checker(checker.name()));
+        let mut dropped = Vec::new();
+        for examiner in self.model().map(Examiner::Model).into_iter().chain(checkers).filter(|_| !is_of_test)
+        {
+            dropped.extend(examiner.find_dropped(history.operations(), &check.import)?);
+        }
+
         // Models ignore the results of writes. If the results are values of the key, rewrite the writes as operations
         // whose results are checked.
         let has_writes = uses_sessions || self.model().is_some_and(|model| writes::MODELS.contains(&model));
@@ -197,16 +207,10 @@ impl<'a> Checks<'a> {
 
         // A valid verdict means little if the model ignored results or arguments, or if nothing was observed.
         if let Some(model) = self.model() {
-            let is_of_test = has_test || !input::has_ties(&check.file);
             results::require_checked(model, history.operations(), is_of_test, source, &mut verdict);
-            if !is_of_test && ordalia_external::programs::named(model).is_none() {
-                results::require_no_arguments(
-                    model,
-                    history.operations(),
-                    &check.import.ignored,
-                    &mut verdict,
-                );
-            }
+        }
+        for argument in dropped {
+            argument.qualify(&mut verdict)?;
         }
         let invented_count = history.operations().len() - recorded_count;
         Ok(ordalia_judge::require_observation(history.operations(), invented_count, verdict))
@@ -326,12 +330,7 @@ impl<'a> Checks<'a> {
             if judgement.valid != Verdict::Valid || before.valid == Verdict::Valid {
                 continue;
             }
-            let why = message!(
-                "the clock is too coarse: several processes complete and invoke operations at the same \
-                 timestamp, first at {}, and the verdict depends on their order",
-                wording::event(index)
-            );
-            judgement.unknown("coarse-clock", why);
+            ties::doubt(judgement, index);
         }
         found
     }
@@ -392,7 +391,7 @@ impl<'a> Checks<'a> {
         Ok(())
     }
 
-    /// Records in the judgements which information the file lacks: sessions, or the results of reads.
+    /// Records in the judgements which information the file lacks: sessions, values, or the results of reads.
     fn qualify(&self, verdict: &mut TestVerdict, source: &Source) {
         for checker in &self.others {
             if checker.inputs().sessions
@@ -403,6 +402,10 @@ impl<'a> Checks<'a> {
                      --map process=NAME";
                 judgement.unknown("no-sessions", why);
             }
+        }
+        let passes = verdict.checkers.values_mut().filter(|judgement| judgement.valid == Verdict::Valid);
+        for judgement in passes.filter(|_| source.reading.lacks_values) {
+            judgement.unknown("no-values", "the operations have no values, so any order of them is legal");
         }
         if let Some(reads) = source.reading.dropped.get(&RecordDropReason::NilRead) {
             for judgement in verdict.checkers.values_mut() {

@@ -1,4 +1,4 @@
-//! A history does not pass while a model ignores arguments or results, such as the revision of a write or whether a delete found its key.
+//! A history does not pass while a model ignores results, such as the revision of a write or whether a delete found its key.
 
 use crate::check::Source;
 use ordalia_checker::{TestVerdict, Verdict};
@@ -100,56 +100,4 @@ pub fn require_checked(
         judgement.unknown("unchecked-result", why);
     }
     verdict.add(LINEARIZABLE, judgement);
-}
-
-/// The operations whose arguments no model looks at.
-const WITHOUT_ARGUMENT: [&str; 5] = ["read", "get", "delete", "dequeue", "pop"];
-
-/// Whether an operation has an argument that is more than a placeholder, or than a copy of its result.
-fn has_unchecked_argument(operation: &Operation) -> bool {
-    fn is_placeholder(value: &Value) -> bool {
-        match value {
-            Value::Null => true,
-            Value::String(text) => text.is_empty(),
-            Value::Array(items) => items.iter().all(is_placeholder),
-            Value::Object(members) => members.values().all(is_placeholder),
-            _ => false,
-        }
-    }
-    let Operation { f, input, output, .. } = operation;
-    let is_copy = input == output && *f != "delete";
-    let is_candidate =
-        operation.is_client() && operation.outcome == Outcome::Ok && WITHOUT_ARGUMENT.contains(&f.as_str());
-    // Go writes 0 for a number that an operation does not use.
-    is_candidate && !is_placeholder(input) && *input != 0 && !is_copy
-}
-
-/// Makes a valid verdict for a model unknown if an argument was not checked, such as the revision at which a read is made.
-/// `ignored` has the values of `--ignore`.
-pub fn require_no_arguments(
-    model: &str,
-    operations: Operations<'_>,
-    ignored: &[String],
-    verdict: &mut TestVerdict,
-) {
-    // The reads of these models name their registers or keys.
-    if ["multi-register", "ordered-map"].contains(&model) {
-        return;
-    }
-    let Some(mut judgement) = verdict.checkers.get(LINEARIZABLE).cloned() else { return };
-    let is_unchecked = |operation: &Operation| {
-        has_unchecked_argument(operation) && !ignored.contains(&format!("{}.argument", operation.f))
-    };
-    if judgement.valid == Verdict::Valid
-        && let Some(first) = operations.find(&mut |_, operation| is_unchecked(operation))
-    {
-        let f = &first.f;
-        let why = message!(
-            "the {model} model does not check the arguments of {f}, such as {}; if they do not matter, \
-             use --ignore {f}.argument",
-            wording::show(&first.input)
-        );
-        judgement.unknown("unchecked-argument", why);
-        verdict.add(LINEARIZABLE, judgement);
-    }
 }

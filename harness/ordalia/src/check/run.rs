@@ -70,13 +70,13 @@ fn read_and_judge(catalog: &Catalog, check: &mut Check) -> Result<HistoryCheckRe
     drop(reading);
 
     match input {
-        Input::Transactions(history, mut source) => {
+        Input::Transactions(mut history, mut source) => {
             flags::for_transactions(check, &history, source.format, initial)?;
             if let (None, Some(test)) = (check.level, &test) {
                 check.level = test.level(&mut source)?.filter(|level| *level != Level::STRICT);
             }
             let _checking = check.observer.enter(Phase::Isolation);
-            transactions::judge(catalog, check, test.as_ref(), &history, source)
+            transactions::judge(catalog, check, test.as_ref(), &mut history, source)
         }
         Input::Events(events, source) => {
             judge_objects(catalog, check, test.as_ref(), initial, events, source)

@@ -3,17 +3,20 @@
 //! Checkers go by the order of events. So if one process completes an operation at the time at which another invokes one, the
 //! invocation must come first. That is impossible if two processes both complete and then invoke at one time: each has its own
 //! order. Then the history is checked with too much order and with too little, and the verdict is unknown if the two disagree.
+//! The same holds if several whole operations fit into one tick of the clock, which then says nothing about their order.
 
 use std::collections::HashSet;
 
-use ordalia_checker::History;
+use ordalia_checker::transactions::COARSE_CLOCK_OPERATIONS;
+use ordalia_checker::{History, Judgement, wording};
+use ordalia_history::verdict::message;
 use ordalia_history::{Event, EventHeader, EventType, Process};
 
 /// An order of events in which no operations of different processes are ordered by equal times.
 pub struct TieBreakOrder {
     /// The former index of each event.
     pub former: Vec<u64>,
-    /// The index of an event at whose time the order within processes was given up too, if there is one. Then the history may be
+    /// The index of an event at whose time more order was given up than that of touching operations, if there is one. Then the history may be
     /// valid although the real one is not.
     pub loosened: Option<u64>,
 }
@@ -32,7 +35,8 @@ pub fn order(events: impl Iterator<Item = EventHeader>) -> Option<TieBreakOrder>
             let first = instant[0].index;
             let order =
                 order.get_or_insert_with(|| TieBreakOrder { former: (0..first).collect(), loosened: None });
-            if !reorder(&mut instant) {
+            let is_coarse = count_whole_operations(&instant) >= COARSE_CLOCK_OPERATIONS;
+            if !reorder(&mut instant) || is_coarse {
                 order.loosened.get_or_insert(first);
             }
         }
@@ -61,6 +65,29 @@ impl TieBreakOrder {
         operations.sort_by_key(|operation| operation.invoke_index);
         History { events, operations }
     }
+}
+
+/// Makes a judgement unknown that is valid only if the events at the time of this one have no order.
+pub fn doubt(judgement: &mut Judgement, index: u64) {
+    let why = message!(
+        "the clock is too coarse: several processes complete and invoke operations at the same \
+         timestamp, first at {}, and the verdict depends on their order",
+        wording::event(index)
+    );
+    judgement.unknown("coarse-clock", why);
+}
+
+/// The number of operations that are both invoked and completed with ok.
+fn count_whole_operations(instant: &[EventHeader]) -> usize {
+    let mut open = HashSet::new();
+    let is_whole = |event: &&EventHeader| match event.kind {
+        EventType::Invoke => {
+            open.insert(event.process);
+            false
+        }
+        kind => open.remove(&event.process) && kind == EventType::Ok,
+    };
+    instant.iter().filter(is_whole).count()
 }
 
 fn is_completion(event: &EventHeader) -> bool {

@@ -16,7 +16,7 @@ use ordalia_history::{EventType, Format};
 
 use super::jepsen::Test;
 use super::proof::{write_event, written};
-use super::{CheckedHistoryKind, HistoryCheckResult, errors, input, report};
+use super::{CheckedHistoryKind, HistoryCheckResult, errors, input, report, ties};
 use crate::check::Check;
 
 /// The isolation level to check. In formats that have only sessions, a level includes the order of sessions.
@@ -37,7 +37,7 @@ pub fn judge(
     catalog: &Catalog,
     check: &Check,
     test: Option<&Test>,
-    history: &TransactionHistory,
+    history: &mut TransactionHistory,
     mut source: Source,
 ) -> Result<HistoryCheckResult, Error> {
     if check.model.is_none() {
@@ -53,8 +53,20 @@ pub fn judge(
         input::require_plain_sessions(&source)?;
     }
 
+    // Under a coarse clock, a history must also be valid in the order of its file.
+    let doubtful_event = history.first_coarse_event().filter(|_| level.1 == OrderConstraint::RealTime);
+    let doubtful_event = doubtful_event.filter(|_| {
+        let judge =
+            |ordered: &TransactionHistory| Analysis::up_to(ordered, level, &check.budget()).judgement();
+        history.with_ordered_ties(judge).valid != Verdict::Valid
+    });
+
+    let history = &*history;
     let analysis = Analysis::up_to(history, level, &check.budget());
     let mut judgement = analysis.judgement();
+    if let (Verdict::Valid, Some(index)) = (judgement.valid, doubtful_event) {
+        ties::doubt(&mut judgement, index);
+    }
     judgement.set(&CheckDuration { seconds: started.elapsed().as_secs_f64() });
     if lacks_real_time {
         without_real_time(check, analysis.level, &mut judgement);

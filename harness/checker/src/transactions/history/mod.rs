@@ -11,6 +11,7 @@ mod predicate;
 mod rows;
 mod steps;
 mod tables;
+mod ties;
 mod timestamp;
 
 use atoms::{Atom, Atoms, short};
@@ -22,6 +23,7 @@ use flaw::UnknownSteps;
 use ordalia_history::{Event, EventNumbering, Name, Outcome, Process, Value};
 pub(crate) use predicate::{Predicate, Query, Step};
 use serde_json::json;
+pub use ties::COARSE_CLOCK_OPERATIONS;
 pub(crate) use timestamp::Timestamp;
 
 use crate::transactions::groups::Groups;

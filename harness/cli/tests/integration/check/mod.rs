@@ -1,5 +1,7 @@
 //! `ordalia check`.
 
+mod arguments;
+mod clocks;
 mod files;
 mod forms;
 mod guesses;
