@@ -86,6 +86,10 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Durability {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         self.durable().clear();
         self.settings.paced(generators::per_client(|thread| Client {

@@ -40,6 +40,10 @@ fn operation(number: u64) -> Op {
 }
 
 impl Workload for Echoes {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         self.0.paced(generators::ops((0..).map(operation)))
     }

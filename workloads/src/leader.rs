@@ -49,6 +49,10 @@ fn ask(value: Value) -> Op {
 }
 
 impl Workload for Leader {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         self.0.paced(generators::repeat(ask(Value::Null)))
     }

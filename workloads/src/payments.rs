@@ -52,6 +52,10 @@ fn payment(pair: &Value) -> Option<(u64, u64)> {
 }
 
 impl Workload for Payments {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn default_rate(&self) -> Option<f64> {
         Some(DEFAULT_RATE)
     }

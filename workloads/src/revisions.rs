@@ -172,6 +172,10 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Revisions {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn default_rate(&self) -> Option<f64> {
         Some(DEFAULT_RATE)
     }

@@ -70,6 +70,10 @@ fn operation(f: &'static str, number: u64, value: Value) -> Op {
 }
 
 impl Workload for Set {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn value_size_support(&self) -> ValueSizeSupport {
         ValueSizeSupport::Supported
     }

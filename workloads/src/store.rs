@@ -44,10 +44,25 @@ pub struct Store {
     has_transfers: bool,
 }
 
+/// The default number of keys in use at a time.
+const KEYS: u64 = 4;
+
+/// Whether the `keys` setting applies, which it does only in real runs. The simulator samples it for the other
+/// workloads, and a seed must keep its history.
+fn follows_keys(settings: &WorkloadSettings) -> bool {
+    settings.shape.recognizable_values
+}
+
 impl Store {
     /// Creates the `store` workload.
     pub fn without_transfers(settings: &WorkloadSettings) -> Self {
-        Self { settings: *settings, keys: Keys::new(4, 150, settings), has_cas: true, has_transfers: false }
+        let active = if follows_keys(settings) { settings.shape.keys_or(KEYS) } else { KEYS };
+        Self {
+            settings: *settings,
+            keys: Keys::new(active, 150, settings),
+            has_cas: true,
+            has_transfers: false,
+        }
     }
 
     /// Creates the `plain-store` workload.
@@ -133,6 +148,10 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Store {
+    fn load_settings(&self) -> &'static [&'static str] {
+        if follows_keys(&self.settings) { &["keys"] } else { &[] }
+    }
+
     fn value_size_support(&self) -> ValueSizeSupport {
         ValueSizeSupport::Supported
     }

@@ -14,6 +14,10 @@ const GENERATE: Op = Op { f: "generate", key: None, value: Value::Null };
 pub struct UniqueIds(pub WorkloadSettings);
 
 impl Workload for UniqueIds {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         self.0.paced(generators::repeat(GENERATE))
     }

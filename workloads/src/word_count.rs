@@ -53,6 +53,10 @@ fn texts(value: &Value) -> impl Iterator<Item = &str> {
 }
 
 impl Workload for WordCount {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn least_timeout(&self) -> Duration {
         MIN_TIMEOUT
     }

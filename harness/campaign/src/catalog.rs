@@ -15,6 +15,11 @@ pub trait PlanCatalog {
     /// Fails if a name is unknown or the combination is unsupported.
     fn check(&self, plan: &TestPlan) -> Result<(), PlanError>;
 
+    /// Returns an error for each setting that would have no effect on a plan's tests.
+    fn unused(&self, _plan: &TestPlan) -> Vec<PlanError> {
+        Vec::new()
+    }
+
     /// Returns the checkers that a cell with this plan may list in its expectation. The plan must have passed
     /// [`check`](Self::check).
     fn checkers(&self, plan: &TestPlan) -> Vec<String>;

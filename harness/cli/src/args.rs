@@ -39,7 +39,7 @@ pub use campaign::CampaignArgs;
 pub use check::CheckArgs;
 use clap::{Parser, Subcommand};
 pub use cluster::{Action, ClusterArgs, ClusterCommand, KeyArgs, UpArgs};
-pub use common::{CommonArgs, ProcessArgs};
+pub use common::{CommonArgs, ProcessArgs, check_seed_count};
 pub use compare::CompareArgs;
 pub use files::{ConvertArgs, HistoryCommand, HistoryOutputFormat, ReportArgs, VerifyArgs};
 pub use gate::{GateArgs, GateOutputArgs};

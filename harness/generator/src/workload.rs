@@ -197,6 +197,12 @@ pub trait Workload: Send + Sync {
         ValueSizeSupport::Unsupported
     }
 
+    /// Returns which of the settings `keys`, `max-txn-length`, `max-writes-per-key`, `write-once` and `lock-ttl` the
+    /// workload takes from its [`LoadShape`]. Giving one of the others is a usage error.
+    fn load_settings(&self) -> &'static [&'static str] {
+        &["keys"]
+    }
+
     /// Returns true if every failed final operation is retried. Otherwise only reads are retried. If true, the
     /// final operations are also repeated while an [eventual](Checker::is_eventual) property does not hold yet.
     fn retries_final_operations(&self) -> bool {

@@ -77,6 +77,10 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Nodes {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         let client = |draws| Client { draws, session: None, closes: VecDeque::new() };
         self.settings.paced(self.keys.begin().clients(self.settings.seed, client))

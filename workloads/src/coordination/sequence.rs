@@ -74,6 +74,10 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Sequence {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         let client = |draws| Client { draws, parent: None, removals: Vec::new() };
         self.settings.paced(self.keys.begin().clients(self.settings.seed, client))

@@ -145,6 +145,10 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Tree {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         let seed = self.0.seed;
         let client =

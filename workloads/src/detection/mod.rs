@@ -49,6 +49,10 @@ fn queries() -> impl Generator {
 }
 
 impl Workload for Detection {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn default_rate(&self) -> Option<f64> {
         Some(DEFAULT_RATE)
     }

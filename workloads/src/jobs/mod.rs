@@ -109,6 +109,10 @@ impl Jobs {
 }
 
 impl Workload for Jobs {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn default_rate(&self) -> Option<f64> {
         Some(DEFAULT_RATE)
     }

@@ -140,6 +140,10 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Kafka {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &["keys", "max-writes-per-key"]
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         self.acknowledged().clear();
         let seed = self.settings.seed;

@@ -95,6 +95,10 @@ fn on(f: &'static str, lease: u64) -> Op {
 }
 
 impl Workload for Lease {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         let Self(settings) = *self;
         settings.paced(generators::per_client(move |thread| Client {

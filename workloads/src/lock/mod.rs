@@ -86,6 +86,10 @@ pub(crate) fn take_each(
 }
 
 impl Workload for Lock {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &["lock-ttl"]
+    }
+
     fn least_timeout(&self) -> Duration {
         MIN_TIMEOUT
     }

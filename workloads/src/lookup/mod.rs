@@ -45,6 +45,10 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
 pub struct Lookup(pub WorkloadSettings);
 
 impl Workload for Lookup {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn default_rate(&self) -> Option<f64> {
         Some(DEFAULT_RATE)
     }

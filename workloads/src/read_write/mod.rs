@@ -53,6 +53,10 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
 pub struct ReadWrite(pub Register);
 
 impl Workload for ReadWrite {
+    fn load_settings(&self) -> &'static [&'static str] {
+        self.0.load_settings()
+    }
+
     fn value_size_support(&self) -> ValueSizeSupport {
         ValueSizeSupport::Supported
     }

@@ -48,6 +48,10 @@ impl Register {
 }
 
 impl Workload for Register {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &["keys", "max-writes-per-key", "write-once"]
+    }
+
     fn value_size_support(&self) -> ValueSizeSupport {
         ValueSizeSupport::Supported
     }

@@ -39,6 +39,10 @@ impl Variant {
 }
 
 impl Workload for Variant {
+    fn load_settings(&self) -> &'static [&'static str] {
+        self.register().load_settings()
+    }
+
     fn value_size_support(&self) -> ValueSizeSupport {
         ValueSizeSupport::Supported
     }

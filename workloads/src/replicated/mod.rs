@@ -151,6 +151,10 @@ fn final_reads(operations: &[Operation]) -> impl Iterator<Item = &Operation> {
 }
 
 impl Workload for Replicated {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn default_rate(&self) -> Option<f64> {
         Some(DEFAULT_RATE)
     }

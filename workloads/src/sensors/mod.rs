@@ -47,6 +47,10 @@ const MIN_ROUNDS: usize = 3;
 pub struct Sensors(pub WorkloadSettings);
 
 impl Workload for Sensors {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn default_rate(&self) -> Option<f64> {
         Some(DEFAULT_RATE)
     }

@@ -108,6 +108,14 @@ fn reads_from_another(txn: &Operation) -> bool {
 }
 
 impl Workload for Transactions {
+    fn load_settings(&self) -> &'static [&'static str] {
+        match self.pattern {
+            Pattern::ListAppend | Pattern::RwRegister => &["keys", "max-txn-length", "max-writes-per-key"],
+            Pattern::Mini => &["keys", "max-writes-per-key"],
+            Pattern::LongFork | Pattern::WriteSkew | Pattern::Scan => &["keys"],
+        }
+    }
+
     fn value_size_support(&self) -> ValueSizeSupport {
         ValueSizeSupport::Costly
     }

@@ -149,6 +149,7 @@ impl<'i> File<'_, 'i> {
             let checked = self.check_cell(&defined.cell);
             checked.map_err(|error| defined.wrong(self.reader.source, &error))?;
         }
+        product::check_used(&self.reader, &cells)?;
         let cells = cells.into_iter().map(|defined| defined.cell).collect();
         let require_coverage = self.require_coverage()?;
         Ok(Plan { name, jobs, real_jobs, budget, fail_fast, require_coverage, schedulers, cells })

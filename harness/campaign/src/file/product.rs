@@ -208,3 +208,25 @@ pub(super) fn check_all(reader: &Reader<'_>, cells: &[ParsedCell]) -> Result<(),
     }
     Ok(())
 }
+
+/// Checks that each value in the file has an effect on at least one of the cells that have it.
+pub(super) fn check_used(reader: &Reader<'_>, cells: &[ParsedCell]) -> Result<(), FileError> {
+    // The reason why a line's key is unused, or `None` once a cell has used it.
+    let mut reasons: BTreeMap<(usize, Key), Option<String>> = BTreeMap::new();
+    for ParsedCell { cell, from, .. } in cells {
+        let unused = reader.catalog.unused(&cell.plan);
+        for (&key, choice) in from {
+            let reason = match key {
+                Key::ExpectChecker | Key::ExpectRate => {
+                    let expects_violation = cell.expect.as_ref().is_some_and(|expected| expected.violation);
+                    (!expects_violation).then(|| format!("{} requires expect = \"invalid\"", key.name()))
+                }
+                _ => unused.iter().find(|error| error.setting == Some(key.name())).map(ToString::to_string),
+            };
+            let known = reasons.entry((choice.line, key)).or_insert_with(|| reason.clone());
+            known.take_if(|_| reason.is_none());
+        }
+    }
+    let first = reasons.into_iter().find_map(|((line, _), reason)| Some(reader.source.wrong(line, reason?)));
+    first.map_or(Ok(()), Err)
+}

@@ -33,7 +33,7 @@ pub struct CampaignArgs {
     #[arg(long)]
     pub shrink: bool,
     /// Time limit for shrinking each failing test
-    #[arg(long, value_name = "TIME", default_value = "10m", value_parser = span::parse)]
+    #[arg(long, value_name = "TIME", default_value = "10m", value_parser = span::parse, requires = "shrink")]
     pub shrink_time: Duration,
     /// Skip the confirmation prompt for tests that could modify your data
     #[arg(long)]

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use ordalia::Error;
+use ordalia_campaign::Plan;
 use ordalia_store::plan::{Seeds, TestPlan, span};
 
 use super::{BatchArgs, HostArgs, OutputArgs, TargetArgs, TestArgs};
@@ -34,17 +35,40 @@ pub struct CommonArgs {
     /// Shrink the first failing test. A batch of simulated tests always does this
     #[arg(long, conflicts_with_all = ["shard", "on"], help_heading = "Failures")]
     pub shrink: bool,
-    /// Time limit for shrinking. Confirming the result with real processes takes a few more tests
-    #[arg(long, value_name = "TIME", default_value = "10m", value_parser = span::parse, help_heading = "Failures")]
-    pub shrink_time: Duration,
+    /// Time limit for shrinking. Confirming the result with real processes takes a few more tests [default: 10m]
+    #[arg(long, value_name = "TIME", value_parser = span::parse, help_heading = "Failures")]
+    shrink_time: Option<Duration>,
     #[command(flatten)]
     pub output: OutputArgs,
+}
+
+/// Rejects a bounded range with more seeds than a batch can keep a result for.
+pub fn check_seed_count(seeds: Option<&Range<u64>>) -> Result<(), Error> {
+    match seeds.filter(|seeds| seeds.end < u64::MAX).map(|seeds| seeds.end - seeds.start) {
+        Some(count) if count > Plan::MAX_JOBS => {
+            Err(Error::usage(format!("--seeds: expected at most {}, found {count}", Plan::MAX_JOBS)))
+        }
+        _ => Ok(()),
+    }
 }
 
 impl CommonArgs {
     /// The plan of the tests, without their seeds.
     pub fn plan(&self) -> TestPlan {
         self.target.plan(&self.test)
+    }
+
+    /// The time limit for shrinking.
+    pub fn shrink_time(&self) -> Duration {
+        self.shrink_time.unwrap_or(Duration::from_secs(600))
+    }
+
+    /// Rejects `--shrink-time` without `--shrink`, for the tests that are shrunk only on request.
+    pub fn check_shrink_time(&self) -> Result<(), Error> {
+        if self.shrink_time.is_some() && !self.shrink {
+            return Err(Error::usage("--shrink-time does not apply without --shrink; add that, or omit it"));
+        }
+        Ok(())
     }
 
     /// Returns the seeds of the requested batch, or `None` for a single test. Without `--seeds`, a batch starts at `first`.

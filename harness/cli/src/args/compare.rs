@@ -77,12 +77,13 @@ impl CompareArgs {
         if self.test.plan().is_simulated() { 20 } else { 10 }
     }
 
-    /// Rejects the flags that the chosen engine does not support.
+    /// Rejects the flags that the chosen engine does not support, and too many seeds.
     pub fn check_engine(&self) -> Result<(), Error> {
         let is_simulated = self.test.plan().is_simulated();
         if self.environment.is_some() && !is_simulated {
             return Err(Error::usage("--environment requires --engine sim"));
         }
+        super::common::check_seed_count(self.seeds.as_ref())?;
         if self.warm_up.is_some() && is_simulated {
             return Err(Error::usage("--warm-up applies only to real processes, not to the simulator"));
         }

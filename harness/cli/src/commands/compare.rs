@@ -12,6 +12,7 @@ use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{many, one_line};
 use ordalia_store::metrics::comparison::{Comparison, MetricRow, SharedSettings};
 use ordalia_store::metrics::curves::MetricCurves;
+use ordalia_store::plan::Setting;
 
 use crate::args::CompareArgs;
 use crate::commands::batch::{self, BatchSize, Outputs, Submitter, print_note};
@@ -50,6 +51,14 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
     sides.prepare();
     if args.by.is_none() {
         sides.check_sides()?;
+    }
+    // The first side's default workload is that of all sides.
+    if let Some(mut first) = args.sides.first().and_then(|side| sides.plan.with_target(side).ok()) {
+        if let Some(by) = args.by.as_ref().filter(|by| Setting::find(&by.setting).is_some()) {
+            // An invalid value is reported when its step is planned.
+            let _ = first.set(&by.setting, &by.values[0].to_string());
+        }
+        catalog.check_used(&first, false)?;
     }
 
     let size = BatchSize { count: sides.plan.seeds.len(), unit: "seed" };

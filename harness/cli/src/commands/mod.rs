@@ -26,13 +26,15 @@ mod table;
 mod target_check;
 mod verify;
 
-use ordalia::Catalog;
+use ordalia::{Catalog, Error, TestPlan};
 use ordalia_runner::ControllerLog;
 use ordalia_runner::network::filter;
 use ordalia_runner::placement::serve_agent;
 use ordalia_store::record::{UNOPTIMISED_NOTE, history_file, is_optimised};
 
-use crate::args::{Command, HistoryCommand, ManualCommand, RunArgs, SearchArgs, TargetCommand};
+use crate::args::{
+    Command, CommonArgs, HistoryCommand, ManualCommand, RunArgs, SearchArgs, TargetCommand, check_seed_count,
+};
 use crate::exit::Outcome;
 use crate::streams::{note, raw_stdout};
 use crate::view::waiting;
@@ -53,8 +55,14 @@ pub fn execute(catalog: &Catalog, mut command: Command) -> Outcome {
     match command {
         Command::Run(args) if args.plan().is_simulated() => sim::sim(catalog, &args.into_sim()?),
         Command::Search(args) if args.plan().is_simulated() => sim::sim(catalog, &args.into_sim()?),
-        Command::Run(args) => run::run(catalog, &args),
-        Command::Search(args) => search::search(catalog, &args),
+        Command::Run(args) => {
+            check_used(catalog, &args.common, &args.plan(), false)?;
+            run::run(catalog, &args)
+        }
+        Command::Search(args) => {
+            check_used(catalog, &args.common, &args.plan(), true)?;
+            search::search(catalog, &args)
+        }
         Command::Sim(args) => sim::sim(catalog, &args),
         Command::Shrink(args) => shrink::shrink(catalog, &args),
         Command::Verify(args) => verify::verify(catalog, &args),
@@ -93,6 +101,18 @@ pub fn execute(catalog: &Catalog, mut command: Command) -> Outcome {
         Command::Engine => Ok(ordalia::deterministic::serve_engine().map(|()| None)?),
         Command::Guest => ordalia::deterministic::serve_guest(catalog).map(|()| None),
     }
+}
+
+/// Rejects the settings that would have no effect on real tests, and too many seeds.
+fn check_used(
+    catalog: &Catalog,
+    common: &CommonArgs,
+    plan: &TestPlan,
+    varies_workload: bool,
+) -> Result<(), Error> {
+    catalog.check_used(plan, varies_workload)?;
+    check_seed_count(common.seeds.as_ref())?;
+    common.check_shrink_time()
 }
 
 /// Warns that the reported speed is not representative of an installed binary.

@@ -56,7 +56,7 @@ pub fn follow_finding(
         executable: processes.executable.clone(),
         display: common.output.display,
     };
-    let shrunk = shrink_real(catalog, run, &args, common.shrink_time)?;
+    let shrunk = shrink_real(catalog, run, &args, common.shrink_time())?;
     if args.display.json {
         // The standard output already has its JSON document.
         note!("the smallest test is in {}", shrunk.run.display());

@@ -4,6 +4,7 @@
 #![allow(clippy::disallowed_methods, reason = "tests use temporary files")]
 
 mod algorithms;
+mod applicable;
 mod batch_options;
 mod campaign;
 mod catalog;

@@ -132,10 +132,13 @@ impl<Engine> Test<Engine> {
         Self { results: directory.into(), ..self }
     }
 
-    fn check_settings(&self) -> Result<(), PlanError> {
+    fn check_settings(&self, varies_workload: bool) -> Result<(), PlanError> {
         match &self.invalid_setting {
             Some(error) => Err(error.clone()),
-            None => self.plan.check_conflicts(),
+            None => {
+                self.plan.check_conflicts()?;
+                self.catalog.check_used(&self.plan, varies_workload)
+            }
         }
     }
 

@@ -114,7 +114,7 @@ impl Test<RealProcessEngine> {
     /// Fails if the settings are invalid, the cluster cannot be started, the workload panics, or a run cannot be stored. A
     /// violation is not an error: check [`TestReport::verdict`].
     pub fn run(self) -> Result<TestReport, Error> {
-        self.check_settings()?;
+        self.check_settings(false)?;
         if tokio::runtime::Handle::try_current().is_ok() {
             return Err(Error::usage(
                 "a test starts its own async runtime; run it from `#[test]`, not `#[tokio::test]`",

@@ -81,7 +81,7 @@ impl Test<SimulatorEngine> {
     }
 
     fn sweep(&self) -> Result<TestReport, Error> {
-        self.check_settings()?;
+        self.check_settings(true)?;
         if self.plan.workload.is_none() && self.catalog.find_target(&self.plan.target)?.workloads.is_empty() {
             return Err(Error::usage(
                 "expected a workload: call `workload`, or list some in Node::WORKLOADS",
@@ -159,7 +159,7 @@ impl Test<SimulatorEngine> {
         run.findings = findings(&kept.directory, &kept.verdict);
         let mut real = String::new();
         if !self.catalog.find_target(&self.plan.target)?.has_real_nodes {
-            real = format!("real        {}\n", command_for_file(kept.directory.root())?);
+            real = format!("real        {}\n", command_for_file(&self.catalog, kept.directory.root())?);
         }
         Ok(format!("{title} {}\n{schedule}  with {}\n\n{summary}{real}", sizes.join(", "), test.described()))
     }

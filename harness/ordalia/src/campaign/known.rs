@@ -36,6 +36,10 @@ impl ordalia_campaign::PlanCatalog for Catalog {
         })
     }
 
+    fn unused(&self, plan: &TestPlan) -> Vec<PlanError> {
+        self.unused_settings(plan, false)
+    }
+
     fn checkers(&self, plan: &TestPlan) -> Vec<String> {
         let general = ordalia_checker::CHECKERS.into_iter().chain(ordalia_judge::JUDGEMENTS);
         let mut names: BTreeSet<String> = general.map(|(name, _)| name.to_owned()).collect();

@@ -3,6 +3,7 @@
 //! [`SimTests`] are the simulated tests of a plan, one for each seed, and `RealTest` is one test with real processes.
 //! Both check the plan when they are created. They print nothing, and can run several times.
 
+mod applicable;
 mod claim;
 #[cfg(feature = "real")]
 mod cluster;
@@ -29,6 +30,7 @@ mod shrinking;
 mod simulated;
 mod stored;
 
+pub(crate) use applicable::{printable, without_unused};
 #[cfg(feature = "real")]
 pub(crate) use cluster::{Cluster, default_nodes};
 #[cfg(feature = "real")]

@@ -25,7 +25,7 @@ use super::fitting;
 use super::generator::Generator;
 use super::runner::{as_usage, block_on};
 use super::sampling::sample_plan;
-use super::{ResolvedPlan, check_value_size, claim, resolve};
+use super::{ResolvedPlan, check_value_size, claim, resolve, without_unused};
 use crate::Catalog;
 use crate::Error;
 use crate::catalog::{RunnableTarget, WorkloadDescriptor};
@@ -93,8 +93,8 @@ impl RealTest {
         let generator = Generator { cluster: &cluster, is_sampled: has_sampled_kinds };
         let (plan, schedule) = generator.complete(plan, &default_plan, &workload, schedule)?;
 
-        let command =
-            command_to_repeat(given, &plan_to_repeat(given, &plan, &schedule), catalog.program(), results);
+        let repeated = plan_to_repeat(given, &plan, &schedule);
+        let command = command_to_repeat(given, &repeated, &workload, catalog.program(), results);
         let settings = TestSettings {
             unsent_requests: unsent_requests(target.as_ref(), &workload, &plan),
             plan,
@@ -485,13 +485,17 @@ fn explain(directory: &RunDirectory, error: JudgeError) -> Error {
 
 /// Returns the command that reproduces a test. It normally lists all settings, but with `--randomize` it
 /// omits most randomized ones, because the seed regenerates them.
-fn command_to_repeat(given: &TestPlan, plan: &TestPlan, program: &str, results: &Path) -> String {
+fn command_to_repeat(
+    given: &TestPlan,
+    plan: &TestPlan,
+    entry: &WorkloadDescriptor,
+    program: &str,
+    results: &Path,
+) -> String {
     let TestPlan { seeds, workload, time_limit, liveness, .. } = plan.clone();
-    let mut command = if given.randomize {
-        TestPlan { seeds, workload, time_limit, liveness, ..given.clone() }.command(program)
-    } else {
-        plan.command(program)
-    };
+    let randomized = TestPlan { seeds, workload, time_limit, liveness, ..given.clone() };
+    let mut command =
+        without_unused(if given.randomize { &randomized } else { plan }, entry).command(program);
     if results != Path::new("results") {
         command.flag("--results", results.display());
     }

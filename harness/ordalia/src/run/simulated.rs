@@ -398,7 +398,7 @@ impl SimTests {
             liveness: Some(plan.liveness()),
             ..plan.with_seed(seed)
         };
-        let command = Some(explicit.command(&self.program).to_string());
+        let command = Some(super::without_unused(&explicit, &workload).command(&self.program).to_string());
         let mut test = SimTest { target: self.target, workload, settings: self.swarm.test(seed), command };
 
         // Adapt the randomized settings to the simulator and the workload.

@@ -9,7 +9,7 @@ use ordalia_store::record::{
     ConfinedPath, PlacementKind, RecordError, RunDirectory, RunInfo, TargetSettings, read_json,
 };
 
-use crate::Error;
+use crate::{Catalog, Error};
 
 /// The workload name for runs whose operations were issued interactively.
 pub const INTERACTIVE: &str = "interactive";
@@ -64,14 +64,14 @@ pub fn plan_of(info: &RunInfo) -> TestPlan {
 ///
 /// # Errors
 /// Fails if the directory does not contain a run.
-pub fn command_for_file(directory: &Path) -> Result<String, Error> {
+pub fn command_for_file(catalog: &Catalog, directory: &Path) -> Result<String, Error> {
     let plan = TestPlan {
         target: "FILE.toml".to_owned(),
         bugs: Vec::new(),
         options: Default::default(),
         ..replay_plan(directory)?
     };
-    Ok(plan.command("ordalia").to_string())
+    Ok(super::printable(catalog, plan).command("ordalia").to_string())
 }
 
 /// Returns the plan that replays a stored run with real processes and the same fault schedule.

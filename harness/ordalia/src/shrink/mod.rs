@@ -319,8 +319,8 @@ impl<'a> RunShrinker<'a> {
         crate::results::repair_links(&reruns.directory)?;
 
         let command = (runs.failed > 0).then(|| {
-            let mut command = TestPlan { seeds: Seeds::default(), executable: None, ..plan }
-                .command(self.catalog.program());
+            let plan = TestPlan { seeds: Seeds::default(), executable: None, ..plan };
+            let mut command = crate::run::printable(self.catalog, plan).command(self.catalog.program());
             command.flag("--seeds", format!("0..{}", needed_runs(runs.proportion())));
             command.to_string()
         });

@@ -45,11 +45,20 @@ impl fmt::Display for ValueSize {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct PreloadSize(pub u64);
 
+impl PreloadSize {
+    /// The largest preload, in bytes.
+    pub const MAX: u64 = 10_000_000_000;
+}
+
 impl FromStr for PreloadSize {
     type Err = ValueError;
 
     fn from_str(text: &str) -> Result<Self, ValueError> {
-        if text == "none" { Ok(Self(0)) } else { bytes::parse(text).map(Self) }
+        let size = if text == "none" { 0 } else { bytes::parse(text)? };
+        if size > Self::MAX {
+            return Err(ValueError::Invalid(format!("expected at most 10GB, found {text}")));
+        }
+        Ok(Self(size))
     }
 }
 
@@ -68,6 +77,12 @@ mod tests {
         let size: ValueSize = "16..2KB".parse().unwrap();
         assert_eq!(size, ValueSize { min: Some(16), max: 2_000 });
         assert_eq!(size.to_string().parse(), Ok(size));
+    }
+
+    #[test]
+    fn a_preload_has_a_limit() {
+        assert_eq!("10GB".parse(), Ok(PreloadSize(PreloadSize::MAX)));
+        assert!("1000GB".parse::<PreloadSize>().unwrap_err().to_string().contains("at most 10GB"));
     }
 
     #[test]

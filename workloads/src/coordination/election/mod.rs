@@ -87,6 +87,10 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Election {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn least_timeout(&self) -> Duration {
         MIN_TIMEOUT
     }

@@ -146,6 +146,10 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Events {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         self.settings.paced(self.clients(self.keys.begin()))
     }

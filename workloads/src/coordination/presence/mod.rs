@@ -108,6 +108,10 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Presence {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         let Self { settings, names } = *self;
         let client = move |thread| Client { rng: rng(settings.seed, thread), names, name: 0, left: 0 };

@@ -65,6 +65,10 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Queue {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &["keys", "max-writes-per-key"]
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         *self.undelivered() = UndeliveredValues::default();
         self.settings.paced(self.keys.begin().clients(self.settings.seed, Client))

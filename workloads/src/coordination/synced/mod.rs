@@ -78,6 +78,10 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Synced {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         let settings = self.0;
         let client = move |thread| Client { rng: rng(settings.seed, thread), thread, done: 0 };

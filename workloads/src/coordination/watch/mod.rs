@@ -100,6 +100,10 @@ fn last_write(last: std::ops::Range<u64>, thread: Thread) -> Op {
 }
 
 impl Workload for Watch {
+    fn load_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         self.settings.paced(self.keys.begin().clients(self.settings.seed, Client))
     }

@@ -61,12 +61,5 @@ fn campaign_plan(args: &RunArgs, first: &RealTest, seeds: Range<u64>) -> Result<
         fail_fast: if args.common.no_fail_fast { FailFast::Never } else { FailFast::Unknown },
         ..Plan::new("run", vec![Cell::new(&name, test)])
     };
-    if plan.job_count() > Plan::MAX_JOBS {
-        return Err(Error::usage(format!(
-            "--seeds: expected at most {}, found {}",
-            Plan::MAX_JOBS,
-            plan.job_count()
-        )));
-    }
     Ok(plan)
 }

@@ -42,7 +42,7 @@ impl<'a> StorageOptions<'a> {
     fn new(args: &'a SimArgs) -> Self {
         let results = &args.common.output.results;
         let budget = args.plan().budget();
-        Self { results, budget, shrink_time: args.common.shrink_time, real: args.real }
+        Self { results, budget, shrink_time: args.common.shrink_time(), real: args.real }
     }
 }
 
@@ -72,6 +72,10 @@ pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
         common.seed.is_none() && common.seeds.is_none() && common.batch.limits.budget.is_none();
     let first_seed = common.seed.unwrap_or(DEFAULT_SEEDS.start);
     let seeds = if has_default_seeds { Some(DEFAULT_SEEDS) } else { common.batch_seeds(first_seed)? };
+    catalog.check_used(&args.plan(), true)?;
+    if seeds.is_none() {
+        common.check_shrink_time()?;
+    }
     if common.dry_run {
         return print_dry_run(&tests.test(seeds.map_or(first_seed, |seeds| seeds.start)));
     }
@@ -229,7 +233,7 @@ fn repeat(
     if !target.has_real_nodes {
         note!(
             "to reproduce it with the real build, using its target file: {}",
-            command_for_file(directory.root())?
+            command_for_file(catalog, directory.root())?
         );
         return Ok(());
     }

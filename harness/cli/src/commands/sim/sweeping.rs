@@ -69,7 +69,7 @@ pub fn distribute(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: 
         fail_fast: args.fails_fast(),
         check_determinism: args.check_determinism,
         requires_points: args.require_coverage,
-        shrink_time: args.common.shrink_time,
+        shrink_time: args.common.shrink_time(),
     };
     if let Some(assignment) = batch::assignment(&args.common.batch, &outputs, size)? {
         let jobs = args.common.batch.limits.jobs_or(None);
