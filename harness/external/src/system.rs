@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use ordalia_node::{ClusterSizeError, DeclaredOption, OptionInfo, TargetDeclaration};
 use ordalia_runner::placement::installed_program;
-use ordalia_runner::target::{SampleRequests, System, Target, TargetError, TestRules};
+use ordalia_runner::target::{SampleRequests, System, Target, TargetError};
 use ordalia_store::plan::TestPlan;
-use ordalia_store::record::{Fingerprint, Programs};
+use ordalia_store::record::{Fingerprint, Programs, TestRules};
 
 use crate::built_in::BuiltInFile;
 use crate::file::{OptionSpec, Source, TargetFile};

@@ -4,9 +4,8 @@
 
 use std::path::Path;
 
-use ordalia_runner::target::TestRules;
 use ordalia_store::plan::TestPlan;
-use ordalia_store::record::{Fingerprint, Portability};
+use ordalia_store::record::{Fingerprint, Portability, TestRules};
 use serde_json::Value;
 
 use crate::file::TargetFile;

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_store::plan::TestPlan;
-use ordalia_store::record::Programs;
+use ordalia_store::record::{Programs, TestRules};
 use serde::{Deserialize, Serialize};
 
 /// The settings and custom checks that a cell gets from its target.
@@ -23,6 +23,9 @@ pub struct Declarations {
     /// Whether linearizability is checked against a custom model.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     has_model: bool,
+    /// The other keys and scripts that decide how strict the test is. Absent in older baselines.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rules: Option<TestRules>,
 }
 
 impl Declarations {
@@ -40,14 +43,21 @@ impl Declarations {
             settings,
             checkers: programs.checkers.keys().cloned().collect(),
             has_model: programs.model.is_some(),
+            rules: None,
         }
+    }
+
+    /// Adds the rules of the cell's target.
+    #[must_use]
+    pub fn with_rules(self, rules: TestRules) -> Self {
+        Self { rules: Some(rules), ..self }
     }
 
     pub(super) fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 
-    /// Describes each changed setting and each removed check. An added checker only strengthens a test.
+    /// Describes each changed setting, each removed check and each weaker rule. An added checker only strengthens a test.
     pub(super) fn differences_from(&self, baseline: &Self) -> Vec<String> {
         let mut differences = Vec::new();
         for name in BTreeSet::from_iter(baseline.settings.keys().chain(self.settings.keys())) {
@@ -63,6 +73,9 @@ impl Declarations {
         if self.has_model != baseline.has_model {
             differences
                 .push(format!("a custom model was {}", if self.has_model { "added" } else { "removed" }));
+        }
+        if let (Some(now), Some(before)) = (&self.rules, &baseline.rules) {
+            differences.extend(now.weakened_since(before).iter().map(|name| format!("{name} has changed")));
         }
         differences
     }
@@ -103,6 +116,15 @@ mod tests {
     #[test]
     fn a_schedule_in_another_checkout_is_no_difference() {
         assert_eq!(with_default("schedule", "/a/kill.toml"), with_default("schedule", "/b/kill.toml"));
+    }
+
+    #[test]
+    fn a_more_lenient_rule_is_a_difference_unless_the_baseline_has_no_rules() {
+        let allowances = [("errors.unknown".to_owned(), "500".to_owned())].into();
+        let lenient = Declarations::default().with_rules(TestRules { allowances, ..TestRules::default() });
+        let strict = Declarations::default().with_rules(TestRules::default());
+        assert_eq!(lenient.differences_from(&strict), ["errors.unknown has changed"]);
+        assert!(lenient.differences_from(&Declarations::default()).is_empty());
     }
 
     #[test]

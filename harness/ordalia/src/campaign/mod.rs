@@ -52,7 +52,9 @@ pub fn declarations(catalog: &Catalog, cell: &Cell) -> Result<Declarations, Erro
     }
     let entry = catalog.startable_with(&cell.plan.target, &cell.plan.options)?;
     let test = RealTest::new(catalog, &cell.plan, Path::new("results"))?;
-    Ok(Declarations::new(&cell.plan, &entry.with_defaults(cell.plan.clone()), &test.target().info().programs))
+    let with_defaults = entry.with_defaults(cell.plan.clone());
+    let declared = Declarations::new(&cell.plan, &with_defaults, &test.target().info().programs);
+    Ok(declared.with_rules(entry.test_rules(&cell.plan)))
 }
 
 fn file_failure(error: FileError) -> Error {

@@ -5,12 +5,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context;
+use ordalia_campaign::shard::checksum;
 use ordalia_host::HostSettings;
 use ordalia_node::{BugInfo, Node, OptionInfo};
 use ordalia_runner::BuiltInTarget;
 use ordalia_runner::target::{BackingStoreFactory, CustomTransport, System, Target, TargetError};
 use ordalia_store::plan::TestPlan;
-use ordalia_store::record::{Fingerprint, TargetSettings};
+use ordalia_store::record::{Fingerprint, TargetSettings, TestRules};
 
 use super::{Catalog, RunnableTarget, TargetEntry, unknown};
 use crate::Error;
@@ -73,6 +74,16 @@ pub struct ExternalEnsembleEntry {
 }
 
 impl RunnableTarget {
+    /// Returns the rules that decide how strictly the target is tested. Their values are checksums, because a command may
+    /// contain a password.
+    pub(crate) fn test_rules(&self, plan: &TestPlan) -> TestRules {
+        let Self::System(system) = self else { return TestRules::default() };
+        let TestRules { demands, allowances } = system.test_rules(plan);
+        let [demands, allowances] = [demands, allowances]
+            .map(|rules| rules.into_iter().map(|(name, value)| (name, checksum(value.as_bytes()))).collect());
+        TestRules { demands, allowances }
+    }
+
     /// Adds the programs that are not part of this executable to a fingerprint. Their version can never be determined.
     pub(crate) fn add_to_fingerprint(&self, plan: &TestPlan, fingerprint: &mut Fingerprint) {
         match self {

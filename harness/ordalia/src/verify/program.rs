@@ -2,10 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_campaign::shard::checksum;
-use ordalia_runner::target::TestRules;
 use ordalia_store::plan::TestPlan;
-use ordalia_store::record::{Fingerprint, RunDirectory, StaleReason, read_json, write_json};
+use ordalia_store::record::{Fingerprint, RunDirectory, StaleReason, TestRules, read_json, write_json};
 use serde::{Deserialize, Serialize};
 
 use crate::Error;
@@ -41,7 +39,7 @@ impl std::fmt::Display for ProgramChange {
 pub(super) struct ProgramRecord {
     #[serde(flatten)]
     program: Fingerprint,
-    /// The rules of the test. Their values are checksums, because a command may contain a password.
+    /// The rules of the test. Absent in older runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     rules: Option<TestRules>,
     /// The settings that the target supplies if a plan lacks them.
@@ -79,7 +77,7 @@ impl ProgramRecord {
             let modified = fingerprint(target, plan).modified_since(&self.program);
             return modified.into_iter().filter(|name| *name == plan.target).collect();
         };
-        let mut weakened = rules(target, plan).weakened_since(before);
+        let mut weakened = target.test_rules(plan).weakened_since(before);
         for (setting, value) in target.with_defaults(plan.clone()).given() {
             if setting.get(plan).is_none() && self.defaults.get(setting.spec.name) != Some(&value) {
                 weakened.insert(format!("defaults.{}", setting.spec.name));
@@ -98,7 +96,7 @@ pub(crate) fn record_program(
     let defaults = target.with_defaults(TestPlan::default());
     let record = ProgramRecord {
         program: fingerprint(target, plan),
-        rules: Some(rules(target, plan)),
+        rules: Some(target.test_rules(plan)),
         defaults: defaults.given().map(|(setting, value)| (setting.spec.name.to_owned(), value)).collect(),
     };
     Ok(write_json(&run.file(FILE), &record)?)
@@ -115,12 +113,4 @@ fn fingerprint(target: &RunnableTarget, plan: &TestPlan) -> Fingerprint {
     }
     target.add_to_fingerprint(plan, &mut fingerprint);
     fingerprint
-}
-
-fn rules(target: &RunnableTarget, plan: &TestPlan) -> TestRules {
-    let RunnableTarget::System(system) = target else { return TestRules::default() };
-    let TestRules { demands, allowances } = system.test_rules(plan);
-    let [demands, allowances] = [demands, allowances]
-        .map(|rules| rules.into_iter().map(|(name, value)| (name, checksum(value.as_bytes()))).collect());
-    TestRules { demands, allowances }
 }

@@ -22,7 +22,6 @@ mod error;
 mod future;
 mod info;
 mod optional;
-mod rules;
 mod system;
 mod wiring;
 
@@ -45,7 +44,6 @@ pub use optional::{
 use ordalia_generator::Reply;
 use ordalia_nemesis::Version;
 use ordalia_node::{Body, ExternalService, NodeId, Status};
-pub use rules::TestRules;
 pub use system::{ExpectedResponse, SampleRequest, SampleRequests, System};
 pub use wiring::{Ports, Transport, Wiring};
 

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use ordalia_node::{Body, ClusterSizeError, ErrorCode, TargetDeclaration};
 use ordalia_store::plan::TestPlan;
-use ordalia_store::record::Fingerprint;
+use ordalia_store::record::{Fingerprint, TestRules};
 
-use crate::target::{Target, TargetError, TestRules};
+use crate::target::{Target, TargetError};
 
 /// The description of an external system. The simulator cannot run it.
 pub trait System: Debug + Send + Sync {

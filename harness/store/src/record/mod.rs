@@ -65,6 +65,7 @@ mod samples;
 mod space;
 mod stamp;
 mod stored_history;
+mod test_rules;
 mod trace;
 mod traffic;
 
@@ -111,5 +112,6 @@ pub use samples::{DiskTotals, LinkTotals, LogSizeSample, ReportedStatusField, St
 pub use space::{DiskFull, has_room_for};
 pub use stamp::{time_stamp, time_stamp_before, time_text};
 pub use stored_history::StoredHistory;
+pub use test_rules::TestRules;
 pub use trace::{TraceEvent, TraceEventKind};
 pub use traffic::Traffic;
