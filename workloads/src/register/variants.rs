@@ -84,6 +84,11 @@ impl Workload for Variant {
     }
 
     fn claims(&self) -> Vec<ClaimInfo> {
-        claims::registers()
+        let mut claims = claims::registers();
+        // Without a cas, any writes are linearizable, and their checker would only report that it has observed nothing.
+        for claim in claims.iter_mut().filter(|_| matches!(self, Variant::Plain(_))) {
+            claim.checkers.retain(|checker| checker.name() != claims::LINEARIZABLE_WRITES);
+        }
+        claims
     }
 }

@@ -70,7 +70,7 @@ fn linearizable_writes() -> ClaimInfo {
     ClaimInfo::new(
         LINEARIZABLE_WRITES,
         "writes and compare-and-sets are linearizable; reads may be stale, but never go back within a process",
-        vec![Box::new(writes), Box::new(SessionGuarantee::new(reads))],
+        vec![Box::new(writes), Box::new(SessionGuarantee::new(reads).forbidding_unwritten_values())],
     )
     .implying(&[reads.name()])
 }

@@ -5,7 +5,7 @@ use crate::support::{expect_in, results};
 #[test]
 fn a_claim_that_does_not_fit_is_refused_with_those_that_do() {
     let command = "sim raft-kv -w register --claim at-least-once";
-    let said = expect_in(results().path(), command, 254, "known: linearizable, sequential, ");
+    let said = expect_in(results().path(), command, 254, "known: linearizable, linearizable-writes, ");
     assert!(said.contains("at-least-once is supported by: queue"), "{said}");
 }
 

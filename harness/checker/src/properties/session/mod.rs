@@ -52,12 +52,19 @@ use crate::{Budget, Checker, CheckerInputs, FindingCollector, HistoryView, Judge
 pub struct SessionGuarantee {
     guarantee: SessionGuaranteeKind,
     initial: Value,
+    forbids_unwritten: bool,
 }
 
 impl SessionGuarantee {
     /// Creates a checker for the given guarantee, for registers that are initially nil.
     pub fn new(guarantee: SessionGuaranteeKind) -> Self {
-        Self { guarantee, initial: Value::Null }
+        Self { guarantee, initial: Value::Null, forbids_unwritten: false }
+    }
+
+    /// Also reports a read of a value that was never written, which the guarantee alone does not cover.
+    #[must_use]
+    pub fn forbidding_unwritten_values(self) -> Self {
+        Self { forbids_unwritten: true, ..self }
     }
 
     /// Sets the initial value of the registers, which is nil by default.
@@ -78,8 +85,13 @@ impl Checker for SessionGuarantee {
     }
 
     fn judge(&self, history: &HistoryView<'_>, budget: &Budget) -> Judgement {
-        let mut findings = FindingCollector::new(&["broken"]);
+        let mut findings = FindingCollector::new(if self.forbids_unwritten {
+            &["never-written", "broken"]
+        } else {
+            &["broken"]
+        });
         let traces = Traces::read(&history.operations, &self.initial, &mut findings);
+        traces.report_unwritten(self.forbids_unwritten, &mut findings);
         let tracker = BudgetTracker::new(budget);
         match constraints(self.guarantee, &traces, &tracker) {
             Ok(constraints) => judge(&traces, &constraints, &mut findings),

@@ -45,6 +45,8 @@ pub(super) struct Step<'a> {
 /// All sessions.
 #[derive(Default)]
 pub(super) struct Traces<'a> {
+    /// The reads of values that were never written.
+    unwritten: Vec<(&'a Operation, &'a Value)>,
     pub(super) keys: Vec<Key<'a>>,
     pub(super) sessions: Vec<Vec<Step<'a>>>,
 }
@@ -74,9 +76,24 @@ impl<'a> Traces<'a> {
             traces.keys[step.key].add(step, initial, findings);
         }
         for step in recorded.steps {
-            traces.place(step, initial, findings);
+            traces.place(step, initial);
         }
         traces
+    }
+
+    /// Reports the reads of values that were never written, as violations if they are `forbidden`.
+    pub(super) fn report_unwritten(&self, forbidden: bool, findings: &mut FindingCollector) {
+        for (operation, value) in &self.unwritten {
+            let text = |ending: &str| {
+                let (prefix, what) = (key_prefix(operation.key.as_ref()), describe(operation));
+                message!("{}{} returned {}, which was never written{}", prefix, what, show(value), ending)
+            };
+            if forbidden {
+                findings.broken("never-written", || text(""));
+            } else {
+                findings.unknown("unwritten", || text("; the guarantee does not cover this case"));
+            }
+        }
     }
 
     /// The number of reads.
@@ -136,7 +153,7 @@ impl<'a> Traces<'a> {
     }
 
     /// Adds a step to its session.
-    fn place(&mut self, step: RecordedStep<'a>, initial: &Value, findings: &mut FindingCollector) {
+    fn place(&mut self, step: RecordedStep<'a>, initial: &Value) {
         let key = &self.keys[step.key];
         let version = key.versions.get(step.value).copied();
         let access = match (step.wrote, version) {
@@ -145,18 +162,7 @@ impl<'a> Traces<'a> {
             (false, Some(_)) => Access::Read(version),
             (false, None) if step.value == initial => Access::Read(None),
             (false, None) => {
-                findings.unknown("unwritten", || {
-                    let prefix = key_prefix(key.name);
-                    let what = describe(step.operation);
-                    let value = show(step.value);
-                    message!(
-                        "{}{} returned {}, which was never written; the guarantee does not cover this \
-                         case",
-                        prefix,
-                        what,
-                        value
-                    )
-                });
+                self.unwritten.push((step.operation, step.value));
                 return;
             }
         };
