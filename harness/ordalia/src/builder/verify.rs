@@ -56,7 +56,7 @@ impl Verification {
                 "a verification starts its own runtime; call it from a #[test], not from async code",
             ));
         }
-        let catalog = catalog_with_files();
+        let catalog = catalog_with_files().with_built_in_workloads();
         let run = RunDirectory::open(&self.run)?;
         let (_sender, never) = watch::channel(false);
         Verifier::new(&catalog, &run, self.options)?.run(self.budget, None, &never, &|_| {})
