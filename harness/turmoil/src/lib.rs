@@ -1,8 +1,8 @@
-//! Runs async Rust in Ordalia's simulated tests, with [turmoil] as the engine.
+//! Runs async Rust in Ordalia's simulated tests, with [turmoil](::turmoil) as the engine.
 //!
 //! Implement [`Service`] by providing a function that runs a node and a client that performs operations. Both
-//! are ordinary async code that uses turmoil's sockets and files. Ordalia supplies the workloads, faults,
-//! checkers, shrinker and reports:
+//! are ordinary async code that uses the sockets and files of the [`turmoil`] module. Ordalia supplies the
+//! workloads, faults, checkers, shrinker and reports:
 //!
 //! ```no_run
 //! use ordalia_turmoil::Service;
@@ -21,6 +21,9 @@
 //! | `process` | spawns a fresh process per run, to keep runs reproducible |
 //! | `sandbox` | virtualizes that process's clock and randomness, and detects forbidden calls |
 //! | `cluster` | drives one run's nodes, links, clients and faults between turmoil steps |
+//! | `disk` | a host's files, and what a power loss leaves of them |
+//! | `shim` | the interfaces of `std::fs` and `tokio::fs` on that disk |
+//! | `turmoil` | re-exports turmoil with that shim in place of its own |
 //!
 //! # Async code runs in turmoil, with one process per run
 //! A catalog depends only on the `Simulator` trait, which turns `SimSettings` into a `SimRun`, so both
@@ -30,10 +33,13 @@
 //! the workspace because turmoil enables tokio's `test-util` feature for every crate built with it.
 
 mod cluster;
+mod disk;
 mod process;
 mod sandbox;
 mod service;
+mod shim;
 mod simulator;
+pub mod turmoil;
 
 /// The Ordalia library, re-exported so that a service only needs to depend on this crate.
 pub use ordalia;
@@ -41,8 +47,6 @@ use ordalia::{Catalog, SimulatorEngine, Test};
 pub use service::{DATA, Service};
 #[doc(hidden)]
 pub use simulator::target;
-/// The version of turmoil that runs the service. The service must use this version's sockets and files.
-pub use turmoil;
 
 /// Creates a simulated test for the service `S`, with seeds `0..100` by default.
 ///

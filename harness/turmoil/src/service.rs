@@ -7,7 +7,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use turmoil::Result;
 
-/// The data directory of each node, in [turmoil's file system](turmoil::fs). It exists when the node starts.
+/// The data directory of each node, in the [simulated file system](crate::turmoil::fs). It exists when the
+/// node starts.
 pub const DATA: &str = "/data";
 
 /// An async service and its client.

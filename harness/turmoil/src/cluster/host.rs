@@ -12,9 +12,9 @@ use ordalia::node::{NodeConfig, NodeId};
 use ordalia_sim::SimSettings;
 use ordalia_store::record::ExitReason;
 use tokio::runtime::{Handle, Id};
-use turmoil::fs::shim::std::fs;
 
 use super::calls::explain;
+use crate::shim::blocking as fs;
 use crate::{DATA, Service, sandbox};
 
 /// A node, as the test sees it.

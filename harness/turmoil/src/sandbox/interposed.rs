@@ -129,7 +129,7 @@ interpose! {
         unsafe { check_path(path, flags & WRITING != 0) };
     }
 
-    // `Path::exists` and `Path::is_file` ask the real disk, even beside turmoil's files.
+    // `Path::exists` and `Path::is_file` ask the real disk, even beside simulated files.
     fn statx(directory: c_int, path: *const c_char, flags: c_int, mask: c_uint, result: *mut c_void) -> c_int {
         // SAFETY: The caller passes a C string or null.
         unsafe { check_path(path, false) };
@@ -160,7 +160,7 @@ const WRITING: c_int = libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT;
 const SPAWNS: &str = "starts a process";
 const SPAWN_INSTEAD: &str = "Faults cannot affect a child process, so exclude it from the simulated build.";
 const THREADS: &str = "Simulations are single-threaded, but `spawn_blocking`, `tokio::fs` and tokio's DNS resolver spawn \
-     threads; use tasks, turmoil::fs and turmoil::net instead.";
+     threads; use tasks, ordalia_turmoil::turmoil::fs and turmoil::net instead.";
 const SLEEPS: &str = "blocks the simulator thread by sleeping";
 const SLEEP_INSTEAD: &str = "Use tokio::time::sleep.";
 
@@ -200,7 +200,7 @@ unsafe fn check_path(path: *const c_char, writes: bool) {
     if writes && path != "/dev/null" || std::path::Path::new(path.as_ref()).starts_with(DATA) {
         forbid(
             &format!("uses the real file {path}"),
-            "Use turmoil::fs::shim for all file access, including in place of Path methods.",
+            "Use ordalia_turmoil::turmoil::fs::shim for all file access, including in place of Path methods.",
         );
     }
 }

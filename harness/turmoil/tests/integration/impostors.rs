@@ -5,9 +5,9 @@ use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 use ordalia_turmoil::DATA;
 use ordalia_turmoil::ordalia::node::{ErrorCode, ErrorReply, Value};
+use ordalia_turmoil::turmoil::fs::shim::std::fs;
 use serde_json::json;
 use turmoil::Result;
-use turmoil::fs::shim::std::fs;
 
 use crate::register::{Quirk, Store};
 use crate::{assert_fails, short};

@@ -4,8 +4,12 @@
 
 mod bad_input;
 mod determinism;
+mod differential;
 mod faults;
+mod files;
 mod impostors;
+mod machine;
+mod power_loss;
 mod register;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};

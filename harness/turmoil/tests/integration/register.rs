@@ -6,12 +6,12 @@ use std::marker::PhantomData;
 use std::time::Duration;
 
 use ordalia_turmoil::ordalia::node::{ErrorCode, ErrorReply, NodeConfig, NodeId, Value};
+use ordalia_turmoil::turmoil::fs::shim::std::fs;
 use ordalia_turmoil::{DATA, Service};
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::task::spawn_local;
 use turmoil::Result;
-use turmoil::fs::shim::std::fs;
 use turmoil::net::{TcpListener, TcpStream};
 
 pub const PRIMARY: NodeId = NodeId::new(1);
