@@ -18,6 +18,17 @@ const READY_LIMIT: Duration = Duration::from_secs(60);
 
 impl Cluster<'_> {
     pub(super) fn run(&mut self) -> Result<SimRun> {
+        let run = self.run_phases();
+        // A bypass may be the cause of any other error.
+        for host in &self.hosts {
+            if let Some(path) = host.shared.bypass.inspect() {
+                return Err(ClusterError::Bypass { node: host.id, path: path.to_owned() });
+            }
+        }
+        run
+    }
+
+    fn run_phases(&mut self) -> Result<SimRun> {
         self.boot()?;
         let Cluster { settings, workload, election_timeout, .. } = *self;
         let groups = self.groups.clone();

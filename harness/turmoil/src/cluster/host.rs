@@ -13,6 +13,7 @@ use ordalia_sim::SimSettings;
 use ordalia_store::record::ExitReason;
 use tokio::runtime::{Handle, Id};
 
+use super::bypass::BypassDetector;
 use super::calls::explain;
 use crate::shim::blocking as fs;
 use crate::{DATA, Service, sandbox};
@@ -31,6 +32,7 @@ pub(super) struct SharedHostState {
     pub(super) is_up: Cell<bool>,
     pub(super) runtime: Cell<Option<Id>>,
     pub(super) ending: Cell<Option<Result<ExitReason, String>>>,
+    pub(super) bypass: BypassDetector,
 }
 
 impl Host {
@@ -54,6 +56,7 @@ impl Host {
 async fn software<S: Service>(config: NodeConfig, shared: Rc<SharedHostState>) -> turmoil::Result {
     if shared.is_up.get() {
         shared.runtime.set(Some(Handle::current().id()));
+        shared.bypass.watch()?;
         fs::create_dir_all(DATA)?;
         fs::sync_dir("/")?;
         sandbox::spawn(async move { shared.ending.set(Some(ending(S::node(config).await))) });

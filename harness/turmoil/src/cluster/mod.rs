@@ -1,6 +1,7 @@
 //! One run. turmoil runs all hosts for one tick, and between its steps the test invokes operations, moves packets and injects faults.
 
 mod blame;
+mod bypass;
 mod calls;
 mod clients;
 mod engine;
@@ -14,6 +15,7 @@ mod retries;
 mod status;
 
 use std::mem::ManuallyDrop;
+use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
 use blame::Blame;
@@ -43,6 +45,13 @@ pub(crate) enum ClusterError {
     /// The service's client panicked, or never worked.
     #[error("{0}")]
     Client(String),
+    /// The service uses files that turmoil may corrupt.
+    #[error(
+        "{node} created {} with the turmoil crate's own file system, which corrupts files that are renamed or \
+         removed. Import ordalia_turmoil::turmoil::fs in place of turmoil::fs.",
+        path.display()
+    )]
+    Bypass { node: NodeId, path: PathBuf },
     /// Turmoil could not advance the simulation.
     #[error("turmoil failed: {0}")]
     Turmoil(#[source] Box<dyn std::error::Error>),

@@ -22,6 +22,8 @@ impl Cluster<'_> {
     pub(super) fn stop(&mut self, node: NodeId, loses_power: bool, why: &str) -> bool {
         let was_up = self.hosts[node.index()].shared.is_up.replace(false);
         if loses_power {
+            // The evidence may be among the files that are lost.
+            self.hosts[node.index()].shared.bypass.inspect();
             self.sim.crash(node.to_string());
         }
         self.sim.bounce(node.to_string());

@@ -52,6 +52,27 @@ refused!(a_process, std::process::Command::new("true").status(), ["starts a proc
 refused!(blocking_in_place, tokio::task::block_in_place(|| ()), ["cannot run this service", HERE]);
 refused!(an_exit, std::process::exit(3), ["exited without a result", "3"]);
 
+/// Uses the files of the turmoil crate itself.
+struct Bypassing<const FAILS: bool>;
+impl<const FAILS: bool> Quirk for Bypassing<FAILS> {
+    async fn at_start() -> Result {
+        turmoil::fs::shim::std::fs::write("/data/log", "")?;
+        if FAILS { Err("corrupt log".into()) } else { Ok(()) }
+    }
+}
+
+const BYPASS: [&str; 3] = [NO_VERDICT, "/data/log", "ordalia_turmoil::turmoil::fs"];
+
+#[test]
+fn a_file_of_turmoil_itself() {
+    assert_fails(short::<Store<Bypassing<false>>>("none").seeds(0..1), &BYPASS);
+}
+
+#[test]
+fn a_file_of_turmoil_itself_explains_a_failed_start() {
+    assert_fails(short::<Store<Bypassing<true>>>("none").seeds(0..1), &BYPASS);
+}
+
 struct Deadlock;
 impl Quirk for Deadlock {
     const STEP_LIMIT: Duration = Duration::from_secs(2);
