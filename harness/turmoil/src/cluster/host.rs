@@ -2,7 +2,7 @@
 //!
 //! An idle host keeps running so that it refuses connections, like a machine whose server process has exited.
 
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell};
 use std::collections::BTreeSet;
 use std::future::pending;
 use std::io;
@@ -15,6 +15,7 @@ use tokio::runtime::{Handle, Id};
 
 use super::bypass::BypassDetector;
 use super::calls::explain;
+use crate::disk::{self, SharedDisk};
 use crate::shim::blocking as fs;
 use crate::{DATA, Service, sandbox};
 
@@ -32,6 +33,8 @@ pub(super) struct SharedHostState {
     pub(super) is_up: Cell<bool>,
     pub(super) runtime: Cell<Option<Id>>,
     pub(super) ending: Cell<Option<Result<ExitReason, String>>>,
+    /// Set when the node first starts.
+    pub(super) disk: OnceCell<SharedDisk>,
     pub(super) bypass: BypassDetector,
 }
 
@@ -56,6 +59,8 @@ impl Host {
 async fn software<S: Service>(config: NodeConfig, shared: Rc<SharedHostState>) -> turmoil::Result {
     if shared.is_up.get() {
         shared.runtime.set(Some(Handle::current().id()));
+        let disk = disk::current()?;
+        shared.disk.get_or_init(|| disk);
         shared.bypass.watch()?;
         fs::create_dir_all(DATA)?;
         fs::sync_dir("/")?;

@@ -20,16 +20,21 @@ impl Cluster<'_> {
 
     /// Drops all tasks of a node, and with `loses_power` also what it has not synced. Returns whether it was running.
     pub(super) fn stop(&mut self, node: NodeId, loses_power: bool, why: &str) -> bool {
-        let was_up = self.hosts[node.index()].shared.is_up.replace(false);
+        let shared = &self.hosts[node.index()].shared;
+        let was_up = shared.is_up.replace(false);
+        let saved = shared.disk.get().map(|disk| (disk, disk.lock().clone()));
         if loses_power {
             // The evidence may be among the files that are lost.
-            self.hosts[node.index()].shared.bypass.inspect();
+            shared.bypass.inspect();
             self.sim.crash(node.to_string());
         }
         self.sim.bounce(node.to_string());
-        // A killed process runs no destructors, so their panics are not the fault of the service.
+        // A killed process runs no destructors, so neither their file operations nor their panics count.
+        if let Some((disk, state)) = saved {
+            *disk.lock() = state;
+        }
         take_panics();
-        self.hosts[node.index()].shared.ending.take();
+        shared.ending.take();
         self.statuses.forget(node);
         if was_up {
             self.log.trace(|| TraceEventKind::Down { node, why: why.to_owned() });

@@ -4,8 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
+use ordalia_turmoil::DATA;
+use ordalia_turmoil::turmoil::fs::shim::std::fs;
 use turmoil::net::UdpSocket;
 
+use crate::machine::write_synced;
 use crate::register::{Correct, Quirk, Store};
 use crate::{assert_fails, short};
 
@@ -36,6 +39,37 @@ fn a_power_loss_drops_what_was_not_synced() {
 fn a_sweep_draws_power_losses_by_itself() {
     let test = short::<Store<Unsynced>>("none").plan(|plan| plan.faults = None);
     assert_fails(test.seeds(0..20), &["is invalid", "power loss of"]);
+}
+
+/// Leaves a file behind when it is dropped.
+struct Farewell;
+impl Drop for Farewell {
+    fn drop(&mut self) {
+        write_synced("/data/farewell", "").unwrap();
+        fs::sync_dir(DATA).unwrap();
+    }
+}
+
+struct WritesWhenDropped;
+impl Quirk for WritesWhenDropped {
+    async fn at_start() -> turmoil::Result {
+        assert!(!fs::exists("/data/farewell"), "a destructor has changed the disk");
+        tokio::spawn(async {
+            let _farewell = Farewell;
+            std::future::pending::<()>().await;
+        });
+        Ok(())
+    }
+}
+
+#[test]
+fn destructors_do_not_change_the_disk_in_a_kill() {
+    short::<Store<WritesWhenDropped>>("kill:all").assert_valid();
+}
+
+#[test]
+fn destructors_do_not_change_the_disk_in_a_power_loss() {
+    short::<Store<WritesWhenDropped>>("power-loss:all").assert_valid();
 }
 
 struct Caching;
