@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::io::{fs, sync_dir};
+use crate::io::fs;
 
 /// A file to which records are appended.
 pub struct Journal {
@@ -18,17 +18,13 @@ pub struct Journal {
 impl Journal {
     /// Atomically replaces the file's contents with these records.
     pub fn create<T: Serialize>(path: &Path, records: impl IntoIterator<Item = T>) -> Result<Self> {
-        // turmoil tracks unsynced writes by path, so the old file's writes would show up in the new one.
-        if let Ok(old) = fs::File::open(path) {
-            old.sync_all()?;
-        }
         let next = path.with_extension("next");
         let mut file = fs::File::create(&next)?;
         file.write_all(&lines(records)?)?;
         file.sync_all()?;
         fs::rename(&next, path)?;
-        sync_dir(path.parent().unwrap_or(Path::new(".")))?;
-        Ok(Self { path: path.to_owned(), file: fs::OpenOptions::new().append(true).open(path)? })
+        fs::File::open(path.parent().unwrap_or(Path::new(".")))?.sync_all()?;
+        Ok(Self { path: path.to_owned(), file })
     }
 
     pub fn path(&self) -> &Path {
