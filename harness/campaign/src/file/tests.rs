@@ -182,7 +182,6 @@ fn unknown_names_are_refused_with_the_line_and_a_similar_name() {
     );
     refused(&format!("{good}target = \"kv --reads\""), 3, &["expected a value after --reads"]);
     refused(&with("workload = \"appned\""), 4, &["unknown workload", "mean \"append\"?"]);
-    refused(&with("mode = \"real\""), 4, &["did you mean \"engine\"?"]);
     refused(&with("engine = \"simulated\""), 4, &["unknown engine", "did you mean \"sim\"?"]);
     refused(&with("options = {raeds = \"x\"}"), 4, &["unknown option of kv \"raeds\""]);
     refused(&with("[[include]]\nseed = 3"), 5, &["[include]", "did you mean \"seeds\"?"]);

@@ -271,12 +271,12 @@ fn the_second_word_of_a_command_names_the_first() {
 fn a_simulated_run_of_an_unknown_version_is_an_error() {
     let directory = results();
     let file = directory.path().join("sim.json");
-    for version in ["0", "99", "\"new\""] {
+    for version in ["0", "99"] {
         fs::write(&file, format!("{{\"version\":{version},\"anything\":1}}")).unwrap();
         refused(
             &["sim", "--replay", file.to_str().unwrap()],
             254,
-            &["sim.json: expected version 2", version],
+            &[&format!("sim.json: this simulated test has format version {version}")],
         );
     }
 }

@@ -139,7 +139,7 @@ fn a_declared_failover_time_keeps_the_preload() {
 #[needs("python3")]
 #[test]
 fn a_weak_claim_does_not_allow_the_preload_to_be_lost() {
-    let command = "run store.toml --mode skip-oldest --claim monotonic-reads --failover-time none \
+    let command = "run store.toml --mode skip-oldest -w plain-register --claim monotonic-reads --failover-time none \
                    --faults kill -t 3s --liveness 1s";
     expect(&single_node(), command, 1, &["from the preload had been lost at n1"]);
 }

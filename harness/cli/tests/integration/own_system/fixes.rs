@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use ordalia::Conclusion;
-use ordalia_tiers::{needs, nightly, second_tier};
+use ordalia_tiers::{needs, nightly};
 use tempfile::TempDir;
 
 use crate::support::{expect_in, latest, ordalia, results, status, stderr_of};
@@ -34,13 +34,12 @@ fn failing_run(here: &Path, arguments: &str) -> String {
 }
 
 #[needs("python3")]
-#[second_tier]
 #[test]
 fn a_power_loss_names_the_file_that_vanished_and_the_missing_sync() {
-    let text = "the creation of roster.log (the data directory was not synced)";
+    let text = "the rename of roster.log (the data directory was not synced)";
     let said = expect_in(
         roster().path(),
-        "run roster.toml --faults power-loss -t 3s --liveness 5s --seed 1",
+        "run roster.toml --mode replaces --faults power-loss -t 3s --liveness 5s --seed 1",
         1,
         text,
     );
@@ -49,7 +48,6 @@ fn a_power_loss_names_the_file_that_vanished_and_the_missing_sync() {
 }
 
 #[needs("python3")]
-#[second_tier]
 #[test]
 fn a_capture_on_request_has_the_clients_traffic_even_if_the_run_passes() {
     let directory = roster();
@@ -59,7 +57,6 @@ fn a_capture_on_request_has_the_clients_traffic_even_if_the_run_passes() {
 }
 
 #[needs("python3")]
-#[second_tier]
 #[test]
 fn the_controllers_log_has_the_commands_the_faults_and_the_verdict() {
     let directory = roster();
@@ -71,7 +68,6 @@ fn the_controllers_log_has_the_commands_the_faults_and_the_verdict() {
 }
 
 #[needs("python3")]
-#[second_tier]
 #[test]
 fn a_run_that_passes_keeps_no_capture() {
     let directory = roster();
@@ -81,7 +77,6 @@ fn a_run_that_passes_keeps_no_capture() {
 }
 
 #[needs("python3")]
-#[second_tier]
 #[test]
 fn a_fault_after_the_loss_is_no_suspect() {
     let directory = roster();
@@ -96,7 +91,6 @@ fn a_fault_after_the_loss_is_no_suspect() {
 }
 
 #[needs("python3")]
-#[second_tier]
 #[test]
 fn a_replay_that_passes_says_that_it_proves_little() {
     let directory = roster();
@@ -107,7 +101,6 @@ fn a_replay_that_passes_says_that_it_proves_little() {
 }
 
 #[needs("python3")]
-#[second_tier]
 #[test]
 fn an_irrelevant_change_is_no_fix() {
     let directory = roster();
@@ -119,7 +112,6 @@ fn an_irrelevant_change_is_no_fix() {
 }
 
 #[needs("python3")]
-#[second_tier]
 #[test]
 fn a_valid_run_cannot_be_verified() {
     let directory = roster();
@@ -143,7 +135,6 @@ fn a_fix_is_verified_without_touching_the_original_run() {
 }
 
 #[needs("python3")]
-#[second_tier]
 #[test]
 fn a_weaker_target_file_is_no_fix() {
     let directory = roster();
@@ -155,7 +146,6 @@ fn a_weaker_target_file_is_no_fix() {
 }
 
 #[needs("python3")]
-#[second_tier]
 #[test]
 fn runs_with_an_unseen_fix_are_not_taken_for_the_rate_before_it() {
     let directory = roster();
@@ -196,7 +186,6 @@ fn verification(here: &Path) -> ordalia::Verification {
 }
 
 #[needs("python3")]
-#[second_tier]
 #[test]
 fn the_library_finds_that_a_test_still_fails() {
     let directory = roster();
@@ -238,7 +227,6 @@ fn moving_the_data_out_of_the_reach_of_a_power_loss_is_no_fix() {
 }
 
 #[needs("python3")]
-#[second_tier]
 #[test]
 fn a_search_passes_over_a_finding_that_was_accepted() {
     let directory = roster();

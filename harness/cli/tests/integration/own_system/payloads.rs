@@ -136,7 +136,7 @@ for line in sys.stdin:
     assert!(!expect_in(system.path(), command, 1, "INVALID").contains(PASSWORD));
     assert_eq!(files_with(system.path(), PASSWORD), "");
     assert!(files_with(system.path(), "rejected ***").contains("history.jsonl"));
-    assert!(files_with(system.path(), "using ***").contains("client.log"));
+    assert!(files_with(system.path(), "using ***").contains("clients.log"));
 }
 
 #[needs("python3")]

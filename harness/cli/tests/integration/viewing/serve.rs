@@ -37,7 +37,7 @@ fn only_files_of_the_results_are_served_whatever_is_asked() {
     fs::write(at("secret"), "top secret").unwrap();
     for (run, file, text) in [
         ("1-1", "verdict.json", "{"),
-        ("2-2", "run.json", r#"{"version":"0.0.1"}"#),
+        ("2-2", "run.json", r#"{"format":99,"version":"9.0.0"}"#),
         ("2-2", "history.jsonl", ""),
         ("3-3", "run.json", ""),
     ] {
@@ -65,7 +65,7 @@ fn only_files_of_the_results_are_served_whatever_is_asked() {
     expect(&url, "/history?name=latest&from=4000000000", "", 200, "no events");
     expect(&url, "/history?name=latest&from=7", "", 200, "from=207");
     expect(&url, "/?verdict=damaged", "", 200, "a.b/1-1");
-    expect(&url, "/run?name=a.b/2-2", "", 200, "Ordalia 0.0.1");
+    expect(&url, "/run?name=a.b/2-2", "", 200, "Ordalia 9.0.0");
     expect(&url, "/side-by-side?a=latest&b=a.b/1-1", "", 200, "damaged");
     expect_in(
         directory.path(),

@@ -188,9 +188,10 @@ fn a_run_that_was_not_made_here_is_repeated_only_with_consent() {
 
 #[second_tier]
 #[test]
-fn a_run_of_an_older_version_is_named_as_such() {
+fn a_run_of_a_newer_version_is_named_as_such() {
     let scene = Scene::new();
-    fs::write(scene.run.join("run.json"), r#"{"version": "0.0.1", "target": "raft-kv"}"#).unwrap();
+    fs::write(scene.run.join("run.json"), r#"{"format": 99, "version": "9.0.0", "target": "raft-kv"}"#)
+        .unwrap();
     for command in [
         "results list",
         "results show latest",
@@ -198,7 +199,7 @@ fn a_run_of_an_older_version_is_named_as_such() {
         "run --replay results/latest",
     ] {
         let (_, said) = scene.run(command);
-        assert!(said.contains("written by Ordalia 0.0.1 in a different format"), "{command}: {said}");
+        assert!(said.contains("format version 99 and was written by Ordalia 9.0.0"), "{command}: {said}");
     }
 }
 
