@@ -1,6 +1,6 @@
 //! Detects a service that uses the files of the turmoil crate instead of the host's [disk](crate::disk).
 //!
-//! turmoil corrupts such files when they are renamed or removed, so the run cannot have a verdict.
+//! turmoil corrupts such files when they are renamed or removed, so the service cannot be blamed for a violation.
 
 use std::cell::OnceCell;
 use std::io;

@@ -18,11 +18,14 @@ const READY_LIMIT: Duration = Duration::from_secs(60);
 
 impl Cluster<'_> {
     pub(super) fn run(&mut self) -> Result<SimRun> {
-        let run = self.run_phases();
-        // A bypass may be the cause of any other error.
+        let mut run = self.run_phases();
         for host in &self.hosts {
-            if let Some(path) = host.shared.bypass.inspect() {
-                return Err(ClusterError::Bypass { node: host.id, path: path.to_owned() });
+            let Some(path) = host.shared.bypass.inspect() else { continue };
+            let bypass = ClusterError::Bypass { node: host.id, path: path.to_owned() };
+            match &mut run {
+                Ok(run) => drop(run.info.interference.insert(host.id.to_string(), bypass.to_string())),
+                // The bypass may be the cause of any other error.
+                Err(_) => return Err(bypass),
             }
         }
         run

@@ -64,8 +64,23 @@ impl<const FAILS: bool> Quirk for Bypassing<FAILS> {
 const BYPASS: [&str; 3] = [NO_VERDICT, "/data/log", "ordalia_turmoil::turmoil::fs"];
 
 #[test]
-fn a_file_of_turmoil_itself() {
-    assert_fails(short::<Store<Bypassing<false>>>("none").seeds(0..1), &BYPASS);
+fn a_file_of_turmoil_itself_does_not_prevent_a_pass() {
+    short::<Store<Bypassing<false>>>("none").seeds(0..1).assert_valid();
+}
+
+#[test]
+fn a_file_of_turmoil_itself_puts_a_violation_in_doubt() {
+    struct Panicking;
+    impl Quirk for Panicking {
+        async fn at_start() -> Result {
+            tokio::spawn(async {
+                tokio::time::sleep(Duration::from_secs(1)).await;
+                panic!("corrupt log");
+            });
+            Bypassing::<false>::at_start().await
+        }
+    }
+    assert_fails(short::<Store<Panicking>>("none").seeds(0..1), &["UNKNOWN", BYPASS[2]]);
 }
 
 #[test]

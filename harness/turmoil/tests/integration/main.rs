@@ -24,7 +24,8 @@ fn short<S: Service>(faults: &str) -> Test<SimulatorEngine> {
     let test = sim::<S>().faults(faults).seeds(0..4).time_limit(Duration::from_secs(8));
     let test = test.results(env!("CARGO_TARGET_TMPDIR"));
     let test = test.plan(|plan| plan.rate = Some(Rate(Some(60.0))));
-    test.plan(|plan| plan.fault_interval = Some(Duration::from_secs(1))).shrink_time(Duration::from_secs(2))
+    let interval = (faults != "none").then_some(Duration::from_secs(1));
+    test.plan(|plan| plan.fault_interval = interval).shrink_time(Duration::from_secs(2))
 }
 
 /// Checks that a test fails, with all these parts in its message.
