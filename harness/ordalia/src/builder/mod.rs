@@ -42,7 +42,6 @@ pub struct Test<Engine> {
     results: PathBuf,
     /// The first error of [`Test::set`], which is reported when the test runs.
     invalid_setting: Option<PlanError>,
-    allows_hazards: bool,
     engine: Engine,
 }
 
@@ -51,15 +50,7 @@ impl<Engine> Test<Engine> {
         let catalog = catalog.with_built_in_workloads();
         let plan = TestPlan { target: target.to_owned(), ..TestPlan::default() };
         let builds = env::var_os("CARGO_TARGET_DIR").map_or_else(|| "target".into(), PathBuf::from);
-        Self {
-            catalog,
-            plan,
-            seeds,
-            results: builds.join("ordalia"),
-            invalid_setting: None,
-            allows_hazards: false,
-            engine,
-        }
+        Self { catalog, plan, seeds, results: builds.join("ordalia"), invalid_setting: None, engine }
     }
 
     /// Sets the workload: one of [`workloads`](crate::workloads), or your own. Defaults to the target's workloads.

@@ -24,7 +24,9 @@ use crate::{Catalog, Error};
 
 /// Marks a [`Test`] that runs real processes.
 #[derive(Clone, Copy, Debug)]
-pub struct RealProcessEngine;
+pub struct RealProcessEngine {
+    allows_hazards: bool,
+}
 
 /// Creates a test that runs nodes of type `N` as real processes. The default seed is 0.
 ///
@@ -53,7 +55,12 @@ pub fn real<N: Node + 'static>() -> Test<RealProcessEngine> {
             Err(error) => panic!("the node cannot run: {error:#}"),
         }
     }
-    Test::new(Catalog::default().target::<N>(), N::INFO.name, 0..1, RealProcessEngine)
+    Test::new(
+        Catalog::default().target::<N>(),
+        N::INFO.name,
+        0..1,
+        RealProcessEngine { allows_hazards: false },
+    )
 }
 
 fn run_node<N: Node + 'static>(settings: &str) -> anyhow::Result<()> {
@@ -72,7 +79,7 @@ fn run_node<N: Node + 'static>(settings: &str) -> anyhow::Result<()> {
 /// # Ok::<(), ordalia::Error>(())
 /// ```
 pub fn system(target: &str) -> Test<RealProcessEngine> {
-    Test::new(catalog_with_files(), target, 0..1, RealProcessEngine)
+    Test::new(catalog_with_files(), target, 0..1, RealProcessEngine { allows_hazards: false })
 }
 
 /// A catalog that loads target files.
@@ -95,7 +102,7 @@ impl Test<RealProcessEngine> {
     /// Allows the test to modify or delete your own data, as `--yes` does. Without this, a test is a usage error if it
     /// would write to an existing `data` directory, or change more than its own keys in a running system.
     pub fn allow_hazards(self) -> Self {
-        Self { allows_hazards: true, ..self }
+        Self { engine: RealProcessEngine { allows_hazards: true }, ..self }
     }
 
     /// Runs the test like `run`, and asserts that it passes.
@@ -137,7 +144,7 @@ impl Test<RealProcessEngine> {
             let plan = self.plan.with_seed(seed);
             let command = self.reproduce_command(seed);
             let mut test = RealTest::new(&self.catalog, &plan, &results)?;
-            if self.allows_hazards {
+            if self.engine.allows_hazards {
                 test.allow_hazards();
             }
             let test = match test.calibrated(&self.catalog, false, &NoopObserver, &never) {
