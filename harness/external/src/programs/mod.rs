@@ -121,6 +121,10 @@ impl Workload for JudgedWorkload {
         claims
     }
 
+    fn load_settings(&self) -> &'static [&'static str] {
+        self.workload.load_settings()
+    }
+
     fn tests_claim(&self, claim: &str) -> bool {
         // Also accept the inner workload's claims that a custom model or checker has replaced.
         self.workload.tests_claim(claim) || self.workload.claims().iter().any(|known| known.has_name(claim))

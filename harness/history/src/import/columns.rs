@@ -272,7 +272,7 @@ impl<'a> Columns<'a> {
             named(theirs).any(|column| column.used_as.is_some_and(|field| FIELDS[field as usize].0 == ours))
         };
         let maps = self.import.fields.iter().filter(move |(ours, theirs)| {
-            !is_used(ours, theirs) && !(ours == "key" && theirs.ends_with(ARGUMENT))
+            !(is_used(ours, theirs) || ours == "key" && theirs.ends_with(ARGUMENT))
         });
         let ignored =
             self.import.ignored.iter().filter(|name| !name.ends_with(RESULT) && !name.ends_with(ARGUMENT));
