@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use ordalia_runner::placement::SHELLS;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{Fingerprint, Portability};
 
@@ -61,11 +62,24 @@ pub(crate) fn system_words(file: &TargetFile, values: &Values) -> BTreeSet<Strin
 /// Returns the words that may name a file which a command runs: its program, and the script in `python3 -u server.py`. Any other
 /// word may name an output.
 pub(crate) fn executed_words(command: &Words, values: &Values) -> Vec<String> {
-    let mut words = command.render(values).into_iter();
-    let program = words.next().filter(|program| program.contains('/'));
-    let is_short_option = |word: &String| word.starts_with('-') && !word.starts_with("--");
+    executed(&command.render(values))
+}
+
+fn executed(words: &[String]) -> Vec<String> {
+    let is_prefix = |word: &&String| ["exec", "env"].contains(&word.as_str()) || word.contains('=');
+    let mut words = words.iter().skip_while(is_prefix);
+    let Some(program) = words.next() else { return Vec::new() };
+    let is_short_option = |word: &&String| word.starts_with('-') && !word.starts_with("--");
+    let has_inline_script = SHELLS.iter().any(|shell| Path::new(program).ends_with(shell))
+        && words.clone().take_while(is_short_option).any(|option| option.contains('c'));
     let script = words.find(|word| !is_short_option(word)).filter(|word| !word.starts_with("--"));
-    program.into_iter().chain(script).collect()
+    match script {
+        Some(script) if has_inline_script => {
+            let commands = script.split([';', '&', '|', '\n']).filter_map(shlex::split);
+            commands.flat_map(|words| executed(&words)).collect()
+        }
+        _ => program.contains('/').then_some(program).into_iter().chain(script).cloned().collect(),
+    }
 }
 
 #[cfg(test)]

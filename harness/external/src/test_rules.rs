@@ -4,6 +4,7 @@
 
 use std::path::Path;
 
+use ordalia_runner::placement::uses_shell;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{Fingerprint, Portability, TestRules};
 use serde_json::Value;
@@ -70,11 +71,25 @@ pub(crate) fn collect(file: &TargetFile, plan: &TestPlan, directory: &Path) -> T
     let of_system = system_words(file, &values);
     let mut scripts = Fingerprint::default();
     for word in judge_commands(file).flat_map(|command| executed_words(command, &values)) {
-        if !of_system.contains(&word) && Path::new(&word).is_relative() {
+        // An installed interpreter differs between machines.
+        let is_installed = ["/usr", "/bin"].iter().any(|system| Path::new(&word).starts_with(system));
+        if !of_system.contains(&word) && !is_installed {
             scripts.add_file(&word, &directory.join(&word), Portability::Portable);
         }
     }
     rules.demands.extend(scripts.portable().clone());
+
+    // The first startup of a node is not crashed if it goes through a shell.
+    for (number, role) in (1..).zip(&file.roles) {
+        let words = role.command.as_ref().map(|command| command.render(&values)).unwrap_or_default();
+        if let [program, arguments @ ..] = &words[..]
+            && uses_shell(Path::new(program), arguments, directory)
+        {
+            rules
+                .allowances
+                .insert((format!("the command of role {number} (it uses a shell)"), String::new()));
+        }
+    }
     rules
 }
 
@@ -199,5 +214,28 @@ mod tests {
             rules(directory.path(), &text, "strict")
         });
         assert_eq!(Vec::from_iter(now.weakened_since(&before)), ["a.py"]);
+    }
+
+    #[test]
+    fn a_checkers_script_is_found_by_an_absolute_path_and_within_a_shell_command() {
+        let directory = tempfile::tempdir().unwrap();
+        let absolute = directory.path().join("a.py").display().to_string();
+        for command in
+            [format!("'python3 {absolute}'"), "['sh', '-ec', 'cd . && A=1 exec python3 a.py']".to_owned()]
+        {
+            let [before, now] = ["old", "new"].map(|content| {
+                fs::write(&absolute, content).unwrap();
+                rules(directory.path(), &format!("{SYSTEM}checkers.a.command = {command}"), "strict")
+            });
+            assert_eq!(now.weakened_since(&before).len(), 1, "{command}");
+        }
+    }
+
+    #[test]
+    fn a_shell_around_a_node_weakens_the_test() {
+        let directory = tempfile::tempdir().unwrap();
+        let wrapped = SYSTEM.replace("python3 server.py", "sh start.sh");
+        let [plain, wrapped] = [SYSTEM, &wrapped].map(|text| rules(directory.path(), text, "strict"));
+        assert_eq!((wrapped.weakened_since(&plain).len(), plain.weakened_since(&wrapped).len()), (1, 0));
     }
 }

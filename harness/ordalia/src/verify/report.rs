@@ -150,7 +150,11 @@ impl Evidence {
             );
         }
         let lacking = if passed < self.needed_runs() {
-            format!("the test must pass {} runs, and has passed {passed} so far", self.needed_runs())
+            format!(
+                "the test must pass {} runs, and has passed {passed} so far, as have {} of {NEARBY_TESTS} similar tests",
+                self.needed_runs(),
+                self.nearby.passed
+            )
         } else if self.nearby.passed < NEARBY_TESTS {
             format!("{NEARBY_TESTS} similar tests must pass, and {} have so far", self.nearby.passed)
         } else {

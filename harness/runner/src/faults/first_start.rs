@@ -3,8 +3,8 @@
 //! The check runs on a single node before the cluster starts, and the node's data is removed afterwards. Few systems
 //! claim that a cluster can form after an interrupted bootstrap, so the rest of the test must not rely on it.
 
-use std::fs::{self, File};
-use std::io::{self, Read};
+use std::fs;
+use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -18,8 +18,7 @@ use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 use crate::placement::{
-    Exit, LaunchSpec, LocalPlacement, MachineRequest, MachineResponse, Placement, PlacementError, SHELLS,
-    installed_program,
+    Exit, LaunchSpec, LocalPlacement, MachineRequest, MachineResponse, Placement, PlacementError, uses_shell,
 };
 use crate::world::{POLL_INTERVAL, World};
 
@@ -123,7 +122,8 @@ impl FirstStart {
         if launch.piped {
             return Err(SkipReason::Piped);
         }
-        if uses_shell(&launch) {
+        // A shell script usually installs the system, so crashing it would not test the system itself.
+        if uses_shell(&launch.program, &launch.args, &launch.working_directory.clone().unwrap_or_default()) {
             return Err(SkipReason::Shell);
         }
         world.join_network(node, &mut launch);
@@ -280,28 +280,4 @@ fn remove(directory: &Path) -> io::Result<()> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         removed => removed,
     }
-}
-
-/// Returns whether a shell script starts the node. Such scripts usually install the system, so crashing them would not
-/// test the system itself.
-fn uses_shell(launch: &LaunchSpec) -> bool {
-    let program = launch.program.to_string_lossy();
-    let path = if program.contains('/') {
-        Some(launch.working_directory.clone().unwrap_or_default().join(&launch.program))
-    } else {
-        // Ignore a version manager's shim, which only selects an interpreter.
-        installed_program(&program)
-            .filter(|path| !path.parent().is_some_and(|parent| parent.ends_with("shims")))
-    };
-    let interpreter = path.as_deref().and_then(interpreter).unwrap_or_default();
-    let mut words =
-        interpreter.split_whitespace().chain([&*program]).chain(launch.args.iter().map(String::as_str));
-    words.any(|word| word.ends_with(".sh") || SHELLS.iter().any(|shell| Path::new(word).ends_with(shell)))
-}
-
-/// Returns the rest of a script's `#!` line, if it has one.
-fn interpreter(path: &Path) -> Option<String> {
-    let mut head = Vec::new();
-    File::open(path).ok()?.take(256).read_to_end(&mut head).ok()?;
-    Some(String::from_utf8_lossy(&head).lines().next()?.strip_prefix("#!")?.to_owned())
 }

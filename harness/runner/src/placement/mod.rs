@@ -55,6 +55,7 @@ mod process;
 mod process_tree;
 mod reaper;
 mod running;
+mod shell;
 mod site;
 mod spawner;
 mod staging;
@@ -83,7 +84,8 @@ pub use log_cap::{LogGaps, copy_log, is_capped};
 pub(crate) use loopback::bound_ports;
 pub use loopback::{ListenerLookup, installed_program, own_address};
 pub use ordalia_nemesis::{Exit, PauseEvidence, StartEvidence, StopEvidence};
-pub(crate) use proc_stat::SHELLS;
+pub use proc_stat::SHELLS;
+pub use shell::uses_shell;
 
 pub use machine_request::{MachineRequest, MachineResponse};
 use ordalia_node::NodeId;

@@ -3,7 +3,7 @@
 use std::fs;
 
 /// The file names of common shells.
-pub(crate) const SHELLS: [&str; 5] = ["sh", "bash", "dash", "ksh", "zsh"];
+pub const SHELLS: [&str; 5] = ["sh", "bash", "dash", "ksh", "zsh"];
 
 /// Returns the state of each of a process's threads, main thread first. Empty if there is no such process.
 pub(crate) fn thread_states(pid: i32) -> Vec<char> {
