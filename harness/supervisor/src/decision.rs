@@ -649,7 +649,9 @@ impl State {
         }
         let mut parts = caller.shared_at(&addresses)?;
         parts.retain(|(mapping, _)| {
-            (mapping.is_writable || self.unsynced.may_be_mapped_for_writing(mapping.inode))
+            (mapping.is_writable
+                || self.unsynced.may_be_mapped_for_writing(mapping.inode)
+                    && !mapping.has_read_only_descriptor(caller.0))
                 && file_system::may_hold(&self.data, mapping)
         });
         let mut inodes = Vec::from_iter(parts.iter().map(|(mapping, _)| mapping.inode));

@@ -36,14 +36,25 @@ impl Mapping {
         Ok(String::from_utf8_lossy(&maps).lines().filter_map(Self::parse).collect())
     }
 
-    /// The first of these addresses whose memory is locked. The deterministic engine shows no locks.
+    /// The first of these addresses whose memory is locked.
     pub(crate) fn first_locked(pid: i32, addresses: &Range<u64>) -> Option<u64> {
+        Self::first_with_flags(pid, addresses, |flags| flags.contains(" lo "))
+    }
+
+    /// Whether this mapping was made through a read-only descriptor. The kernel then clears its shared flag, although `maps`
+    /// still shows it.
+    pub(crate) fn has_read_only_descriptor(&self, pid: i32) -> bool {
+        Self::first_with_flags(pid, &self.addresses, |flags| !flags.contains(" sh ")).is_some()
+    }
+
+    /// The first of these addresses whose `VmFlags` match. The deterministic engine shows none.
+    fn first_with_flags(pid: i32, addresses: &Range<u64>, matches: impl Fn(&str) -> bool) -> Option<u64> {
         let details = fs::read(format!("/proc/{pid}/smaps")).ok()?;
         let mut start = None;
         for line in String::from_utf8_lossy(&details).lines() {
             if let Some(mapping) = Self::parse(line) {
                 start = mapping.offsets_at(addresses).map(|_| mapping.addresses.start.max(addresses.start));
-            } else if start.is_some() && line.starts_with("VmFlags:") && line.contains(" lo ") {
+            } else if start.is_some() && line.strip_prefix("VmFlags:").is_some_and(&matches) {
                 return start;
             }
         }

@@ -65,6 +65,7 @@ const CASES: &[(&str, &str)] = &[
     ("call('msync', at(f), 1, MS_SYNC | 8)", "old"),
     ("call('msync', at(f, 3, mmap.MAP_PRIVATE), 1, MS_SYNC)", "old"),
     ("call('msync', at(open(n, O_RDONLY), 1), 1, MS_SYNC)", "old"),
+    ("(at(f), call('msync', at(open(n, O_RDONLY), 1), 1, MS_SYNC))", "old"),
     ("call('msync', at(f, pages=2) + PAGE, 1, MS_SYNC)", "old"),
     ("call('msync', locked(at(f)), 1, MS_SYNC | MS_INVALIDATE)", "old"),
     ("pwrite(d, b'n', 0)", "new"),
