@@ -16,7 +16,9 @@ use std::{env, io};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use ordalia_store::record::{RecordError, Redactor, read_text};
-pub(crate) use secrets::{deployed_secrets, early_secrets, has_secrets, share_secrets};
+pub(crate) use secrets::{
+    deployed_secrets, early_secrets, has_secrets, option_with_credentials, share_secrets,
+};
 use thiserror::Error;
 pub(crate) use tls::Tls;
 #[cfg(feature = "mysql")]

@@ -67,6 +67,13 @@ pub(super) fn read_declared(file: &TargetFile, values: &Values) -> Result<Values
     file.secrets.iter().map(read).collect()
 }
 
+/// Returns an option whose value contains the credentials of a header.
+pub(crate) fn option_with_credentials<'a>(file: &'a TargetFile, common: &Values) -> Option<&'a String> {
+    let secrets = in_headers(file, common);
+    let has_secret = |value: &String| secrets.iter().any(|secret| value.contains(secret));
+    file.options.keys().find(|name| common.get(*name).is_some_and(has_secret))
+}
+
 fn sources(file: &TargetFile) -> impl Iterator<Item = &Secret> {
     file.client.password.iter().chain(&file.client.token).chain(file.secrets.values())
 }
@@ -155,5 +162,12 @@ mod tests {
             let error = error(top).unwrap();
             assert!(error.contains(expected) && !error.contains("hunter2"), "{error}");
         }
+    }
+
+    #[test]
+    fn an_option_must_not_hold_credentials() {
+        let file = parse("options.login.default = 'x'", "headers.Authorization = 'Bearer {login}'").unwrap();
+        let common = Values::from([("login".to_owned(), "apricot-0123".to_owned())]);
+        assert_eq!(option_with_credentials(&file, &common).unwrap(), "login");
     }
 }

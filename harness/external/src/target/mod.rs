@@ -31,7 +31,7 @@ pub(crate) use site::{ENGINE, host_of};
 use tempfile::TempDir;
 
 use self::replies::{FilteredClient, ReplyFilter};
-use crate::access::{deployed_secrets, early_secrets, has_secrets};
+use crate::access::{deployed_secrets, early_secrets, has_secrets, option_with_credentials};
 use crate::built_in::unpack;
 use crate::clients::spec::Connector;
 use crate::clients::{Guard, NodeClient, NormalizingClient, ScopedKeysClient, WrittenForms};
@@ -111,6 +111,12 @@ impl ExternalTarget {
                 TargetError::Config(format!("{} requires --{name}: {}", system.info.name, option.about))
             })?;
             common.insert(name.clone(), value.clone());
+        }
+        if let Some(name) = option_with_credentials(&file, &common) {
+            return Err(TargetError::Config(format!(
+                "--{name} holds the credentials of a header, but options are stored and displayed; declare \
+                 the value in [secrets] instead"
+            )));
         }
         let site = site::choose(&file, &common, plan)?;
         let has_restart_policy = matches!(&site, Site::Containers(project) if project.restarts_nodes());

@@ -32,6 +32,13 @@ impl Journal {
     /// # Errors
     /// Fails if a file cannot be written.
     pub fn write(&self, mut record: FaultRecord) -> io::Result<()> {
+        // The evidence names the node's files, whose names may contain anything.
+        let redactor = self.recorder.value_redactor();
+        if !redactor.is_empty() {
+            let mut fields = serde_json::to_value(&record)?;
+            redactor.redact_value(&mut fields);
+            record = serde_json::from_value(fields)?;
+        }
         record.time = self.recorder.record(record.event())?;
         self.recorder.flush()?;
         let seconds = record.time as f64 / 1e9;

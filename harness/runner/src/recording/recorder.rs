@@ -61,6 +61,11 @@ impl Recorder {
         }
     }
 
+    /// Returns the redactor for values.
+    pub(super) fn value_redactor(&self) -> &Redactor {
+        &self.value_redactor
+    }
+
     /// Returns the number of nanoseconds since the load phase started.
     pub fn now_ns(&self) -> u64 {
         u64::try_from(self.start.elapsed().as_nanos()).unwrap_or(u64::MAX)

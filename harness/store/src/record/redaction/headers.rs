@@ -17,7 +17,11 @@ const MAX_VALUE_BYTES: usize = 64 << 10;
 
 pub(super) fn find(input: &[u8]) -> SecretMatches {
     let mut matches = SecretMatches { ranges: Vec::new(), settled: unfinished_name(input) };
-    for colon in memchr::memchr_iter(b':', input) {
+    for colon in memchr::memchr2_iter(b':', b',', input) {
+        // A comma separates the name from its value only in a pair of quoted strings.
+        if input[colon] == b',' && !input[..colon].last().is_some_and(|byte| NAME_QUOTES.contains(byte)) {
+            continue;
+        }
         if matches.ranges.last().is_some_and(|last| colon < last.end) {
             continue;
         }
@@ -86,10 +90,21 @@ mod tests {
             ("Set-Cookie: id=7; Expires=Wed, 21 Oct 07:28:00\r\n", "Set-Cookie: ***\r\n"),
             (r#"{"Cookie": "a=\"1\"", "Host": "db"}"#, r#"{"Cookie": "***", "Host": "db"}"#),
             ("{'Authorization': 'Basic YTpi'}", "{'Authorization': 'Basic ***'}"),
+            ("[('Cookie', 's=1'), ('Host', 'db')]", "[('Cookie', '***'), ('Host', 'db')]"),
+            ("no cookie, no session", "no cookie, no session"),
             ("Cookie:\r\ncookies: 3", "Cookie:\r\ncookies: 3"),
         ] {
             assert_eq!(Redactor::default().redact(text.to_owned()), expected);
         }
+    }
+
+    #[test]
+    fn each_line_of_a_secret_is_redacted() {
+        let redactor = Redactor::new(["the first long line\nanother such text"]);
+        assert_eq!(
+            redactor.redact("1: the first long line.\n2: another such text".to_owned()),
+            "1: ***.\n2: ***"
+        );
     }
 
     #[test]

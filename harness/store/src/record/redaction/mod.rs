@@ -45,6 +45,11 @@ impl Redactor {
     pub fn new(secrets: impl IntoIterator<Item = impl Into<String>>) -> Self {
         let mut secrets: BTreeSet<String> = secrets.into_iter().map(Into::into).collect();
         secrets.remove("");
+        // A log may put a prefix before each line of a secret, such as a private key.
+        let lines = secrets.iter().flat_map(|secret| secret.lines()).map(str::trim);
+        let lines =
+            Vec::from_iter(lines.filter(|line| line.len() >= Self::MIN_BYTES_IN_VALUES).map(str::to_owned));
+        secrets.extend(lines);
         if secrets.is_empty() {
             return Self::default();
         }
