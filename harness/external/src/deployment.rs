@@ -17,8 +17,8 @@ use ordalia_runner::target::{NodeEnvironment, TargetError};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::access::{Access, share_secrets};
-use crate::clients::PendingRequests;
 use crate::clients::etcd::SharedState;
+use crate::clients::{PendingRequests, WrittenValues};
 use crate::error::ProtocolError;
 use crate::excerpt;
 use crate::file::{List, Role, TargetFile, Words};
@@ -88,6 +88,8 @@ pub(crate) struct Member {
     pub role: Role,
     pub values: Values,
     pub access: Arc<Access>,
+    /// Shared by all members.
+    pub written: Arc<WrittenValues>,
     /// The client program that handles the node's `client` probes. It is started by the first such probe.
     pub prober: OnceLock<ProbeSender>,
     /// The log's length before the run started. It is nonzero only if the `log` setting points to an existing file.
@@ -134,6 +136,7 @@ impl Deployment {
         let roles: BTreeMap<NodeId, &Role> =
             assignment.iter().flat_map(|(role, nodes)| nodes.iter().map(|node| (*node, *role))).collect();
         let protocol_error = Arc::<OnceLock<String>>::default();
+        let written = Arc::<WrittenValues>::default();
         let member = |environment: &NodeEnvironment| {
             let mut member = Member::new(
                 environment,
@@ -141,6 +144,7 @@ impl Deployment {
                 common,
                 file.has_peer_port(),
             );
+            member.written = Arc::clone(&written);
             member.values.extend(names(site, environment.node));
             member.add_lists(file, &roles);
             match Access::load(file, &member.on_controller(&common["directory"])) {
@@ -321,6 +325,7 @@ impl Member {
             role: role.clone(),
             values,
             access: Arc::default(),
+            written: Arc::default(),
             prober: OnceLock::new(),
             log_start: 0,
             client_proxies: BTreeMap::new(),

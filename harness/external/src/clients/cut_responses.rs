@@ -12,8 +12,11 @@ use ordalia_runner::target::{BoxedFuture, Client};
 use ordalia_store::record::MALFORMED_RESPONSE;
 use ordalia_tiers::{needs, nightly};
 use serde_json::json;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpListener;
 
-use super::testing::{FakeNode, NODE};
+use super::NodeClient;
+use super::testing::{FakeNode, NODE, deployment};
 use super::zookeeper::{self, jute::Writer};
 
 /// The value that every update writes.
@@ -255,4 +258,23 @@ async fn example_client_in_python() {
 #[tokio::test]
 async fn example_client_in_javascript() {
     check_example("node", "client.js").await;
+}
+
+#[tokio::test]
+async fn a_compressed_response_is_not_taken_for_a_success() {
+    let directory = tempfile::tempdir().unwrap();
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let file = "protocol = 'http'\n[requests]\nread.path = '/{key}'\nwrite.path = '/{key}/{value}'";
+    let deployment = deployment(file, listener.local_addr().unwrap(), directory.path());
+    let serve = async {
+        let mut stream = listener.accept().await.unwrap().0;
+        assert!(stream.read(&mut [0; 1024]).await.unwrap() > 0);
+        stream
+            .write_all(b"HTTP/1.1 200 -\r\nContent-Encoding: gzip\r\nContent-Length: 1\r\n\r\n?")
+            .await
+            .unwrap();
+    };
+    let (mut client, request) = (NodeClient::new(&deployment, NODE, "c1"), Body::new(&write()));
+    let (reply, ()) = tokio::join!(client.call(&request, Duration::from_secs(60)), serve);
+    assert!(format!("{reply:?}").contains("Content-Encoding"), "{reply:?}");
 }

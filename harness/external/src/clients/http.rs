@@ -10,9 +10,10 @@ use std::sync::Arc;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::{Body, Bytes, Incoming};
 use hyper::client::conn::http1::{Builder, SendRequest};
-use hyper::header::{LOCATION, TRANSFER_ENCODING};
+use hyper::header::{CONTENT_ENCODING, LOCATION, TRANSFER_ENCODING};
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
+use ordalia_generator::Reply;
 use ordalia_runner::target::BoxedFuture;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -96,6 +97,8 @@ impl Http {
         body: Option<String>,
     ) -> io::Result<Response<Incoming>> {
         let mut all_headers = Values::from([("host".to_owned(), self.host.clone())]);
+        // Without this header, a server may choose any content coding (RFC 9110, section 12.5.3).
+        all_headers.insert("accept-encoding".to_owned(), "identity".to_owned());
         all_headers.extend(self.authorization.clone().map(|value| ("authorization".to_owned(), value)));
         if let Some(body) = &body {
             let is_json = serde_json::from_str::<serde::de::IgnoredAny>(body).is_ok();
@@ -138,6 +141,14 @@ impl Http {
         body: Option<String>,
     ) -> io::Result<RawResponse> {
         let (head, body) = self.begin(method, path, headers, body).await?.into_parts();
+        if let Some(coding) = head.headers.get(CONTENT_ENCODING)
+            && !coding.as_bytes().eq_ignore_ascii_case(b"identity")
+        {
+            return Err(impossible(format!(
+                "the response has the Content-Encoding {coding:?}, which the client cannot read; turn off the \
+                 server's compression"
+            )));
+        }
         let is_chunked = (head.headers.get_all(TRANSFER_ENCODING).iter().next_back())
             .is_some_and(|codings| codings.as_bytes().to_ascii_lowercase().ends_with(b"chunked"));
         // TLS reports a connection that was not closed deliberately as an error.
@@ -221,6 +232,7 @@ impl Connection for Http {
             let method =
                 spec.method.as_deref().unwrap_or(if body.is_some() { "POST" } else { "GET" }).to_uppercase();
             let path = render_path(spec.path.as_deref().unwrap_or_default(), &values);
+            call.member.written.record(call.request);
             let response =
                 self.send(&method, &path, &call.member.render_all(&call.file.client.headers), body).await?;
             let (kind, errors) = (call.request.kind(), &call.file.errors);
@@ -231,7 +243,15 @@ impl Connection for Http {
                 }
                 Doubt::Always => return Err(cut_off()),
             }
-            response.outcome(kind, spec, errors, &values)
+            let outcome = response.outcome(kind, spec, errors, &values)?;
+            if let ("read", Outcome::Reply(Reply::Response(result))) = (kind, &outcome) {
+                if !response.may_be_truncated {
+                    call.member.written.stop();
+                } else if call.member.written.has_longer(call.request, result) {
+                    return Err(cut_off());
+                }
+            }
+            Ok(outcome)
         })
     }
 }

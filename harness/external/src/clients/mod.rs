@@ -30,6 +30,7 @@ mod steps;
 #[cfg(test)]
 mod testing;
 mod versioned;
+mod written_values;
 pub mod zookeeper;
 
 pub(crate) use http::Http;
@@ -41,6 +42,7 @@ pub(crate) use scoped_keys::{Guard, ScopedKeysClient, confined_requests};
 use serde::Deserialize;
 pub(crate) use spec::ProtocolSpec;
 pub(crate) use versioned::PendingRequests;
+pub(crate) use written_values::WrittenValues;
 
 pub(crate) use self::redis::Redis;
 
