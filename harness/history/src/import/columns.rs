@@ -195,6 +195,16 @@ impl<'a> Columns<'a> {
         if let Some(column) = self.all.iter().find(|column| column.has_mixed_signals(self.assumed_ok)) {
             return Err(column.outcome_error(column.ignored.signal_line, "varies between operations"));
         }
+        // Operations without values, such as those on locks, have nothing else to name their object.
+        let has_key = self.all.iter().any(|column| column.used_as == Some(Field::Key));
+        let is_name = |column: &&Column| folded(&column.name) == "name" && column.varies();
+        if has_objects
+            && !has_key
+            && self.with_values.is_empty()
+            && let Some(column) = self.all.iter().find(is_name)
+        {
+            return Err(column.key_error(None));
+        }
         if let Some(column) = self.all.iter().find(|column| judges_values && self.has_the_values(column)) {
             return Err(column.value_error(self.with_values.is_empty()));
         }
@@ -404,9 +414,10 @@ impl Column {
     fn key_error(&self, key: Option<&Self>) -> ParseError {
         let name = &self.name;
         let both = key.map(|key| format!(",key={}", key.name)).unwrap_or_default();
+        let quote = if format!("{name}{both}").contains(' ') { "'" } else { "" };
         let why = format!(
             "the unused field {name} looks like a key, so the operations may be on different objects; \
-             use --map key={name}{both}, or --ignore {name}"
+             use --map {quote}key={name}{both}{quote}, or --ignore {quote}{name}{quote}"
         );
         ParseError::Ambiguous { line: self.ignored.first_line, why }
     }

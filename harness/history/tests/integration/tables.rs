@@ -69,3 +69,24 @@ fn capitals_do_not_change_the_outcome_of_a_cas() {
         assert_eq!(read(&table(word)).unwrap().events, read(&table("false")).unwrap().events);
     }
 }
+
+#[test]
+fn two_stray_quotes_do_not_hide_the_rows_between_them() {
+    let table = |last: &str| format!("f,call,return,error\nwrite,1,2,\"slow\nread,3,4,\nread,5,6,{last}\n");
+    let error = read(&table("\"fast")).unwrap_err();
+    assert!(error.to_string().contains(":2: expected the end of a cell"), "{error}");
+    assert_eq!(read(&table("\"\"quoted\"\"\"")).unwrap().events.len(), 2);
+}
+
+#[test]
+fn times_that_may_have_a_thousands_separator_are_refused() {
+    let table = |first: &str| format!("f;value;call;return\nwrite;1;{first}\nread;1;1.300;1.400\n");
+    assert!(read(&table("900;950")).unwrap_err().to_string().contains("thousands separator"));
+    assert_eq!(read(&table("0.900;1")).unwrap().events.len(), 4);
+}
+
+#[test]
+fn the_name_of_a_lock_is_not_dropped() {
+    let error = read("process,f,name,call,return\n1,acquire,A,1,2\n2,acquire,B,3,4\n").unwrap_err();
+    assert!(error.to_string().contains("--map key=name"), "{error}");
+}

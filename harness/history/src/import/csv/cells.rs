@@ -30,6 +30,11 @@ impl Cells {
         }
     }
 
+    /// The cells of a row that hold times.
+    pub fn times<'a>(&self, row: &[&'a str]) -> impl Iterator<Item = &'a str> {
+        row.iter().zip(&self.roles).filter(|(_, role)| is_time(**role)).map(|(cell, _)| cell.trim())
+    }
+
     /// The values of a row.
     pub fn values(&self, row: &[&str], spellings: &mut Spellings, line: u64) -> Vec<Value> {
         // Spaces are part of a key or a value (RFC 4180), unless the header or the row's other cells are padded too.

@@ -1,6 +1,7 @@
 //! CSV with a header: one event, or one whole operation, in each row.
 
 mod cells;
+mod grouping;
 mod header;
 mod rows;
 
@@ -8,6 +9,7 @@ use std::collections::HashSet;
 use std::io::BufRead;
 
 use self::cells::Cells;
+use self::grouping::TimeForms;
 use self::header::Header;
 use self::rows::Rows;
 use super::Spellings;
@@ -37,6 +39,7 @@ pub(super) fn read(
     let titles: Vec<String> = titles.into_iter().map(str::to_owned).collect();
     let names = names(&titles, line)?;
     let cells = Cells::new(&titles, &names, header.delimiter, import);
+    let mut times = TimeForms::default();
     while let Some((row, line)) = rows.next()? {
         // Files that were joined repeat their header.
         if row == titles {
@@ -45,10 +48,11 @@ pub(super) fn read(
         if row.len() != names.len() {
             return Err(ParseError::form(line, format!("{} columns", names.len()), row.len().to_string()));
         }
+        cells.times(&row).for_each(|time| times.note(time, line));
         let values = cells.values(&row, spellings, line);
         entries(Entry::Record(names.iter().cloned().zip(values).collect()), line)?;
     }
-    Ok(header.title_lines)
+    times.finish().map(|()| header.title_lines)
 }
 
 /// The names of the columns. A column without a title is named by its position.

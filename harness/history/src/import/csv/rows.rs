@@ -12,6 +12,7 @@ use crate::source::{MAX_FORM_BYTES, too_long};
 pub(super) struct Rows<R> {
     reader: Reader<Watched<Chain<R, Cursor<[u8; 1]>>>>,
     record: ByteRecord,
+    delimiter: u8,
     /// The lines of the header and of the last row.
     header_line: u64,
     line: u64,
@@ -28,8 +29,19 @@ impl<R: Read> Rows<R> {
             .terminator(Terminator::Any(header.terminator))
             .has_headers(false)
             .flexible(true)
-            .from_reader(Watched { input: input.take(0), has_ended: false });
-        Self { reader, record: ByteRecord::new(), header_line: header.line, line: header.line - 1 }
+            .from_reader(Watched {
+                input: input.take(0),
+                has_ended: false,
+                recent: Vec::new(),
+                forgotten: 0,
+            });
+        Self {
+            reader,
+            delimiter: header.delimiter,
+            record: ByteRecord::new(),
+            header_line: header.line,
+            line: header.line - 1,
+        }
     }
 
     /// The cells and the line of the next row that is not blank.
@@ -49,9 +61,10 @@ impl<R: Read> Rows<R> {
 
     /// Reads a record. Returns false at the end of the input.
     fn advance(&mut self) -> Result<bool, ParseError> {
-        self.reader.get_mut().input.set_limit(MAX_FORM_BYTES as u64);
+        let start = self.reader.position().byte();
+        self.reader.get_mut().begin_row(start);
         let is_found = self.reader.read_byte_record(&mut self.record).map_err(io::Error::from)?;
-        let Watched { input, has_ended } = self.reader.get_ref();
+        let Watched { input, has_ended, recent, forgotten } = self.reader.get_ref();
 
         // The reader counts the newlines up to the end of the record, including those of the empty lines that it skips.
         let newlines = self.reader.position().line() - 1;
@@ -64,18 +77,58 @@ impl<R: Read> Rows<R> {
         if *has_ended && is_found {
             return Err(ParseError::form(self.line, "\" to close the cell", "the end of the input"));
         }
+        // The reader also accepts text after a closing quote, so two stray quotes would hide the rows between them.
+        let row = &recent[(start - forgotten) as usize..(self.reader.position().byte() - forgotten) as usize];
+        if inside > 0 && has_text_after_quote(row, self.delimiter) {
+            let expected = "the end of a cell after its closing \"";
+            return Err(ParseError::form(self.line, expected, "more text, on a later line"));
+        }
         Ok(is_found)
     }
+}
+
+/// Whether a quoted cell of a row continues after its closing quote, which RFC 4180 forbids.
+fn has_text_after_quote(row: &[u8], delimiter: u8) -> bool {
+    let is_boundary = |byte: u8| byte == delimiter || byte == b'\r' || byte == b'\n';
+    let (mut is_quoted, mut is_closed, mut previous) = (false, false, delimiter);
+    for &byte in row {
+        if is_closed && byte != b'"' && byte != b' ' && !is_boundary(byte) {
+            return true;
+        }
+        let toggles = byte == b'"' && (is_quoted || is_closed || is_boundary(previous));
+        is_closed = toggles && is_quoted;
+        is_quoted ^= toggles;
+        previous = byte;
+    }
+    false
 }
 
 /// A limited stream that remembers whether its end was reached.
 struct Watched<R> {
     input: io::Take<R>,
     has_ended: bool,
+    /// The bytes that were read after the first `forgotten` ones. They include the current row.
+    recent: Vec<u8>,
+    forgotten: u64,
+}
+
+impl<R> Watched<R> {
+    /// A row begins at this offset.
+    fn begin_row(&mut self, offset: u64) {
+        self.input.set_limit(MAX_FORM_BYTES as u64);
+        let past = (offset - self.forgotten) as usize;
+        if past > self.recent.len() / 2 {
+            self.recent.drain(..past);
+            self.forgotten = offset;
+        }
+    }
 }
 
 impl<R: Read> Read for Watched<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.input.read(buffer).inspect(|length| self.has_ended = *length == 0)
+        let length = self.input.read(buffer)?;
+        self.has_ended = length == 0;
+        self.recent.extend(&buffer[..length]);
+        Ok(length)
     }
 }
