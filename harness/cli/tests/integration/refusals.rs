@@ -330,3 +330,14 @@ fn client_cuts_are_refused_if_no_node_accepts_tcp_connections() {
         "no node accepts any",
     );
 }
+
+#[test]
+fn a_check_does_not_overwrite_its_history() {
+    let directory = results();
+    let file = directory.path().join("history.csv");
+    fs::write(&file, "f,value,call,return\nwrite,1,1,2\nread,2,3,4\n").unwrap();
+    let file = file.to_str().unwrap();
+    for flag in ["--html", "--minimal", "--certificate"] {
+        refused(&["check", file, flag, file], 254, &["is the history itself"]);
+    }
+}

@@ -20,6 +20,14 @@ impl Check {
     /// Fails with [`Error::Usage`] if a setting is unknown or has no effect, or if the model cannot be guessed. Fails
     /// otherwise if the file cannot be read as a history, or if a file cannot be written.
     pub fn run(&self, catalog: &Catalog) -> Result<HistoryCheckResult, Error> {
+        let input = self.file.canonicalize().ok();
+        let mut outputs = [&self.html, &self.minimal, &self.certificate].into_iter().flatten();
+        if let Some(path) = outputs.find(|path| input.is_some() && path.canonicalize().ok() == input) {
+            return Err(Error::usage(format!(
+                "{} is the history itself; choose another output file",
+                path.display()
+            )));
+        }
         // The check fills in the settings that follow from the file and its directory.
         let mut check = self.clone();
         read_and_judge(catalog, &mut check).or_else(unsupported::as_unknown)
