@@ -10,6 +10,7 @@ fn a_setting_without_an_effect_is_a_usage_error() {
     for (command, expected) in [
         ("run raft-kv --faults churn --fault-duration 9s", "fault-duration does not apply"),
         ("search raft-kv --faults rounds,churn --fault-interval 9s", "presets such as rounds"),
+        ("run raft-kv -r max --set burst-period=1s", "burst-period does not apply"),
         ("sim raft-kv --faults none --fault-interval 9s", "there are no faults"),
         ("sim pbft --faults kill --set byzantine-nodes=1", "do not include byzantine"),
         ("run raft-kv --lock-ttl 5s", "the register workload does not use it (it is for lock)"),

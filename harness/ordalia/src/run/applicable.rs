@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use ordalia_generator::{WorkloadSettings, unsupported};
 use ordalia_nemesis::{FaultKind, Preset};
-use ordalia_store::plan::{PlanError, Setting, TestPlan};
+use ordalia_store::plan::{PlanError, Rate, Setting, TestPlan};
 
 use crate::Catalog;
 use crate::catalog::WorkloadDescriptor;
@@ -77,6 +77,9 @@ impl Catalog {
         };
         let unused = |setting: &'static Setting| match setting.spec.name {
             name if LOAD_SETTINGS.contains(&name) => unused_by_workloads(name),
+            "burst-period" if plan.rate == Some(Rate(None)) => {
+                Some("a load without a rate has no pauses".to_owned())
+            }
             // Stating the default asks for nothing.
             "fault-interval" if given.real_fault_interval() == TestPlan::default().real_fault_interval() => {
                 None
