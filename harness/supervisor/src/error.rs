@@ -17,7 +17,7 @@ pub enum SupervisorError {
     Link(PathBuf),
     /// The data directory has files that do not belong to the node.
     #[error(
-        "{} also contains {}, which is not this node's data; give each node its own directory",
+        "{} is or contains {}, which is not this node's alone; give each node its own directory, for example with {{id}}",
         data.display(),
         other.display()
     )]

@@ -168,7 +168,7 @@ impl<'a> Audit<'a> {
     fn abort(&self, Suspect { job, error }: &Suspect) {
         let remedy = match error.kind.as_str() {
             ACCESS_DENIED => {
-                "start the server without authentication, or set `user` and `password`, or `token`, in [client]".to_owned()
+                "start the server without authentication, or set `user` and `password`, `token` or `headers` in [client]".to_owned()
             }
             _ => self.client_kind(job).remedy(),
         };
