@@ -81,8 +81,8 @@ fn hazard(custom: &CustomData, path: &Path, settings: &TestSettings) -> Option<S
         // The deterministic engine keeps all writes in memory.
         _ if settings.plan.is_deterministic() => return None,
         true => "is reset",
-        // Other tests of a randomized batch may not run on a copy.
-        false if needs_copy(settings) && !settings.plan.randomize => return None,
+        // Another program's changes to the directory would be deleted with the copy.
+        false if is_at_risk(&settings.schedule) => "is replaced with a copy during the test",
         false => "is written to",
     };
     let (node, path) = (custom.node, path.display());
@@ -103,18 +103,15 @@ impl World<'_> {
     ///
     /// # Errors
     /// Fails if the test would modify the user's own data without their consent.
-    pub(crate) async fn claim_data(&mut self, settings: &TestSettings) -> Result<(), RunError> {
-        let mut has_foreign_data = false;
+    pub(crate) async fn claim_data(&self, settings: &TestSettings) -> Result<(), RunError> {
         let mut hazards = Vec::new();
         for (custom, path) in lasting_directories(self) {
             let request = MachineRequest::ClaimData(path.to_owned());
             let response = self.placement.send_request(custom.node, request).await;
             if response.map_err(RunError::system(UNEXAMINED))? != MachineResponse::Holds(true) {
-                has_foreign_data = true;
                 hazards.extend(hazard(&custom, path, settings));
             }
         }
-        self.has_foreign_data = has_foreign_data;
         if settings.allows_hazards { Ok(()) } else { refuse(&hazards) }
     }
 
@@ -153,14 +150,10 @@ pub(crate) async fn protect_existing(
     settings: &TestSettings,
 ) -> Result<Vec<String>, RunError> {
     // The deterministic engine needs no copies, because it keeps all writes in memory.
-    if settings.plan.is_deterministic() || !needs_copy(settings) {
+    if settings.plan.is_deterministic() || !is_at_risk(&settings.schedule) {
         return Ok(Vec::new());
     }
     let directories = custom_directories(world);
-    // A calibration cannot damage data, but must not write to the user's without consent.
-    if !is_at_risk(&settings.schedule) && (settings.allows_hazards || !world.has_foreign_data) {
-        return Ok(Vec::new());
-    }
     let mut has_data = false;
     for &(node, data) in &directories {
         let response = world.placement.send_request(node, MachineRequest::HasData(data.to_owned())).await;
@@ -189,11 +182,6 @@ pub(crate) async fn protect_existing(
         });
     }
     Ok(notes)
-}
-
-/// Returns whether the nodes run on copies of existing data. A calibration does, because it may precede a test that does.
-fn needs_copy(settings: &TestSettings) -> bool {
-    settings.is_calibration || is_at_risk(&settings.schedule)
 }
 
 /// Returns whether a fault could damage data, directly or through a node's reaction. A new version may migrate the data

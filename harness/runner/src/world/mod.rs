@@ -122,8 +122,6 @@ pub(crate) struct World<'t> {
     pub(crate) launch_hooks: Vec<LaunchHook>,
     /// Whether each node runs under a supervisor.
     pub(crate) is_supervised: bool,
-    /// Whether a custom data directory had contents that no test left there.
-    pub(crate) has_foreign_data: bool,
     /// The target's in-process helper, if any. It must be dropped before `placement`, because it may still save a log
     /// from a copied data directory that the placement deletes.
     _companion: Option<CompanionHandle>,
@@ -199,7 +197,7 @@ impl<'t> World<'t> {
         let electing = NodeGroup::electing(&groups).into_iter();
         let electing = electing.filter_map(|node| Some((node, *addresses.get(&node)?))).collect();
         let for_clients = NodeGroup::for_clients(&groups);
-        let mut world = Self {
+        let world = Self {
             target,
             info,
             groups,
@@ -238,7 +236,6 @@ impl<'t> World<'t> {
             ),
             launch_hooks: Vec::new(),
             is_supervised: false,
-            has_foreign_data: false,
             placement,
             _companion: companion,
             redactor,

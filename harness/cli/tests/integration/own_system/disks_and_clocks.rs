@@ -259,7 +259,7 @@ fn data_that_could_be_more_than_the_data_of_the_node_is_refused() {
 fn existing_data_is_restored_after_a_wipe_even_if_the_controller_is_killed() {
     let keeper = Keeper::under_repeated(r#""kind":"disk","fault":"wipe""#, &[(100, 500_000)]);
     let archive = keeper.add_existing_file();
-    let words = "run keeper.toml --schedule fault.json -t 10m".split(' ');
+    let words = "run keeper.toml --schedule fault.json -t 10m --yes".split(' ');
     let controller = Background(ordalia().current_dir(&keeper.0).args(words).spawn().unwrap());
     eventually("the wipe", || {
         let faults = fs::read_to_string(keeper.0.path().join("results/latest/faults.jsonl")).ok()?;
@@ -277,7 +277,7 @@ fn existing_data_that_cannot_be_copied_is_damaged_only_with_consent() {
     let keeper = Keeper::under(r#""kind":"disk","fault":"wipe""#);
     let archive = keeper.add_existing_file();
     std::os::unix::fs::symlink("../keeper.py", archive.with_file_name("link")).unwrap();
-    keeper.run("", 254, "could damage n1's existing data");
+    keeper.run("", 254, "is replaced with a copy");
     assert!(archive.exists());
     keeper.run("--yes", 1, "faults may damage");
 }
@@ -288,7 +288,7 @@ fn the_preload_is_read_from_the_only_node_after_a_harmless_bit_flip() {
     let keeper = Keeper::under(r#""kind":"disk","fault":"flip""#);
     keeper.add_existing_file();
     keeper.change_file("damaged_nodes = 1", "damaged_nodes = 1, files = ['archive']");
-    keeper.run("--preload 8KB --liveness 5s", 0, "VALID");
+    keeper.run("--preload 8KB --liveness 5s --yes", 0, "VALID");
 }
 
 /// The schedule has each kind that a host or a supervisor carries out.
