@@ -245,13 +245,13 @@ fn data_that_could_be_more_than_the_data_of_the_node_is_refused() {
     let keeper = Keeper::under(r#""kind":"disk","fault":"wipe""#);
     std::os::unix::fs::symlink("results", keeper.0.path().join("link")).unwrap();
     keeper.change_file("count = 1", "count = 1\ndata = 'link'");
-    keeper.run("", 254, "is a symbolic link");
+    keeper.run("--yes", 254, "is a symbolic link");
     keeper.change_file("'link'", "'results'");
-    keeper.run("", 254, "which is not this node's data");
+    keeper.run("--yes", 254, "which is not this node's alone");
     keeper.change_file("damaged_nodes = 1", "files = ['../*']");
     keeper.run("", 254, "keeper.toml:4");
     keeper.change_file("files = ['../*']", "");
-    keeper.run("", 254, "would leave corrupt data on up to 1 of 1 nodes");
+    keeper.run("--yes", 254, "would leave corrupt data on up to 1 of 1 nodes");
 }
 
 #[needs("python3")]

@@ -86,7 +86,7 @@ fn commands_that_do_not_change_the_members_are_not_blamed_on_the_system() {
     club.with("rm members/{id}", "true").run("", 254, "still lists n1 as a member");
     club.with("add = \"touch members/{id}", "add = \"true").run("", 254, "cannot add n1");
     club.with("listed_as = \"{id}", "listed_as = \"node-{id}").run("", 254, "before the first fault");
-    club.with("[node]", "[node]\ndata = 'shared'").run("", 254, "which is not this node's data");
+    club.with("[node]", "[node]\ndata = 'shared'").run("", 254, "which is not this node's alone");
 }
 
 #[needs("python3")]
