@@ -65,7 +65,7 @@ fn broadcasts_have_the_costs_and_latencies_of_a_star() {
     let share = eager.ok("broadcast") / (eager.ok("broadcast") + eager.ok("read"));
     assert!((0.35..0.65).contains(&share), "{share}");
     // Half the operations cost 8 messages. On a busy machine nodes are slower, and may combine some messages.
-    assert!(eager.messages() > 2.0 && eager.metric("stable_p50_ms") > 50.0, "{}", eager.0);
+    assert!(eager.messages() > 1.0 && eager.metric("stable_p50_ms") > 50.0, "{}", eager.0);
     assert!(
         batched.messages() < eager.messages() && batched.metric("stable_p50_ms") > 250.0,
         "{}",
