@@ -24,7 +24,7 @@ const MARKS: RangeInclusive<i32> = 60..=63;
 /// Whose errors a call reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Sequence {
-    /// Those of the inode with this number.
+    /// The errors of the inode with this number.
     File(u64),
     FileSystem,
 }

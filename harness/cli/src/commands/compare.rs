@@ -52,7 +52,7 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
     if args.by.is_none() {
         sides.check_sides()?;
     }
-    // The first side's default workload is that of all sides.
+    // All sides use the first side's default workload.
     if let Some(mut first) = args.sides.first().and_then(|side| sides.plan.with_target(side).ok()) {
         if let Some(by) = args.by.as_ref().filter(|by| Setting::find(&by.setting).is_some()) {
             // An invalid value is reported when its step is planned.

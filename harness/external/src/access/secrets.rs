@@ -51,7 +51,7 @@ pub(crate) fn deployed_secrets(
     secrets
 }
 
-/// Makes each node's client redact the secrets of all nodes, because a node may quote those of its peers.
+/// Makes each node's client redact the secrets of all nodes, because a node may quote its peers' secrets.
 pub(crate) fn share_secrets(file: &TargetFile, common: &Values, members: &BTreeMap<NodeId, Member>) {
     let redactor = Redactor::new(deployed_secrets(file, common, members)).for_data(1);
     for member in members.values() {

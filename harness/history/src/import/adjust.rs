@@ -146,7 +146,7 @@ impl<'a> Effects<'a> {
             if event.value == argument {
                 event.value = Value::Null;
             }
-            // A completion without a key has that of its invocation.
+            // A completion without a key takes its invocation's key.
             if event.key.is_none() {
                 return;
             }

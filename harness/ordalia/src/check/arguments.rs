@@ -95,7 +95,7 @@ impl Examiner<'_> {
         let Some(other) =
             operations.find_argument(&names, &|other| is_dropped(other) && other.input != first.input)
         else {
-            // A name that all operations have is that of the only lock.
+            // If all operations have the same name, there is only one lock.
             let why = format!("{fact}; if they do not matter, use --ignore {f}.argument");
             return Ok((!is_of_lock(first)).then(|| ConstantArgument { checker: checker.to_owned(), why }));
         };

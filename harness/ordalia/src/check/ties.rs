@@ -16,7 +16,7 @@ use ordalia_history::{Event, EventHeader, EventType, Process};
 pub struct TieBreakOrder {
     /// The former index of each event.
     pub former: Vec<u64>,
-    /// The index of an event at whose time more order was given up than that of touching operations, if there is one. Then the history may be
+    /// The index of an event at whose time more order was given up than touching operations require, if there is one. Then the history may be
     /// valid although the real one is not.
     pub loosened: Option<u64>,
 }

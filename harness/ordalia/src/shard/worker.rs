@@ -99,7 +99,7 @@ impl Worker {
         let parent = Path::new(SHARDS).join(&name).join("work");
         let system = definition.system().clone().vouched_for(*is_unchanged);
         let continues = !fresh && (*is_unchanged || system.is_complete());
-        // Otherwise a later attempt could take the tests of an older version for those of this one.
+        // Otherwise a later attempt could count an older version's tests for this one.
         while !continues && let Some((work, _lock)) = abandoned(&local, &parent, *shard, &set) {
             let marker = ConfinedPath::new(&local).join(work).join(RESUMABLE);
             marker.remove().map_err(RecordError::at(&marker))?;

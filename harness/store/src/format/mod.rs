@@ -81,7 +81,7 @@ pub struct Format {
 /// The name of the member that holds a format's version.
 #[derive(Clone, Copy, Debug)]
 pub enum VersionKey {
-    /// `format`, in files whose `version` is that of Ordalia.
+    /// `format`, in files whose `version` is Ordalia's own.
     Format,
     /// `version`.
     Version,

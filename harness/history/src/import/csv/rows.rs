@@ -66,7 +66,7 @@ impl<R: Read> Rows<R> {
         let is_found = self.reader.read_byte_record(&mut self.record).map_err(io::Error::from)?;
         let Watched { input, has_ended, recent, forgotten } = self.reader.get_ref();
 
-        // The reader counts the newlines up to the end of the record, including those of the empty lines that it skips.
+        // The reader counts the newlines up to the end of the record, including the empty lines that it skips.
         let newlines = self.reader.position().line() - 1;
         let inside = memchr::memchr_iter(b'\n', self.record.as_slice()).count() as u64;
         let before = (newlines - inside).saturating_sub(u64::from(!has_ended));

@@ -15,7 +15,7 @@ use super::mounts::Mount;
 /// Variables by name. One without a value takes it from the project's [`Variables`].
 type Assignments = BTreeMap<String, Option<String>>;
 
-/// The variables that are available to a project: those of this process, and those in its `.env` file.
+/// The variables that are available to a project: this process's environment and the project's `.env` file.
 pub(super) struct Variables(BTreeMap<String, String>);
 
 impl Variables {

@@ -10,7 +10,7 @@ use super::mounts::{is_true, list};
 use super::{replica_names, roles};
 use crate::target::TargetError;
 
-/// Returns the active profiles: those in `COMPOSE_PROFILES`, and those of the named services that it does not enable.
+/// Returns the active profiles: `COMPOSE_PROFILES`, plus the profiles of named services that it does not enable.
 /// Compose activates a service's profiles in the same way if a command names that service.
 pub(super) fn active<'s>(
     directory: &Path,
