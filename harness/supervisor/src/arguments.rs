@@ -103,7 +103,8 @@ fn available(
     source: i32,
     offset_address: u64,
 ) -> io::Result<u64> {
-    let (file, stat) = (caller.open_file(source)?, untraced::stat(&caller.link(source))?);
+    let file = caller.open_file(source)?;
+    let stat = untraced::stat(&caller.link(source))?;
     let is_accepted = match call {
         CopyCall::Sendfile => stat.file_type != libc::S_IFDIR,
         CopyCall::Splice => stat.file_type == libc::S_IFIFO && offset_address == 0,

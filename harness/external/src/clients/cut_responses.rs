@@ -274,7 +274,8 @@ async fn a_compressed_response_is_not_taken_for_a_success() {
             .await
             .unwrap();
     };
-    let (mut client, request) = (NodeClient::new(&deployment, NODE, "c1"), Body::new(&write()));
+    let mut client = NodeClient::new(&deployment, NODE, "c1");
+    let request = Body::new(&write());
     let (reply, ()) = tokio::join!(client.call(&request, Duration::from_secs(60)), serve);
     assert!(format!("{reply:?}").contains("Content-Encoding"), "{reply:?}");
 }

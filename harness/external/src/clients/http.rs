@@ -235,7 +235,8 @@ impl Connection for Http {
             call.member.written.record(call.request);
             let response =
                 self.send(&method, &path, &call.member.render_all(&call.file.client.headers), body).await?;
-            let (kind, errors) = (call.request.kind(), &call.file.errors);
+            let kind = call.request.kind();
+            let errors = &call.file.errors;
             match response.doubt(kind, spec, errors) {
                 Doubt::None => {}
                 Doubt::UnlessRunning => {

@@ -106,7 +106,8 @@ impl<'a> FakeNode<'a> {
         for limit in 0.. {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let mut client = connect(listener.local_addr().unwrap());
-            let (is_delivered, is_cut) = (Cell::new(false), Cell::new(false));
+            let is_delivered = Cell::new(false);
+            let is_cut = Cell::new(false);
             let serve = async {
                 let stream = listener.accept().await.unwrap().0;
                 is_cut.set(self.converse(stream, limit, &is_delivered).await);

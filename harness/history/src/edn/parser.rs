@@ -268,7 +268,8 @@ impl<'a> Parser<'a> {
         if self.next_form()? != Some(b'#') || matches!(self.peek(1), Some(b'{' | b'#' | b'\'')) {
             return Ok((None, self.datum(Field::Value)?));
         }
-        let (begun, line) = (self.at, self.line);
+        let begun = self.at;
+        let line = self.line;
         let tag = self.tag()?;
         if !TUPLES.contains(&tag) {
             (self.at, self.line) = (begun, line);

@@ -34,7 +34,8 @@ pub(super) fn separate(events: &mut [EventHeader], times: &[Time], history: &mut
         calls.sort_by_key(|at| (time(*at), time(at + 1)));
         // The return of an indeterminate operation is put at its call, so it touches nothing.
         let follows = |pair: &[usize]| {
-            let (end, next) = (time(pair[0] + 1), time(pair[1]));
+            let end = time(pair[0] + 1);
+            let next = time(pair[1]);
             end < next
                 || end == next
                     && (!history.has_closed_intervals || events[pair[0] + 1].kind == EventType::Info)

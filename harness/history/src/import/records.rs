@@ -352,7 +352,8 @@ fn require_one_argument(
         return Ok(());
     }
     let name = |field| fields.column(field).map_or("", |(_, column)| column.name.as_str());
-    let (input, value) = (name(Field::Input), name(Field::Value));
+    let input = name(Field::Input);
+    let value = name(Field::Value);
     let why = format!(
         "the fields {input} and {value} both look like arguments, but an operation has only one; use \
          --map key={input}, --ignore {input} or --ignore {value}"

@@ -90,7 +90,8 @@ impl Examiner<'_> {
         else {
             return Ok(None);
         };
-        let (f, argument) = (&first.f, text::value(&first.input));
+        let f = &first.f;
+        let argument = text::value(&first.input);
         let fact = format!("the {name} {noun} does not check the arguments of {f}, such as {argument}");
         let Some(other) =
             operations.find_argument(&names, &|other| is_dropped(other) && other.input != first.input)

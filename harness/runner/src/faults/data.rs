@@ -85,7 +85,8 @@ fn hazard(custom: &CustomData, path: &Path, settings: &TestSettings) -> Option<S
         false if is_at_risk(&settings.schedule) => "is replaced with a copy during the test",
         false => "is written to",
     };
-    let (node, path) = (custom.node, path.display());
+    let node = custom.node;
+    let path = path.display();
     Some(format!("{node}'s `data` directory, {path}, {action}, and has contents that no test left there"))
 }
 

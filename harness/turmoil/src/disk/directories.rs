@@ -39,7 +39,8 @@ impl Disk {
     }
 
     pub(crate) fn rename(&mut self, from: &Path, to: &Path) -> Result<()> {
-        let (from, to) = (self.locate(from, LastLink::Keep)?, self.locate(to, LastLink::Keep)?);
+        let from = self.locate(from, LastLink::Keep)?;
+        let to = self.locate(to, LastLink::Keep)?;
         let id = from.existing()?;
         let edits = vec![(from.entry()?, None), (to.entry()?, Some(id))];
         if to.inode == Some(id) {

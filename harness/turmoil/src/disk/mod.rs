@@ -87,7 +87,8 @@ mod tests {
     fn a_removed_file_is_freed_once_no_handle_or_power_loss_can_reach_it() -> std::io::Result<()> {
         let mut disk = Disk::new();
         let mut create = |path| disk.create(Path::new(path), LastLink::Keep, Kind::File, 0o644);
-        let (closed, open) = (create("/closed")?, create("/open")?);
+        let closed = create("/closed")?;
+        let open = create("/open")?;
         let _handle = Arc::clone(&disk.inode(open).pin);
         disk.sync(ROOT);
         disk.remove_file(Path::new("/closed"))?;

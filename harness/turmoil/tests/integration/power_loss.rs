@@ -112,7 +112,8 @@ fn renames_never_lose_or_duplicate_a_synced_file() {
 /// Moves files and directories without replacing any, and syncs some directories. Most attempts fail.
 fn shuffle_names(rng: &mut Rng) {
     for _ in 0..150 {
-        let (from, to) = (random_path(rng), random_path(rng));
+        let from = random_path(rng);
+        let to = random_path(rng);
         let _ = match rng.up_to(9) {
             0 => fs::sync_dir(from),
             1 => fs::create_dir(from),

@@ -5,7 +5,8 @@ pub fn plain(text: &str) -> String {
     let text = text.trim();
     let mut plain = String::with_capacity(text.len());
     for (at, c) in text.char_indices() {
-        let (before, after) = (&text[..at], &text[at + c.len_utf8()..]);
+        let before = &text[..at];
+        let after = &text[at + c.len_utf8()..];
         let starts_list = match c {
             '-' | '+' => at == 0,
             '.' | ')' => before.bytes().all(|byte| byte.is_ascii_digit()) && after.starts_with(' '),

@@ -85,7 +85,8 @@ impl<'a> Traces<'a> {
     pub(super) fn report_unwritten(&self, forbidden: bool, findings: &mut FindingCollector) {
         for (operation, value) in &self.unwritten {
             let text = |ending: &str| {
-                let (prefix, what) = (key_prefix(operation.key.as_ref()), describe(operation));
+                let prefix = key_prefix(operation.key.as_ref());
+                let what = describe(operation);
                 message!("{}{} returned {}, which was never written{}", prefix, what, show(value), ending)
             };
             if forbidden {

@@ -256,7 +256,8 @@ impl Check<'_> {
             sleep(MOMENT).await;
             let found = reader.call(&read.request, self.timeout()).await;
             if fits(&read.expected, &found) {
-                let (reply, found) = (describe(&reply), describe(&found));
+                let reply = describe(&reply);
+                let found = describe(&found);
                 return Ok(Some(format!("{observed} → {reply}, but then {} → {found}", read.request)));
             }
         }

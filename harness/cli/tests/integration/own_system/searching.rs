@@ -200,7 +200,8 @@ fn a_batch_of_an_external_system_is_resumed_only_on_request() {
         interrupted(here, command, journal);
         fs::read_link(here.join("results/campaigns/run/latest")).unwrap()
     };
-    let (first, second) = (interrupt(), interrupt());
+    let first = interrupt();
+    let second = interrupt();
     assert_ne!(first, second);
     let (_, said) = crate::support::command_in(here, &format!("{command} --resume"));
     assert!(said.contains(&format!("resuming results/campaigns/run/{}", second.display())), "{said}");

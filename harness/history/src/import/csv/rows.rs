@@ -90,7 +90,9 @@ impl<R: Read> Rows<R> {
 /// Whether a quoted cell of a row continues after its closing quote, which RFC 4180 forbids.
 fn has_text_after_quote(row: &[u8], delimiter: u8) -> bool {
     let is_boundary = |byte: u8| byte == delimiter || byte == b'\r' || byte == b'\n';
-    let (mut is_quoted, mut is_closed, mut previous) = (false, false, delimiter);
+    let mut is_quoted = false;
+    let mut is_closed = false;
+    let mut previous = delimiter;
     for &byte in row {
         if is_closed && byte != b'"' && byte != b' ' && !is_boundary(byte) {
             return true;
