@@ -3,10 +3,21 @@
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
+/// An event is due soon if it is at most this many nanoseconds ahead.
+const SOON_NS: u64 = 20_000_000;
+
+/// The longest list of events that are due soon. An insertion takes linear time, so further events go to the heap.
+const MAX_SOON: usize = 32;
+
 /// Future events, ordered by time. Events at the same time are handled in the order in which they were added. So one
 /// seed always gives the same order.
 #[derive(Debug)]
 pub(crate) struct Queue<E> {
+    /// The keys of events that are due soon, in descending order. Most events are such messages and writes, and a short list
+    /// is faster for them than a heap that also holds all timers and faults.
+    soon: Vec<Key>,
+    /// The time of the last event that was taken.
+    now_ns: u64,
     heap: BinaryHeap<Reverse<Key>>,
     /// The keys of timeouts, in ascending order. They would otherwise make up most of the heap.
     timeouts: VecDeque<Key>,
@@ -22,6 +33,9 @@ pub(crate) struct Queue<E> {
 struct Key(u128);
 
 impl Key {
+    /// Greater than the key of any event.
+    const NEVER: Self = Self(u128::MAX);
+
     fn new(at_ns: u64, sequence: u32, slot: u32) -> Self {
         Self(u128::from(at_ns) << 64 | u128::from(sequence) << 32 | u128::from(slot))
     }
@@ -38,6 +52,8 @@ impl Key {
 impl<E> Default for Queue<E> {
     fn default() -> Self {
         Self {
+            soon: Vec::new(),
+            now_ns: 0,
             heap: BinaryHeap::new(),
             timeouts: VecDeque::new(),
             slots: Vec::new(),
@@ -49,9 +65,23 @@ impl<E> Default for Queue<E> {
 
 impl<E> Queue<E> {
     /// Adds an event at a time, in nanoseconds of the world's clock.
+    #[inline]
     pub(crate) fn put(&mut self, at_ns: u64, event: E) {
         let key = self.store(at_ns, event);
-        self.heap.push(Reverse(key));
+        self.insert(key);
+    }
+
+    fn insert(&mut self, key: Key) {
+        if key.at_ns().saturating_sub(self.now_ns) > SOON_NS || self.soon.len() >= MAX_SOON {
+            return self.heap.push(Reverse(key));
+        }
+        let mut position = self.soon.len();
+        self.soon.push(key);
+        while position > 0 && self.soon[position - 1] < key {
+            self.soon[position] = self.soon[position - 1];
+            position -= 1;
+        }
+        self.soon[position] = key;
     }
 
     /// Like [`Self::put`], but faster if successive calls have ascending times, as timeouts of one length do.
@@ -65,47 +95,51 @@ impl<E> Queue<E> {
     }
 
     /// Puts an event into a free slot, and returns its key.
+    #[inline]
     fn store(&mut self, at_ns: u64, event: E) -> Key {
-        let slot = match self.free.pop() {
-            Some(slot) => {
-                self.slots[slot as usize] = Some(event);
-                slot
-            }
-            None => {
-                self.slots.push(Some(event));
-                // More events than that do not fit into memory.
-                u32::try_from(self.slots.len() - 1).unwrap_or(u32::MAX)
-            }
-        };
+        let slot = self.free.pop().unwrap_or_else(|| self.add_slot());
+        self.slots[slot as usize].get_or_insert(event);
         self.count += 1;
         Key::new(at_ns, self.count, slot)
     }
 
-    fn next_key(&self) -> Option<Key> {
-        let in_heap = self.heap.peek().map(|Reverse(key)| *key);
-        let timeout = self.timeouts.front().copied();
-        match (in_heap, timeout) {
-            (Some(in_heap), Some(timeout)) => Some(in_heap.min(timeout)),
-            _ => in_heap.or(timeout),
+    #[cold]
+    fn add_slot(&mut self) -> u32 {
+        self.slots.push(None);
+        // More events than that do not fit into memory.
+        u32::try_from(self.slots.len() - 1).unwrap_or(u32::MAX)
+    }
+
+    /// The first keys of the events that are due soon, of the timeouts, and of the heap.
+    #[inline]
+    fn first_keys(&self) -> [Key; 3] {
+        let in_heap = self.heap.peek().map(|Reverse(key)| key);
+        [self.soon.last(), self.timeouts.front(), in_heap].map(|key| key.copied().unwrap_or(Key::NEVER))
+    }
+
+    /// Whether no event is pending.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.free.len() == self.slots.len()
+    }
+
+    /// Removes the next event and returns it with its time, unless that time is after `until_ns`.
+    #[inline]
+    pub(crate) fn take(&mut self, until_ns: u64) -> Option<(u64, E)> {
+        let [soon, timeout, in_heap] = self.first_keys();
+        let key = soon.min(timeout).min(in_heap);
+        if key == Key::NEVER || key.at_ns() > until_ns {
+            return None;
         }
-    }
-
-    /// The time of the next event.
-    pub(crate) fn next_at(&self) -> Option<u64> {
-        self.next_key().map(Key::at_ns)
-    }
-
-    /// Removes the next event and returns it with its time.
-    pub(crate) fn take(&mut self) -> Option<(u64, E)> {
-        let key = self.next_key()?;
-        if self.timeouts.front() == Some(&key) {
+        if key == soon {
+            self.soon.pop();
+        } else if key == timeout {
             self.timeouts.pop_front();
         } else {
             self.heap.pop();
         }
-        let event = self.slots.get_mut(key.slot() as usize)?.take()?;
+        self.now_ns = key.at_ns();
         self.free.push(key.slot());
-        Some((key.at_ns(), event))
+        Some((key.at_ns(), self.slots[key.slot() as usize].take()?))
     }
 }
 
@@ -121,8 +155,22 @@ mod tests {
         queue.put(5, 'd');
         queue.put_timeout(9, 'e');
         queue.put_timeout(3, 'a');
-        let taken: String = std::iter::from_fn(|| queue.take()).map(|(_, event)| event).collect();
+        let taken: String = std::iter::from_fn(|| queue.take(u64::MAX)).map(|(_, event)| event).collect();
         assert_eq!(taken, "abcde");
+    }
+
+    #[test]
+    fn the_order_does_not_depend_on_where_an_event_is_kept() {
+        let mut queue = Queue::default();
+        let mut expected = Vec::new();
+        for number in 0..10 * MAX_SOON as u64 {
+            let at_ns = number * 7 % 11 * (SOON_NS / 4);
+            queue.put(at_ns, number);
+            expected.push((at_ns, number));
+        }
+        expected.sort_unstable();
+        assert_eq!(Vec::from_iter(std::iter::from_fn(|| queue.take(u64::MAX))), expected);
+        assert!(queue.is_empty());
     }
 
     #[test]
@@ -131,10 +179,10 @@ mod tests {
         for (at_ns, event) in [(5, 'c'), (3, 'a'), (5, 'd'), (3, 'b')] {
             queue.put(at_ns, event);
         }
-        assert_eq!(queue.next_at(), Some(3));
-        let taken: Vec<char> = std::iter::from_fn(|| queue.take()).map(|(_, event)| event).collect();
+        assert_eq!(queue.take(2), None);
+        let taken: Vec<char> = std::iter::from_fn(|| queue.take(u64::MAX)).map(|(_, event)| event).collect();
         assert_eq!(taken, ['a', 'b', 'c', 'd']);
         queue.put(1, 'e');
-        assert_eq!((queue.take(), queue.take()), (Some((1, 'e')), None));
+        assert_eq!((queue.take(u64::MAX), queue.take(u64::MAX)), (Some((1, 'e')), None));
     }
 }

@@ -37,10 +37,13 @@ use crate::trace::{TraceEventKind, Tracer};
 use crate::{RecordingOptions, SimSettings};
 
 /// A future event on the queue.
+///
+/// With a tag of one byte, events are copied in unaligned pieces, which stalls the processor when it reads their fields.
 #[derive(Debug)]
+#[repr(u64)]
 enum WorldEvent {
     /// A message arrives at a node. It is lost if the node has restarted since.
-    Message { to: NodeId, incarnation: u32, from: NodeId, number: u64, message: Payload },
+    Message { to: NodeId, from: NodeId, incarnation: u32, number: u64, message: Payload },
     /// Messages that are queued on a link of limited bandwidth may be due.
     LinkQueue { link: ordalia_nemesis::Link },
     /// A node checks its timers.
@@ -194,12 +197,14 @@ impl<'a> World<'a> {
 
     /// Handles the next event. Returns false if there is none up to `until_ns`, or if the run has stopped early.
     fn advance(&mut self, until_ns: u64) -> bool {
-        if self.stop_reason.is_some() || self.queue.next_at().is_none_or(|at_ns| at_ns > until_ns) {
+        if self.stop_reason.is_some() {
             return false;
         }
-        let Some((at_ns, event)) = self.queue.take() else { return false };
+        let Some((at_ns, event)) = self.queue.take(until_ns) else { return false };
         // Virtual time jumps to the event.
-        self.sample_status_before(at_ns);
+        if self.next_sample_ns < at_ns {
+            self.sample_status_before(at_ns);
+        }
         self.now_ns = at_ns;
 
         // If a limit is exceeded, this event is still handled, and the next call stops the run.

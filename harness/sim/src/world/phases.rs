@@ -153,14 +153,13 @@ impl World<'_> {
             format!("{} has role {}{term} and reports {leader}", node.id, status.role)
         };
         let nodes: Vec<String> = self.nodes.iter().map(describe).collect();
-        let progress = match self.queue.next_at() {
-            None => "deadlock: no events were pending".to_owned(),
-            Some(_) => {
-                format!(
-                    "livelock: {} messages were received after healing",
-                    self.messages - self.healed_at_messages
-                )
-            }
+        let progress = if self.queue.is_empty() {
+            "deadlock: no events were pending".to_owned()
+        } else {
+            format!(
+                "livelock: {} messages were received after healing",
+                self.messages - self.healed_at_messages
+            )
         };
         format!("the nodes do not agree on a leader ({}; {progress})", nodes.join(", "))
     }
