@@ -17,24 +17,72 @@ trait AnyPayload: Any + Debug + Send {
     fn has_variant_of(&self, other: &Payload) -> bool;
 }
 
-impl<T: Any + Clone + Debug + Send + Serialize> AnyPayload for T {
+/// The place of a value. It is empty only while it is one of the [`SpareBoxes`].
+struct Slot<T>(Option<T>);
+
+const OCCUPIED: &str = "a payload has a value";
+
+impl<T> Slot<T> {
+    fn value(&self) -> &T {
+        self.0.as_ref().expect(OCCUPIED)
+    }
+}
+
+impl<T: Debug> Debug for Slot<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.value().fmt(f)
+    }
+}
+
+impl<T: Any + Clone + Debug + Send + Serialize> AnyPayload for Slot<T> {
     fn duplicate(&self) -> Payload {
-        Payload::new(self.clone())
+        Payload::new(self.value().clone())
     }
 
     fn write_json(&self, bytes: &mut Vec<u8>) -> serde_json::Result<()> {
-        serde_json::to_writer(bytes, self)
+        serde_json::to_writer(bytes, self.value())
     }
 
     fn has_variant_of(&self, other: &Payload) -> bool {
-        discriminant(self) == discriminant(other.get())
+        discriminant(self.value()) == discriminant(other.get())
+    }
+}
+
+/// The boxes of received messages. Most nodes send about as many messages as they receive, so they rarely have to allocate one.
+pub(super) struct SpareBoxes<T>(Vec<Box<Slot<T>>>);
+
+/// The most boxes that are kept. A node that only receives would collect them without end.
+const MAX_SPARE_BOXES: usize = 64;
+
+impl<T: Any + Clone + Debug + Send + Serialize> SpareBoxes<T> {
+    pub(super) fn new() -> Self {
+        Self(Vec::new())
+    }
+
+    /// Like [`Payload::new`].
+    #[inline]
+    pub(super) fn wrap(&mut self, value: T) -> Payload {
+        let mut slot = self.0.pop().unwrap_or_else(|| Box::new(Slot(None)));
+        slot.0.get_or_insert(value);
+        Payload(slot)
+    }
+
+    /// Like [`Payload::take`].
+    #[inline]
+    pub(super) fn take(&mut self, payload: Payload) -> T {
+        let mut slot = payload.into_slot::<T>();
+        let value = slot.0.take().expect(OCCUPIED);
+        if self.0.len() < MAX_SPARE_BOXES {
+            self.0.push(slot);
+        }
+        value
     }
 }
 
 impl Payload {
     /// Boxes a message or a record.
     pub fn new<T: Any + Clone + Debug + Send + Serialize>(value: T) -> Self {
-        Self(Box::new(value))
+        Self(Box::new(Slot(Some(value))))
     }
 
     /// Borrows the value.
@@ -43,7 +91,7 @@ impl Payload {
     /// Panics if the value is not a `T`.
     pub fn get<T: Any>(&self) -> &T {
         let any: &dyn Any = &*self.0;
-        any.downcast_ref().unwrap_or_else(|| wrong_type(type_name::<T>()))
+        any.downcast_ref::<Slot<T>>().unwrap_or_else(|| wrong_type(type_name::<T>())).value()
     }
 
     /// Unboxes the value.
@@ -51,7 +99,12 @@ impl Payload {
     /// # Panics
     /// Panics if the value is not a `T`.
     pub fn take<T: Any>(self) -> T {
-        unbox(self.0)
+        self.into_slot().0.expect(OCCUPIED)
+    }
+
+    fn into_slot<T: Any>(self) -> Box<Slot<T>> {
+        let any: Box<dyn Any> = self.0;
+        any.downcast().unwrap_or_else(|_| wrong_type(type_name::<T>()))
     }
 
     /// Appends the value as JSON.
@@ -152,6 +205,16 @@ mod tests {
         assert!(payload.has_variant_of(&Payload::new(Some(8_u8))));
         assert!(!payload.has_variant_of(&Payload::new(None::<u8>)));
         assert_eq!(payload.clone().take::<Option<u8>>(), *payload.get::<Option<u8>>());
+    }
+
+    #[test]
+    fn a_limited_number_of_boxes_is_used_again() {
+        let mut spare = SpareBoxes::<usize>::new();
+        for number in 0..2 * MAX_SPARE_BOXES {
+            assert_eq!(spare.take(Payload::new(number)), number);
+        }
+        let payload = spare.wrap(7);
+        assert_eq!((payload.get::<usize>(), spare.0.len()), (&7, MAX_SPARE_BOXES - 1));
     }
 
     #[test]

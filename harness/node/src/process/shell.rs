@@ -4,7 +4,7 @@ use std::any::Any;
 use std::fmt::Debug;
 use std::marker::PhantomData;
 
-use super::payload::unbox;
+use super::payload::{SpareBoxes, unbox};
 use super::timers::Timers;
 use super::{Effects, Input, Payload, Process, Program, Reply, Request};
 use crate::byzantine::Behaviour;
@@ -42,7 +42,7 @@ impl<N: Node> Program for NodeProgram<N> {
     ) -> Result<Box<dyn Process>, StartError> {
         let mut effects = crate::Effects::new();
         let node = N::start(config, disk.typed(), env, &mut effects)?;
-        let mut shell = Box::new(Shell { node, effects, timers: Timers::new() });
+        let mut shell = Box::new(Shell { node, effects, timers: Timers::new(), boxes: SpareBoxes::new() });
         shell.erase_effects(env.now(), out);
         Ok(shell)
     }
@@ -70,6 +70,7 @@ struct Shell<N: Node> {
     /// Empty between steps.
     effects: crate::Effects<N>,
     timers: Timers<N::Timer>,
+    boxes: SpareBoxes<N::Message>,
 }
 
 fn node_of<'a, N: Node>(process: &'a (dyn Process + 'static)) -> Option<&'a N> {
@@ -91,7 +92,7 @@ impl<N: Node> Shell<N> {
                     self.timers.cancel(timer);
                     continue;
                 }
-                Effect::Send { to, message } => Effect::Send { to, message: Payload::new(message) },
+                Effect::Send { to, message } => Effect::Send { to, message: self.boxes.wrap(message) },
                 Effect::Reply { handle, result } => Effect::Reply { handle, result: result.map(Reply::new) },
                 Effect::Persist(record) => Effect::Persist(Payload::new(record)),
                 Effect::WriteBehind(record) => Effect::WriteBehind(Payload::new(record)),
@@ -111,7 +112,9 @@ impl<N: Node> Shell<N> {
 impl<N: Node> Process for Shell<N> {
     fn step(&mut self, input: Input, env: &mut Env, out: &mut Effects) {
         let input = match input {
-            Input::Message { from, message } => crate::Input::Message { from, message: message.take() },
+            Input::Message { from, message } => {
+                crate::Input::Message { from, message: self.boxes.take(message) }
+            }
             Input::Request { handle, request } => crate::Input::Request { handle, request: unbox(request) },
             Input::HttpReply { call, outcome } => crate::Input::HttpReply { call, outcome },
             Input::Timer => {
