@@ -291,6 +291,11 @@ impl<E: EffectTypes> Effects<E> {
         self.list.drain(..)
     }
 
+    /// For drivers: exchanges the effects with those in `other`.
+    pub fn swap(&mut self, other: &mut Vec<Effect<E>>) {
+        std::mem::swap(&mut self.list, other);
+    }
+
     /// Returns the effects emitted so far, in order.
     pub fn as_slice(&self) -> &[Effect<E>] {
         &self.list

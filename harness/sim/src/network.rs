@@ -104,6 +104,7 @@ impl<M: Clone> Network<M> {
 
     /// Sends a message. `json` gives its text, for faults that depend on its size or type. `number` is kept with a held
     /// or queued message.
+    #[inline]
     pub(crate) fn send(
         &mut self,
         link: Link,
@@ -114,11 +115,27 @@ impl<M: Clone> Network<M> {
     ) -> Delivery<M> {
         let at = self.at(link);
         let connection = &mut self.connections[at];
-        let rng = &mut self.rng;
         connection.sent += 1;
-        if !connection.is_faulty {
-            return self.forward(link, now_ns, message);
+        if connection.is_faulty {
+            return self.send_under_faults(link, now_ns, number, message, json);
         }
+        let arrival_ns = now_ns.saturating_add(self.rng.latency(self.latency));
+        connection.last_ns = connection.last_ns.max(arrival_ns);
+        connection.delivered += 1;
+        Delivery::At(connection.last_ns, message)
+    }
+
+    fn send_under_faults(
+        &mut self,
+        link: Link,
+        now_ns: u64,
+        number: u64,
+        message: M,
+        json: impl Fn(&M) -> Vec<u8>,
+    ) -> Delivery<M> {
+        let at = self.at(link);
+        let connection = &mut self.connections[at];
+        let rng = &mut self.rng;
 
         // A cut that drops packets holds the message, because TCP would send it again. A cut that rejects them loses it.
         let state = connection.state;

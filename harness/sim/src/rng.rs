@@ -76,6 +76,7 @@ impl Rng {
     }
 
     /// Samples a latency from this distribution, in nanoseconds.
+    #[inline]
     pub fn latency(&mut self, latency: crate::Latency) -> u64 {
         let spread = self.up_to(latency.spread_ns);
         // Rarely, an operation takes much longer.

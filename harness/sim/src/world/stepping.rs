@@ -89,7 +89,6 @@ impl World<'_> {
         let node = &mut self.nodes[id.index()];
         let incarnation = node.incarnation;
         let needs_sync = node.disk.needs_sync();
-        let slow_ns = node.slow_ns.values().fold(0_u64, |sum, ns| sum.saturating_add(*ns));
         let is_full = !node.full_by.is_empty();
         let Some(running) = node.running() else { return };
         if !needs_sync || running.writing {
@@ -101,6 +100,7 @@ impl World<'_> {
 
         // The write takes the normal latency of the disk, plus the delays of all faults that slow it down.
         running.writing = true;
+        let slow_ns = node.slow_ns.values().fold(0_u64, |sum, ns| sum.saturating_add(*ns));
         node.slowed_writes += u64::from(slow_ns > 0);
         let takes_ns = self.disks.latency(sync_ns).saturating_add(slow_ns);
         self.queue.put(self.now_ns.saturating_add(takes_ns), WorldEvent::Synced { node: id, incarnation });
@@ -179,6 +179,9 @@ impl World<'_> {
     /// killed, the remaining effects are lost; if it is paused, they wait. Returns whether the process still runs.
     fn execute(&mut self, id: NodeId, pending: &mut Vec<Effect>) -> bool {
         let incarnation = self.nodes[id.index()].incarnation;
+        if pending.is_empty() {
+            return true;
+        }
         let mut pending = pending.drain(..);
         while let Some(effect) = pending.next() {
             let may_strike = self.injectors.may_strike_in_step();
@@ -258,6 +261,7 @@ impl World<'_> {
     }
 
     /// Sends a message on a link.
+    #[inline]
     pub(super) fn put_on_link(&mut self, link: Link, number: u64, message: Payload) {
         let delivery = self.network.send(link, self.now_ns, number, message, Payload::json);
         self.schedule_delivery(link, number, delivery);
@@ -276,6 +280,7 @@ impl World<'_> {
     }
 
     /// Queues the events for what the network has decided to do with a message.
+    #[inline]
     fn schedule_delivery(&mut self, link: Link, number: u64, delivery: Delivery<Payload>) {
         // The message is for the present process of the receiver. It is lost if that process ends before it arrives.
         let incarnation = self.nodes[link.to.index()].incarnation;
@@ -301,6 +306,7 @@ impl World<'_> {
 
 impl SimNode {
     /// Handles all waiting inputs and due timers. Returns an error if the process panics.
+    #[inline]
     fn work(
         &mut self,
         program: &dyn Program,
@@ -328,6 +334,9 @@ impl SimNode {
                 }
             }
         }
+        if running.process.next_timer().is_none_or(|(deadline, _)| deadline > now) {
+            return Ok(());
+        }
         // The loop is bounded, because a timer may be set again with no delay.
         for _ in 0..running.process.timers() {
             let Some((deadline, timer)) = running.process.next_timer() else { break };
@@ -353,6 +362,7 @@ fn outgoing<'a>(
 
 impl RunningProcess {
     /// Passes one input to the process, and applies the effects. A Byzantine node corrupts its effects first.
+    #[inline]
     fn step(
         &mut self,
         program: &dyn Program,
@@ -373,7 +383,15 @@ impl RunningProcess {
     }
 
     /// Hands the records to the disk, and puts the other effects on a list.
+    #[inline]
     fn apply_effects(&mut self, disk: &mut Disk<Payload>, ready: &mut Vec<Effect>) {
+        // Most steps write nothing, so their list is handed over without a copy.
+        let is_record = |effect: &Effect| {
+            matches!(effect, Effect::WriteBehind(_) | Effect::Persist(_) | Effect::Snapshot { .. })
+        };
+        if ready.is_empty() && !disk.needs_sync() && !self.effects.as_slice().iter().any(is_record) {
+            return self.effects.swap(ready);
+        }
         for effect in self.effects.drain() {
             match effect {
                 Effect::WriteBehind(record) => disk.write_behind(record),
