@@ -1,5 +1,6 @@
 //! The cluster view: each node's latest status, and the roles derived from those statuses.
 
+use std::borrow::Borrow;
 use std::collections::BTreeMap;
 
 use ordalia_node::{FaultTrigger, NodeId, Status};
@@ -23,7 +24,13 @@ impl ClusterView {
 
     /// Returns the node that claims leadership in the highest term, along with that term.
     pub fn leader(&self) -> Option<Leader> {
-        self.claimants().max_by_key(|(_, term)| *term)
+        Self::leader_among(self.last.iter().filter_map(|(node, status)| Some((*node, status.as_ref()?))))
+    }
+
+    /// Returns the [leader](Self::leader) of a view with these statuses, which are in the order of their nodes.
+    pub fn leader_among(statuses: impl Iterator<Item = (NodeId, impl Borrow<Status>)>) -> Option<Leader> {
+        let claimants = statuses.filter(|(_, status)| status.borrow().is_leader());
+        claimants.map(|(node, status)| (node, status.borrow().term)).max_by_key(|(_, term)| *term)
     }
 
     /// Returns the leader that was elected after `before`, if any. If the system has no terms, any other node that

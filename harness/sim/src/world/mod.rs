@@ -25,7 +25,7 @@ use ordalia_nemesis::ClusterView;
 use ordalia_node::process::{Effect, Input, Payload, Process, Program, Request};
 use ordalia_node::{
     Assertions, ErrorReply, FaultTrigger, HttpCallError, NodeConfig, NodeGroup, NodeId, RequestHandle,
-    Topology,
+    Status, Topology,
 };
 use ordalia_store::record::{FaultRecord, NodeDeath, StatusSample};
 
@@ -285,16 +285,20 @@ impl<'a> World<'a> {
         self.view_of(&NodeGroup::electing_for(&groups, group))
     }
 
-    /// The status of these nodes. A paused node has none. A node with a damaged disk is left out.
     fn view_of(&self, nodes: &[NodeId]) -> ClusterView {
         let mut view = ClusterView::default();
-        let electing = nodes.iter().filter_map(|id| self.nodes.get(id.index()));
-        let usable = electing.filter(|node| !node.disk.is_damaged());
-        for node in usable {
-            // Only triggers depend on the fields of a status, and the simulator sees those in the trace.
-            view.update(node.id, node.responsive_process().map(Process::brief_status));
+        for (node, status) in self.statuses_of(nodes) {
+            view.update(node, status);
         }
         view
+    }
+
+    /// The status of these nodes. A paused node has none. A node with a damaged disk is left out.
+    fn statuses_of(&self, nodes: &[NodeId]) -> impl Iterator<Item = (NodeId, Option<Status>)> {
+        let electing = nodes.iter().filter_map(|id| self.nodes.get(id.index()));
+        let usable = electing.filter(|node| !node.disk.is_damaged());
+        // Only triggers depend on the fields of a status, and the simulator sees those in the trace.
+        usable.map(|node| (node.id, node.responsive_process().map(Process::brief_status)))
     }
 
     /// Takes the status samples that are due before a time. Nodes change only at events, so the samples need no events of their

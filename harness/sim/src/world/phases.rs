@@ -3,6 +3,7 @@
 use ordalia_driver::Driver;
 use ordalia_history::verdict::{Message, NetworkMessageCounts, wording};
 use ordalia_judge::LIVENESS;
+use ordalia_nemesis::ClusterView;
 use ordalia_node::NodeId;
 use ordalia_store::record::{DiskTotals, Finding, HealInfo, LinkTotals};
 
@@ -114,8 +115,10 @@ impl World<'_> {
         self.now_ns = self.now_ns.max(until_ns);
     }
 
+    /// The main leader. Targeted reads ask for it after every write, so this builds no view.
     pub(super) fn leader(&self) -> Option<NodeId> {
-        self.cluster_view().roles().leader
+        let statuses = self.statuses_of(&self.electing).filter_map(|(node, status)| Some((node, status?)));
+        ClusterView::leader_among(statuses).map(|(node, _)| node)
     }
 
     /// Whether the nodes that elect agree on a leader, and all other nodes run.
