@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_history::verdict::{FinalReadResults, LivenessProbeResults, probe_kind};
-use ordalia_history::{Event, EventType, Process, Value};
+use ordalia_history::{Event, EventType, Name, Process, Value};
 use ordalia_node::NodeId;
 
 use crate::sessions::Sessions;
@@ -126,6 +126,8 @@ pub struct Interpreter<'g> {
     burst: Burst,
     /// The time that bursts have skipped on the generator's clock, in nanoseconds.
     skipped_ns: u64,
+    /// The names of the operations so far. Events share them, instead of allocating a copy each.
+    names: Vec<(&'static str, Name)>,
 }
 
 impl<'g> Interpreter<'g> {
@@ -145,6 +147,7 @@ impl<'g> Interpreter<'g> {
             phase_start: 0,
             burst: Burst::default(),
             skipped_ns: 0,
+            names: Vec::new(),
         }
     }
 
@@ -344,7 +347,11 @@ impl<'g> Interpreter<'g> {
         let state = self.threads.get_mut(thread)?;
         let op = state.open.take()?;
         let Completion { kind, value, error } = completion;
-        let event = Event { error, ..event(state.process, kind, &op, value) };
+        if let Some(reads) = &mut self.reads {
+            reads.note(&op, kind);
+        }
+        let mut event = event(state.process, kind, shared_name(&mut self.names, op.f), op.key, value);
+        event.error = error;
 
         // After an `info` the operation may still take effect, so its process can never invoke another one. Adding the number
         // of threads gives a process number that no other thread uses.
@@ -361,15 +368,13 @@ impl<'g> Interpreter<'g> {
         if let Some(stale_read_probes) = &mut self.stale_read_probes {
             stale_read_probes.note_end(thread);
         }
-        if let Some(reads) = &mut self.reads {
-            reads.note(&op, kind);
-        }
         self.has_response |= event.is_response();
         if let Some(Source::Probe(probe)) = &mut self.source {
             probe.count(now_ns.saturating_sub(self.phase_start), thread, &event);
         }
         self.update(now_ns, &event);
-        Some(Event { process: session.map_or(event.process, Process::Client), ..event })
+        event.process = session.map_or(event.process, Process::Client);
+        Some(event)
     }
 
     /// Tells the driver to wait while any operation is open, and then that the phase is finished.
@@ -386,7 +391,9 @@ impl<'g> Interpreter<'g> {
         self.free.retain(|free| *free != thread);
         let intended = Some(self.driver_time(intended));
         let state = &mut self.threads[thread];
-        let event = Event { intended, ..event(state.process, EventType::Invoke, &op, op.value.clone()) };
+        let f = shared_name(&mut self.names, op.f);
+        let mut event = event(state.process, EventType::Invoke, f, op.key.clone(), op.value.clone());
+        event.intended = intended;
         state.open = Some(op.clone());
         Invocation { thread, process: state.process, op, event, node: None }
     }
@@ -405,14 +412,15 @@ impl<'g> Interpreter<'g> {
             self.threads[thread].process += self.threads.len() as u64;
         }
 
-        let Invocation { process, op, event, .. } = self.open(op, thread, intended.min(time));
-        self.update(self.driver_time(time), &event);
+        let mut invocation = Box::new(self.open(op, thread, intended.min(time)));
+        invocation.node = node;
+        self.update(self.driver_time(time), &invocation.event);
 
         // Remember each kind of operation with the lowest thread that invoked it, for the probe.
-        let kind_name = probe_kind(op.f, &op.value);
-        let kind = self.kinds.entry(kind_name).or_insert(InvokedKind { f: op.f, thread });
+        let op = &invocation.op;
+        let kind = self.kinds.entry(probe_kind(op.f, &op.value)).or_insert(InvokedKind { f: op.f, thread });
         kind.thread = kind.thread.min(thread);
-        InterpreterAction::Invoke(Box::new(Invocation { thread, process, op, event, node }))
+        InterpreterAction::Invoke(invocation)
     }
 
     /// Passes an event to the generator of the phase.
@@ -425,15 +433,30 @@ impl<'g> Interpreter<'g> {
     }
 }
 
+/// The most names that are shared. A workload has only a few, so a list is enough.
+const MAX_NAMES: usize = 32;
+
+/// Returns the name `f`, and remembers it. The address identifies a literal, and is faster to compare than its text.
+fn shared_name(names: &mut Vec<(&'static str, Name)>, f: &'static str) -> Name {
+    if let Some((_, name)) = names.iter().find(|(known, _)| std::ptr::eq(*known, f)) {
+        return name.clone();
+    }
+    let name = Name::from(f);
+    if names.len() < MAX_NAMES {
+        names.push((f, name.clone()));
+    }
+    name
+}
+
 /// An event of an operation, without index and time.
-fn event(process: u64, kind: EventType, op: &Op, value: Value) -> Event {
+fn event(process: u64, kind: EventType, f: Name, key: Option<Value>, value: Value) -> Event {
     Event {
         index: 0,
         time: 0,
         process: Process::Client(process),
         kind,
-        f: op.f.into(),
-        key: op.key.clone(),
+        f,
+        key,
         value,
         error: None,
         node: None,
