@@ -161,12 +161,11 @@ impl Noise {
     /// Appends letters and digits, which need no escape in any protocol.
     fn append_to(&mut self, text: &mut String, count: usize) {
         const ALPHABET: &[u8; 62] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
-        let end = text.len() + count;
-        while text.len() < end {
-            for byte in self.next().to_le_bytes().into_iter().take(end - text.len()) {
-                text.push(char::from(ALPHABET[usize::from(byte) % ALPHABET.len()]));
-            }
+        let mut bytes = vec![0; count.next_multiple_of(8)];
+        for word in bytes.as_chunks_mut::<8>().0 {
+            *word = self.next().to_le_bytes().map(|byte| ALPHABET[usize::from(byte % 62)]);
         }
+        text.push_str(str::from_utf8(&bytes[..count]).expect("the alphabet is ASCII"));
     }
 }
 

@@ -1,7 +1,5 @@
 //! The sequence of operations in the load phase.
 
-use std::collections::BTreeSet;
-
 use ordalia_generator::{LoadShape, Op};
 use ordalia_history::Value;
 use rand::{RngExt, SeedableRng};
@@ -82,12 +80,15 @@ impl Plan {
 
     /// The keys of the first `operations` operations, sorted.
     pub(crate) fn keys_used(mut self, operations: u64) -> Vec<u64> {
-        let mut keys = BTreeSet::new();
+        // The keys do not depend on the values, and padding those takes long.
+        self.shape.value_bytes = None;
+        let mut is_used = Vec::new();
         for _ in 0..operations {
             let (number, ..) = self.step();
-            keys.insert(number);
+            is_used.resize(self.next_key as usize, false);
+            is_used[number as usize] = true;
         }
-        keys.into_iter().collect()
+        (0..).zip(is_used).filter_map(|(number, is_used)| is_used.then_some(number)).collect()
     }
 
     /// Creates the next key, which lasts for a random number of operations in the given range.
