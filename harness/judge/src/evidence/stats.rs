@@ -129,7 +129,10 @@ impl OutcomeCounts {
         self.is_required |= operation.is_client();
         self.refused += u64::from(operation.is_refused());
         if let Some(error) = &operation.error {
-            *self.errors.entry(error.kind.clone()).or_default() += 1;
+            match self.errors.get_mut(&error.kind) {
+                Some(count) => *count += 1,
+                None => _ = self.errors.insert(error.kind.clone(), 1),
+            }
         }
     }
 }

@@ -38,10 +38,11 @@ pub use faults::FaultLimitations;
 use final_phase::FinalPhase;
 pub(crate) use final_phase::{advise_on_unread, required_reads};
 pub use names::{ASSERTIONS, CLIENTS, JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY, RESPONSES, STATUS};
-use ordalia_history::Operation;
 use ordalia_history::verdict::{
-    Budget, Checker, Finding, History, Judgement, Metric, MetricInputs, TestVerdict, Verdict, VerdictCriteria,
+    Budget, Checker, Finding, History, Judgement, Metric, MetricInputs, OperationSource, TestVerdict,
+    Verdict, VerdictCriteria,
 };
+use ordalia_history::{FaultWindow, Operation};
 use ordalia_node::Assertions;
 pub use power_loss::PowerLoss;
 pub(crate) use power_loss::torn_writes;
@@ -75,10 +76,31 @@ pub fn judge(
     for sample in status {
         tracker.add(sample);
     }
-    let run = StreamedRun { info, schedule, faults, history, is_torn };
+    let source = WithFaults { history, faults: history.faults() };
+    let run = StreamedRun { info, schedule, faults, history: &source, is_torn };
     let trace =
         &mut |finding: &Finding, cited: &[&Operation]| Trail::new(finding, cited, history, info, None);
     conclude(&run, Some(history), &tracker.leadership, criteria, judgements, trace)
+}
+
+/// A history with its faults. Several judgements ask for them, and finding them takes a pass over all events.
+struct WithFaults<'a> {
+    history: &'a History,
+    faults: Vec<FaultWindow>,
+}
+
+impl OperationSource for WithFaults<'_> {
+    fn each(&self, visit: &mut dyn FnMut(&Operation)) {
+        self.history.each(visit);
+    }
+
+    fn operation_count(&self) -> usize {
+        self.history.operation_count()
+    }
+
+    fn faults(&self) -> Vec<FaultWindow> {
+        self.faults.clone()
+    }
 }
 
 /// Follows the value of a violation, given the operations that it cites.
