@@ -3,6 +3,7 @@
 use ordalia_node::{NodeId, RecoveredState, StartError};
 
 use crate::bugs::membership::Bug;
+use crate::by_peer::ByPeer;
 use crate::event::Work;
 use crate::message::{Message, SessionId};
 use crate::pending::Gateway;
@@ -30,7 +31,7 @@ impl<S: StateMachine> Raft<S> {
         }
         let now = cx.now();
         let session = SessionId { node: id.number(), incarnation: cx.sample_incarnation() };
-        let last_peer_contact = peers.iter().map(|peer| (*peer, now)).collect();
+        let last_peer_contact = ByPeer::new(&peers, || now);
         let mut raft = Self {
             id,
             peers,

@@ -34,6 +34,7 @@
 
 mod apply;
 pub mod bugs;
+mod by_peer;
 mod compaction;
 mod configuration;
 mod cx;
@@ -65,8 +66,7 @@ mod session;
 mod settings;
 mod transfer;
 
-use std::collections::BTreeMap;
-
+use by_peer::ByPeer;
 pub use configuration::Configuration;
 pub use cx::Cx;
 pub use event::{Event, Timer};
@@ -106,7 +106,7 @@ pub struct Raft<S: StateMachine> {
     /// When this node last heard from a leader, for leader stickiness.
     last_leader_contact: Time,
     /// When this node last heard from each peer. Only the `quorum-of-alive` bug reads the times.
-    last_peer_contact: BTreeMap<NodeId, Time>,
+    last_peer_contact: ByPeer<Time>,
     election_deadline: Time,
     election_armed: bool,
     gateway: Gateway<S>,

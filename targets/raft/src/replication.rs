@@ -79,7 +79,7 @@ impl<S: StateMachine> Raft<S> {
 
         // Snapshots are sent in a second loop, because `send_snapshot` borrows the whole node.
         let mut need_snapshot = Vec::new();
-        for (peer, progress) in &mut leader.peers {
+        for (peer, progress) in leader.peers.iter_mut() {
             if !send_entries(*peer, progress, &self.log, &params, cx) {
                 need_snapshot.push(*peer);
             }

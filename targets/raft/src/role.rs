@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use ordalia_node::{NodeId, Time};
 
 use crate::StateMachine;
+use crate::by_peer::ByPeer;
 use crate::message::SessionId;
 use crate::progress::Progress;
 
@@ -37,7 +38,7 @@ impl<S: StateMachine> Role<S> {
 #[derive(Debug)]
 pub(crate) struct Leader<S: StateMachine> {
     /// All other nodes, including non-members.
-    pub peers: BTreeMap<NodeId, Progress>,
+    pub peers: ByPeer<Progress>,
     /// The index of this term's no-op. Until the no-op is committed, the leader does not know which entries are
     /// committed.
     pub noop_index: u64,
@@ -60,9 +61,8 @@ pub(crate) struct Leader<S: StateMachine> {
 
 impl<S: StateMachine> Leader<S> {
     pub fn new(peers: &[NodeId], next_index: u64, max_in_flight: usize, now: Time) -> Self {
-        let progress = |peer: &NodeId| (*peer, Progress::new(next_index, max_in_flight, now));
         Self {
-            peers: peers.iter().map(progress).collect(),
+            peers: ByPeer::new(peers, || Progress::new(next_index, max_in_flight, now)),
             noop_index: next_index,
             round: 0,
             rounds: VecDeque::new(),

@@ -28,12 +28,13 @@ struct Session<R> {
 /// single request is pending.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sessions<R> {
-    sessions: BTreeMap<SessionId, Session<R>>,
+    /// Sorted by id. There are few, and a list is faster to search than a tree.
+    sessions: Vec<Session<R>>,
 }
 
 impl<R> Default for Sessions<R> {
     fn default() -> Self {
-        Self { sessions: BTreeMap::new() }
+        Self { sessions: Vec::new() }
     }
 }
 
@@ -66,30 +67,46 @@ impl<R: Clone> Sessions<R> {
     }
 
     fn open(&mut self, id: SessionId) -> &mut Session<R> {
-        if !self.sessions.contains_key(&id) && self.sessions.len() >= MAX_SESSIONS {
-            let oldest = self.sessions.values().min_by_key(|session| session.used).map(|session| session.id);
-            oldest.and_then(|oldest| self.sessions.remove(&oldest));
-        }
-        self.sessions.entry(id).or_insert_with(|| Session { id, oldest: 0, used: 0, responses: Vec::new() })
+        let position = self.position(id).unwrap_or_else(|| {
+            if self.sessions.len() >= MAX_SESSIONS
+                && let Some(oldest) = (0..self.sessions.len()).min_by_key(|at| self.sessions[*at].used)
+            {
+                self.sessions.remove(oldest);
+            }
+            let position = self.sessions.partition_point(|session| session.id < id);
+            self.sessions.insert(position, Session { id, oldest: 0, used: 0, responses: Vec::new() });
+            position
+        });
+        &mut self.sessions[position]
+    }
+
+    fn position(&self, id: SessionId) -> Option<usize> {
+        // A single number is compared without branches.
+        let number = |id: SessionId| u128::from(id.node) << 64 | u128::from(id.incarnation);
+        self.sessions.binary_search_by_key(&number(id), |session| number(session.id)).ok()
+    }
+
+    fn get(&self, id: SessionId) -> Option<&Session<R>> {
+        self.sessions.get(self.position(id)?)
     }
 
     /// Returns whether a command is protected from being applied again, either because its response is cached or
     /// because the client is no longer waiting for it.
     pub(crate) fn has_applied(&self, id: SessionId, seq: u64) -> bool {
-        self.sessions.get(&id).is_some_and(|session| {
+        self.get(id).is_some_and(|session| {
             seq < session.oldest || session.responses.binary_search_by_key(&seq, |(seq, _)| *seq).is_ok()
         })
     }
 
     /// Returns the responses retained for a session.
     pub fn responses(&self, id: SessionId) -> &[(u64, R)] {
-        self.sessions.get(&id).map_or(&[], |session| &session.responses)
+        self.get(id).map_or(&[], |session| &session.responses)
     }
 }
 
 impl<R: Serialize> Serialize for Sessions<R> {
     fn serialize<T: serde::Serializer>(&self, serializer: T) -> Result<T::Ok, T::Error> {
-        serializer.collect_seq(self.sessions.values())
+        serializer.collect_seq(&self.sessions)
     }
 }
 
@@ -99,7 +116,8 @@ impl<'de, R: Deserialize<'de>> Deserialize<'de> for Sessions<R> {
         for session in &mut list {
             session.responses.sort_by_key(|(seq, _)| *seq);
         }
-        Ok(Self { sessions: list.into_iter().map(|session| (session.id, session)).collect() })
+        let by_id = BTreeMap::from_iter(list.into_iter().map(|session| (session.id, session)));
+        Ok(Self { sessions: by_id.into_values().collect() })
     }
 }
 

@@ -19,7 +19,7 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Invariant
     if step.now.matched == step.before.matched && !step.is_elected() {
         return Ok(());
     }
-    for (peer, progress) in &leader.peers {
+    for (peer, progress) in leader.peers.iter() {
         // Skip followers that are in a later term, because a newer leader may have truncated their logs without
         // this leader's knowledge.
         let follower = step.nodes.get(peer.index()).filter(|follower| follower.term <= step.now.term);

@@ -107,7 +107,7 @@ impl Members {
         step: &Step<'_, S>,
         leader: &Leader<S>,
     ) -> Result<(), InvariantViolation> {
-        for (peer, progress) in &leader.peers {
+        for (peer, progress) in leader.peers.iter() {
             let is_counted = progress.status == PeerStatus::Voter;
             ensure!(
                 LEARNERS,
