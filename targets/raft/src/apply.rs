@@ -1,6 +1,5 @@
 //! Applies committed entries and responds to their clients.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ordalia_node::NodeId;
@@ -12,15 +11,15 @@ use crate::role::Role;
 use crate::session::Sessions;
 use crate::{Cx, Raft, StateMachine};
 
-/// Responses grouped by node and incarnation, so that each node receives one message.
-type ResponsesByNode<R> = BTreeMap<(NodeId, u64), Vec<(u64, Outcome<R>)>>;
+/// Responses grouped by node and incarnation, so that each node receives one message. They are sorted by both.
+type ResponsesByNode<R> = Vec<(NodeId, ForwardResponses<R>)>;
 
 impl<S: StateMachine> Raft<S> {
     /// Applies entries up to the commit index. The leader sends each response to the node that forwarded the
     /// command. That node also computes the response when it applies the command itself, and gives its client
     /// whichever of the two is available first.
     pub(crate) fn apply_committed(&mut self, cx: &mut Cx<'_, S>) {
-        let mut responses = BTreeMap::new();
+        let mut responses = Vec::new();
         while self.applied_index < self.commit_index {
             let index = self.applied_index + 1;
             let Some(entry) = self.log.get(index).map(Arc::clone) else { break };
@@ -30,8 +29,8 @@ impl<S: StateMachine> Raft<S> {
             }
         }
 
-        for ((node, incarnation), list) in responses {
-            cx.out.send(node, Message::Responses(ForwardResponses { incarnation, list }));
+        for (node, group) in responses {
+            cx.out.send(node, Message::Responses(group));
         }
 
         // Pending reads may have been waiting for these entries.
@@ -68,8 +67,16 @@ impl<S: StateMachine> Raft<S> {
         } else if self.is_leader() {
             let number = proposal.session.node;
             if let Some(node) = self.peers.iter().find(|peer| peer.number() == number) {
-                let list: &mut Vec<_> = responses.entry((*node, proposal.session.incarnation)).or_default();
-                list.push((proposal.seq, Outcome::Response(response)));
+                let incarnation = proposal.session.incarnation;
+                let response = (proposal.seq, Outcome::Response(response));
+                match responses
+                    .binary_search_by_key(&(*node, incarnation), |(node, group)| (*node, group.incarnation))
+                {
+                    Ok(at) => responses[at].1.list.push(response),
+                    Err(at) => {
+                        responses.insert(at, (*node, ForwardResponses { incarnation, list: vec![response] }))
+                    }
+                }
             }
         }
     }

@@ -41,7 +41,11 @@ impl<S: StateMachine> Raft<S> {
         };
         let configuration = self.log.configuration_at(index).cloned();
         let state = State { index, term, machine: self.machine.snapshot(), sessions, configuration };
-        let Ok(text) = serde_json::to_string(&state) else {
+        // The new snapshot is about as long as the last one.
+        let mut json = Vec::with_capacity(self.snapshot.text.len() * 5 / 4);
+        let Some(text) =
+            serde_json::to_writer(&mut json, &state).ok().and_then(|()| str::from_utf8(&json).ok())
+        else {
             return cx
                 .out
                 .trace("snapshot-failed", format!("at {applied}: the state cannot be written as JSON"));

@@ -68,7 +68,8 @@ impl<S: StateMachine> Raft<S> {
         // Find the latest round acknowledged by a majority. There is nothing to do if it is already
         // confirmed.
         let own_round = is_voter.then_some(leader.round);
-        let round = majority_of(leader, own_round, quorum, |progress| progress.acked_round);
+        let Some((unconfirmed, _)) = leader.rounds.front() else { return };
+        let round = majority_of(leader, own_round, quorum, unconfirmed - 1, |progress| progress.acked_round);
         let Some(sent) = sent_at(&mut leader.rounds, round) else { return };
         leader.confirmed = Some((round, sent));
         self.serve_reads(cx);
@@ -102,21 +103,13 @@ impl<S: StateMachine> Raft<S> {
         // Dequeue the confirmed reads. They are not always at the front, because a lease read can overtake earlier
         // reads.
         let confirmed = leader.confirmed.map_or(0, |(round, _)| round);
-        let ready = leader.reads.iter().filter(|read| read.round <= confirmed).count();
-        if ready == 0 {
-            return;
-        }
-        let mut served = Vec::with_capacity(ready);
-        leader.reads.retain(|read| {
-            let is_ready = read.round <= confirmed;
-            if is_ready {
-                served.push(read.clone());
-            }
-            !is_ready
-        });
-
-        // Serve them from the applied state.
-        for PendingRead { requester, query, number, .. } in served {
+        let mut position = 0;
+        while let Role::Leader(leader) = &mut self.role
+            && let Some(waiting) = leader.reads.range(position..).position(|read| read.round <= confirmed)
+            && let Some(PendingRead { requester, query, number, .. }) =
+                leader.reads.remove(position + waiting)
+        {
+            position += waiting;
             self.read_counts.served = self.read_counts.served.max(number);
             let response = self.machine.query(&query);
             if S::REPORTS_READS {

@@ -146,7 +146,8 @@ impl<S: StateMachine> Raft<S> {
 
         // Find the highest index stored on a majority of voters. The leader counts itself only if it is a voter.
         let own_index = self.is_voter(self.id).then_some(last);
-        let mut quorum_index = majority_of(leader, own_index, quorum, |progress| progress.match_index);
+        let mut quorum_index =
+            majority_of(leader, own_index, quorum, self.commit_index, |progress| progress.match_index);
         let bugs = self.settings.bugs;
         if bugs.has(Bug::AckBeforeCommit) {
             quorum_index = last;
@@ -155,8 +156,8 @@ impl<S: StateMachine> Raft<S> {
         // Commit only if the entry is from the current term. An entry from an earlier term can be overwritten even
         // if it is stored on a majority (Figure 8), so it is committed only along with a later entry from this
         // term.
-        let is_own_term = self.log.term(quorum_index) == Some(self.term) || bugs.has(Bug::CommitOldTerm);
-        if quorum_index <= self.commit_index || !is_own_term {
+        let is_own_term = || self.log.term(quorum_index) == Some(self.term) || bugs.has(Bug::CommitOldTerm);
+        if quorum_index <= self.commit_index || !is_own_term() {
             return;
         }
 
@@ -288,20 +289,27 @@ fn weight<S: StateMachine>(entry: &Entry<S::Command>) -> usize {
     ENTRY_BYTES + entry.proposal.as_ref().map_or(0, |proposal| S::weight(&proposal.command))
 }
 
-/// Returns the highest value that a majority of voters has reached. `own` is the leader's value, or `None` if the
-/// leader is not a voter.
+/// Returns the highest value that a majority of voters has reached, or `floor` if that is higher. `own` is the leader's
+/// value, or `None` if the leader is not a voter.
 pub(crate) fn majority_of<S: StateMachine>(
     leader: &Leader<S>,
     own: Option<u64>,
     quorum: usize,
+    floor: u64,
     value: impl Fn(&Progress) -> u64,
 ) -> u64 {
-    let mut values: Vec<u64> = Vec::with_capacity(leader.peers.len() + 1);
-    values.extend(leader.peers.values().filter(|progress| progress.is_voter()).map(value).chain(own));
-
-    // After a descending sort, the value at position `quorum - 1` is the highest that `quorum` voters have reached.
-    values.sort_unstable_by(|a, b| b.cmp(a));
-    values.get(quorum - 1).copied().unwrap_or(0)
+    // Few distinct values are above the floor, so stepping through them is faster than sorting.
+    let mut reached = floor;
+    loop {
+        let values = leader.peers.values().filter(|progress| progress.is_voter()).map(&value).chain(own);
+        let higher = values.filter(|value| *value > reached);
+        let (count, lowest) =
+            higher.fold((0, u64::MAX), |(count, lowest), value| (count + 1, lowest.min(value)));
+        if count < quorum {
+            return reached;
+        }
+        reached = lowest;
+    }
 }
 
 /// Returns the next index to try after a conflict (end of §5.3). This is the index after the leader's last entry
