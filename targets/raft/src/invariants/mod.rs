@@ -99,10 +99,10 @@ impl History {
         }
         let committed_before = self.reads[position].update_committed(self.committed.last());
         let now = NodeSummary::new(raft);
-        let before = std::mem::replace(&mut self.nodes[position], now);
-        if now == before {
+        if now == self.nodes[position] {
             return Ok(());
         }
+        let before = std::mem::replace(&mut self.nodes[position], now);
         self.members = self.members.max(raft.peers.len() + 1);
         self.configurations.add_new(raft, &before, &now);
         let nodes = &self.nodes;

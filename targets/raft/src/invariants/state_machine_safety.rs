@@ -30,10 +30,9 @@ pub(super) fn check<S: StateMachine>(
             committed.add(index, term, step.id, step.now.term);
             continue;
         }
-        let Some((found, observation)) = committed.term(index).zip(committed.observation(index)) else {
-            continue;
-        };
-        if found != term {
+        if let Some(found) = committed.term(index).filter(|found| *found != term)
+            && let Some(observation) = committed.observation(index)
+        {
             let node = step.id;
             let by = observation.by;
             return INFO.violated(format!(

@@ -22,17 +22,16 @@ impl Monitor {
         let (from, cause) = Cause::new(&work, raft.id, &raft.log, &raft.role);
         let earlier = cx.out.as_slice().len();
         raft.handle(work, cx);
-        let after = State::new(raft);
         let effects = &cx.out.as_slice()[earlier..];
-        let before = std::mem::replace(&mut self.state, after);
-        if matches!(effects, [Effect::Trace { event: "reject-message", .. }]) {
-            return Ok(());
-        }
-        let step = Step { raft, now: cx.now(), from, cause, before, after, effects };
-        self.check(&step).or_else(|InvariantViolation { invariant, facts }| {
+        let step =
+            Step { raft, now: cx.now(), from, cause, before: self.state, after: State::new(raft), effects };
+        let is_rejected = matches!(effects, [Effect::Trace { event: "reject-message", .. }]);
+        let outcome = if is_rejected { Ok(()) } else { self.check(&step) };
+        self.state = step.after;
+        outcome.or_else(|InvariantViolation { invariant, facts }| {
             let node = raft.id;
-            let role = before.role;
-            let term = before.term;
+            let role = step.before.role;
+            let term = step.before.term;
             let cause = step.cause.describe(from);
             invariant.violated(format!("{node}, {role} in term {term}, handled {cause} and {facts}"))
         })

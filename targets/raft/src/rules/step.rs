@@ -42,6 +42,7 @@ pub(super) struct State {
 }
 
 impl State {
+    #[inline(always)]
     pub fn new<S: StateMachine>(raft: &Raft<S>) -> Self {
         let latest = raft.log.configuration();
         Self {
