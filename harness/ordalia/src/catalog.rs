@@ -107,7 +107,7 @@ impl TargetEntry {
             own_transport: None,
             #[cfg(feature = "real")]
             store: None,
-            simulator: const { &NodeSimulator(ordalia_sim::simulate::<N>) },
+            simulator: const { &NodeSimulator(ordalia_node::process::program::<N>()) },
             has_real_nodes: true,
             check_options: ordalia_sim::check_options::<N>,
             workloads: N::WORKLOADS,

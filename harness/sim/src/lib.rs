@@ -49,6 +49,7 @@ pub use rng::Rng;
 pub use run::{SimRun, SimStats, first_difference};
 pub use settings::{Environment, Latency, SimSettings};
 pub use shrink::{ShrinkAttempt, ShrinkBudget, SimShrinkResult, SimShrinkStopReason, shrink};
+pub use store::{simulate_into, trace_until};
 pub use swarm::Swarm;
 pub use trace::{TraceEvent, TraceEventKind};
 pub use world::options::check_options;

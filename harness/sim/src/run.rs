@@ -1,5 +1,7 @@
 //! The result of a simulated test, with the same records as a real one.
 
+use std::ops::Range;
+
 use ordalia_history::Event;
 use ordalia_store::record::{DiskTotals, FaultRecord, LinkTotals, RunInfo, StatusSample};
 use serde::{Deserialize, Serialize};
@@ -25,6 +27,9 @@ pub struct SimRun {
     pub disks: Vec<DiskTotals>,
     /// The trace, which is empty unless requested. Times are relative to the start of the simulation.
     pub trace: Vec<TraceEvent>,
+    /// The times between which the trace of a long stored run lacks most events.
+    #[serde(skip)]
+    pub trace_gap: Option<Range<u64>>,
     /// The start of the load, in nanoseconds since the start of the simulation.
     pub load_start_ns: u64,
     /// A checksum over all events in order. Equal runs have equal checksums.

@@ -1,11 +1,12 @@
 //! The simulators of targets: ours, and others such as turmoil. All use the same schedules, workloads, checkers and shrinker.
 
-use std::fmt::Debug;
+use std::fmt::{self, Debug};
 
 use ordalia_generator::Workload;
 use ordalia_nemesis::{FaultCapabilities, FaultKind, Injector, TimedFault};
+use ordalia_node::process::Program;
 use ordalia_node::{NodeInfo, Topology};
-use ordalia_sim::{RecordingOptions, SimRun, SimSettings, SimulateFn};
+use ordalia_sim::{RecordingOptions, SimRun, SimSettings, simulate_program};
 
 use super::{Catalog, TargetEntry};
 
@@ -43,6 +44,11 @@ pub trait Simulator: Debug + Sync {
         recording: RecordingOptions,
     ) -> anyhow::Result<SimRun>;
 
+    /// Returns the program of the nodes if this is our simulator, which can store a run while it simulates it.
+    fn program(&self) -> Option<&'static dyn Program> {
+        None
+    }
+
     /// If [`simulate`](Self::simulate) spawned this process for this target and one of the catalog's
     /// workloads, runs that test and exits. Returns true if the process was spawned for a different test, and
     /// false in any other process.
@@ -52,10 +58,19 @@ pub trait Simulator: Debug + Sync {
 }
 
 /// Our simulator, for one type of [`Node`](ordalia_node::Node).
-#[derive(Debug)]
-pub(super) struct NodeSimulator(pub SimulateFn);
+pub(super) struct NodeSimulator(pub &'static dyn Program);
+
+impl Debug for NodeSimulator {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("NodeSimulator").finish_non_exhaustive()
+    }
+}
 
 impl Simulator for NodeSimulator {
+    fn program(&self) -> Option<&'static dyn Program> {
+        Some(self.0)
+    }
+
     fn abilities(&self) -> SimulatorCapabilities {
         SimulatorCapabilities {
             faults: Injector::kinds(&[Injector::Simulator]),
@@ -78,7 +93,7 @@ impl Simulator for NodeSimulator {
         workload: &dyn Workload,
         recording: RecordingOptions,
     ) -> anyhow::Result<SimRun> {
-        Ok((self.0)(settings, workload, recording))
+        Ok(simulate_program(self.0, settings, workload, recording))
     }
 }
 

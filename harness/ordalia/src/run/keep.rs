@@ -4,7 +4,6 @@ use std::path::Path;
 
 use ordalia_checker::Budget;
 use ordalia_judge::{RunVerdict, judge_directory};
-use ordalia_sim::RecordingOptions;
 use ordalia_store::plan::Command;
 use ordalia_store::record::RunDirectory;
 
@@ -33,11 +32,11 @@ pub fn keep(
     budget: &Budget,
     on_directory: &dyn Fn(&Path),
 ) -> Result<StoredSimRun, Error> {
-    let mut run = test.run(RecordingOptions { status: true, trace: true })?;
     let name = format!("{}.{}.sim", test.settings.plan.target, test.workload_name());
-    let directory =
-        RunDirectory::create(results, &name, &ordalia_store::record::time_stamp(), test.settings.seed)?;
-    on_directory(directory.root());
+    let (mut run, directory) = test.run_into(|| {
+        RunDirectory::create(results, &name, &ordalia_store::record::time_stamp(), test.settings.seed)
+            .inspect(|directory| on_directory(directory.root()))
+    })?;
 
     // Complete the record with the build, the command and the start time, and write the files of the run.
     env!("CARGO_PKG_VERSION").clone_into(&mut run.info.version);
@@ -45,15 +44,19 @@ pub fn keep(
     run.info.command = test.command.clone().unwrap_or_else(|| repeat_command(catalog, directory.root()));
     run.info.started = ordalia_store::record::time_text();
     run.info.set_budget(budget);
-    run.store(&test.settings.schedule, &directory)?;
+    run.store_rest(&test.settings.schedule, &directory)?;
     if !run.output.is_empty() {
         std::fs::write(directory.file("output.log").path(), &run.output)?;
     }
     test.write(directory.simulation().path())?;
+    run.trace = Vec::new();
 
     // Judge the stored files, as for a run with real processes.
     let criteria = test.workload().criteria(test.settings.plan.claim.as_deref(), &test.settings.plan.options);
     let verdict = judge_directory(&directory, &criteria, budget)?;
+    if let Some(gap) = &run.trace_gap {
+        test.trace_violation(&verdict, gap, run.load_start_ns, &directory)?;
+    }
     Ok(StoredSimRun { directory, verdict, operations: run.effort.operations })
 }
 

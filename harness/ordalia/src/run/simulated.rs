@@ -1,21 +1,27 @@
 //! Simulated tests, either generated from a plan (one per seed) or loaded from a file.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context;
 use ordalia_checker::{Budget, History};
 use ordalia_generator::{ValueSizeSupport, Workload};
+use ordalia_history::verdict::{Finding, Verdict};
 use ordalia_judge::RunVerdict;
 #[cfg(feature = "real")]
 use ordalia_nemesis::AllowedFaults;
 use ordalia_nemesis::{FaultKind, FaultSelection, Schedule, TimedFault};
-use ordalia_sim::{RecordingOptions, SimRun, SimSettings, SimStats, Swarm, first_difference};
+use ordalia_sim::{
+    RecordingOptions, SimRun, SimSettings, SimStats, Swarm, first_difference, simulate_into, trace_until,
+};
 use ordalia_store::format::SIMULATION;
 use ordalia_store::metrics::{Metrics, RunRecord, metrics};
 use ordalia_store::plan::{Engine, Rate, Seeds, TestPlan, unknown};
-use ordalia_store::record::{ConfinedPath, RecordError, RunInfo, read_versioned, write_json};
+use ordalia_store::record::{
+    ConfinedPath, RecordError, RunDirectory, RunInfo, read_versioned, write_json, write_json_lines,
+};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -166,6 +172,45 @@ impl SimTest {
         let mut run = simulated.with_context(|| format!("seed {}", self.settings.seed))?;
         run.info.workload = self.workload.name.clone();
         Ok(run)
+    }
+
+    /// Runs the test, and stores its history and status samples in the directory that `create` returns.
+    pub(super) fn run_into(
+        &self,
+        create: impl FnOnce() -> Result<RunDirectory, RecordError>,
+    ) -> Result<(SimRun, RunDirectory), Error> {
+        let Some(program) = self.target.simulator.program() else {
+            let run = self.run(RecordingOptions { status: true, trace: true })?;
+            let directory = create()?;
+            run.store_history(&directory)?;
+            return Ok((run, directory));
+        };
+        let directory = create()?;
+        let mut run = simulate_into(program, &self.settings, self.workload().as_ref(), &directory)?;
+        run.info.workload = self.workload.name.clone();
+        Ok((run, directory))
+    }
+
+    /// Stores the trace again if its `gap` hides the first violation, so that the diagram shows it. The times of the gap count from
+    /// the start of the simulation, and those of violations from `load_start_ns`.
+    pub(super) fn trace_violation(
+        &self,
+        verdict: &RunVerdict,
+        gap: &Range<u64>,
+        load_start_ns: u64,
+        directory: &RunDirectory,
+    ) -> Result<(), RecordError> {
+        const MARGIN_NS: u64 = 1_000_000_000;
+        let findings = verdict.checkers.values().flat_map(|judgement| &judgement.findings);
+        let times = findings.filter(|finding| finding.valid == Verdict::Invalid).filter_map(Finding::time_ns);
+        if let Some(at_ns) = times.min().map(|ns| ns.saturating_add(load_start_ns))
+            && (gap.start..gap.end + MARGIN_NS).contains(&at_ns)
+            && let Some(program) = self.target.simulator.program()
+        {
+            let trace = trace_until(program, &self.settings, self.workload().as_ref(), at_ns + MARGIN_NS);
+            write_json_lines(&directory.trace(), trace)?;
+        }
+        Ok(())
     }
 
     /// Runs the test twice, and describes the first difference, if there is one.

@@ -33,7 +33,7 @@ use crate::network::Network;
 use crate::queue::Queue;
 use crate::rng::{Purpose, Rng};
 use crate::run::SimStats;
-use crate::trace::{TraceEventKind, Tracer};
+use crate::trace::{TraceEventKind, TraceLimits, Tracer};
 use crate::{RecordingOptions, SimSettings};
 
 /// A future event on the queue.
@@ -83,6 +83,9 @@ const MAX_EVENTS: u64 = 20_000_000;
 /// The events of a usual history fit into this capacity, so they are never moved. Memory that stays unused costs nothing.
 const HISTORY_CAPACITY: usize = 1 << 15;
 
+/// Gets the history and the status samples after each sample. What it removes from them is not in the [`SimRun`](crate::SimRun).
+pub(crate) type Outlet<'a> = dyn FnMut(&mut Vec<Event>, &mut Vec<StatusSample>) + 'a;
+
 /// A simulated cluster with its clients and faults.
 pub(crate) struct World<'a> {
     program: &'a dyn Program,
@@ -109,7 +112,11 @@ pub(crate) struct World<'a> {
     assertions: Assertions,
     /// The nodes that elect a leader.
     electing: Vec<NodeId>,
+    /// The events that `outlet` has not taken.
     history: Vec<Event>,
+    /// The number of events in the whole history.
+    recorded: u64,
+    outlet: Option<&'a mut Outlet<'a>>,
     faults: Vec<FaultRecord>,
     status: Vec<StatusSample>,
     /// The time of the next status sample. It is `u64::MAX` until the load begins.
@@ -179,11 +186,13 @@ impl<'a> World<'a> {
             assertions: Assertions::declared(program.points()),
             electing: NodeGroup::electing(&groups),
             history: Vec::with_capacity(HISTORY_CAPACITY),
+            recorded: 0,
+            outlet: None,
             faults: Vec::new(),
             status: Vec::new(),
             next_sample_ns: u64::MAX,
             deaths: Vec::new(),
-            tracer: Tracer::new(if settings.is_large() { RecordingOptions::default() } else { recording }),
+            tracer: Tracer::new(recording.trace && !settings.is_large()),
             digest: Digest::default(),
             messages: 0,
             sent: NetworkMessageCounts::default(),
@@ -193,6 +202,13 @@ impl<'a> World<'a> {
             events_in_current_ms: 0,
             stop_reason: None,
         }
+    }
+
+    /// Limits the memory that the records of the run take.
+    pub(crate) fn bounded(mut self, outlet: &'a mut Outlet<'a>, trace: TraceLimits) -> Self {
+        self.outlet = Some(outlet);
+        self.tracer.limits = trace;
+        self
     }
 
     /// Handles the next event. Returns false if there is none up to `until_ns`, or if the run has stopped early.
@@ -315,12 +331,16 @@ impl<'a> World<'a> {
                 }
             }
             self.next_sample_ns += SAMPLE_INTERVAL_NS;
+            if let Some(outlet) = &mut self.outlet {
+                outlet(&mut self.history, &mut self.status);
+            }
         }
     }
 
     /// Appends an event to the history, and sets its index and its time.
     fn record(&mut self, mut event: Event) {
-        event.index = self.history.len() as u64;
+        event.index = self.recorded;
+        self.recorded += 1;
         event.time = self.load_ns();
         self.history.push(event);
     }

@@ -198,7 +198,9 @@ impl World<'_> {
             }
             None => self.stop_reason.iter().map(|why| self.livelock(why)).collect(),
         };
-        SimRun { effort: self.effort(), digest: self.digest.0, trace: self.tracer.into_events(), ..run }
+        let effort = self.effort();
+        let (trace, trace_gap) = self.tracer.finish(self.settings.nodes());
+        SimRun { effort, digest: self.digest.0, trace, trace_gap, ..run }
     }
 
     /// Takes the history and the measurements. They end before the probe.

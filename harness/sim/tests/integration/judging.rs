@@ -10,11 +10,12 @@ use ordalia_generator::Workload;
 use ordalia_history::verdict::{Budget, TestVerdict, Verdict};
 use ordalia_judge::{COVERAGE, judge_directory};
 use ordalia_nemesis::{FaultSelection, Kill, Pause, Schedule, Targets, TimedFault, generate_for};
+use ordalia_node::process::program;
 use ordalia_node::{
     Body, Effects, Env, FaultModel, Input, Node, NodeConfig, NodeId, NodeInfo, RecoveredState, StartError,
     Status,
 };
-use ordalia_sim::{RecordingOptions, SimSettings, simulate};
+use ordalia_sim::{RecordingOptions, SimSettings, simulate, simulate_into, trace_until};
 use ordalia_store::record::RunDirectory;
 
 use crate::toy;
@@ -112,6 +113,30 @@ fn verdict(settings: &SimSettings) -> TestVerdict {
     directory.compress().unwrap();
     assert_eq!(judge(), first, "compressed");
     first.0.into_judgements()
+}
+
+#[test]
+fn a_run_that_is_stored_while_it_is_simulated_has_the_same_files() {
+    let settings = settings(&[]);
+    let results = tempfile::tempdir().unwrap();
+    let create = || RunDirectory::create(results.path(), "t.w", "20260102T030405Z", settings.seed).unwrap();
+    let whole = simulate::<Toy>(&settings, &Writes, RecordingOptions { status: true, trace: true });
+    let stored_later = create();
+    whole.store_history(&stored_later).unwrap();
+
+    let stored_at_once = create();
+    let run = simulate_into(program::<Toy>(), &settings, &Writes, &stored_at_once).unwrap();
+    assert!(run.events.is_empty() && run.status.is_empty(), "the records are not kept in memory");
+    assert_eq!((run.digest, &run.trace, run.trace_gap), (whole.digest, &whole.trace, None));
+    for file in [RunDirectory::history, RunDirectory::status] {
+        let text = fs::read_to_string(file(&stored_at_once)).unwrap();
+        assert!(!text.is_empty());
+        assert_eq!(text, fs::read_to_string(file(&stored_later)).unwrap());
+    }
+
+    let end_ns = whole.effort.virtual_ns / 2;
+    let first_half = &whole.trace[..whole.trace.partition_point(|event| event.at <= end_ns)];
+    assert_eq!(trace_until(program::<Toy>(), &settings, &Writes, end_ns), first_half);
 }
 
 /// The checkers with findings, and the kinds of their findings.
