@@ -128,6 +128,7 @@ impl<E: EffectTypes> Effects<E> {
     }
 
     /// Sends a message to a peer; see [`Effect::Send`].
+    #[inline]
     pub fn send(&mut self, to: NodeId, message: E::Message) {
         self.list.push(Effect::Send { to, message });
     }
@@ -237,7 +238,10 @@ impl<E: EffectTypes> Effects<E> {
     ) {
         for effect in core.drain() {
             let own = match effect {
-                Effect::Send { to, message: said } => Effect::Send { to, message: message(said) },
+                Effect::Send { to, message: said } => {
+                    self.send(to, message(said));
+                    continue;
+                }
                 Effect::Reply { handle, result } => {
                     reply(self, handle, result);
                     continue;

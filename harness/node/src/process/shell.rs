@@ -92,7 +92,11 @@ impl<N: Node> Shell<N> {
                     self.timers.cancel(timer);
                     continue;
                 }
-                Effect::Send { to, message } => Effect::Send { to, message: self.boxes.wrap(message) },
+                // The usual effect is built in its place. The others take a copy of the largest variant.
+                Effect::Send { to, message } => {
+                    out.send(to, self.boxes.wrap(message));
+                    continue;
+                }
                 Effect::Reply { handle, result } => Effect::Reply { handle, result: result.map(Reply::new) },
                 Effect::Persist(record) => Effect::Persist(Payload::new(record)),
                 Effect::WriteBehind(record) => Effect::WriteBehind(Payload::new(record)),
