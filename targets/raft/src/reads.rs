@@ -100,8 +100,8 @@ impl<S: StateMachine> Raft<S> {
             return;
         }
 
-        // Dequeue the confirmed reads. They are not always at the front, because a lease read can overtake earlier
-        // reads.
+        // Serve the confirmed reads from the applied state. They are not always at the front, because a lease read can
+        // overtake earlier reads.
         let confirmed = leader.confirmed.map_or(0, |(round, _)| round);
         let mut position = 0;
         while let Role::Leader(leader) = &mut self.role
