@@ -172,7 +172,9 @@ impl<'w> LivenessProbe<'w> {
     fn route(&mut self, op: &Op, thread: Thread) {
         let first = Visit { node: thread % self.nodes.len(), ..Visit::default() };
         let mut visit = self.visits.remove(&thread).unwrap_or(first);
-        if visit.is_over && !self.workload.keeps_node(op) {
+        // Each node has its own client program.
+        let must_stay = self.workload.keeps_node(op) || self.workload.keeps_client_program(op);
+        if visit.is_over && !must_stay {
             visit = Visit { node: self.node_after(visit.node), ..Visit::default() };
         }
         visit.operations += 1;

@@ -9,6 +9,8 @@ use crate::{Completion, Interpreter, InterpreterAction, Reply, generators};
 
 const SECOND: u64 = 1_000_000_000;
 const LIMIT: u64 = 10 * SECOND;
+/// The number of the operation that needs the client program of the one before it.
+const PINNED: u64 = 1_000;
 
 /// One operation a minute: a setup, and then reads and writes of new numbers, up to this number.
 struct SlowWorkload(u64);
@@ -21,6 +23,9 @@ impl Workload for SlowWorkload {
     }
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
         Box::new(generators::ops([]))
+    }
+    fn keeps_client_program(&self, op: &Op) -> bool {
+        op.value == PINNED
     }
     fn request(&self, _: &Op, _: u64) -> Body {
         Body::new(&BTreeMap::from([("type", "read")]))
@@ -153,4 +158,19 @@ fn the_probe_waits_for_a_load_that_waits_for_its_program() {
     }
     let probed = interpreter.end_probe().unwrap();
     assert!(probed.nodes.iter().all(|node| node.served("read")), "{probed:?}");
+}
+
+#[test]
+fn an_operation_that_needs_its_client_program_stays_after_a_failure() {
+    let workload = SlowWorkload(0);
+    let kinds = [("write", InvokedKind { f: "write", thread: 0 })].into();
+    let load = SuspendedLoad { generator: workload.load(), time_ns: 0, kinds };
+    let mut probe =
+        LivenessProbe::new(&workload, load, &NodeGroup::all_electing(3), |_| true, LIMIT).unwrap();
+    let nodes = [1, PINNED, 2].map(|number| {
+        probe.route(&Op { f: "write", key: None, value: number.into() }, 0);
+        probe.visits.get_mut(&0).unwrap().is_over = true;
+        probe.node_of(0).unwrap().number()
+    });
+    assert_eq!(nodes, [1, 1, 2]);
 }
