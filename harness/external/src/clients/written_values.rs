@@ -19,7 +19,7 @@ pub(crate) struct WrittenValues(Mutex<Lengths>);
 
 #[derive(Default)]
 struct Lengths {
-    /// The length of each value, by its key and its head.
+    /// The length of the longest value with each key and head.
     by_head: BTreeMap<(String, String), usize>,
     is_stopped: bool,
 }
@@ -34,9 +34,12 @@ impl WrittenValues {
     pub(super) fn record(&self, request: &Body) {
         let mut lengths = lock(&self.0);
         if !lengths.is_stopped {
-            lengths
-                .by_head
-                .extend(["value", "to"].into_iter().find_map(|field| entry(request, request, field)));
+            for (head, length) in
+                ["value", "to"].into_iter().filter_map(|field| entry(request, request, field))
+            {
+                let longest = lengths.by_head.entry(head).or_default();
+                *longest = length.max(*longest);
+            }
         }
     }
 
@@ -45,13 +48,13 @@ impl WrittenValues {
         *lock(&self.0) = Lengths { by_head: BTreeMap::new(), is_stopped: true };
     }
 
-    /// Returns whether the result of a read was not written itself, but begins a longer value of its key.
+    /// Returns whether the result of a read begins a longer value of its key.
     pub(super) fn has_longer(&self, read: &Body, result: &Body) -> bool {
         let Some((found, length)) = entry(read, result, "value") else { return false };
         let lengths = lock(&self.0);
         let continues = |(key, head): &(String, String)| *key == found.0 && head.starts_with(&found.1);
-        let first = lengths.by_head.range(&found..).next();
-        first.is_some_and(|(written, written_length)| continues(written) && *written_length > length)
+        let mut continuations = lengths.by_head.range(&found..).take_while(|(written, _)| continues(written));
+        continuations.any(|(_, written_length)| *written_length > length)
     }
 }
 
@@ -72,7 +75,8 @@ mod tests {
             written.has_longer(&Body::new(&json!({"type": "read", "key": key})), &result)
         };
         assert!(is_in_doubt("k", json!(701)) && is_in_doubt("k", json!("x".repeat(50))));
-        for (key, value) in [("k", 7012), ("k", 8), ("k", 702), ("j", 701)] {
+        assert!(is_in_doubt("k", json!(8)), "8 was written, but so was 81");
+        for (key, value) in [("k", 7012), ("k", 81), ("k", 702), ("j", 701)] {
             assert!(!is_in_doubt(key, json!(value)), "{value} of {key}");
         }
     }
