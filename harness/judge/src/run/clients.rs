@@ -26,8 +26,8 @@ pub struct ClientExceptions {
 
 impl Details for ClientExceptions {}
 
-/// The number of unexplained exceptions to tolerate once there has been a fault, because a cluster may change leader once
-/// more after a fault ends. Before the first fault, none is tolerated.
+/// A cluster may change leader once more after a fault ends. This many exceptions are therefore tolerated outside faults,
+/// if a fault has caused one of the same type.
 const MAX_AFTER_FAULTS: usize = 2;
 
 /// The maximum number of exception types that are counted separately.
@@ -46,13 +46,11 @@ impl ClientErrors {
         self.has_any |= op.has_error(CLIENT_ASSERTION);
         if op.has_error(CLIENT_EXCEPTION) || op.has_error(CLIENT_CONNECTION) {
             self.has_any = true;
-            // The text is `TYPE: MESSAGE`.
-            let text = error_text(op);
-            let mut name = text.split_once(':').map_or(text.as_str(), |(name, _)| name);
-            if self.by_type.len() >= MAX_TYPES && !self.by_type.contains_key(name) {
-                name = "others";
+            let mut name = exception_type(op);
+            if self.by_type.len() >= MAX_TYPES && !self.by_type.contains_key(&name) {
+                name = "others".to_owned();
             }
-            *self.by_type.entry(name.to_owned()).or_default() += 1;
+            *self.by_type.entry(name).or_default() += 1;
         }
     }
 
@@ -113,7 +111,8 @@ fn judge_exceptions(history: &dyn OperationSource, concurrency: u64, judgement: 
     let mut last_responses = HashMap::new();
     let mut first = None;
     let mut count = 0;
-    let mut precedes_faults = false;
+    let mut types_under_faults = BTreeSet::new();
+    let mut has_new_type = false;
     history.each_of_clients(&mut |op| {
         let Process::Client(process) = op.process else { unreachable!("only client operations are visited") };
         let connection = (process % concurrency.max(1), op.node.clone());
@@ -122,15 +121,17 @@ fn judge_exceptions(history: &dyn OperationSource, concurrency: u64, judgement: 
             last_responses.insert(connection, op.invoked_ns);
         } else if op.has_error(CLIENT_EXCEPTION)
             && let Some(&responded_ns) = last_responses.get(&connection)
-            && !faults.iter().any(|fault| fault.overlaps(responded_ns, ended_ns))
         {
-            first.get_or_insert_with(|| op.clone());
-            count += 1;
-            precedes_faults |= faults.iter().all(|fault| fault.start_ns > ended_ns);
+            if faults.iter().any(|fault| fault.overlaps(responded_ns, ended_ns)) {
+                types_under_faults.insert(exception_type(op));
+            } else {
+                first.get_or_insert_with(|| op.clone());
+                count += 1;
+                has_new_type |= !types_under_faults.contains(&exception_type(op));
+            }
         }
     });
-
-    if count <= MAX_AFTER_FAULTS && !precedes_faults {
+    if count <= MAX_AFTER_FAULTS && !has_new_type {
         return;
     }
     let first = first.expect("the first unexplained exception is kept");
@@ -145,6 +146,11 @@ fn judge_exceptions(history: &dyn OperationSource, concurrency: u64, judgement: 
             describe(&first)
         ),
     );
+}
+
+/// The text of an exception is `TYPE: MESSAGE`.
+fn exception_type(op: &Operation) -> String {
+    error_text(op).split(':').next().unwrap_or_default().to_owned()
 }
 
 fn error_text(op: &Operation) -> String {
@@ -207,9 +213,11 @@ mod tests {
     }
 
     #[test]
-    fn two_exceptions_are_tolerated_in_the_aftermath_of_a_fault() {
-        let after_fault = |count| verdict(&[&["kill", "ok"], &[CLIENT_EXCEPTION; 3][..count]].concat());
+    fn only_an_exception_that_a_fault_has_caused_may_recur_in_its_aftermath() {
+        let fault = ["ok", "kill", CLIENT_EXCEPTION, "ok"];
+        let after_fault = |count| verdict(&[&fault, &[CLIENT_EXCEPTION; 3][..count]].concat());
         assert_eq!([2, 3].map(after_fault), [Verdict::Valid, Verdict::Unknown]);
+        assert_eq!(verdict(&["ok", "kill", "ok", CLIENT_EXCEPTION]), Verdict::Unknown);
     }
 
     #[test]
