@@ -6,11 +6,12 @@
 //!
 //! A process that installs such a handler is therefore traced, so that its calls can be [restarted](crate::restarts). Where
 //! that is impossible, the supervisor never sees the failed call. But the kernel numbers all calls, so the next one shows a gap.
+//! Before Linux 5.19, even a received call can be interrupted, which leaves no gap. There, any call may have failed.
 
 use nix::libc;
 
 use crate::caller::Caller;
-use crate::seccomp::{Condition, Rule};
+use crate::seccomp::{Condition, Rule, protects_received_calls};
 
 /// The handlers of these signals are no sign of a risk: they come to end the process, or never during a call.
 const HARMLESS_SIGNALS: [i32; 10] = [
@@ -70,7 +71,9 @@ impl Interruptions {
     /// A call has arrived, perhaps after a gap.
     pub(crate) fn note_call(&mut self, caller: Caller, follows_gap: bool) {
         let is_explained = self.is_stopping || std::mem::take(&mut self.was_stopped);
-        if !follows_gap || is_explained || self.risky_signals == 0 || caller.is_traced_by_supervisor() {
+        let may_follow_failure = follows_gap || !protects_received_calls();
+        if !may_follow_failure || is_explained || self.risky_signals == 0 || caller.is_traced_by_supervisor()
+        {
             return;
         }
         // The handler may belong to another process of the node, such as the shell that has started it.

@@ -9,6 +9,7 @@ use std::os::unix::net::UnixDatagram;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::sync::Arc;
+use std::sync::LazyLock;
 
 use nix::errno::Errno;
 use nix::libc::{self, c_ulong, sock_filter};
@@ -103,5 +104,31 @@ impl AttachHandle {
             libc::sendmsg(self.socket.as_raw_fd(), &raw const message, call::HANDOVER_FLAG)
         };
         Ok(Errno::result(sent).map(drop)?)
+    }
+}
+
+/// Returns whether the kernel keeps signals from interrupting a call that the supervisor has received.
+pub(crate) fn protects_received_calls() -> bool {
+    static IS_SUPPORTED: LazyLock<bool> = LazyLock::new(|| {
+        knows_flags(libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV)
+    });
+    *IS_SUPPORTED
+}
+
+/// The kernel checks the flags of a filter before it reads the program.
+fn knows_flags(flags: c_ulong) -> bool {
+    // SAFETY: without a program, the call fails and changes nothing.
+    let result = unsafe { libc::syscall(libc::SYS_seccomp, libc::SECCOMP_SET_MODE_FILTER, flags, 0_usize) };
+    Errno::result(result) != Err(Errno::EINVAL)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flag_that_the_kernel_lacks_is_noticed() {
+        assert!(knows_flags(libc::SECCOMP_FILTER_FLAG_NEW_LISTENER));
+        assert!(!knows_flags(1 << 30));
     }
 }

@@ -7,5 +7,6 @@ mod listener;
 mod rule;
 
 pub use entrance::AttachHandle;
+pub(crate) use entrance::protects_received_calls;
 pub(crate) use listener::{Listener, Notification, SyscallResponse};
 pub(crate) use rule::{Condition, Rule};
