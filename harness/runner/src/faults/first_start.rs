@@ -166,8 +166,8 @@ impl FirstStart {
     async fn try_points(&self) -> Result<FirstStartReport, SkipReason> {
         let mut report = FirstStartReport::default();
         let mut grace = LONG_GRACE;
-        // Start at 1, because nothing has been written yet at crash point 0.
-        let mut untried = Vec::from_iter(1..=MAX_POINTS);
+        // At point 0 nothing has been written yet, but a file may have been created.
+        let mut untried = Vec::from_iter(0..MAX_POINTS);
         while !untried.is_empty() && report.points < ATTEMPTS {
             // Try the earliest point first, to find out whether the node reaches any.
             let position = if report.points == 0 { 0 } else { self.seed % untried.len() as u64 };
