@@ -67,6 +67,8 @@ fn a_process_keeps_its_leading_zeros() {
 #[test]
 fn two_spellings_of_one_value_are_refused_until_they_are_coerced() {
     let lost_write = "f,value,call,return\nwrite,NULL,1,2\nread,,3,4\n".to_owned();
+    let long = "a".repeat(1_000);
+    let many_values = String::from_iter((0..40_000).map(|number| EDN.1.replace('@', &format!(":v{number}"))));
     let coercing = ImportOptions { coerce: true, ..ImportOptions::default() };
     for text in [
         file(CSV, ["None", "NULL"]),
@@ -77,6 +79,8 @@ fn two_spellings_of_one_value_are_refused_until_they_are_coerced() {
         file(EDN, ["[0 a]", "[0 :a]"]),
         file(EDN, ["1/2", "\"1/2\""]),
         file(EDN, ["#uuid \"a\"", "\"a\""]),
+        file(EDN, [&format!(":{long}"), &format!("\"{long}\"")]),
+        many_values + &file(EDN, [":a", "\"a\""]),
         lost_write,
     ] {
         let error = read(&text).unwrap_err();

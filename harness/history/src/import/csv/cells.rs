@@ -62,7 +62,8 @@ impl Cells {
             let is_key = role == Some(Field::Key);
             let has_other_spellings = matches!(value, Value::Null | Value::Bool(_) | Value::String(_));
             if is_data(role) && has_other_spellings && (is_key || !trimmed.is_empty()) {
-                spellings.note((is_key, &value), spelling.as_bytes(), line);
+                let text = value.as_str().unwrap_or_default();
+                spellings.note((is_key, &value), text.as_bytes(), spelling.as_bytes(), line);
             }
             values.push(value);
         }
@@ -70,7 +71,7 @@ impl Cells {
         // An empty cell mostly means that a column does not apply. As the result of a read, it is a way to write nil.
         let is_value = |role| is_data(role) && role != Some(Field::Key);
         if cells().all(|(cell, role)| !is_value(role) || cell.is_empty()) && self.is_completed_read(&values) {
-            spellings.note((false, &Value::Null), b"", line);
+            spellings.note((false, &Value::Null), b"", b"", line);
         }
         values
     }
