@@ -5,8 +5,8 @@
 //! assertions. To prevent this, a background thread renames the file as soon as it is created. The writer keeps its
 //! open descriptor, and the next process creates a new file.
 //!
-//! Two processes can still share a file if both open it before the rename. Any resulting corruption is reported when
-//! the files are read.
+//! Two processes can still share a file if both open it before the rename. One may then overwrite the other's lines
+//! without a trace, so the file is marked as shared.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
@@ -17,10 +17,12 @@ use std::sync::{Mutex, OnceLock};
 use std::thread;
 
 use ordalia_node::assertion::FILES;
+use ordalia_store::record::SHARED_ASSERTIONS_EXTENSION;
 use rustix::fs::inotify::{self, CreateFlags, WatchFlags};
 
 use crate::lock;
 use crate::placement::LaunchSpec;
+use crate::placement::proc_stat::overwriting_processes;
 
 /// All paths that this process is currently watching.
 static WATCHED: Mutex<Vec<WatchedPath>> = Mutex::new(Vec::new());
@@ -93,8 +95,15 @@ impl WatchedPath {
     /// Gives the file its final name, if it exists.
     fn rename(&mut self) {
         let name = self.path.with_extension(format!("{}.jsonl", self.renamed + 1));
-        if fs::rename(&self.path, name).is_ok() {
-            self.renamed += 1;
+        if fs::rename(&self.path, &name).is_err() {
+            return;
+        }
+        self.renamed += 1;
+        if overwriting_processes(&name) > 1 {
+            let mark = name.with_extension(SHARED_ASSERTIONS_EXTENSION);
+            if let Err(error) = fs::write(&mark, "\n") {
+                tracing::warn!(%error, "cannot write {}", mark.display());
+            }
         }
     }
 }
@@ -127,5 +136,30 @@ fn rename_new_files(mut events: File) {
             Err(error) if error.kind() == ErrorKind::Interrupted => {}
             Err(_) => return,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::{Command, Stdio};
+
+    use super::*;
+
+    /// Returns whether a file that this process and a child have opened is marked as shared.
+    fn is_marked(appends: bool) -> bool {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("assertions-1.new");
+        let open = || File::options().create(true).write(true).append(appends).open(&path).unwrap();
+        let _own = open();
+        let mut child = Command::new("cat").stdin(Stdio::piped()).stdout(open()).spawn().unwrap();
+        WatchedPath { path: path.clone(), descriptor: 0, renamed: 0 }.rename();
+        child.wait().unwrap();
+        directory.path().join("assertions-1.1.shared.jsonl").exists()
+    }
+
+    #[test]
+    fn a_file_is_marked_if_two_processes_can_overwrite_each_other() {
+        assert!(is_marked(false));
+        assert!(!is_marked(true));
     }
 }

@@ -1,9 +1,33 @@
 //! Reads process state from `/proc`.
 
 use std::fs;
+use std::path::Path;
+
+use nix::fcntl::OFlag;
 
 /// The file names of common shells.
 pub const SHELLS: [&str; 5] = ["sh", "bash", "dash", "ksh", "zsh"];
+
+/// Counts the processes that have a file open for writing at their own offset, and not for appending.
+pub(super) fn overwriting_processes(file: &Path) -> usize {
+    let Ok(file) = file.canonicalize() else { return 0 };
+    let overwrites = |process: &Path| {
+        let descriptors = fs::read_dir(process.join("fd")).into_iter().flatten().flatten();
+        descriptors
+            .filter(|descriptor| fs::read_link(descriptor.path()).is_ok_and(|path| path == file))
+            .filter_map(|descriptor| open_flags(&process.join("fdinfo").join(descriptor.file_name())))
+            .any(|flags| flags.intersects(OFlag::O_ACCMODE) && !flags.contains(OFlag::O_APPEND))
+    };
+    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
+    let is_process = |entry: &fs::DirEntry| entry.file_type().is_ok_and(|kind| kind.is_dir());
+    entries.filter(is_process).filter(|process| overwrites(&process.path())).count()
+}
+
+fn open_flags(fdinfo: &Path) -> Option<OFlag> {
+    let text = fs::read_to_string(fdinfo).ok()?;
+    let octal = text.lines().find_map(|line| line.strip_prefix("flags:"))?;
+    i32::from_str_radix(octal.trim(), 8).ok().map(OFlag::from_bits_retain)
+}
 
 /// Returns the state of each of a process's threads, main thread first. Empty if there is no such process.
 pub(crate) fn thread_states(pid: i32) -> Vec<char> {

@@ -12,6 +12,8 @@ pub const ASSERTIONS: &str = "assertions";
 /// The file in a node's directory that gets the standard error of its client programs. Their assertion files are named after it.
 pub const CLIENT_LOG: &str = "clients.log";
 
+/// The extension of a file whose existence shows that several processes have written to the assertion file of the same name.
+pub const SHARED_ASSERTIONS_EXTENSION: &str = "shared.jsonl";
 /// The maximum number of violations that are kept per file.
 const MAX_FINDINGS: usize = 100;
 
@@ -35,6 +37,11 @@ pub fn read_assertions(
         let path = directory.node(node);
         for (name, _) in path.entries().map_err(RecordError::at(&path))? {
             if !name.starts_with(FILES) {
+                continue;
+            }
+            if let Some(stem) = name.strip_suffix(SHARED_ASSERTIONS_EXTENSION) {
+                findings
+                    .push(may_be_incomplete(&format!("several processes wrote to nodes/{node}/{stem}jsonl")));
                 continue;
             }
             let mut file =
@@ -119,14 +126,16 @@ impl AssertionFile<'_> {
 
     fn damage(&self) -> Option<Finding> {
         let Self { node, name, .. } = self;
-        let why = format!(
-            "line {} of nodes/{node}/{name} is damaged, so a failed assertion may be missing; if the \
-             program runs several processes concurrently, have it append a per-process suffix to the \
-             path in ANTITHESIS_SDK_LOCAL_OUTPUT",
-            self.damaged_line?
-        );
-        Some(Finding { valid: Verdict::Unknown, ..Finding::violation(ASSERTIONS, "damaged-file", why) })
+        Some(may_be_incomplete(&format!("line {} of nodes/{node}/{name} is damaged", self.damaged_line?)))
     }
+}
+
+fn may_be_incomplete(cause: &str) -> Finding {
+    let why = format!(
+        "{cause}, so a failed assertion may be missing; if the program runs several processes concurrently, \
+         have it append a per-process suffix to the path in ANTITHESIS_SDK_LOCAL_OUTPUT"
+    );
+    Finding { valid: Verdict::Unknown, ..Finding::violation(ASSERTIONS, "damaged-file", why) }
 }
 
 #[cfg(test)]
