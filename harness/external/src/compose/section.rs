@@ -23,8 +23,10 @@ pub(crate) fn source(path: &Path) -> Result<Source, TargetError> {
     let file = path.file_name().unwrap_or_default().to_string_lossy();
     let nodes = with_replicas(section.remove("nodes").unwrap_or(json!([])), &document.value);
     let mut compose = json!({"file": file, "nodes": nodes});
-    if let Some(jobs) = section.remove("jobs") {
-        compose["jobs"] = jobs;
+    for key in ["jobs", "outbound"] {
+        if let Some(value) = section.remove(key) {
+            compose[key] = value;
+        }
     }
     let line = document.line(&[SECTION, "nodes"].map(str::to_owned));
     add(&mut source, &["compose".to_owned()], &compose, line)?;

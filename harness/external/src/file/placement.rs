@@ -17,6 +17,9 @@ pub(crate) struct ComposeSpec {
     /// The services that must run to completion before the test starts. If this key is omitted, Ordalia
     /// infers them.
     pub jobs: Option<Vec<String>>,
+    /// Lets the services open connections to other networks, such as the internet.
+    #[serde(default)]
+    pub outbound: bool,
 }
 
 /// A service, written as `NAME`, or as `NAME:PORT` if its client port differs from the top-level `port`.

@@ -133,6 +133,7 @@ fn containers(
         file: path.clone(),
         nodes: nodes.collect(),
         jobs: compose.jobs.clone(),
+        allows_outbound: compose.outbound,
         engine,
     };
     let document = crate::compose::resolve(&settings)?;

@@ -55,10 +55,9 @@ fn the_override_file_and_variables_apply(lab: &mut Lab) {
 }
 
 /// A default route has the destination 00000000 in the kernel's table.
-fn sealed_services_have_no_route_out(lab: &mut Lab) {
+fn services_have_no_route_out(lab: &mut Lab) {
     let routes = "while read _ to _; do echo route $$to; done </proc/net/route";
     write_project(lab, &[("db", &format!("command: [sh, -c, '{routes}; exec {SERVER}']"))], "");
-    lab.run("echo 'networks: {default: {internal: true}}' >> compose.yaml");
     lab.expect(RUN, 0, "VALID");
     let log = lab.run("cat results/latest/nodes/n1/log");
     assert!(log.contains("route ") && !log.contains("route 00000000"), "{log}");
@@ -107,8 +106,8 @@ fn compose_resolves_the_project() {
 
 #[needs("root podman podman-compose runc redis-server redis-cli")]
 #[test]
-fn an_internal_network_stays_internal() {
-    sealed_services_have_no_route_out(&mut lab("containers"));
+fn the_network_is_internal_by_default() {
+    services_have_no_route_out(&mut lab("containers"));
 }
 
 #[needs("root podman podman-compose runc redis-server redis-cli")]
@@ -138,7 +137,7 @@ fn docker_compose_gives_the_same_results() {
     let mut lab = lab("docker");
     the_users_data_stays_as_it_is(&mut lab);
     the_override_file_and_variables_apply(&mut lab);
-    sealed_services_have_no_route_out(&mut lab);
+    services_have_no_route_out(&mut lab);
     the_test_waits_for_jobs_and_names_one_that_fails(&mut lab);
     a_node_is_restarted_until_it_finds_a_replica(&mut lab);
     a_late_job_is_not_blamed_on_the_node(&mut lab);

@@ -43,6 +43,8 @@ pub struct ProjectSettings {
     /// The services that must run to completion before the test starts. If unset, they are inferred from the
     /// service definitions.
     pub jobs: Option<Vec<String>>,
+    /// Whether the services may open connections to other networks.
+    pub allows_outbound: bool,
     /// The engine that runs the containers.
     pub engine: EngineChoice,
 }
@@ -116,14 +118,15 @@ impl Project {
         let context = ProjectContext { document, directory: settings.directory(), copies: &copies };
         let (examined, mut hazards) = with_environments(&definitions, settings.directory());
         let services = plan_services(&settings, &examined, &replicas, subnet)?;
-        let is_internal = examined.values().all(|service| is_sealed(service, document));
+        let is_internal =
+            !settings.allows_outbound || examined.values().all(|service| is_sealed(service, document));
         let mut keeps_data = false;
         for (name, service) in &examined {
             hazards.extend(context.hazards(name, service));
             if !is_internal && services[name].attachment.is_some() && is_sealed(service, document) {
                 hazards.push(format!(
                     "the {name} service has only `internal` networks, but can open outbound connections, \
-                     because a test puts all services on one network; make every network internal"
+                     because a test puts all services on one network; remove `outbound`"
                 ));
             }
             keeps_data |= Mount::all(service).iter().any(|mount| outlasts_run(mount, document));

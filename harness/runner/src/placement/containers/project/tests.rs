@@ -109,18 +109,19 @@ fn nodes_do_not_share_an_external_network() {
 }
 
 #[test]
-fn sealed_services_get_an_internal_network_or_are_a_hazard() {
+fn the_network_is_internal_unless_outbound_access_is_allowed_and_used() {
     let networks = json!({"sealed": {"internal": "true"}, "open": null});
     let with_web = |web: Value| {
         let services = json!({"db": {"networks": ["sealed"]}, "web": web});
-        let project = project(&json!({"services": services, "networks": networks})).unwrap();
+        let settings = ProjectSettings { allows_outbound: true, ..settings(&["db"]) };
+        let project = Project::new(settings, &json!({"services": services, "networks": networks})).unwrap();
         (project.is_internal, project.hazards.len())
     };
     assert_eq!(with_web(json!({"extends": "db"})), (true, 0));
     assert_eq!(with_web(json!({"network_mode": "service:db"})), (true, 0));
     assert_eq!(with_web(json!({"networks": ["sealed", "open"]})), (false, 1));
     assert_eq!(with_web(json!({})), (false, 1));
-    assert!(!project(&json!({"services": {"db": {}}})).unwrap().is_internal);
+    assert!(project(&json!({"services": {"db": {}}})).unwrap().is_internal);
 }
 
 /// Plans a project with the node `db`, in a directory that contains one file.
