@@ -273,10 +273,14 @@ impl Role {
     /// Returns whether the role serves no clients and is not given an address to listen on.
     pub fn is_portless(&self) -> bool {
         const ADDRESSES: [&str; 6] = ["host", "listen", "port", "peer_addr", "client", "client_port"];
-        let Some(Words(command)) = &self.command else { return false };
-        let texts = command.iter().chain(self.env.values()).chain(self.files.values());
-        let mut placeholders = texts.flat_map(|text| crate::template::placeholders(text));
-        self.clients == Some(false) && !placeholders.any(|(name, _)| ADDRESSES.contains(&name))
+        self.command.is_some() && self.clients == Some(false) && !self.is_given(&ADDRESSES)
+    }
+
+    /// Returns whether the role's nodes receive any of these placeholders.
+    fn is_given(&self, names: &[&str]) -> bool {
+        let words = self.command.iter().flat_map(|command| &command.0);
+        let texts = words.chain(self.env.values()).chain(self.files.values()).chain(&self.working_directory);
+        texts.flat_map(|text| crate::template::placeholders(text)).any(|(name, _)| names.contains(&name))
     }
 
     fn inherit(self, common: &Role) -> Self {
@@ -304,7 +308,7 @@ impl Role {
 
     /// Returns whether the role's nodes keep files outside the run directory. A `reset` that does not mention
     /// `{data}` implies that they do.
-    pub fn has_fixed_files(&self) -> bool {
+    fn has_fixed_files(&self) -> bool {
         let is_elsewhere = |reset: &Words| reset.0.iter().all(|word| !word.contains("{data}"));
         self.data.is_some() || self.log.is_some() || self.reset.as_ref().is_some_and(is_elsewhere)
     }
@@ -315,6 +319,15 @@ impl Role {
 }
 
 impl TargetFile {
+    /// Returns whether parallel tests would share a port or a file. A durable system has files, so they are shared unless
+    /// its nodes are given a place for them.
+    pub fn is_exclusive(&self) -> bool {
+        let has_own_place = self.roles.iter().any(|role| role.is_given(&["data", "token"]));
+        self.port.is_some()
+            || self.roles.iter().any(Role::has_fixed_files)
+            || (self.durable && !has_own_place)
+    }
+
     fn complete(&mut self) {
         let roles =
             if self.roles.is_empty() { vec![self.node.clone()] } else { std::mem::take(&mut self.roles) };

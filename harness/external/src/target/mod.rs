@@ -147,7 +147,7 @@ impl ExternalTarget {
                 ..FaultModel::default()
             },
             reported: file.reported(),
-            is_exclusive: file.port.is_some() || file.roles.iter().any(Role::has_fixed_files),
+            is_exclusive: file.is_exclusive(),
             own_triggers: file.triggers.keys().cloned().collect(),
             has_watchdog,
             skips_calibration: file.client.stdio,

@@ -248,6 +248,11 @@ fn tests_that_share_files_do_not_run_side_by_side() {
     )
     .unwrap();
     expect_in(directory.path(), "search python-kv.toml -j 2", 254, "--jobs: expected 1");
+
+    // A durable system that is given no directory keeps its files in the working directory.
+    let target = include_str!("roster.toml").replace("{data}", ".");
+    fs::write(directory.path().join("roster.toml"), target).unwrap();
+    expect_in(directory.path(), "search roster.toml -j 2", 254, "--jobs: expected 1");
 }
 
 #[second_tier]
