@@ -94,7 +94,7 @@ pub use port_block::PortBlock;
 
 pub use running::{ExistingClusterPlan, ExistingNode, LinkCommands};
 pub use site::Site;
-pub(crate) use staging::MIN_BYTES_IN_JSON;
+pub(crate) use staging::{MIN_BYTES_IN_JSON, redact_logs};
 pub use staging::{ScratchDirectory, Staging, copy_redacted_logs};
 pub(crate) use traceback::first_traceback;
 

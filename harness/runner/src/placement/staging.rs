@@ -9,9 +9,9 @@
 //! block a node while the controller is busy, and break a server that must outlive the controller.
 
 use std::collections::BTreeMap;
-use std::fs::{self, Permissions};
-use std::io;
-use std::os::unix::fs::PermissionsExt;
+use std::fs::{self, File, Permissions};
+use std::io::{self, BufRead, BufReader, Read};
+use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Mutex};
@@ -31,6 +31,8 @@ const COPY_INTERVAL: Duration = Duration::from_millis(50);
 /// The maximum number of chunks that a flush copies per log. Without a limit, a server that outlives the test and keeps
 /// logging could prevent the flush from finishing.
 const MAX_FLUSH_CHUNKS: usize = 4096;
+/// A longer line of a log is redacted in pieces.
+const MAX_LINE_BYTES: u64 = 16 << 20;
 /// The minimum length of a secret to redact in JSON files. A shorter one, such as `true`, could match JSON syntax.
 pub(crate) const MIN_BYTES_IN_JSON: usize = 6;
 
@@ -118,6 +120,43 @@ impl Drop for Staging {
 /// Fails if a copy cannot be written.
 pub fn copy_redacted_logs(from: &Path, to: &Path, redactor: &Redactor) -> io::Result<()> {
     LogCopier::new(from, to, redactor).flush()
+}
+
+/// Masks the secrets in the logs of the nodes and services in a run directory, after their programs have exited.
+pub(crate) fn redact_logs(run: &Path, redactor: &Redactor) -> io::Result<()> {
+    for name in ["nodes", "services"] {
+        redact_logs_below(&run.join(name), redactor)?;
+    }
+    Ok(())
+}
+
+fn redact_logs_below(directory: &Path, redactor: &Redactor) -> io::Result<()> {
+    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+        let name = entry.file_name().to_string_lossy().into_owned();
+        let kind = entry.file_type()?;
+        if kind.is_dir() && !name.starts_with("data") {
+            redact_logs_below(&entry.path(), redactor)?;
+        } else if kind.is_file() && (name == "log" || name.ends_with(".log")) {
+            redact_log(&entry.path(), redactor)?;
+        }
+    }
+    Ok(())
+}
+
+/// Only the lines with a secret are rewritten, so the holes in a trimmed log take no space.
+fn redact_log(path: &Path, redactor: &Redactor) -> io::Result<()> {
+    let file = File::options().read(true).write(true).open(path)?;
+    let mut reader = BufReader::new(&file);
+    let mut line = Vec::new();
+    let mut offset = 0;
+    while (&mut reader).take(MAX_LINE_BYTES).read_until(b'\n', &mut line)? > 0 {
+        if redactor.mask(&mut line) {
+            file.write_all_at(&line, offset)?;
+        }
+        offset += line.len() as u64;
+        line.clear();
+    }
+    Ok(())
 }
 
 /// Copies the logs in one directory and its subdirectories.
@@ -253,5 +292,18 @@ mod tests {
         copy_redacted_logs(staging.path(), run.path(), &Redactor::new(["hunter2"])).unwrap();
         assert_eq!(fs::read(run.path().join("n1/first-start/node.log")).unwrap(), b"*******");
         assert_eq!(fs::read_dir(run.path().join("n1")).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn the_logs_in_a_run_are_redacted_in_place() {
+        let run = tempfile::tempdir().unwrap();
+        fs::create_dir_all(run.path().join("nodes/n1/data")).unwrap();
+        let [log, data] = ["nodes/n1/log", "nodes/n1/data/log"].map(|name| run.path().join(name));
+        for file in [&log, &data] {
+            fs::write(file, "started\nTOKEN=hunter2\nready\n").unwrap();
+        }
+        redact_logs(run.path(), &Redactor::new(["hunter2"])).unwrap();
+        assert_eq!(fs::read_to_string(log).unwrap(), "started\nTOKEN=*******\nready\n");
+        assert!(fs::read_to_string(data).unwrap().contains("hunter2"));
     }
 }

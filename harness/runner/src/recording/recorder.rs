@@ -6,8 +6,8 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::time::Instant;
 
-use ordalia_history::{Event, jsonl};
-use ordalia_store::record::Redactor;
+use ordalia_history::{Event, EventType, jsonl};
+use ordalia_store::record::{Redactor, ShortSecrets};
 
 use crate::lock;
 
@@ -33,6 +33,7 @@ struct Stream {
     next_index: u64,
     last_time: u64,
     is_closed: bool,
+    short_secrets: ShortSecrets,
 }
 
 impl Recorder {
@@ -42,7 +43,13 @@ impl Recorder {
     /// Fails if the file cannot be created.
     pub fn create(path: &Path) -> io::Result<Self> {
         let writer = BufWriter::with_capacity(1 << 16, File::create(path)?);
-        let file = Mutex::new(Stream { writer, next_index: 0, last_time: 0, is_closed: false });
+        let file = Mutex::new(Stream {
+            writer,
+            next_index: 0,
+            last_time: 0,
+            is_closed: false,
+            short_secrets: ShortSecrets::default(),
+        });
         Ok(Self {
             start: Instant::now(),
             file,
@@ -54,6 +61,7 @@ impl Recorder {
     /// Makes the recorder redact these secrets from all events.
     #[must_use]
     pub(crate) fn redacting(self, redactor: &Redactor) -> Self {
+        lock(&self.file).short_secrets = ShortSecrets::of(redactor);
         Self {
             error_redactor: redactor.clone(),
             value_redactor: redactor.for_data(Redactor::MIN_BYTES_IN_VALUES),
@@ -93,6 +101,11 @@ impl Recorder {
             }
         }
         let mut stream = lock(&self.file);
+        if event.process.is_client() {
+            for value in event.key.iter_mut().chain([&mut event.value]) {
+                stream.short_secrets.redact(value, event.kind == EventType::Invoke);
+            }
+        }
         event.index = stream.next_index;
         event.time = self.now_ns().max(stream.last_time);
         if stream.is_closed {

@@ -40,7 +40,7 @@ use crate::blame::timeouts::Timeouts;
 use crate::faults::first_start::{self, FirstStartReport};
 use crate::load::Load;
 use crate::load::clients::Clients;
-use crate::placement::MIN_BYTES_IN_JSON;
+use crate::placement::{MIN_BYTES_IN_JSON, redact_logs};
 use crate::recording::journal::Journal;
 use crate::recording::logs::compact_logs;
 use crate::run::engine::ProcessEngine;
@@ -248,6 +248,8 @@ impl Test<'_> {
         if world.staging.is_some() {
             let room = DiskFull::check(&std::env::temp_dir());
             room.map_err(|full| RunError::Target(TargetError::other(full)))?;
+        } else if !world.redactor.is_empty() {
+            redact_logs(self.directory.root(), &world.redactor).map_err(recording(self.directory.root()))?;
         }
         outcome
     }

@@ -35,7 +35,7 @@ use ordalia_deterministic::Host;
 use ordalia_driver::FollowerCapabilities;
 use ordalia_nemesis::{ClusterView, Version};
 use ordalia_node::{NodeGroup, NodeId};
-use ordalia_store::record::{DiskTotals, Redactor, RunDirectory};
+use ordalia_store::record::{DiskTotals, Redactor, RunDirectory, inherited_secrets};
 use tokio::sync::{Notify, watch};
 use tokio::time::sleep;
 
@@ -185,7 +185,8 @@ impl<'t> World<'t> {
             .setup()
             .start_companion(&environments, Some(Arc::downgrade(&placement)))
             .map_err(not_started)?;
-        let redactor = Redactor::new(target.inspector().secrets());
+        let inherited = inherited_secrets(std::env::vars_os());
+        let redactor = Redactor::new(target.inspector().secrets().into_iter().chain(inherited));
         let staging = output.publish(&redactor)?;
         let launches = environments
             .iter()

@@ -69,7 +69,7 @@ mod test_rules;
 mod trace;
 mod traffic;
 
-pub use assertions::{ASSERTIONS, CLIENT_LOG, read_assertions};
+pub use assertions::{ASSERTIONS, CLIENT_LOG, SHARED_ASSERTIONS_EXTENSION, read_assertions};
 pub use capture::{Capture, CaptureLog, CapturedEvent, FileEvent, FileOperation, Framing, Transfer};
 pub use compress::{CompressionStats, append_line, plain_or_compressed};
 pub use confined::ConfinedPath;
@@ -107,7 +107,7 @@ pub use reading::{
     each_json_line, each_line, last_lines, max_file_bytes, read_bytes, read_generated_text, read_json,
     read_json_lines, read_text, read_versioned,
 };
-pub use redaction::{RedactedStream, Redactor};
+pub use redaction::{RedactedStream, Redactor, ShortSecrets, inherited_secrets};
 pub use samples::{DiskTotals, LinkTotals, LogSizeSample, ReportedStatusField, StateHash, StatusSample};
 pub use space::{DiskFull, has_room_for};
 pub use stamp::{time_stamp, time_stamp_before, time_text};

@@ -101,3 +101,19 @@ fn a_deterministic_run_is_redacted() {
         assert!(text.contains("url: ***"), "{name}");
     }
 }
+
+#[needs("python3")]
+#[test]
+fn an_inherited_token_is_redacted_although_the_target_does_not_declare_it() {
+    let target =
+        FILE.replace(", user = \"app\", password.file = \"password\"", "").replace("cat password", "true");
+    let system = leaky_system(&target);
+    let server = ["import os\nprint(os.environ)\n", include_str!("log_store.py")].concat();
+    fs::write(system.path().join("server.py"), server).unwrap();
+    let mut command = ordalia();
+    command.args(["run", "leaky.toml", "-t", "1s"]).current_dir(&system);
+    command.env("DEPLOY_TOKEN", format!("{MARKER}-0123456789")).output().unwrap();
+    let log = fs::read_to_string(system.path().join("results/latest/nodes/n1/log")).unwrap();
+    assert!(log.contains("'DEPLOY_TOKEN': '***"), "{log}");
+    assert_no_secret_is_stored(system.path());
+}

@@ -1,15 +1,19 @@
 //! Removes secrets and their common encodings from output, before that output is stored or displayed.
 
 mod headers;
+mod inherited;
 mod patterns;
+mod short;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 
+pub use inherited::inherited_secrets;
 use patterns::Pattern;
 use serde_json::Value;
+pub use short::ShortSecrets;
 
 /// Redacts a set of secrets, and the values of authorization and cookie headers. It is cheap to clone, and the default
 /// has no secrets.
