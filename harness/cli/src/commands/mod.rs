@@ -52,6 +52,13 @@ pub fn execute(catalog: &Catalog, mut command: Command) -> Outcome {
         common.output.display.plain = true;
         ControllerLog::echo_to_stderr();
     }
+    // `results list` names a run by its path within the results.
+    if let Command::Run(RunArgs { replay: Some(run), common, .. }) = &mut command
+        && !run.exists()
+        && common.output.results.join(&*run).exists()
+    {
+        *run = common.output.results.join(&*run);
+    }
     match command {
         Command::Run(args) if args.plan().is_simulated() => sim::sim(catalog, &args.into_sim()?),
         Command::Search(args) if args.plan().is_simulated() => sim::sim(catalog, &args.into_sim()?),
