@@ -137,10 +137,8 @@ impl Campaign<'_> {
         let (directory, record) = self.directory(observer)?;
         let (journal, past) = resume_journal(&directory.journal(), &record.system, observer)?;
         let _lock = DirectoryLock::new(directory.root())?;
-        if !past.done.is_empty() || !past.begun.is_empty() {
-            let done = many(past.done.len(), "run");
-            let begun = past.begun.len();
-            observer.note(&format!("already done: {done}; rerunning after interruption: {begun}"));
+        if !past.done.is_empty() {
+            observer.note(&format!("already done: {}", many(past.done.len(), "run")));
         }
         let executor = LocalExecutor::new(self, observer, interrupted.clone());
         let stop = || *interrupted.borrow();
