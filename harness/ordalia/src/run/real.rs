@@ -17,7 +17,7 @@ use ordalia_runner::{
     BuiltInTarget, ControllerLog, Observer, RecordedTest, TestSettings, check_test, run_test,
 };
 use ordalia_store::plan::{Command, Engine, FailoverExpectation, TestPlan};
-use ordalia_store::record::{Capture, DiskFull, JudgeError, Redactor, RunDirectory};
+use ordalia_store::record::{Capture, DiskFull, JudgeError, Redactor, RunDirectory, StoredHistory};
 use tokio::sync::watch;
 
 use super::cluster::{Cluster, default_nodes};
@@ -30,6 +30,7 @@ use crate::Catalog;
 use crate::Error;
 use crate::catalog::{RunnableTarget, WorkloadDescriptor};
 use crate::deterministic::{self, OriginalRun};
+use crate::rerun::FindingKind;
 use crate::verify::record_program;
 
 /// One test with real processes. All its settings are known and checked.
@@ -369,6 +370,22 @@ impl RealTest {
         let criteria = self.workload.criteria(plan.claim.as_deref(), &self.target.info().settings.options);
         judge_captured(directory, capture, &criteria, &plan.budget())
             .map_err(|error| self.without_secrets(explain(directory, error)))
+    }
+
+    /// Returns whether the custom model or checker that reported a stored run's finding now accepts its history. Nothing else
+    /// shows a change to a module that it imports.
+    pub(crate) fn overlooks(&self, finding: &FindingKind, run: &RunDirectory) -> Result<bool, Error> {
+        let info = self.target.info();
+        if info.programs.judges().next().is_none() {
+            return Ok(false);
+        }
+        let plan = &self.settings.plan;
+        let criteria = self.workload.criteria(plan.claim.as_deref(), &info.settings.options);
+        let Some(checker) = criteria.checkers.iter().find(|checker| checker.name() == finding.checker) else {
+            return Ok(false);
+        };
+        let history = StoredHistory::open(&run.history())?;
+        Ok(checker.check(history.whole(), &plan.budget()).valid == Verdict::Valid)
     }
 
     /// Redacts the failure of a custom model or checker. It quotes the program's output, and batches store it.

@@ -162,14 +162,24 @@ impl<'a> Verifier<'a> {
 
         let target = catalog.startable_with(&plan.target, &plan.options)?;
         let record = ProgramRecord::read(run)?;
-        let weakened = record.map(|record| record.weakened(&target, &stored_plan)).unwrap_or_default();
-        let first = weakened.is_empty().then(|| RealTest::new(catalog, &plan, Path::new(RESULTS)));
+        let mut weakened = record.map(|record| record.weakened(&target, &stored_plan)).unwrap_or_default();
+        let finding = FindingKind::of(run)?;
+        let mut first = None;
+        if weakened.is_empty() {
+            let test = RealTest::new(catalog, &plan, Path::new(RESULTS))?;
+            if test.overlooks(&finding, run)? {
+                weakened
+                    .insert(format!("the {} check, which now accepts the failing history", finding.checker));
+            } else {
+                first = Some(test);
+            }
+        }
         let evidence = Evidence {
             options,
             weakened,
             before: rates.before,
             partial: rates.partial,
-            ..Evidence::new(FindingKind::of(run)?, program_change(catalog, run)?)
+            ..Evidence::new(finding, program_change(catalog, run)?)
         };
         let coverage = Coverage::from_verdict(&read_json(&test.verdict(), "a verdict")?).unwrap_or_default();
         Ok(Self {
@@ -178,7 +188,7 @@ impl<'a> Verifier<'a> {
             run,
             old_plan,
             plan,
-            first: first.transpose()?,
+            first,
             rates,
             repetitions: 0,
             evidence,

@@ -95,6 +95,8 @@ fn a_fault_after_the_loss_is_no_suspect() {
 fn a_replay_that_passes_says_that_it_proves_little() {
     let directory = roster();
     let run = failing_run(directory.path(), DROPPING);
+    // This is the name that `results list` prints.
+    let run = &run[run.rfind("roster.g-set/").unwrap()..];
     let said =
         expect_in(directory.path(), &format!("run --replay {run} --mode sound"), 0, "One run proves little");
     assert!(said.contains("did not recur; no change is known"), "{said}");
@@ -143,6 +145,29 @@ fn a_weaker_target_file_is_no_fix() {
     let weaker = [include_str!("roster.toml"), "[power_loss]\ndirectories = false\n"].concat();
     fs::write(here.join("roster.toml"), weaker).unwrap();
     expect_in(here, "verify --mode sound", 2, "power_loss.directories");
+}
+
+#[needs("python3")]
+#[test]
+fn a_checker_whose_module_has_become_lenient_shows_no_fix() {
+    let checker = r#"
+import json, sys
+from rules import FINDINGS
+print(json.dumps({"type": "ready", "version": 1}), flush=True)
+for _ in sys.stdin:
+    print(json.dumps({"type": "check_ok", "observed": 1, "findings": FINDINGS}), flush=True)
+"#;
+    let directory = roster();
+    let here = directory.path();
+    let target =
+        [include_str!("roster.toml"), "[checkers.house]\ncommand = 'python3 -B checker.py'"].concat();
+    fs::write(here.join("roster.toml"), target).unwrap();
+    fs::write(here.join("checker.py"), checker).unwrap();
+    fs::write(here.join("rules.py"), "FINDINGS = [{'kind': 'odd', 'text': 'odd', 'operations': []}]")
+        .unwrap();
+    failing_run(here, "roster.toml --faults none -t 1s");
+    fs::write(here.join("rules.py"), "FINDINGS = []").unwrap();
+    expect_in(here, "verify --budget 1s", 2, "accepts the failing history");
 }
 
 #[needs("python3")]
