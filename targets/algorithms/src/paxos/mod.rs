@@ -41,11 +41,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::state_machine::{AGREEMENT, Clients, Command, CommandId, Machine, Outcome, REQUESTS, agreement};
 
-/// The interval of heartbeats and of repeated messages.
-const TICK: Duration = Duration::from_millis(50);
-/// The shortest time without a leader before a node proposes itself. The longest is twice that.
-const ELECTION_TIMEOUT: Duration = Duration::from_millis(300);
-
+const ELECTION_TIMEOUT: OptionInfo = OptionInfo::new(
+    "election-timeout-ms",
+    "300",
+    "the minimum time without a leader before a node proposes itself; the maximum is twice this value, and the \
+     heartbeat interval is one sixth of it",
+);
 const PREPARE: OptionInfo = OptionInfo::one_of(
     "prepare",
     &["once", "always"],
@@ -149,6 +150,7 @@ pub struct Paxos {
     clients: Clients,
     snapshot_every: u64,
     prepares_always: bool,
+    election_timeout: Duration,
     bugs: Bugs,
 }
 
@@ -165,7 +167,7 @@ impl Node for Paxos {
         name: "paxos",
         about: "a key-value store replicated by Multi-Paxos",
         supports: REQUESTS,
-        options: &[PREPARE, SNAPSHOT_EVERY],
+        options: &[PREPARE, SNAPSHOT_EVERY, ELECTION_TIMEOUT],
         bugs: INFO,
     };
     const WORKLOADS: &[&str] = &["register"];
@@ -194,8 +196,6 @@ impl Node for Paxos {
             }
         }
         out.persist(Record::Started(incarnation));
-        out.set_timer(Timer::Tick, TICK);
-        await_leader(env, out);
         let mut node = Self {
             id: config.id,
             peers: config.peers().collect(),
@@ -208,8 +208,13 @@ impl Node for Paxos {
             clients: Clients::new(config.id, incarnation),
             snapshot_every: SNAPSHOT_EVERY.read_number(&config.options, 1..)?,
             prepares_always: PREPARE.text(&config.options) == "always",
+            election_timeout: Duration::from_millis(
+                ELECTION_TIMEOUT.read_number(&config.options, 10..=60_000)?,
+            ),
             bugs: Bugs::among(&config.bugs),
         };
+        out.set_timer(Timer::Tick, node.tick());
+        await_leader(node.election_timeout, env, out);
         if node.peers.is_empty() {
             // There is no other leader to wait for.
             node.prepare(env, out);
@@ -226,7 +231,7 @@ impl Node for Paxos {
             Input::Message { from, message } => self.on_message(from, message, env, out),
             Input::Timer(Timer::Election) => self.campaign(env, out),
             Input::Timer(Timer::Tick) => {
-                out.set_timer(Timer::Tick, TICK);
+                out.set_timer(Timer::Tick, self.tick());
                 self.lead(env, out);
                 for command in self.clients.overdue(env.now(), out) {
                     self.send(self.highest.1, Message::Forward(command), env, out);
@@ -250,10 +255,10 @@ impl Node for Paxos {
         status.with("applied_index", self.machine.applied)
     }
 
-    fn fault_model(_: &BTreeMap<String, String>) -> FaultModel {
+    fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
         FaultModel {
             triggers: &[FaultTrigger::ELECTION],
-            election_timeout: Some(ELECTION_TIMEOUT),
+            election_timeout: ELECTION_TIMEOUT.text(options).parse().ok().map(Duration::from_millis),
             ..FaultModel::default()
         }
     }
@@ -277,11 +282,16 @@ impl Node for Paxos {
     }
 }
 
-fn await_leader(env: &mut Env, out: &mut Out) {
-    out.set_timer(Timer::Election, env.rng().random_range(ELECTION_TIMEOUT..ELECTION_TIMEOUT * 2));
+fn await_leader(timeout: Duration, env: &mut Env, out: &mut Out) {
+    out.set_timer(Timer::Election, env.rng().random_range(timeout..timeout * 2));
 }
 
 impl Paxos {
+    /// The interval of heartbeats and of repeated messages.
+    fn tick(&self) -> Duration {
+        self.election_timeout / 6
+    }
+
     fn on_message(&mut self, from: NodeId, message: Message, env: &mut Env, out: &mut Out) {
         match message {
             Message::Prepare(ballot, after) => self.on_prepare(ballot, after, env, out),
@@ -314,7 +324,7 @@ impl Paxos {
         }
         if ballot == self.highest {
             self.has_leader |= leads;
-            await_leader(env, out);
+            await_leader(self.election_timeout, env, out);
         }
     }
 

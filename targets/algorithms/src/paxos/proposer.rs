@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use ordalia_node::{Env, NodeId, Time};
 
-use crate::paxos::{Ballot, Bug, Message, Out, Paxos, Proposal, Slot, TICK, Value, await_leader};
+use crate::paxos::{Ballot, Bug, Message, Out, Paxos, Proposal, Slot, Value, await_leader};
 use crate::state_machine::{Command, Machine};
 
 /// The maximum number of open slots (α in the paper), and of commands waiting for a slot.
@@ -156,9 +156,11 @@ impl Paxos {
     /// Sends heartbeats and retransmits proposals that have received no response.
     pub(crate) fn lead(&mut self, env: &mut Env, out: &mut Out) {
         let Some(Proposer { next: Some(_), open, .. }) = &mut self.proposer else { return };
-        await_leader(env, out);
+        await_leader(self.election_timeout, env, out);
         out.send_all(&self.peers, &Message::Heartbeat(self.highest, self.machine.applied));
-        for (slot, open) in open.iter_mut().filter(|(_, open)| env.now().since(open.sent) > TICK * 3) {
+        for (slot, open) in
+            open.iter_mut().filter(|(_, open)| env.now().since(open.sent) > self.election_timeout / 2)
+        {
             open.sent = env.now();
             for peer in self.peers.iter().filter(|peer| !open.votes.contains(peer)) {
                 out.send(

@@ -60,12 +60,19 @@ use crate::state_machine::{AGREEMENT, Clients, CommandId, Machine, Outcome, REQU
 /// The interval at which a replica reports its progress.
 const TICK: Duration = Duration::from_millis(100);
 
-const VIEW_TIMEOUT: OptionInfo = OptionInfo::new(
-    "view-timeout-ms",
+const ELECTION_TIMEOUT: OptionInfo = OptionInfo::new(
+    "election-timeout-ms",
     "300",
     "how long a replica waits for the first primary; the timeout doubles with each successive view \
      change",
 );
+const VIEW_TIMEOUT: OptionInfo =
+    OptionInfo::new("view-timeout-ms", "300", "the paper's name for election-timeout-ms");
+
+/// Returns the option that sets the timeout.
+fn timeout_option(options: &BTreeMap<String, String>) -> &'static OptionInfo {
+    if ELECTION_TIMEOUT.text(options) == ELECTION_TIMEOUT.default { &VIEW_TIMEOUT } else { &ELECTION_TIMEOUT }
+}
 
 ordalia_node::bugs! {
     FQuorum = "f-quorum", "f+1 votes are treated as a quorum";
@@ -158,7 +165,7 @@ impl Node for Pbft {
         about: "a key-value store replicated by PBFT, assuming that fewer than a third of the nodes are \
              Byzantine",
         supports: REQUESTS,
-        options: &[VIEW_TIMEOUT],
+        options: &[VIEW_TIMEOUT, ELECTION_TIMEOUT],
         bugs: INFO,
     };
     const WORKLOADS: &[&str] = &["register"];
@@ -181,7 +188,9 @@ impl Node for Pbft {
             id: config.id,
             peers: config.peers().collect(),
             keys: Keys::new(config),
-            views: Views::new(Duration::from_millis(VIEW_TIMEOUT.read_number(&config.options, 1..=2_000)?)),
+            views: Views::new(Duration::from_millis(
+                timeout_option(&config.options).read_number(&config.options, 1..=2_000)?,
+            )),
             log: BTreeMap::new(),
             pending: BTreeMap::new(),
             checkpoints: Checkpoints { stable: machine.clone(), ..Checkpoints::default() },
@@ -245,7 +254,7 @@ impl Node for Pbft {
             byzantine_nodes: ByzantineTolerance::FewerThanOneIn(3),
             ..SystemAssumptions::ASYNCHRONOUS
         };
-        let election_timeout = VIEW_TIMEOUT.text(options).parse().ok().map(Duration::from_millis);
+        let election_timeout = timeout_option(options).text(options).parse().ok().map(Duration::from_millis);
         FaultModel {
             triggers: &[FaultTrigger::ELECTION],
             needs_all_disks: true,

@@ -44,8 +44,14 @@ use view_service::ViewService;
 
 use crate::state_machine::{AGREEMENT, Command, CommandId, Machine, Outcome, REQUESTS, agreement};
 
-/// The interval of reports to the view service, and of asynchronous replication.
-const TICK: Duration = Duration::from_millis(50);
+const ELECTION_TIMEOUT: OptionInfo = OptionInfo::new(
+    "election-timeout-ms",
+    "300",
+    "how long the view service waits for a silent replica; replicas report, and replicate asynchronously, at one sixth \
+     of this interval",
+);
+/// The number of ticks in that timeout.
+const TICKS: u32 = 6;
 
 const REPLICATION: OptionInfo = OptionInfo::one_of(
     "replication",
@@ -140,7 +146,7 @@ impl Node for PrimaryBackup {
         about: "a primary-backup key-value store with a view service and synchronous, asynchronous or \
              hybrid replication",
         supports: REQUESTS,
-        options: &[REPLICATION],
+        options: &[REPLICATION, ELECTION_TIMEOUT],
         bugs: INFO,
     };
     const WORKLOADS: &[&str] = &["durability"];
@@ -168,10 +174,13 @@ impl Node for PrimaryBackup {
         out: &mut Out,
     ) -> Result<Self, StartError> {
         Self::check_size(config.nodes.len() as u16, &config.options)?;
+        let timeout = Duration::from_millis(ELECTION_TIMEOUT.read_number(&config.options, 10..=60_000)?);
         out.set_timer(Tick, Duration::ZERO);
         Ok(Self(match config.nodes[config.nodes.len() - 1] {
-            service if service == config.id => Role::Service(ViewService::start(config, disk, env.now())),
-            service => Role::Replica(Box::new(Replica::start(config, service, disk, out)?)),
+            service if service == config.id => {
+                Role::Service(ViewService::start(config, timeout, disk, env.now()))
+            }
+            service => Role::Replica(Box::new(Replica::start(config, service, timeout / TICKS, disk, out)?)),
         }))
     }
 

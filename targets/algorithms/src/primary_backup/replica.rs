@@ -1,11 +1,13 @@
 //! A replica's storage, client handling and backup role.
 
+use std::time::Duration;
+
 use ordalia_node::{Input, NodeConfig, NodeId, RecoveredState, StartError, Status, Time};
 use ordalia_vocabulary::kv::{CRITICAL, ConsistencyGuarantee};
 
 use crate::primary_backup::progress::Primary;
 use crate::primary_backup::{
-    Bug, Bugs, Message, Out, Position, PrimaryBackup, REPLICATION, Record, TICK, Tick, View,
+    Bug, Bugs, Message, Out, Position, PrimaryBackup, REPLICATION, Record, Tick, View,
 };
 use crate::state_machine::{Clients, Command, CommandId, Machine, Outcome};
 
@@ -16,6 +18,8 @@ const CHECKPOINT_EVERY: u64 = 1_000;
 pub(crate) struct Replica {
     pub id: NodeId,
     service: NodeId,
+    /// The interval of reports to the view service, and of asynchronous replication.
+    tick: Duration,
     pub view: View,
     pub machine: Machine,
     /// The view whose primary the machine follows. It is an older one until the checkpoint has come.
@@ -32,6 +36,7 @@ impl Replica {
     pub fn start(
         config: &NodeConfig,
         service: NodeId,
+        tick: Duration,
         disk: RecoveredState<Record>,
         out: &mut Out,
     ) -> Result<Self, StartError> {
@@ -65,6 +70,7 @@ impl Replica {
         let mut replica = Self {
             id,
             service,
+            tick,
             view,
             machine,
             state_view,
@@ -88,7 +94,7 @@ impl Replica {
             }
             Input::Message { from, message } => self.on_message(from, message, out),
             Input::Timer(Tick) => {
-                out.set_timer(Tick, TICK);
+                out.set_timer(Tick, self.tick);
                 let synced = self.primary.as_ref().map(Primary::synced).unwrap_or_default();
                 out.send(self.service, Message::Report(self.position(), synced));
                 self.supervise_backups(out);

@@ -8,10 +8,7 @@ use std::time::Duration;
 
 use ordalia_node::{NodeConfig, NodeId, RecoveredState, Time};
 
-use crate::primary_backup::{Bug, Bugs, Message, Out, Position, Record, TICK, Tick, View};
-
-/// The time after which a silent replica is taken to be down.
-const SILENCE: Duration = Duration::from_millis(300);
+use crate::primary_backup::{Bug, Bugs, Message, Out, Position, Record, TICKS, Tick, View};
 
 #[derive(Debug)]
 pub(crate) struct ViewService {
@@ -19,17 +16,24 @@ pub(crate) struct ViewService {
     eligible: BTreeSet<NodeId>,
     /// The last report of each replica.
     reports: BTreeMap<NodeId, (Time, Position)>,
+    /// The time after which a silent replica is taken to be down.
+    timeout: Duration,
     bugs: Bugs,
 }
 
 impl ViewService {
-    pub fn start(config: &NodeConfig, mut disk: RecoveredState<Record>, now: Time) -> Self {
+    pub fn start(
+        config: &NodeConfig,
+        timeout: Duration,
+        mut disk: RecoveredState<Record>,
+        now: Time,
+    ) -> Self {
         let (view, eligible) = match disk.records.pop() {
             Some(Record::Decided(view, eligible)) => (view, eligible),
             _ => (View::first(config), BTreeSet::new()),
         };
         let reports = view.backups.iter().chain([&view.primary]).map(|node| (*node, (now, (0, 0)))).collect();
-        Self { view, eligible, reports, bugs: Bugs::among(&config.bugs) }
+        Self { view, eligible, reports, timeout, bugs: Bugs::among(&config.bugs) }
     }
 
     pub fn on_report(
@@ -49,8 +53,8 @@ impl ViewService {
     }
 
     pub fn on_tick(&mut self, now: Time, out: &mut Out) {
-        out.set_timer(Tick, TICK);
-        self.reports.retain(|_, (at, _)| now.since(*at) <= SILENCE);
+        out.set_timer(Tick, self.timeout / TICKS);
+        self.reports.retain(|_, (at, _)| now.since(*at) <= self.timeout);
         let Some(primary) = self.primary() else { return };
         let backups: BTreeSet<NodeId> =
             self.reports.keys().copied().filter(|node| *node != primary).collect();
