@@ -196,6 +196,18 @@ impl PartitionShape {
         }
     }
 
+    /// Returns the links to cut if the sizes of this shape's sides follow from the number of nodes. The smaller side comes first in
+    /// `order`, and a bridge last.
+    pub(crate) fn balanced_cut(self, order: &[NodeId]) -> Option<Vec<Link>> {
+        let (smaller, larger) = order.split_at(self.smaller_side(order.len()));
+        match self {
+            Self::Halves | Self::Majority => Some(both_ways(smaller, larger)),
+            Self::MajoritiesRing => Some(majorities_ring(order)),
+            Self::Bridge => Some(bridge(order)),
+            _ => None,
+        }
+    }
+
     /// Samples the links to cut for this shape. `nodes` must have at least the shape's minimum size. Returns no links
     /// for shapes that are resolved when the fault begins.
     pub(crate) fn cut(self, nodes: &[NodeId], rng: &mut Rng) -> Vec<Link> {

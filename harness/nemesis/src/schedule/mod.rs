@@ -5,6 +5,7 @@ pub(crate) mod file;
 pub(crate) mod heal_trigger;
 pub(crate) mod led_by;
 pub(crate) mod request;
+mod resized;
 pub(crate) mod wait;
 pub(crate) mod without_node;
 
