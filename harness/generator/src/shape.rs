@@ -49,6 +49,9 @@ pub struct LoadShape {
     /// The time after which the system expires a lock, in milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lock_ttl_ms: Option<u64>,
+    /// The sampling period that the user has given the sensors, in milliseconds. The workload then configures no other.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sampling_period_ms: Option<u64>,
     /// Whether the final phase may end before the system redelivers a job, because nobody has said how long that takes.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_redelivery_guessed: bool,

@@ -152,7 +152,11 @@ impl SimSettings {
 
     /// Returns the key count, value size and other workload parameters.
     pub fn shape(&self) -> LoadShape {
-        LoadShape { bursts: self.bursts, ..self.plan.load_shape() }
+        let mut shape = LoadShape { bursts: self.bursts, ..self.plan.load_shape() };
+        shape
+            .sampling_period_ms
+            .take_if(|_| self.randomized_options.iter().any(|name| name == TestPlan::SAMPLING_PERIOD));
+        shape
     }
 
     /// Validates the settings against the command line's limits, so that a corrupt `sim.json` cannot overflow a time or

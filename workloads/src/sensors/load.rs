@@ -24,9 +24,9 @@ pub(super) struct Load {
 impl Load {
     /// Creates a load for `rate` operations per second. Only about one operation per second changes a setting, because the
     /// sensors need time to apply a change.
-    pub(super) fn new(seed: u64, rate: f64) -> Self {
+    pub(super) fn new(seed: u64, rate: f64, period_ms: Option<u64>) -> Self {
         Self {
-            plan: Plan::new(seed),
+            plan: Plan::new(seed, period_ms),
             rng: ChaCha8Rng::seed_from_u64(seed ^ MIX_SEED),
             change_share: 1.0 / rate.max(2.0),
             invoked: 0,

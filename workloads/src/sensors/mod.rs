@@ -3,7 +3,8 @@
 //! configuration and the pass counter. These operations must be linearizable.
 //!
 //! Most sampling periods are short, but some exceed the session timeout, so a sensor that sends no heartbeats
-//! while sampling loses its session. Some values are malformed, and no sensor may apply them.
+//! while sampling loses its session. Some values are malformed, and no sensor may apply them. If the user has set
+//! `--sampling-period-ms`, that is the only valid period that the clients configure.
 
 pub mod checkers;
 mod headline;
@@ -46,6 +47,16 @@ const MIN_ROUNDS: usize = 3;
 #[derive(Clone, Copy, Debug)]
 pub struct Sensors(pub WorkloadSettings);
 
+impl Sensors {
+    /// Returns [`ROUND`], or more if the user has chosen a longer period than the workload would.
+    fn round_bound(&self) -> Duration {
+        ROUND
+            + Duration::from_millis(
+                self.0.shape.sampling_period_ms.unwrap_or(0).saturating_sub(plan::LONGEST_MS),
+            )
+    }
+}
+
 impl Workload for Sensors {
     fn load_settings(&self) -> &'static [&'static str] {
         &[]
@@ -63,20 +74,21 @@ impl Workload for Sensors {
         let rate = self.0.rate.unwrap_or(DEFAULT_RATE);
         // Without any pace, the settings would change faster than the sensors can follow.
         let settings = WorkloadSettings { rate: Some(rate), ..self.0 };
-        settings.paced(Load::new(self.0.seed, rate))
+        settings.paced(Load::new(self.0.seed, rate, self.0.shape.sampling_period_ms))
     }
 
     /// The phase lasts only as long as the checkers need: about seven seconds if the sensors work. If the sensors stop, it
     /// continues until `progress` can report that.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
-        let timeout_ns = nanos(ROUND + Duration::from_secs(1));
+        let timeout_ns = nanos(self.round_bound() + Duration::from_secs(1));
+        let period_ms = self.0.shape.sampling_period_ms;
         let parts: Vec<Box<dyn Generator>> = vec![
             // Sensors that lost their session in a late fault come back while the first rounds pass.
-            Box::new(retried(plan::short_period())),
+            Box::new(retried(plan::short_period(period_ms))),
             Box::new(generators::sleep(nanos(RECOVERY))),
             Box::new(UntilCounterGrows::new(MIN_ROUNDS, timeout_ns)),
             // `configuration` checks this value at each sensor that is still active after the value was due.
-            Box::new(retried(plan::second_short_period())),
+            Box::new(retried(plan::second_short_period(period_ms))),
             Box::new(generators::sleep(nanos(ARRIVAL))),
             Box::new(UntilCounterGrows::new(2, timeout_ns)),
         ];
@@ -124,7 +136,7 @@ impl Workload for Sensors {
                 Box::new(checkers::LinearizableCounter),
                 Box::new(checkers::LinearizableConfiguration),
                 Box::new(checkers::SessionExpiryChecker::default()),
-                Box::new(checkers::Progress { bound: ROUND, min_rounds: MIN_ROUNDS }),
+                Box::new(checkers::Progress { bound: self.round_bound(), min_rounds: MIN_ROUNDS }),
             ],
             stats.expecting(["configure", "counter_read"]).exempting(["configuration_read"]),
         )

@@ -12,7 +12,8 @@ pub(super) const ADDRESS: &str = "api_url";
 
 /// Short periods, and periods that are 1.5 to 3 times as long as the usual session timeout of two seconds.
 const SHORT_MS: [u64; 4] = [100, 200, 300, 500];
-const LONG_MS: [u64; 3] = [3_000, 4_500, 6_000];
+const LONG_MS: [u64; 3] = [3_000, 4_500, LONGEST_MS];
+pub(super) const LONGEST_MS: u64 = 6_000;
 
 /// The percentages of changes to the address, of malformed values, and of long periods among the valid ones.
 const ADDRESSES: u32 = 25;
@@ -30,11 +31,13 @@ pub(super) struct Plan {
     base: Option<String>,
     /// The number of changes so far.
     configured: u64,
+    /// The only valid period to configure, if the user has chosen one.
+    period_ms: Option<u64>,
 }
 
 impl Plan {
-    pub(super) fn new(seed: u64) -> Self {
-        Self { rng: ChaCha8Rng::seed_from_u64(seed), base: None, configured: 0 }
+    pub(super) fn new(seed: u64, period_ms: Option<u64>) -> Self {
+        Self { rng: ChaCha8Rng::seed_from_u64(seed), base: None, configured: 0, period_ms }
     }
 
     /// Learns the address from the first read of it. Later reads may return a malformed one.
@@ -69,6 +72,8 @@ impl Plan {
 
         let period = if is_malformed {
             bad_periods()[pick(bad_periods().len())].clone()
+        } else if let Some(period_ms) = self.period_ms {
+            json!(period_ms)
         } else if is_long {
             json!(LONG_MS[pick(LONG_MS.len())])
         } else {
@@ -83,14 +88,14 @@ pub(super) fn configure(name: &str, value: Value) -> Op {
     Op { f: "configure", key: Some(json!(name)), value }
 }
 
-/// Sets a short period, for the final phase.
-pub(super) fn short_period() -> Op {
-    configure(PERIOD, json!(SHORT_MS[1]))
+/// Sets a short period for the final phase, unless the user has chosen one.
+pub(super) fn short_period(chosen_ms: Option<u64>) -> Op {
+    configure(PERIOD, json!(chosen_ms.unwrap_or(SHORT_MS[1])))
 }
 
-/// Sets another short period.
-pub(super) fn second_short_period() -> Op {
-    configure(PERIOD, json!(SHORT_MS[2]))
+/// Sets another short period, unless the user has chosen one.
+pub(super) fn second_short_period(chosen_ms: Option<u64>) -> Op {
+    configure(PERIOD, json!(chosen_ms.unwrap_or(SHORT_MS[2])))
 }
 
 /// Returns an address without its query.

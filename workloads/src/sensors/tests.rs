@@ -39,7 +39,7 @@ fn ended(op: &Op, kind: EventType, value: Value) -> Event {
 
 /// The first operations of a seed, if each read returns an address.
 fn operations(seed: u64, count: usize) -> Vec<Op> {
-    let mut load = Load::new(seed, 4.0);
+    let mut load = Load::new(seed, 4.0, None);
     let context = Context { time: 0, free: &[0], threads: 1 };
     let mut ops = Vec::new();
     while ops.len() < count {
@@ -54,6 +54,13 @@ fn operations(seed: u64, count: usize) -> Vec<Op> {
 fn a_seed_always_has_the_same_operations() {
     assert_eq!(operations(1, 100), operations(1, 100));
     assert_ne!(operations(1, 100), operations(2, 100));
+}
+
+#[test]
+fn a_chosen_period_is_the_only_valid_one_that_is_configured() {
+    let mut plan = plan::Plan::new(1, Some(50));
+    let periods = Vec::from_iter((0..200).filter_map(|_| plan.sample().value.as_u64().filter(|ms| *ms > 0)));
+    assert!(periods.len() > 100 && periods.iter().all(|ms| *ms == 50), "{periods:?}");
 }
 
 #[test]
@@ -87,7 +94,7 @@ fn each_operation_has_its_request_and_each_reply_its_outcome() {
         (kind, value, error.map(|error| error.kind))
     };
     let respond = |response: CoordinationResponse| Reply::Response(Body::new(&response));
-    let set_period = plan::short_period();
+    let set_period = plan::short_period(None);
     let set = workload.request(&set_period, 0);
     let sent = serde_json::to_value(&set).unwrap();
     assert_eq!(sent, json!({"type": "set", "path": format!("/config/{PERIOD}"), "value": 200}));

@@ -9,6 +9,9 @@ use super::{Command, Concurrency, Engine, PlanError, Rate, SETTINGS, Setting, Te
 
 #[doc(hidden)]
 impl TestPlan {
+    /// The target option with the period of the `sensors` workload.
+    pub const SAMPLING_PERIOD: &str = "sampling-period-ms";
+
     /// Returns the engine, or its default.
     pub fn engine(&self) -> Engine {
         self.engine.unwrap_or(Engine::Native)
@@ -41,6 +44,7 @@ impl TestPlan {
             max_writes_per_key,
             write_once_percent: self.write_once,
             lock_ttl_ms: self.lock_ttl.map(super::span::in_ms),
+            sampling_period_ms: self.options.get(Self::SAMPLING_PERIOD).and_then(|text| text.parse().ok()),
             is_redelivery_guessed: self.is_redelivery_guessed,
             bursts,
             // The simulator runs many seeds, and in most of them clients race even without faults.
