@@ -40,6 +40,9 @@ const ARRIVAL: Duration = Duration::from_secs(4);
 /// How soon a round must end without faults: the longest period, an expired session and an election.
 const ROUND: Duration = Duration::from_secs(10);
 
+/// The final phase, which has no metrics, shortens a period that the user has set above this. Its rounds would not fit into the phase.
+const LONGEST_FINAL_PERIOD_MS: u64 = 10_000;
+
 /// The minimum number of rounds for a verdict. It is low because frequent faults leave time for few rounds.
 const MIN_ROUNDS: usize = 3;
 
@@ -81,7 +84,7 @@ impl Workload for Sensors {
     /// continues until `progress` can report that.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
         let timeout_ns = nanos(self.round_bound() + Duration::from_secs(1));
-        let period_ms = self.0.shape.sampling_period_ms;
+        let period_ms = self.0.shape.sampling_period_ms.filter(|ms| *ms <= LONGEST_FINAL_PERIOD_MS);
         let parts: Vec<Box<dyn Generator>> = vec![
             // Sensors that lost their session in a late fault come back while the first rounds pass.
             Box::new(retried(plan::short_period(period_ms))),

@@ -589,7 +589,8 @@ fn the_metrics_count_the_rounds_and_the_waits_of_the_load() {
     let history = History::new(events.clone()).unwrap();
     let metrics =
         checker("progress").metrics(&MetricInputs { history: &history, nodes: 7, load_ns, messages: None });
-    assert_eq!([metrics[0].value, metrics[1].value], [rounds.len() as f64, waits.len() as f64]);
+    let value = |name| metrics.iter().find(|metric| metric.name == name).unwrap().value;
+    assert_eq!(["rounds", "barrier_waits"].map(value), [rounds.len() as f64, waits.len() as f64]);
 }
 
 #[test]

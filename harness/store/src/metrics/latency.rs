@@ -4,6 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::metrics::Latencies;
 
+/// The percentiles in [`Metrics::percentiles_us`](super::Metrics::percentiles_us).
+pub const PERCENTILES: [f64; 10] = [10.0, 25.0, 50.0, 75.0, 90.0, 95.0, 98.0, 99.0, 99.5, 99.9];
+
 /// Quantiles by nearest rank, in microseconds. They are [exact](Latencies::are_exact), except in a long run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Quantiles {

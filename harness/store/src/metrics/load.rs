@@ -3,7 +3,7 @@
 use ordalia_history::verdict::AvailabilityGapFinder;
 use ordalia_history::{Operation, Outcome};
 
-use crate::metrics::{Latencies, Latency, MIN_GAP, Quantiles};
+use crate::metrics::{Latencies, Latency, MIN_GAP, PERCENTILES, Quantiles};
 use crate::record::RunInfo;
 
 /// What the client operations of the load add up to. If the phases are unknown because the controller was killed, the whole run
@@ -71,6 +71,19 @@ impl Load {
     pub fn length_ns(&self) -> u64 {
         // After the time limit the load only waits for the operations in progress.
         self.end_ns.unwrap_or(self.last_ns).min(self.limit_ns).max(1)
+    }
+
+    /// Whether the load has ended before its time limit.
+    pub fn is_short(&self) -> bool {
+        self.end_ns.is_none_or(|end_ns| end_ns < self.limit_ns)
+    }
+
+    /// The latency at each of the [`PERCENTILES`] in microseconds, from the intended start if there is one.
+    pub fn percentiles_us(&self) -> Vec<f64> {
+        let fractions = PERCENTILES.map(|percentile| percentile / 100.0);
+        let latencies =
+            self.from_intended.quantiles(fractions).or_else(|| self.from_invocation.quantiles(fractions));
+        latencies.into_iter().flatten().map(|ns| ns as f64 / 1e3).collect()
     }
 
     /// The latency of the ok operations. `None` if there are none.

@@ -11,6 +11,7 @@ pub mod comparison;
 pub mod curves;
 mod elections;
 mod faults;
+mod kind;
 mod latencies;
 mod latency;
 mod load;
@@ -21,8 +22,9 @@ mod steady;
 mod stored;
 
 pub use faults::{FaultImpact, FaultTransition};
+pub use kind::{MetricKind, MetricSummary};
 pub use latencies::Latencies;
-pub use latency::{Latency, Quantiles, quantiles};
+pub use latency::{Latency, PERCENTILES, Quantiles, quantiles};
 pub use proportion::Proportion;
 pub use run::{MAX_MEDIAN_LAG, MIN_GAP, Metrics, RunRecord, metrics};
 pub use steady::SteadyState;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ordalia_history::Outcome;
-use ordalia_history::verdict::{AvailabilityGap, OperationSource, ResponsesAfterFaults};
+use ordalia_history::verdict::{AvailabilityGap, Metric, OperationSource, ResponsesAfterFaults};
 use serde::{Deserialize, Serialize};
 
 use crate::metrics::elections::Elections;
@@ -33,12 +33,20 @@ pub struct RunRecord<'a> {
     pub links: &'a [LinkTotals],
     /// The totals of the run's disks. Empty if unknown.
     pub disks: &'a [DiskTotals],
+    /// The metrics that the workload's checkers have measured.
+    pub workload: &'a [Metric],
 }
 
 /// The metrics for one run. Unless stated otherwise, they cover client operations in the load phase and
 /// exclude the final phase.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Metrics {
+    /// The workload's own metrics, the most important first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub workload: Vec<Metric>,
+    /// Whether a violation or an error ended the load early. Such a run says nothing about performance.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stopped_early: bool,
     /// The number of operations that succeeded.
     pub ok: u64,
     /// Operations that certainly had no effect.
@@ -51,6 +59,10 @@ pub struct Metrics {
     pub ok_per_s: f64,
     /// The latency of the ok operations. `None` if there were none.
     pub latency: Option<Latency>,
+    /// The latency at each of the [`PERCENTILES`](super::PERCENTILES), in microseconds. At a fixed rate, it counts from the intended
+    /// start. Empty if no operation succeeded.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub percentiles_us: Vec<f64>,
     /// The error rate and latency between faults. `None` if too few requests were sent then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub steady: Option<SteadyState>,
@@ -120,6 +132,9 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
 
     let length_ns = load.length_ns();
     let latency = load.latency();
+    let percentiles_us = load.percentiles_us();
+    // A finite workload also ends early, but it has then done all of its work.
+    let stopped_early = load.is_short() && (run.info.was_cut_short || run.info.ended_early.is_some());
     let Load { ok, fail, info, answered, gaps, .. } = load;
     let load_s = length_ns as f64 / 1e9;
     let outages = gaps.finish(&faults);
@@ -130,6 +145,9 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
     // A total of 0 means that it was not counted.
     let per_op = |total: u64| (total > 0 && all_ok > 0).then(|| total as f64 / all_ok as f64);
     Metrics {
+        workload: run.workload.to_vec(),
+        stopped_early,
+        percentiles_us,
         ok,
         fail,
         info,

@@ -1,24 +1,13 @@
 //! Statistics over the metrics of several runs.
 //!
-//! The confidence interval of a median comes from a percentile bootstrap (Efron, *Bootstrap Methods: Another Look at the
-//! Jackknife*, 1979): the values are resampled with replacement [`RESAMPLES`] times, and the outer 2.5 % of the medians on each
-//! side are cut off.
+//! The confidence interval of a median lies between two order statistics, whose ranks follow from the binomial distribution
+//! (Conover, *Practical Nonparametric Statistics*, section 3.2). It assumes nothing about the distribution of the values.
 
-use rand::{RngExt, SeedableRng};
-use rand_chacha::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
-
-/// The number of bootstrap samples.
-pub const RESAMPLES: usize = 10_000;
+use statrs::distribution::{Binomial, DiscreteCDF};
 
 /// The confidence level of intervals.
 pub const LEVEL: f64 = 0.95;
-
-/// The number of standard deviations around the mean that contain [`LEVEL`] of a normal distribution.
-const NORMAL_QUANTILE: f64 = 1.96;
-
-/// The size of the largest sample that [`median_with_interval`] resamples.
-pub const MAX_RESAMPLED: usize = 100;
 
 /// A confidence interval.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -60,46 +49,20 @@ fn at(sorted: &[f64], q: f64) -> Option<f64> {
     Some(sorted[below] + (sorted[above] - sorted[below]) * (position - below as f64))
 }
 
-/// Returns a confidence interval for a sample's median, or `None` for an empty list. The result is
-/// deterministic for a given seed.
-pub fn bootstrap_median(values: &[f64], seed: u64) -> Option<Interval> {
-    interval_of_median(values, seed, RESAMPLES)
-}
-
-/// Returns a sample's median and its confidence interval, or `None` for an empty list.
-///
-/// For up to [`MAX_RESAMPLED`] values, the interval comes from [`bootstrap_median`] with seed 0. For larger
-/// samples, resampling is too slow (hours for a million values) and unnecessary, because the rank of a
-/// resampled median is approximately normal with a standard deviation of √n / 2.
+/// Returns a sample's median and its confidence interval, or `None` for an empty list. Fewer than six values cannot reach
+/// [`LEVEL`], so their interval spans all of them and has a lower level.
 pub fn median_with_interval(mut values: Vec<f64>) -> Option<(f64, Interval)> {
     values.retain(|value| value.is_finite());
     values.sort_unstable_by(f64::total_cmp);
-    let interval = if values.len() <= MAX_RESAMPLED {
-        bootstrap_median(&values, 0)?
-    } else {
-        let half_width = NORMAL_QUANTILE / 2.0 / (values.len() as f64).sqrt();
-        Interval { low: at(&values, 0.5 - half_width)?, high: at(&values, 0.5 + half_width)?, level: LEVEL }
-    };
-    Some((at(&values, 0.5)?, interval))
-}
-
-fn interval_of_median(values: &[f64], seed: u64, resamples: usize) -> Option<Interval> {
-    let mut sorted: Vec<f64> = values.iter().copied().filter(|value| value.is_finite()).collect();
-    sorted.sort_by(f64::total_cmp);
-    let mut rng = ChaCha8Rng::seed_from_u64(seed);
-    // Sample ranks instead of values, because integers sort faster.
-    let mut ranks = vec![0; sorted.len()];
-    let mut medians = Vec::with_capacity(resamples);
-    for _ in 0..resamples {
-        ranks.fill_with(|| rng.random_range(0..sorted.len()));
-        ranks.sort_unstable();
-        let upper = *ranks.get(ranks.len() / 2)?;
-        let lower = ranks[(ranks.len() - 1) / 2];
-        medians.push(f64::midpoint(sorted[lower], sorted[upper]));
-    }
-    medians.sort_by(f64::total_cmp);
-    let outer = (1.0 - LEVEL) / 2.0;
-    Some(Interval { low: at(&medians, outer)?, high: at(&medians, 1.0 - outer)?, level: LEVEL })
+    let median = at(&values, 0.5)?;
+    let count = values.len();
+    let below_median = Binomial::new(0.5, count as u64).expect("0.5 is a probability");
+    // The level of the interval that leaves out this many values at each end.
+    let level = |left_out: usize| 1.0 - 2.0 * below_median.cdf(left_out as u64);
+    let left_out = Vec::from_iter(1..count.div_ceil(2)).partition_point(|left_out| level(*left_out) >= LEVEL);
+    let interval =
+        Interval { low: values[left_out], high: values[count - 1 - left_out], level: level(left_out) };
+    Some((median, interval))
 }
 
 #[cfg(test)]
@@ -113,40 +76,18 @@ mod tests {
         assert_eq!(quantile(&[10.0, 20.0, 30.0], 0.75), Some(25.0));
         assert_eq!((quantile(&[1.0, 2.0], 0.0), quantile(&[1.0, 2.0], 1.0)), (Some(1.0), Some(2.0)));
         assert_eq!(median(&[]), None);
-        assert_eq!(bootstrap_median(&[f64::INFINITY], 1), None);
+        assert_eq!(median_with_interval(vec![f64::INFINITY]), None);
     }
 
+    /// These are the ranks in tables of the sign test.
     #[test]
-    fn the_same_seed_gives_the_same_interval() {
-        let values: Vec<f64> = (0..30).map(|at| f64::from(at * at % 17)).collect();
-        assert_eq!(bootstrap_median(&values, 3), bootstrap_median(&values, 3));
-    }
-
-    #[test]
-    fn the_interval_of_a_large_sample_is_within_one_rank_of_the_bootstrap() {
-        let values: Vec<f64> = (0..=MAX_RESAMPLED).map(|rank| rank as f64).collect();
-        let resampled = bootstrap_median(&values, 0).unwrap();
-        let (median, interval) = median_with_interval(values).unwrap();
-        assert_eq!(median, 50.0);
-        assert!((interval.low - resampled.low).abs() <= 1.0, "{interval:?} {resampled:?}");
-        assert!((interval.high - resampled.high).abs() <= 1.0, "{interval:?} {resampled:?}");
-    }
-
-    /// Twelve standard normal values (Box and Muller, 1958).
-    fn normal(rng: &mut ChaCha8Rng) -> Vec<f64> {
-        let mut unit = || (f64::from(rng.random_range(1..=1_000_000u32)) - 0.5) / 1e6;
-        (0..12).map(|_| (-2.0 * unit().ln()).sqrt() * (std::f64::consts::TAU * unit()).cos()).collect()
-    }
-
-    #[test]
-    fn the_interval_contains_the_median_almost_as_often_as_its_level_says() {
-        let mut rng = ChaCha8Rng::seed_from_u64(11);
-        let rounds = 200;
-        let held = (0..rounds).filter(|round| {
-            let sample = normal(&mut rng);
-            interval_of_median(&sample, *round, 1000).is_some_and(|interval| interval.contains(0.0))
-        });
-        let held = held.count() as f64 / f64::from(rounds as u32);
-        assert!((0.88..=0.99).contains(&held), "{held}");
+    fn the_interval_of_a_median_has_the_known_ranks() {
+        let interval = |count: u32| median_with_interval((1..=count).map(f64::from).collect()).unwrap().1;
+        for (count, low, high) in
+            [(1, 1.0, 1.0), (6, 1.0, 6.0), (10, 2.0, 9.0), (20, 6.0, 15.0), (100, 40.0, 61.0)]
+        {
+            assert_eq!((interval(count).low, interval(count).high), (low, high), "{count} values");
+        }
+        assert!(interval(5).level < LEVEL && interval(6).level >= LEVEL);
     }
 }

@@ -31,6 +31,9 @@ pub struct SteadyState {
     pub error_rate: f64,
     /// The latency of those that succeeded, from their invocation.
     pub latency: Quantiles,
+    /// The 10th percentile of that latency, in microseconds. The fastest requests are the least affected by a busy machine.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub p10_us: Option<f64>,
 }
 
 /// A node that has recovered from the latest fault.
@@ -127,8 +130,12 @@ impl<'a> SteadyStateMeter<'a> {
         let has_headroom = min_timeout_us <= 1e3 * self.info.client_timeout_ms() as f64;
         let errors = if has_headroom { self.errors + self.timeouts } else { self.errors };
         let requests = self.responses + errors;
-        (requests >= MIN_REQUESTS)
-            .then(|| SteadyState { error_rate: errors as f64 / requests as f64, latency })
+        let p10_us = self.latencies.quantiles([0.1]).map(|[ns]| ns as f64 / 1e3);
+        (requests >= MIN_REQUESTS).then(|| SteadyState {
+            error_rate: errors as f64 / requests as f64,
+            latency,
+            p10_us,
+        })
     }
 }
 

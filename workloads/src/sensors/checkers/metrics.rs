@@ -95,6 +95,9 @@ pub(super) fn metrics(run: &MetricInputs<'_>) -> Vec<Metric> {
     for values in [&mut latencies_ns, &mut spreads_ns, &mut waits_ns] {
         values.sort_unstable();
     }
+    // The load may be shorter than one period.
+    let if_measured =
+        |value: u64| if latencies_ns.is_empty() && longest_stall_ns == 0 { f64::NAN } else { value as f64 };
     let duration = |name, title, values_ns: &[u64], share| {
         Metric::cost(
             name,
@@ -109,9 +112,9 @@ pub(super) fn metrics(run: &MetricInputs<'_>) -> Vec<Metric> {
             "missed_rounds",
             "missed rounds",
             Count,
-            if period_ns > 0 { missed as f64 } else { f64::NAN },
+            if period_ns > 0 { if_measured(missed) } else { f64::NAN },
         ),
-        Metric::cost("longest_stall_ms", "longest stall", Milliseconds, longest_stall_ns as f64 / 1e6),
+        Metric::cost("longest_stall_ms", "longest stall", Milliseconds, if_measured(longest_stall_ns) / 1e6),
         duration("sensor_spread_p50_ms", "median spread between sensors", &spreads_ns, 0.5),
         duration("round_latency_p99_ms", "p99 round latency", &latencies_ns, 0.99),
         duration("sensor_spread_p99_ms", "p99 spread between sensors", &spreads_ns, 0.99),

@@ -1,15 +1,13 @@
 //! Checks whether runs can be compared.
 
-use ordalia_history::verdict::TestVerdict;
 use ordalia_history::verdict::text::many;
 use ordalia_nemesis::Schedule;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::metrics::Metrics;
 use crate::record::RunInfo;
 
-/// One run of one side.
+/// The settings of one side's run.
 #[derive(Clone, Debug)]
 pub struct ComparisonInput {
     /// The position of the run's side in the list of sides.
@@ -18,16 +16,12 @@ pub struct ComparisonInput {
     pub info: RunInfo,
     /// The fault schedule of the run.
     pub schedule: Schedule,
-    /// The verdict on the run, with the judgement of each checker.
-    pub verdict: TestVerdict,
-    /// The metrics of the run.
-    pub metrics: Metrics,
-    /// The run directory, as shown on the page and in `compare.json`.
+    /// The run directory, for messages.
     pub directory: String,
 }
 
 /// The common settings of all runs of a comparison.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct SharedSettings {
     /// The name of the workload.
     pub workload: String,
@@ -117,8 +111,11 @@ const SETTINGS: [Setting; 7] = [
     ("whether it is simulated", |info| info.simulated.to_string()),
 ];
 
-/// The common settings of all runs. The runs are sorted by seed and side.
-pub(super) fn conditions(
+/// Returns the common settings of runs that are sorted by seed. `names` are the names of the sides.
+///
+/// # Errors
+/// Fails if the runs cannot be compared. The error names two of them and the reason.
+pub fn shared_settings(
     names: &[String],
     entries: &[ComparisonInput],
 ) -> Result<SharedSettings, IncomparableRunsError> {

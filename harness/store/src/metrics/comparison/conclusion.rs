@@ -79,6 +79,14 @@ impl Comparison {
             let changes = Vec::from_iter(
                 self.headlines().filter_map(|row| describe_change(row, row.differences.get(position)?)),
             );
+            if self
+                .headlines()
+                .all(|row| row.differences.get(position).is_none_or(|found| found.pairs < MIN_PAIRS))
+            {
+                clauses
+                    .push(format!("{} has too few complete pairs of runs to compare performance", side.name));
+                continue;
+            }
             let changes =
                 if changes.is_empty() { "no significant difference".to_owned() } else { join(&changes) };
             let warning = if side.verdict == Verdict::Invalid { ", but is incorrect" } else { "" };

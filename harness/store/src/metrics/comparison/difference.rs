@@ -1,14 +1,15 @@
 //! Decides whether a metric differs between two sides, from pairs of runs with the same seed.
 //!
-//! A comparison may add seeds until a metric is decided, and an ordinary confidence interval would then exclude zero sooner or
-//! later. So the interval is a confidence sequence, which holds for all sample sizes at once: the scale-invariant Gaussian mixture
+//! A fixed number of seeds gets the paired t-test. If seeds are added until a metric is decided, its interval would exclude zero
+//! sooner or later. The interval is then a confidence sequence, which holds for all sample sizes at once: the scale-invariant Gaussian mixture
 //! of Wang and Ramdas, *Anytime-valid t-tests and confidence sequences for Gaussian means with unknown variance*, 2023. Like the
 //! t-test, it assumes roughly normal differences, so rates and latencies are compared by the logarithm of their ratio.
 
 use ordalia_history::verdict::MetricUnit;
 use serde::{Deserialize, Serialize};
+use statrs::distribution::{ContinuousCDF, StudentsT};
 
-use crate::metrics::statistics::Interval;
+use crate::metrics::statistics::{Interval, LEVEL};
 
 /// The minimum number of pairs needed for a decision. Smaller samples reveal too little about the shape of
 /// the distribution.
@@ -20,6 +21,41 @@ const PRIOR_PRECISION: f64 = 0.05;
 const RELATIVE_MARGIN: f64 = 0.05;
 /// The same for a metric that is itself a share: one percentage point.
 const FRACTION_MARGIN: f64 = 0.01;
+
+/// How the number of seeds was chosen.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Design {
+    /// It was fixed before the first run.
+    Fixed,
+    /// It may depend on the results.
+    #[default]
+    Sequential,
+}
+
+impl Design {
+    /// Returns the half-width of the interval for the mean of `values`, or `None` while it is unbounded.
+    fn radius(self, values: &[f64], error_rate: f64) -> Option<f64> {
+        match self {
+            Self::Fixed => {
+                let (distribution, standard_error) = sampling_distribution(values)?;
+                Some(distribution.inverse_cdf(1.0 - error_rate / 2.0) * standard_error)
+            }
+            Self::Sequential => confidence_radius(values, error_rate),
+        }
+    }
+}
+
+/// Returns the distribution of the t statistic, and the standard error of the mean.
+fn sampling_distribution(values: &[f64]) -> Option<(StudentsT, f64)> {
+    if values.len() < MIN_PAIRS {
+        return None;
+    }
+    let count = values.len() as f64;
+    let mean = values.iter().sum::<f64>() / count;
+    let variance = values.iter().map(|value| (value - mean).powi(2)).sum::<f64>() / (count - 1.0);
+    Some((StudentsT::new(0.0, 1.0, count - 1.0).ok()?, (variance / count).sqrt()))
+}
 
 /// What the runs show about a side's metric, relative to the baseline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,16 +80,18 @@ pub struct Difference {
     pub is_ratio: bool,
     /// The geometric mean of the ratios, or the mean of the differences. `None` without pairs.
     pub estimate: Option<f64>,
-    /// The confidence interval of the estimate. `None` if there are too few pairs to bound it.
+    /// The 95 % confidence interval of the estimate. `None` if there are too few pairs to bound it.
     pub interval: Option<Interval>,
-    /// The conclusion supported by the interval.
+    /// The two-sided p-value of the paired t-test. Absent unless the number of seeds was fixed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub p_value: Option<f64>,
+    /// The conclusion, which also allows for the number of metrics and sides that are compared.
     pub decision: SignificanceResult,
 }
 
 impl Difference {
-    /// Compares the second value of each pair with the first. `error_rate` bounds the probability that the interval ever misses
-    /// the true value, however often it is recomputed with more pairs.
-    pub(super) fn new(pairs: &[(f64, f64)], unit: MetricUnit, error_rate: f64) -> Self {
+    /// Compares the second value of each pair with the first. `error_rate` bounds the probability of a wrong decision.
+    pub(super) fn new(pairs: &[(f64, f64)], unit: MetricUnit, design: Design, error_rate: f64) -> Self {
         let pairs =
             Vec::from_iter(pairs.iter().filter(|(first, second)| first.is_finite() && second.is_finite()));
         let is_ratio =
@@ -70,24 +108,27 @@ impl Difference {
         };
 
         let mean = differences.iter().sum::<f64>() / pairs.len() as f64;
-        let radius = confidence_radius(&differences, error_rate);
-        let decision = match radius {
+        let decision = match design.radius(&differences, error_rate) {
             Some(radius) if mean.abs() + radius <= margin => SignificanceResult::Equivalent,
             Some(radius) if mean > radius => SignificanceResult::Higher,
             Some(radius) if mean < -radius => SignificanceResult::Lower,
             _ => SignificanceResult::Undecided,
         };
         let scaled = |value: f64| if is_ratio { value.exp() } else { value };
-        let interval = radius.map(|radius| Interval {
+        let interval = design.radius(&differences, 1.0 - LEVEL).map(|radius| Interval {
             low: scaled(mean - radius),
             high: scaled(mean + radius),
-            level: 1.0 - error_rate,
+            level: LEVEL,
         });
+        let t_test =
+            sampling_distribution(&differences).filter(|(_, error)| design == Design::Fixed && *error > 0.0);
+        let p_value = t_test.map(|(distribution, error)| 2.0 * distribution.sf((mean / error).abs()));
         Self {
             pairs: pairs.len(),
             is_ratio,
             estimate: Some(scaled(mean)).filter(|estimate| estimate.is_finite()),
             interval: interval.filter(|interval| interval.high.is_finite()),
+            p_value,
             decision,
         }
     }
@@ -148,6 +189,7 @@ mod tests {
         Difference::new(
             &Vec::from_iter(values.iter().map(|value| (100.0, *value))),
             MetricUnit::Microseconds,
+            Design::Sequential,
             0.01,
         )
     }
@@ -181,10 +223,24 @@ mod tests {
         let mut false_differences = 0;
         for _ in 0..400 {
             let pairs = Vec::from_iter((0..50).map(|_| (latency(), latency())));
-            let differs =
-                |count| Difference::new(&pairs[..count], MetricUnit::Microseconds, 0.05).is_significant();
+            let differs = |count| {
+                Difference::new(&pairs[..count], MetricUnit::Microseconds, Design::Sequential, 0.05)
+                    .is_significant()
+            };
             false_differences += u32::from((1..=pairs.len()).any(differs));
         }
         assert!(false_differences <= 20, "{false_differences} of 400");
+    }
+
+    /// Student's sleep data, whose paired t-test has p = 0.002833 and the interval 0.700 to 2.460.
+    #[test]
+    fn fixed_seeds_get_the_paired_t_test() {
+        let first = [0.7, -1.6, -0.2, -1.2, -0.1, 3.4, 3.7, 0.8, 0.0, 2.0];
+        let second = [1.9, 0.8, 1.1, 0.1, -0.1, 4.4, 5.5, 1.6, 4.6, 3.4];
+        let pairs = Vec::from_iter(first.into_iter().zip(second));
+        let found = Difference::new(&pairs, MetricUnit::Count, Design::Fixed, 0.01);
+        let Interval { low, high, .. } = found.interval.unwrap();
+        assert_eq!(format!("{low:.3} {high:.3} {:.6}", found.p_value.unwrap()), "0.700 2.460 0.002833");
+        assert_eq!(found.decision, SignificanceResult::Higher);
     }
 }

@@ -1,6 +1,6 @@
 //! Compares the metrics of several sides: runs of different systems with the same seeds and the same faults.
 //!
-//! [`compare`] accepts new or stored runs, and rejects runs that are not comparable. The result is written to
+//! [`shared_settings`] rejects runs that are not comparable, and [`Comparison::new`] compares the others. The result is written to
 //! `compare.json`. The first side is the baseline for all others.
 //!
 //! # Differences are computed within pairs
@@ -13,17 +13,16 @@ mod conclusion;
 mod difference;
 mod table;
 
-pub use alike::{ComparisonInput, IncomparableRunsError, SharedSettings};
-pub use difference::{Difference, MIN_PAIRS, SignificanceResult, confidence_radius};
-use ordalia_history::verdict::text::many;
+pub use alike::{ComparisonInput, IncomparableRunsError, SharedSettings, shared_settings};
+pub use difference::{Design, Difference, MIN_PAIRS, SignificanceResult, confidence_radius};
+use ordalia_history::verdict::Verdict;
 pub use ordalia_history::verdict::{MetricDirection, MetricUnit};
-use ordalia_history::verdict::{TestVerdict, Verdict};
 use serde::{Deserialize, Serialize};
-pub use table::{METRICS, MetricInfo, MetricRow, MetricSummary};
+pub use table::MetricRow;
 
 use crate::format::COMPARISON;
-use crate::metrics::{MAX_MEDIAN_LAG, Metrics};
-use crate::record::TargetSettings;
+use crate::metrics::Metrics;
+use crate::record::{Commit, TargetSettings};
 
 /// The comparison of several sides: `compare.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -34,6 +33,12 @@ pub struct Comparison {
     pub made: String,
     /// The command that reproduces the comparison.
     pub command: String,
+    /// The commit of the first side's system.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commit: Option<Commit>,
+    /// How the number of seeds was chosen, which determines the intervals.
+    #[serde(default)]
+    pub design: Design,
     /// The worst verdict of all sides.
     pub verdict: Verdict,
     /// The result in a few sentences, from [`Comparison::conclude`].
@@ -92,87 +97,30 @@ pub struct ComparedRun {
     pub metrics: Metrics,
 }
 
-/// Compares runs. `names` are the names of the sides, in their order. The caller sets `made`, `command` and `conclusion`.
-///
-/// # Errors
-/// Fails if the runs cannot be compared. The error names two of them and the reason.
-pub fn compare(
-    names: &[String],
-    mut entries: Vec<ComparisonInput>,
-) -> Result<Comparison, IncomparableRunsError> {
-    entries.sort_by_key(|entry| (entry.info.seed, entry.side));
-    let conditions = alike::conditions(names, &entries)?;
-    let sides: Vec<ComparedSystem> =
-        names.iter().enumerate().map(|(at, name)| side(at, name, &entries)).collect();
-    let (rows, after_faults) = table::rows(sides.len(), &entries);
-    let notes = saturation_notes(names, &entries);
-    Ok(Comparison {
-        version: COMPARISON.current,
-        made: String::new(),
-        command: String::new(),
-        verdict: sides.iter().map(|side| side.verdict).max().unwrap_or(Verdict::Unknown),
-        conclusion: Vec::new(),
-        conditions,
-        rows,
-        after_faults,
-        runs: entries.into_iter().map(compared).collect(),
-        sides,
-        notes,
-    })
-}
-
-/// One note for each side whose clients could not keep their rate.
-fn saturation_notes(names: &[String], entries: &[ComparisonInput]) -> Vec<String> {
-    let mut notes = Vec::new();
-    for (side, name) in names.iter().enumerate() {
-        let runs = Vec::from_iter(entries.iter().filter(|entry| entry.side == side));
-        let saturated = runs.iter().filter(|entry| entry.metrics.is_saturated()).count();
-        if saturated > 0 {
-            notes.push(format!(
-                "{name} was saturated in {saturated} of {}: most operations started more than {} ms \
-                 late. Its throughput and latency reflect that backlog; use a lower --rate or a higher \
-                 --concurrency to avoid it.",
-                many(runs.len(), "run"),
-                MAX_MEDIAN_LAG.as_millis()
-            ));
+impl Comparison {
+    /// Compares runs that are sorted by seed and side. The caller sets the description of the comparison, its notes and its
+    /// conclusion.
+    pub fn new(
+        conditions: SharedSettings,
+        sides: Vec<ComparedSystem>,
+        runs: Vec<ComparedRun>,
+        design: Design,
+    ) -> Self {
+        let (rows, after_faults) = table::rows(sides.len(), &runs, design);
+        Self {
+            version: COMPARISON.current,
+            made: String::new(),
+            command: String::new(),
+            commit: None,
+            design,
+            verdict: sides.iter().map(|side| side.verdict).max().unwrap_or(Verdict::Unknown),
+            conclusion: Vec::new(),
+            conditions,
+            sides,
+            runs,
+            rows,
+            after_faults,
+            notes: Vec::new(),
         }
     }
-    notes
-}
-
-fn side(at: usize, name: &str, entries: &[ComparisonInput]) -> ComparedSystem {
-    let own: Vec<&ComparisonInput> = entries.iter().filter(|entry| entry.side == at).collect();
-    let count = |verdict| own.iter().filter(|entry| entry.verdict.valid == verdict).count() as u64;
-    let worst = own.iter().rev().max_by_key(|entry| entry.verdict.valid);
-    ComparedSystem {
-        name: name.to_owned(),
-        target: own.first().map(|entry| entry.info.target.clone()).unwrap_or_default(),
-        verdict: worst.map_or(Verdict::Unknown, |entry| entry.verdict.valid),
-        valid: count(Verdict::Valid),
-        unknown: count(Verdict::Unknown),
-        invalid: count(Verdict::Invalid),
-        why: worst.map_or_else(|| "it has no runs".to_owned(), |entry| why(&entry.verdict)),
-    }
-}
-
-fn compared(entry: ComparisonInput) -> ComparedRun {
-    ComparedRun {
-        side: entry.side,
-        seed: entry.info.seed,
-        verdict: entry.verdict.valid,
-        why: why(&entry.verdict),
-        directory: entry.directory,
-        reproduce: entry.info.command,
-        metrics: entry.metrics,
-    }
-}
-
-/// The worst checker with its first reason. Empty if all are valid.
-pub(crate) fn why(verdict: &TestVerdict) -> String {
-    let worst = verdict.checkers.iter().filter(|(_, judged)| judged.valid != Verdict::Valid);
-    let worst = worst.max_by_key(|(_, judged)| judged.valid);
-    worst.map_or_else(String::new, |(checker, judged)| match judged.main_finding() {
-        Some(reason) => format!("{checker}: {reason}"),
-        None => checker.clone(),
-    })
 }
