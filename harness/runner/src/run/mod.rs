@@ -632,6 +632,8 @@ fn describe(target: &dyn Target, settings: &TestSettings) -> RunInfo {
         unoptimised: !is_optimised(),
         command: settings.command.clone(),
         started: time_text(),
+        // The deterministic engine must not run Git, so its host adds the commit.
+        commit: if plan.is_deterministic() { None } else { ordalia_store::record::Commit::of(plan) },
         target: target.info().settings,
         workload: plan.workload.clone().unwrap_or_default(),
         seed,

@@ -57,7 +57,8 @@ pub const COMPARISON: Format = Format {
     file: "compare.json",
     key: VersionKey::Version,
     oldest: 2,
-    current: 2,
+    // Version 3 only adds optional fields and values.
+    current: 3,
     migrations: &[],
 };
 

@@ -87,6 +87,19 @@ impl TestPlan {
         words.to_string()
     }
 
+    /// Returns the target, its options and the given settings, each with its name. The seeds are omitted.
+    pub fn named_settings(&self) -> Vec<(String, String)> {
+        let lists =
+            [("bugs", &self.bugs), ("hosts", &self.hosts)].into_iter().filter(|(_, list)| !list.is_empty());
+        let mut named = vec![("target".to_owned(), self.target.clone())];
+        named.extend(self.options.clone());
+        named.extend(lists.map(|(name, list)| (name.to_owned(), list.join(","))));
+        named
+            .extend(self.executable.iter().map(|path| ("executable".to_owned(), path.display().to_string())));
+        named.extend(self.given().map(|(setting, value)| (setting.spec.name.to_owned(), value)));
+        named
+    }
+
     /// Adds the options and bugs of the target, its executable and its hosts.
     pub(crate) fn write_target(&self, command: &mut crate::plan::Command) {
         for (name, value) in &self.options {

@@ -62,6 +62,13 @@ impl ConfinedPath {
         Self { run_version: self.run_version, ..Self::new(root) }.join(below.with_file_name(name.as_ref()))
     }
 
+    /// Returns the directory that contains this path.
+    #[must_use]
+    pub fn directory(&self) -> Self {
+        let (root, below) = self.split();
+        Self::new(root).join(below.parent().unwrap_or(Path::new("")))
+    }
+
     /// Returns the full path, for messages and for passing to nodes. Opening it directly would bypass
     /// confinement.
     pub fn path(&self) -> &Path {

@@ -137,6 +137,9 @@ pub struct RunInfo {
     pub unoptimised: bool,
     /// The command that reproduces the run.
     pub command: String,
+    /// The commit of the system under test.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commit: Option<crate::record::Commit>,
     /// When the run started, as RFC 3339 in UTC.
     pub started: String,
     /// The system under test.

@@ -38,6 +38,7 @@
 
 mod assertions;
 mod capture;
+mod commit;
 mod compress;
 mod confined;
 mod determinism;
@@ -71,6 +72,7 @@ mod traffic;
 
 pub use assertions::{ASSERTIONS, CLIENT_LOG, SHARED_ASSERTIONS_EXTENSION, read_assertions};
 pub use capture::{Capture, CaptureLog, CapturedEvent, FileEvent, FileOperation, Framing, Transfer};
+pub use commit::Commit;
 pub use compress::{CompressionStats, append_line, plain_or_compressed};
 pub use confined::ConfinedPath;
 pub use determinism::{CrossCheck, DeterministicRunInfo, ReplayOutcome};
