@@ -19,3 +19,5 @@ jobs:
         with:
           baseline: baseline.json
           budget: 10m
+          # For a pull request: the commands that build your system, here from the base commit.
+          base-build: make

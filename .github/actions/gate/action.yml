@@ -1,5 +1,5 @@
 name: Ordalia gate
-description: Installs Ordalia, compares a campaign with its baseline, and attaches the reports.
+description: Installs Ordalia, compares a campaign with its baseline and its base commit, and attaches the reports.
 
 inputs:
   baseline:
@@ -8,6 +8,12 @@ inputs:
   budget:
     description: No test starts after this time.
     default: 10m
+  base:
+    description: The commit that latency is compared with, or `none`. Defaults to the base of a pull request.
+    default: ${{ github.event.pull_request.base.sha }}
+  base-build:
+    description: The shell commands that build the system in a checkout of the base.
+    default: ""
   artifact:
     description: The name of the artifact with the reports.
     default: ordalia-results
@@ -50,14 +56,25 @@ runs:
       env:
         BASELINE: ${{ inputs.baseline }}
         BUDGET: ${{ inputs.budget }}
+        BASE: ${{ inputs.base }}
+        BASE_BUILD: ${{ inputs.base-build }}
         ARTIFACT: ${{ inputs.artifact }}
         PACKAGE: ${{ steps.sources.outputs.root }}/harness/python/src
       run: |
         # Python clients, workloads and checkers import the `ordalia` package.
         export PATH=$RUNNER_TEMP/ordalia/bin:$PATH PYTHONPATH=${PYTHONPATH:+$PYTHONPATH:}$PACKAGE
+        base=()
+        if [ -n "$BASE" ] && [ "$BASE" != none ]; then
+          # actions/checkout fetches only one commit.
+          if ! git rev-parse --quiet --verify --end-of-options "$BASE^{commit}" >/dev/null; then
+            git fetch --no-tags --depth 1 --end-of-options origin "$BASE"
+            BASE=$(git rev-parse FETCH_HEAD)
+          fi
+          base=(--base="$BASE" ${BASE_BUILD:+"--base-build=$BASE_BUILD"})
+        fi
         status=0
         # The results path is relative, so that the printed commands also work on a developer's machine.
-        ordalia gate --baseline "$BASELINE" --budget "$BUDGET" --results ordalia-results --junit ordalia-results/gate.xml --github --plain 2>&1 |
+        ordalia gate --baseline "$BASELINE" "${base[@]}" --budget "$BUDGET" --results ordalia-results --junit ordalia-results/gate.xml --github --plain 2>&1 |
           tee "$RUNNER_TEMP/gate.log" || status=$?
         if [ "$status" -le 2 ]; then
           printf '\nThe reports are in the artifact %s of this run.\n' "$ARTIFACT" >> "$GITHUB_STEP_SUMMARY"

@@ -7,17 +7,18 @@ use ordalia_history::verdict::Verdict;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use crate::gate::accepted;
 use crate::gate::cell_runs::{CellRuns, controller_delay_us};
-use crate::gate::change::{Decision, ValuesBySeed};
+use crate::gate::change::{Change, Decision, Reference, Sample, ValuesBySeed};
 use crate::gate::declarations::Declarations;
 use crate::gate::known::KnownFinding;
-use crate::gate::metric::Metric;
+use crate::gate::metric::{Basis, Metric, Quantity};
 use crate::gate::strength::TestStrength;
 use crate::gate::version_3::{self, Version3Cell};
-use crate::{Finding, JobResult, Plan};
+use crate::{Finding, Plan, Row};
 use ordalia_store::format::{Format, Migration, VersionKey};
 use ordalia_store::plan::{Command, SettingsTable, TestPlan};
-use ordalia_store::record::{ConfinedPath, RecordError, read_versioned, write_json};
+use ordalia_store::record::{ConfinedPath, RecordError, read_generated_text, read_versioned, write_json};
 
 /// The format of the baseline file.
 pub const BASELINE: Format = Format {
@@ -25,7 +26,7 @@ pub const BASELINE: Format = Format {
     file: "baseline.json",
     key: VersionKey::Version,
     oldest: 3,
-    current: 4,
+    current: 5,
     migrations: &[Migration { from: 3, file: "baseline.json", apply: version_3::migrate }],
 };
 
@@ -52,6 +53,12 @@ pub struct Baseline {
 /// The expected results of one cell.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct CellBaseline {
+    /// The [settings](super::cell_settings) that the campaign gave the cell. Empty before version 5.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub settings: BTreeMap<String, String>,
+    /// The latest regressions that updates have accepted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accepted_regressions: Vec<AcceptedRegression>,
     /// The calibrated timing, including the preload. The gate generates its schedules from these values
     /// instead of recalibrating. Absent if the cell needs no calibration.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -72,13 +79,32 @@ pub struct CellBaseline {
     /// The shortest controller delay in any run, in microseconds, which shows how busy the machine was. Absent in virtual time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub controller_delay_us: Option<u64>,
+    /// The longest controller delay in any run, in microseconds. Absent in virtual time, and before version 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub longest_controller_delay_us: Option<u64>,
     /// How much the runs tested.
     pub strength: TestStrength,
     /// The metrics for each seed, in repetition order.
     pub metrics: BTreeMap<Metric, ValuesBySeed>,
+    /// The same for the workload's headline metrics, by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub workload_metrics: BTreeMap<String, ValuesBySeed>,
     /// Present if the cell was measured for a baseline of version 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version_3: Option<Version3Cell>,
+}
+
+/// A worse metric that `--update --accept` has recorded.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct AcceptedRegression {
+    /// What was compared, such as `median latency`.
+    pub metric: String,
+    /// The mean in the former baseline.
+    pub before: f64,
+    /// The mean in the new one.
+    pub now: f64,
+    /// Why it is accepted.
+    pub reason: String,
 }
 
 /// Why a baseline cannot be used.
@@ -87,62 +113,44 @@ pub enum BaselineError {
     /// The baseline file cannot be read or written.
     #[error(transparent)]
     Record(#[from] RecordError),
-    /// The baseline belongs to another matrix.
+    /// A merge has left conflict markers in the baseline.
     #[error(
-        "{}: the cells or settings in {} differ from the baseline's: expected checksum {expected}, found \
-         {found}; update the baseline with: {} --campaign {}",
+        "{}:{line}: expected a baseline, found merge conflict markers (<<<<<<<); measurements cannot be merged, so keep \
+         either version, for example with `{}`, and record the baseline again with: {}",
         path.display(),
-        campaign.display(),
-        update_command(path),
-        Command::new([campaign.display().to_string().as_str()])
-    )]
-    Plan {
-        /// The path of the baseline.
-        path: PathBuf,
-        /// The path of the campaign file.
-        campaign: PathBuf,
-        /// The checksum in the baseline.
-        expected: String,
-        /// The checksum of the campaign.
-        found: String,
-    },
-    /// A target now defines a different test.
-    #[error(
-        "{}: the target of {cell:?} defines a different test than in the baseline: {}; if that is intended, \
-         update the baseline with: {}",
-        path.display(),
-        differences.join("; "),
+        Command::new(["git", "checkout", "--ours", &path.display().to_string()]),
         update_command(path)
     )]
-    Declarations {
+    Conflict {
         /// The path of the baseline.
         path: PathBuf,
-        /// The name of the cell.
-        cell: String,
-        /// A description of each difference.
-        differences: Vec<String>,
+        /// The line of the first marker.
+        line: usize,
+    },
+    /// The file of accepted findings is missing or malformed.
+    #[error("{}: {why}", path.display())]
+    Accepted {
+        /// The path of that file.
+        path: PathBuf,
+        /// What was expected and what was found.
+        why: String,
     },
     /// The baseline file does not exist.
     #[error("{}: expected a baseline, found no such file; record one with: {}", .0.display(), update_command(.0))]
     Missing(PathBuf),
-    /// A known finding has no reason.
-    #[error("{}: expected a reason for accepting the {checker} finding in {cell:?}, found none", path.display())]
-    Reason {
-        /// The path of the baseline.
-        path: PathBuf,
-        /// The name of the cell.
-        cell: String,
-        /// The name of the checker that reported the finding.
-        checker: String,
-    },
 }
 
 fn update_command(path: &Path) -> Command {
     Command::new(["ordalia", "gate", "--baseline", &path.display().to_string(), "--update"])
 }
 
+/// Returns the number of the first line that opens a merge conflict.
+pub(super) fn conflict_line(text: &str) -> Option<usize> {
+    Some(text.lines().position(|line| line.starts_with("<<<<<<<"))? + 1)
+}
+
 impl Baseline {
-    /// Reads a baseline.
+    /// Reads a baseline and its accepted findings.
     ///
     /// # Errors
     /// Fails if the file cannot be read, is from a newer version of Ordalia, or lists a finding without a reason.
@@ -150,15 +158,39 @@ impl Baseline {
         if matches!(path.try_exists(), Ok(false)) {
             return Err(BaselineError::Missing(path.to_owned()));
         }
-        let baseline: Self = read_versioned(&BASELINE, &ConfinedPath::new(path), "a baseline")?;
-        for (cell, known) in baseline.known() {
-            if known.reason.trim().is_empty() {
-                let cell = cell.to_owned();
-                let checker = known.checker.clone();
-                return Err(BaselineError::Reason { path: path.to_owned(), cell, checker });
-            }
+        if let Some(line) = conflict_line(&read_generated_text(path)?) {
+            return Err(BaselineError::Conflict { path: path.to_owned(), line });
         }
+        let mut baseline: Self = read_versioned(&BASELINE, &ConfinedPath::new(path), "a baseline")?;
+        accepted::read(&Self::accepted_path(path), &mut baseline)?;
         Ok(baseline)
+    }
+
+    /// Returns the findings that the files at `path` accept for a cell, even if the baseline has not measured that cell.
+    ///
+    /// # Errors
+    /// Fails if the file of accepted findings is malformed.
+    pub fn accepted_in(&self, path: &Path, cell: &str) -> Result<CellBaseline, BaselineError> {
+        if let Some(measured) = self.cells.get(cell) {
+            return Ok(measured.clone());
+        }
+        let mut unmeasured =
+            Self { cells: [(cell.to_owned(), CellBaseline::default())].into(), ..Self::default() };
+        accepted::read(&Self::accepted_path(path), &mut unmeasured)?;
+        Ok(unmeasured.cells.remove(cell).unwrap_or_default())
+    }
+
+    /// Returns the file with the accepted findings of the baseline at `path`.
+    pub fn accepted_path(path: &Path) -> PathBuf {
+        path.with_extension("accepted.toml")
+    }
+
+    /// Keeps only the accepted regressions that the baseline of the base commit lacks. The base already includes the others.
+    pub fn retain_regressions_since(&mut self, base: &Self) {
+        let known = Vec::from_iter(base.cells.values().flat_map(|cell| &cell.accepted_regressions));
+        for cell in self.cells.values_mut() {
+            cell.accepted_regressions.retain(|accepted| !known.contains(&accepted));
+        }
     }
 
     /// Gives the cells their names in `plan`. They differ only where version 3 did not record that a cell was deterministic.
@@ -176,55 +208,17 @@ impl Baseline {
         }
     }
 
-    /// Checks that the baseline at `path` belongs to `plan`, the matrix in the `campaign` file.
+    /// Writes the baseline and its accepted findings, each atomically.
     ///
     /// # Errors
-    /// Fails if the baseline belongs to another matrix.
-    pub fn check_plan(&self, path: &Path, campaign: &Path, plan: &Plan) -> Result<(), BaselineError> {
-        let checksum = plan.portable_checksum(campaign);
-        let version_3_cells = Option::<Vec<_>>::from_iter(
-            plan.cells
-                .iter()
-                .map(|cell| Some((cell, self.cells.get(&cell.name)?.version_3.as_ref()?.name.as_str()))),
-        );
-        if self.plan == checksum
-            || version_3_cells.is_some_and(|cells| version_3::has_checksum(&cells, campaign, &self.plan))
-        {
-            return Ok(());
-        }
-        Err(BaselineError::Plan {
-            path: path.to_owned(),
-            campaign: campaign.to_owned(),
-            expected: self.plan.clone(),
-            found: checksum,
-        })
-    }
-
-    /// Checks that a cell's target still defines the test that the baseline at `path` measured.
-    ///
-    /// # Errors
-    /// Fails if a default setting has changed, or if a custom check is gone.
-    pub fn check_declarations(
-        &self,
-        path: &Path,
-        cell: &str,
-        now: &Declarations,
-    ) -> Result<(), BaselineError> {
-        let before = self.cells.get(cell).filter(|before| before.version_3.is_none());
-        let Some(before) = before else { return Ok(()) };
-        let differences = now.differences_from(&before.declared);
-        if differences.is_empty() {
-            return Ok(());
-        }
-        Err(BaselineError::Declarations { path: path.to_owned(), cell: cell.to_owned(), differences })
-    }
-
-    /// Writes the baseline atomically.
-    ///
-    /// # Errors
-    /// Fails if the file cannot be written.
+    /// Fails if a file cannot be written.
     pub fn write(&self, path: &Path) -> Result<(), BaselineError> {
-        Ok(write_json(&ConfinedPath::new(path), self)?)
+        accepted::write(&Self::accepted_path(path), self)?;
+        let mut measured = Self { version: BASELINE.current, ..self.clone() };
+        for known in measured.cells.values_mut().flat_map(|cell| &mut cell.known) {
+            known.reason.clear();
+        }
+        Ok(write_json(&ConfinedPath::new(path), &measured)?)
     }
 
     /// Returns the recorded timings, keyed by cell name.
@@ -246,12 +240,8 @@ impl CellBaseline {
         let mut cell = Self {
             ran: cell_runs.count(),
             failed: cell_runs.failed(),
-            controller_delay_us: cell_runs
-                .runs
-                .values()
-                .flatten()
-                .filter_map(|run| controller_delay_us(run))
-                .min(),
+            controller_delay_us: cell_runs.rows().filter_map(controller_delay_us).min(),
+            longest_controller_delay_us: cell_runs.rows().filter_map(controller_delay_us).max(),
             strength: TestStrength::new(cell_runs),
             ..Self::default()
         };
@@ -259,15 +249,18 @@ impl CellBaseline {
             let Some(reason) = reason(&finding) else { continue };
             cell.known.push(KnownFinding::new(cell_runs, &finding, reason));
         }
-        for run in cell_runs.runs.values().flatten().filter(|run| run.verdict == Verdict::Invalid) {
+        for run in cell_runs.rows().filter(|run| run.verdict == Verdict::Invalid) {
             let undecided = run.not_valid.iter().filter(|checked| checked.verdict == Verdict::Unknown);
             cell.undecided_by_violations.extend(undecided.map(|checked| checked.checker.clone()));
         }
-        for metric in Metric::ALL {
-            let values = cell_runs.values(|run| metric.measure(run));
-            if !values.is_empty() {
-                cell.metrics.insert(metric, values);
-            }
+        for quantity in Quantity::all(cell_runs.rows()) {
+            let values = cell_runs.values(|run| quantity.measure(run));
+            match quantity {
+                _ if values.is_empty() => None,
+                Quantity::P10Ms => None,
+                Quantity::General(metric) => cell.metrics.insert(metric, values),
+                Quantity::Workload(kind) => cell.workload_metrics.insert(kind.metric, values),
+            };
         }
         cell
     }
@@ -283,12 +276,45 @@ impl CellBaseline {
         (known.new_kind(cell_runs, finding).is_none() && !is_worse).then_some(known.reason.as_str())
     }
 
-    /// Measures a metric of a new run in the same way as the baseline's runs.
-    pub(super) fn measure(&self, metric: Metric, run: &JobResult) -> Option<f64> {
-        if metric == Metric::P99Ms && self.version_3.is_some() {
-            return Some(run.metrics.as_ref()?.latency?.invocation.p99_us / 1000.0);
-        }
-        metric.measure(run)
+    /// Compares the metrics of new runs with this baseline, whatever machine it is from. Returns each change with its name.
+    pub fn changes(&self, cell_runs: &CellRuns<'_>) -> Vec<(String, Change)> {
+        let change = |quantity: Quantity| {
+            Some((quantity.name().to_owned(), self.compare(&quantity, cell_runs, Basis::SameMachine)?))
+        };
+        Quantity::all(cell_runs.rows()).into_iter().filter_map(change).collect()
+    }
+
+    /// Compares one quantity of new runs with this baseline. Returns `None` unless both have it.
+    pub(super) fn compare(
+        &self,
+        quantity: &Quantity,
+        cell_runs: &CellRuns<'_>,
+        basis: Basis,
+    ) -> Option<Change> {
+        let before = match quantity {
+            Quantity::General(metric) => self.metrics.get(metric),
+            Quantity::Workload(kind) => self.workload_metrics.get(&kind.metric),
+            Quantity::P10Ms => None,
+        };
+        let sample = |run: &Row| {
+            let value = match quantity {
+                Quantity::General(Metric::P99Ms) if self.version_3.is_some() => {
+                    run.metrics.as_ref()?.latency?.invocation.p99_us / 1000.0
+                }
+                _ => quantity.measure(run)?,
+            };
+            Some(Sample { seed: run.seed, value, base: None })
+        };
+        let reference = Reference::new(quantity.scale(basis)?, before?, cell_runs.has_virtual_time())?;
+        reference.compare(&Vec::from_iter(cell_runs.rows().filter_map(sample)))
+    }
+
+    /// Returns the range of the native runs' median latencies in milliseconds, if it is too wide to confirm a regression.
+    pub fn noisy_latency(&self) -> Option<(f64, f64)> {
+        let values = self.metrics.get(&Metric::P50Ms).filter(|_| self.controller_delay_us.is_some())?;
+        Reference::new(Metric::P50Ms.scale(), values, false).filter(Reference::is_too_noisy)?;
+        let all = values.values().flatten().copied();
+        all.clone().reduce(f64::min).zip(all.reduce(f64::max))
     }
 
     /// Returns the known violation for a checker.

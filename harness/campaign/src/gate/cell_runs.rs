@@ -6,33 +6,41 @@ use ordalia_history::verdict::Verdict;
 use ordalia_judge::{BatchVerdict, CoveragePool, may_hide_violation};
 
 use crate::gate::change::ValuesBySeed;
-use crate::{CellSummary, CheckerVerdict, Finding, FirstOccurrence, JobResult, Summary};
+use crate::{CellSummary, CheckerVerdict, Finding, Row, Summary};
 use ordalia_store::plan::Engine;
 
 /// A campaign cell's completed runs, from one or more rounds.
 #[derive(Clone, Debug)]
 pub struct CellRuns<'a> {
-    /// The summary of the cell's results in the first round.
+    /// The summary of the cell's results.
     pub cell: &'a CellSummary,
     /// The results by seed, in the order of the rounds. Each seed has at least one.
-    pub runs: BTreeMap<u64, Vec<&'a JobResult>>,
+    pub runs: BTreeMap<u64, Vec<&'a Row>>,
 }
 
 impl<'a> CellRuns<'a> {
-    /// Groups a campaign's runs by cell, in plan order. `again` contains later rounds of the same campaign.
-    pub fn from_rounds(first: &'a Summary, again: &'a [Summary]) -> Vec<Self> {
-        let mut runs: BTreeMap<&str, BTreeMap<u64, Vec<&JobResult>>> = BTreeMap::new();
-        for round in std::iter::once(first).chain(again) {
-            for run in &round.runs {
-                runs.entry(&run.cell).or_default().entry(run.seed).or_default().push(&run.result);
-            }
+    /// Groups a campaign's runs by cell, in plan order.
+    pub fn all(summary: &'a Summary) -> Vec<Self> {
+        let mut runs: BTreeMap<&str, BTreeMap<u64, Vec<&Row>>> = BTreeMap::new();
+        for run in &summary.runs {
+            runs.entry(&run.cell).or_default().entry(run.seed).or_default().push(run);
         }
         let mut cells = Vec::new();
-        for cell in &first.cells {
+        for cell in &summary.cells {
             let runs = runs.remove(cell.cell.name.as_str()).unwrap_or_default();
             cells.push(Self { cell, runs });
         }
         cells
+    }
+
+    /// Iterates over the runs, by seed and round.
+    pub fn rows(&self) -> impl Iterator<Item = &'a Row> {
+        self.runs.values().flatten().copied()
+    }
+
+    /// Returns the run with the seed and the round of another cell's run.
+    pub(super) fn partner_of(&self, run: &Row) -> Option<&'a Row> {
+        self.runs.get(&run.seed)?.iter().copied().find(|own| own.round == run.round)
     }
 
     /// Returns the cell's name.
@@ -49,16 +57,16 @@ impl<'a> CellRuns<'a> {
 
     /// Returns the number of runs across all rounds.
     pub fn count(&self) -> u64 {
-        self.runs.values().flatten().count() as u64
+        self.rows().count() as u64
     }
 
     /// Returns the number of runs that were not valid.
     pub fn failed(&self) -> u64 {
-        self.runs.values().flatten().filter(|run| run.verdict != Verdict::Valid).count() as u64
+        self.rows().filter(|run| run.verdict != Verdict::Valid).count() as u64
     }
 
     /// Returns a copy that contains only the matching runs.
-    pub(super) fn filter(&self, keep: impl Fn(&JobResult) -> bool) -> Self {
+    pub(super) fn filter(&self, keep: impl Fn(&Row) -> bool) -> Self {
         let mut runs = self.runs.clone();
         runs.retain(|_, seed_runs| {
             seed_runs.retain(|run| keep(run));
@@ -85,16 +93,16 @@ impl<'a> CellRuns<'a> {
     pub fn coverage(&self) -> Option<BatchVerdict> {
         let mut pool = CoveragePool::default();
         let mut has_passing_run = false;
-        for run in self.runs.values().flatten() {
+        for run in self.rows() {
             has_passing_run |= run.verdict == Verdict::Valid || run.is_thin();
-            pool.add(run.verdict, run.coverage.as_ref());
+            pool.add(run.verdict, run.coverage.as_deref());
         }
         has_passing_run.then(|| pool.conclude())
     }
 
     /// Returns the checkers that reported this verdict in any run.
     pub fn checkers(&self, verdict: Verdict) -> BTreeSet<&'a str> {
-        let verdicts = self.checker_verdicts().into_iter().map(|(_, _, checked)| checked);
+        let verdicts = self.checker_verdicts().map(|(_, checked)| checked);
         verdicts
             .filter(|checked| checked.verdict == verdict)
             .map(|checked| checked.checker.as_str())
@@ -111,20 +119,11 @@ impl<'a> CellRuns<'a> {
     /// or `None` if there are none.
     pub fn finding(&self, checker: &str, verdict: Verdict, kind: Option<&str>) -> Option<Finding> {
         let mut finding = None;
-        for (seed, result, checked) in self.checker_verdicts() {
+        for (run, checked) in self.checker_verdicts() {
             let has_kind = kind.is_none_or(|kind| checked.kinds.contains(kind));
-            if checked.checker != checker || checked.verdict != verdict || !has_kind {
-                continue;
+            if checked.checker == checker && checked.verdict == verdict && has_kind {
+                finding.get_or_insert_with(|| Finding::first(run, checked)).add(run);
             }
-            let finding = finding.get_or_insert_with(|| Finding {
-                checker: checker.to_owned(),
-                verdict,
-                seeds: Vec::new(),
-                count: 0,
-                first: FirstOccurrence::new(seed, result, checked),
-            });
-            finding.seeds.push(seed);
-            finding.count += 1;
         }
         finding
     }
@@ -132,7 +131,7 @@ impl<'a> CellRuns<'a> {
     /// Returns the kinds that a finding has in any run.
     pub fn kinds(&self, finding: &Finding) -> BTreeSet<String> {
         let mut kinds = BTreeSet::new();
-        for (_, _, checked) in self.checker_verdicts() {
+        for (_, checked) in self.checker_verdicts() {
             if checked.checker == finding.checker && checked.verdict == finding.verdict {
                 kinds.extend(checked.kinds.iter().cloned());
             }
@@ -141,27 +140,19 @@ impl<'a> CellRuns<'a> {
     }
 
     /// Measures each run, omitting those without a value.
-    pub(super) fn values(&self, measure: impl Fn(&JobResult) -> Option<f64>) -> ValuesBySeed {
-        let values = |runs: &Vec<&JobResult>| Vec::from_iter(runs.iter().filter_map(|run| measure(run)));
+    pub(super) fn values(&self, measure: impl Fn(&Row) -> Option<f64>) -> ValuesBySeed {
+        let values = |runs: &Vec<&Row>| Vec::from_iter(runs.iter().filter_map(|run| measure(run)));
         let by_seed = self.runs.iter().map(|(seed, runs)| (*seed, values(runs)));
         by_seed.filter(|(_, values)| !values.is_empty()).collect()
     }
 
-    /// Each verdict of a checker that is not valid, with its seed and its run, in the order of the seeds.
-    fn checker_verdicts(&self) -> Vec<(u64, &'a JobResult, &'a CheckerVerdict)> {
-        let mut verdicts = Vec::new();
-        for (&seed, results) in &self.runs {
-            for &result in results {
-                for checked in &result.not_valid {
-                    verdicts.push((seed, result, checked));
-                }
-            }
-        }
-        verdicts
+    /// Each verdict of a checker that is not valid, with its run, in the order of the seeds.
+    fn checker_verdicts(&self) -> impl Iterator<Item = (&'a Row, &'a CheckerVerdict)> {
+        self.rows().flat_map(|run| run.not_valid.iter().map(move |checked| (run, checked)))
     }
 }
 
 /// Returns the mean lateness of the controller's timers in a native run.
-pub(super) fn controller_delay_us(run: &JobResult) -> Option<u64> {
+pub(super) fn controller_delay_us(run: &Row) -> Option<u64> {
     run.metrics.as_ref()?.controller_delay_us
 }

@@ -1,6 +1,6 @@
 //! Decides whether a quantity has regressed, from its values in the baseline and in any number of new runs.
 //!
-//! Each new run is paired with the baseline's mean for its seed. The differences feed the same [confidence sequence] that
+//! Each new run is paired with the adjacent run of the base commit, or else with the baseline's mean for its seed. The differences feed the same [confidence sequence] that
 //! comparisons use, so the gate may look at the result after every round without inflating its error rate. It compares means,
 //! because a median would hide a regression that affects a minority of runs.
 //!
@@ -9,6 +9,7 @@
 //! [confidence sequence]: confidence_radius
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use ordalia_store::metrics::comparison::{MetricUnit, confidence_radius};
 use ordalia_store::metrics::statistics::median;
@@ -40,6 +41,10 @@ pub(super) enum Transform {
     Logarithm {
         offset: f64,
     },
+    /// The negated logarithm, for a quantity that should be high.
+    NegatedLogarithm {
+        offset: f64,
+    },
 }
 
 impl Transform {
@@ -48,14 +53,16 @@ impl Transform {
             Self::Identity => value,
             Self::Negation => -value,
             Self::Logarithm { offset } => (value + offset).ln(),
+            Self::NegatedLogarithm { offset } => -(value + offset).ln(),
         }
     }
 
-    fn value(self, score: f64) -> f64 {
+    pub fn value(self, score: f64) -> f64 {
         match self {
             Self::Identity => score.clamp(0.0, 1.0),
             Self::Negation => (-score).clamp(0.0, 1.0),
             Self::Logarithm { offset } => (score.exp() - offset).max(0.0),
+            Self::NegatedLogarithm { offset } => ((-score).exp() - offset).max(0.0),
         }
     }
 }
@@ -69,18 +76,35 @@ pub(super) struct Scale {
     pub tolerance: f64,
     /// A pass must rule out that the mean score has risen by this much.
     pub resolution: f64,
+    /// Whether noise comes from the machine rather than from the system, so that it must not widen the resolution.
+    pub is_strict: bool,
 }
 
 impl Scale {
     /// Returns the scale for a fraction that should be low. The thresholds are differences.
     pub const fn fraction(tolerance: f64, resolution: f64) -> Self {
-        Self { unit: MetricUnit::Fraction, transform: Transform::Identity, tolerance, resolution }
+        Self {
+            unit: MetricUnit::Fraction,
+            transform: Transform::Identity,
+            tolerance,
+            resolution,
+            is_strict: false,
+        }
     }
 
     /// Returns the scale for a duration or a count. The thresholds are factors.
     pub fn ratio(unit: MetricUnit, offset: f64, tolerance: f64, resolution: f64) -> Self {
         let transform = Transform::Logarithm { offset };
-        Self { unit, transform, tolerance: tolerance.ln(), resolution: resolution.ln() }
+        Self { unit, transform, tolerance: tolerance.ln(), resolution: resolution.ln(), is_strict: false }
+    }
+
+    /// Returns the same scale for a quantity that should be high.
+    pub fn inverted(self) -> Self {
+        let transform = match self.transform {
+            Transform::Logarithm { offset } => Transform::NegatedLogarithm { offset },
+            _ => Transform::Negation,
+        };
+        Self { transform, ..self }
     }
 }
 
@@ -89,8 +113,8 @@ impl Scale {
 pub(super) struct Sample {
     pub seed: u64,
     pub value: f64,
-    /// The largest difference in score that the machine could have caused. A difference within it counts as none.
-    pub allowance: f64,
+    /// The value in the adjacent run of the base commit.
+    pub base: Option<f64>,
 }
 
 /// What the runs so far show about a quantity.
@@ -104,6 +128,15 @@ pub enum Decision {
     Suspected,
     /// The quantity is worse than chance explains.
     Regressed,
+}
+
+/// Why no number of runs can decide whether a quantity that looks worse has regressed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Obstacle {
+    /// The baseline's own runs vary too much.
+    NoisyBaseline,
+    /// The machine is busier than when the baseline was recorded.
+    BusierMachine,
 }
 
 /// The comparison of one quantity with its baseline. Durations and counts have geometric means.
@@ -127,6 +160,15 @@ pub struct Change {
     pub worst_seed: u64,
     /// The conclusion.
     pub decision: Decision,
+    /// Why a suspicion cannot be settled.
+    pub obstacle: Option<Obstacle>,
+}
+
+/// `5.1 ms before, 105 ms now`
+impl fmt::Display for Change {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} before, {} now", self.unit.text(self.before), self.unit.text(self.now))
+    }
 }
 
 /// A quantity's scores in the baseline.
@@ -167,19 +209,28 @@ impl Reference {
         Some(Self { scale, is_exact, seed_means, mean: mean(&all), deviation, runs })
     }
 
-    /// Returns the baseline's mean value for a seed.
-    pub fn value(&self, seed: u64) -> f64 {
-        self.scale.transform.value(self.score(seed))
+    /// Returns true if the baseline's mean is too uncertain to confirm a change as large as the resolution.
+    pub fn is_too_noisy(&self) -> bool {
+        self.scale.is_strict
+            && !self.is_exact
+            && self.scale.tolerance + self.error(self.runs) > self.scale.resolution
     }
 
-    /// Returns the mean score of a seed, or of all seeds if that one never measured the quantity.
-    fn score(&self, seed: u64) -> f64 {
-        self.seed_means.get(&seed).copied().unwrap_or(self.mean)
+    /// Returns how much too good a mean of this many baseline runs may be.
+    fn error(&self, runs: usize) -> f64 {
+        BASELINE_ERRORS * self.deviation / (runs as f64).sqrt()
+    }
+
+    /// Returns the score that a sample is compared with. If its seed never measured the quantity, that is the mean of all seeds.
+    fn score_before(&self, sample: &Sample) -> f64 {
+        match sample.base {
+            Some(value) => self.scale.transform.score(value),
+            None => self.seed_means.get(&sample.seed).copied().unwrap_or(self.mean),
+        }
     }
 
     fn difference(&self, sample: &Sample) -> f64 {
-        let difference = self.scale.transform.score(sample.value) - self.score(sample.seed);
-        if difference.abs() <= sample.allowance { 0.0 } else { difference }
+        self.scale.transform.score(sample.value) - self.score_before(sample)
     }
 
     /// Compares new runs, sorted by seed, with the baseline. Returns `None` if there are none.
@@ -205,35 +256,38 @@ impl Reference {
     /// Compares the mean of some samples with a baseline mean that rests on `baseline_runs` runs.
     fn compare_mean(&self, samples: &[Sample], baseline_runs: usize) -> Option<Change> {
         let worst = samples.iter().max_by(|a, b| self.difference(a).total_cmp(&self.difference(b)))?;
-        let mean_of = |value: &dyn Fn(&Sample) -> f64| mean(&Vec::from_iter(samples.iter().map(value)));
         let differences = Vec::from_iter(samples.iter().map(|sample| self.difference(sample)));
         let estimate = mean(&differences);
         let radius = confidence_radius(&differences, ERROR_RATE);
 
-        // If each baseline run is used once, the differences already include the baseline's noise.
-        let is_paired =
-            self.is_exact && samples.iter().all(|sample| self.seed_means.contains_key(&sample.seed));
-        let baseline_error =
-            if is_paired { 0.0 } else { BASELINE_ERRORS * self.deviation / (baseline_runs as f64).sqrt() };
-
-        // The bound is for the observed values, including whatever was attributed to the machine.
-        let transform = self.scale.transform;
-        let before = mean_of(&|sample| self.score(sample.seed));
-        let observed = Vec::from_iter(
-            samples.iter().map(|sample| transform.score(sample.value) - self.score(sample.seed)),
-        );
-        let now = before + mean(&observed);
-        let mut observed_radius = confidence_radius(&observed, ERROR_RATE);
-        // Native runs that all agree, such as runs without any error, do not rule out an arbitrarily small change.
-        if !self.is_exact && observed_radius == Some(0.0) {
-            observed_radius = Some(self.scale.resolution);
+        // If each earlier run is used once, the differences already include its noise.
+        let is_paired = samples.iter().all(|sample| {
+            sample.base.is_some() || (self.is_exact && self.seed_means.contains_key(&sample.seed))
+        });
+        let baseline_error = if is_paired { 0.0 } else { self.error(baseline_runs) };
+        let mut decision = self.decide(estimate, radius, baseline_error);
+        let mut obstacle = None;
+        if !is_paired
+            && self.is_too_noisy()
+            && decision != Decision::Regressed
+            && estimate > self.scale.tolerance
+        {
+            decision = Decision::Suspected;
+            let is_certain = radius.is_some_and(|radius| estimate > radius);
+            obstacle = (is_certain && estimate <= self.scale.tolerance + baseline_error)
+                .then_some(Obstacle::NoisyBaseline);
         }
-        let bound = observed_radius.map(|radius| now + radius + baseline_error);
+
+        let transform = self.scale.transform;
+        let before = mean(&Vec::from_iter(samples.iter().map(|sample| self.score_before(sample))));
+        // Native runs that all agree, such as runs without any error, do not rule out an arbitrarily small change.
+        let margin =
+            radius.map(|radius| if radius == 0.0 && !self.is_exact { self.scale.resolution } else { radius });
         Some(Change {
             unit: self.scale.unit,
             before: transform.value(before),
-            now: transform.value(now),
-            bound: bound.map(|bound| transform.value(bound)),
+            now: transform.value(before + estimate),
+            bound: margin.map(|margin| transform.value(before + estimate + margin + baseline_error)),
             runs: samples.len(),
             far_worse_runs: differences
                 .iter()
@@ -241,7 +295,8 @@ impl Reference {
                 .count(),
             seed: None,
             worst_seed: worst.seed,
-            decision: self.decide(estimate, radius, baseline_error),
+            decision,
+            obstacle,
         })
     }
 
@@ -257,12 +312,13 @@ impl Reference {
             noise = noise.min(MAX_FRACTION_RESOLUTION);
         }
         // The resolution exceeds the tolerance, so enough runs always reach a decision.
-        let resolution = self.scale.resolution.max(noise).max(1.5 * tolerance);
+        let widened = self.scale.resolution.max(noise).max(1.5 * tolerance);
         if self.is_exact {
             // No runs can be added, so only a large change withholds the pass, unless the seeds are too few to bound it.
-            let limit = if radius.is_some() { resolution } else { tolerance };
+            let limit = if radius.is_some() { widened } else { tolerance };
             return if estimate > limit { Decision::Suspected } else { Decision::Passed };
         }
+        let resolution = if self.scale.is_strict { self.scale.resolution } else { widened };
         if estimate > tolerance {
             Decision::Suspected
         } else if radius.is_some_and(|radius| estimate + radius > resolution) {

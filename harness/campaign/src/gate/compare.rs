@@ -1,19 +1,21 @@
-//! Compares a campaign with its baseline.
+//! Compares a campaign with its baseline, or with its runs of the base commit.
 
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_judge::TOO_FEW;
 use ordalia_store::metrics::Proportion;
 use ordalia_store::record::RunInfo;
+use serde::{Deserialize, Serialize};
 
 use crate::gate::baseline::{Baseline, CellBaseline};
 use crate::gate::cell_runs::{CellRuns, controller_delay_us};
-use crate::gate::change::{Change, Decision, Reference, Sample};
+use crate::gate::change::{Change, Decision, Obstacle, Reference, Sample};
+use crate::gate::changed::ChangedCell;
 use crate::gate::issue::{CellChanges, GateIssue, GateReport};
 use crate::gate::known::{KnownFinding, violation_size};
-use crate::gate::metric::Metric;
+use crate::gate::metric::{Basis, Metric, Quantity};
 use crate::gate::strength::{TestStrength, has_become_rare};
-use crate::{CheckerVerdict, Finding, JobResult, Summary};
+use crate::{CheckerVerdict, Finding, Row, Summary};
 
 /// The minimum number of runs for a native cell to pass. A regression in a third of the runs then appears 97 % of the time.
 pub(super) const MIN_RUNS: u64 = 9;
@@ -27,67 +29,109 @@ const MIN_ROUNDS: u64 = 10;
 /// The gate gives up on a cell once an overloaded machine has spoiled this many of its runs, and most of them.
 const MAX_SPOILED_RUNS: u64 = 2 * MIN_RUNS;
 
-/// A machine is busier than in the baseline if the controller's delay has grown by this factor. It hardly varies when idle.
+/// A machine is busier than in the baseline if the controller's delay exceeds the baseline's longest by this factor. It hardly varies when idle.
 const BUSIER_FACTOR: f64 = 1.1;
 
-/// Compares a campaign's results with a baseline. `again` contains the later rounds. `machine` identifies where the campaign
-/// ran; `None` means the baseline's machine.
-pub fn compare(
-    summary: &Summary,
-    again: &[Summary],
-    baseline: &Baseline,
-    machine: Option<&str>,
-) -> GateReport {
-    let mut report = GateReport::default();
-    let is_same_machine = machine.is_none_or(|machine| machine == baseline.machine);
-    let cells = CellRuns::from_rounds(summary, again);
-    for all in &cells {
-        // A cell without a baseline has no known findings and no metrics to compare.
-        let nothing = CellBaseline::default();
-        let baseline = baseline.cells.get(all.name()).unwrap_or(&nothing);
-        let cell_runs = &all.without_stalled();
-        let measured = &cell_runs.filter(|run| !is_overloaded(run, baseline));
-        let mut comparison = Comparison {
-            all,
-            cell_runs,
-            measured,
-            baseline,
-            is_same_machine,
-            report: &mut report,
-            issues: Vec::new(),
-            changes: Vec::new(),
-        };
-        comparison.run();
-        comparison.finish();
-    }
-    if !is_same_machine && cells.iter().any(|cell| !cell.has_virtual_time()) {
-        report.notes.push(format!(
-            "recovery time and latency of real runs were not compared: the baseline was measured with a \
-             different build profile or on another machine, {}",
-            baseline.machine
-        ));
-    }
-    if baseline.cells.values().any(|cell| cell.version_3.is_some()) {
-        report.notes.push(
-            "error rate, missed failovers, median latency, the size of accepted findings and the strength of the \
-             tests were not compared: the baseline has version 3, which lacks them; record them with --update"
-                .to_owned(),
-        );
+/// What a gate compares its campaign with.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Expectations {
+    /// The baseline. It has no cells if the gate relies on the base commit alone.
+    pub baseline: Baseline,
+    /// The cells that differ from the baseline's.
+    pub changed: Vec<ChangedCell>,
+    /// Whether every machine counts as the one that has recorded the baseline.
+    pub any_machine: bool,
+}
+
+impl Expectations {
+    /// Returns true if the gate runs the cell with this name.
+    pub fn covers(&self, cell: &str) -> bool {
+        self.changed.iter().all(|changed| changed.cell != cell)
     }
 
-    // One regression decides the gate, so the open questions need no answer.
-    if report.verdict() == Verdict::Invalid {
-        report.reruns.clear();
-        report.issues.retain(|issue| !issue.needs_more_runs());
+    /// Compares the results of a campaign that ran on `machine`.
+    pub fn compare(&self, summary: &Summary, machine: &str) -> GateReport {
+        let mut report = GateReport::default();
+        let cells = CellRuns::all(summary);
+        for all in cells.iter().filter(|all| all.cell.cell.base_of.is_none() && self.covers(all.name())) {
+            // A cell without a baseline has no known findings and no metrics to compare.
+            let nothing = CellBaseline::default();
+            let baseline = self.baseline.cells.get(all.name()).unwrap_or(&nothing);
+            let base = cells.iter().find(|base| base.cell.cell.base_of.as_deref() == Some(all.name()));
+            let basis = match base {
+                Some(_) => Basis::Base,
+                None if self.any_machine || all.has_virtual_time() || machine == self.baseline.machine => {
+                    Basis::SameMachine
+                }
+                None => Basis::OtherMachine,
+            };
+            if base.is_none() && !self.baseline.cells.contains_key(all.name()) {
+                report.lacks_latency = true;
+                report.notes.push(format!(
+                    "{} has neither a target file nor a baseline, so only its verdicts count",
+                    all.name()
+                ));
+            } else if basis == Basis::OtherMachine {
+                report.lacks_latency = true;
+                let note = format!(
+                    "recovery time and latency of real runs were not compared: the baseline was measured with a different \
+                     build profile or on another machine, {}; use --base to compare them with the base commit",
+                    self.baseline.machine
+                );
+                report.notes.extend(Some(note).filter(|note| !report.notes.contains(note)));
+            }
+
+            let cell_runs = &all.without_stalled();
+            let measured = &cell_runs.filter(|run| match base {
+                Some(base) => base.partner_of(run).is_some_and(|partner| is_fair_pair(run, partner)),
+                None => !is_overloaded(run, baseline.controller_delay_us),
+            });
+            let mut comparison = Comparison {
+                all,
+                cell_runs,
+                measured,
+                baseline,
+                base,
+                basis,
+                report: &mut report,
+                issues: Vec::new(),
+                changes: Vec::new(),
+            };
+            comparison.run();
+            comparison.finish();
+        }
+        if self.baseline.cells.values().any(|cell| cell.version_3.is_some()) {
+            report.notes.push(
+                "error rate, missed failovers, median latency, the size of accepted findings and the strength of the \
+                 tests were not compared: the baseline has version 3, which lacks them; record them with --update"
+                    .to_owned(),
+            );
+        }
+
+        // One regression decides the gate, so the open questions need no answer.
+        if report.verdict() == Verdict::Invalid {
+            report.reruns.clear();
+            report.issues.retain(|issue| !issue.needs_more_runs());
+        }
+        report.issues.extend(self.changed.iter().cloned().map(GateIssue::Changed));
+        report.issues.extend(summary.gaps.iter().cloned().map(GateIssue::Gap));
+        report.issues.sort_by_key(|issue| std::cmp::Reverse(issue.verdict()));
+        report
     }
-    report.issues.extend(summary.gaps.iter().cloned().map(GateIssue::Gap));
-    report.issues.sort_by_key(|issue| std::cmp::Reverse(issue.verdict()));
-    report
+}
+
+/// Returns true if a run of the base commit has served requests for its whole load.
+fn has_served(run: &Row) -> bool {
+    run.metrics.as_ref().is_some_and(|metrics| metrics.ok > 0 && !metrics.stopped_early)
+}
+
+fn is_fair_pair(run: &Row, base: &Row) -> bool {
+    has_served(base) && !is_overloaded(run, None) && !is_overloaded(base, None)
 }
 
 /// Returns true if a run's machine was overloaded, and much busier than when the baseline was recorded.
-fn is_overloaded(run: &JobResult, baseline: &CellBaseline) -> bool {
-    let limit_us = baseline.controller_delay_us.map(|delay_us| delay_us.saturating_mul(2));
+fn is_overloaded(run: &Row, baseline_delay_us: Option<u64>) -> bool {
+    let limit_us = baseline_delay_us.map(|delay_us| delay_us.saturating_mul(2));
     controller_delay_us(run) > limit_us.max(Some(RunInfo::OVERLOAD_DELAY_US))
 }
 
@@ -100,7 +144,9 @@ struct Comparison<'a> {
     /// The runs whose metrics describe the system.
     measured: &'a CellRuns<'a>,
     baseline: &'a CellBaseline,
-    is_same_machine: bool,
+    /// The runs of the base commit, if the gate has made any.
+    base: Option<&'a CellRuns<'a>>,
+    basis: Basis,
     report: &'a mut GateReport,
     issues: Vec<GateIssue>,
     changes: Vec<(String, Change)>,
@@ -126,10 +172,12 @@ impl Comparison<'_> {
             return;
         }
         self.check_unknown_verdicts();
-        for metric in Metric::ALL {
-            self.compare_metric(metric);
+        self.check_base();
+        for quantity in Quantity::all(self.all.rows()) {
+            self.compare_metric(&quantity);
         }
-        if self.check_sample_size() {
+        // No budget would help a cell that cannot pass.
+        if !self.cannot_pass() && self.check_sample_size() {
             self.check_coverage();
             for known in &self.baseline.known {
                 self.check_recurrence(known);
@@ -142,7 +190,7 @@ impl Comparison<'_> {
         let cell = self.cell();
         // A round has every seed, because repeating only the suspicious ones would bias the means.
         if self.needs_another_round() {
-            self.report.reruns.extend(self.all.cell.cell.plan.seeds.iter().map(|seed| (cell.clone(), seed)));
+            self.report.reruns.insert(cell.clone());
             for issue in &mut self.issues {
                 if let GateIssue::Worse { is_cut_short, .. } = issue {
                     *is_cut_short = true;
@@ -153,9 +201,9 @@ impl Comparison<'_> {
         if self.all.runs.is_empty() {
             return;
         }
-        let wall_ms = self.all.runs.values().flatten().map(|run| run.wall_ms).fold(0, u64::saturating_add);
-        self.report.wall_ms.insert(cell.clone(), wall_ms);
-        self.report.runs += self.all.count();
+        let runs = || self.all.rows().chain(self.base.into_iter().flat_map(CellRuns::rows));
+        self.report.wall_ms.insert(cell.clone(), runs().map(|run| run.wall_ms).fold(0, u64::saturating_add));
+        self.report.runs += runs().count() as u64;
         self.report.cells.push(CellChanges { cell, runs: self.measured.count(), changes: self.changes });
     }
 
@@ -167,10 +215,27 @@ impl Comparison<'_> {
             return false;
         }
         // A cell that can no longer pass is continued only if it may still turn out to have regressed.
-        if self.issues.iter().any(|issue| matches!(issue, GateIssue::NewFinding { .. })) {
-            return self.changes.iter().any(|(_, change)| change.decision == Decision::Suspected);
+        if self.cannot_pass() {
+            let is_open =
+                |change: &Change| change.decision == Decision::Suspected && change.obstacle.is_none();
+            return self.changes.iter().any(|(_, change)| is_open(change));
         }
         self.issues.iter().any(GateIssue::needs_more_runs)
+    }
+
+    fn cannot_pass(&self) -> bool {
+        self.issues
+            .iter()
+            .any(|issue| matches!(issue, GateIssue::NewFinding { .. } | GateIssue::BaseFailed { .. }))
+    }
+
+    /// Reports a base commit that has served no requests in any run.
+    fn check_base(&mut self) {
+        let Some(base) = self.base.filter(|base| !base.rows().any(has_served)) else { return };
+        if let Some(run) = base.rows().next() {
+            let why = run.why().unwrap_or_else(|| "no operation succeeded".to_owned());
+            self.issues.push(GateIssue::BaseFailed { cell: self.cell(), why });
+        }
     }
 
     /// Reports a finding that the baseline does not accept.
@@ -186,7 +251,7 @@ impl Comparison<'_> {
     }
 
     /// Records a comparison. `score` is higher for a worse run.
-    fn add_change(&mut self, name: String, change: Change, score: impl Fn(&JobResult) -> f64) {
+    fn add_change(&mut self, name: String, change: Change, score: impl Fn(&Row) -> f64) {
         if change.decision != Decision::Passed {
             let runs = self.cell_runs.runs[&change.worst_seed].iter();
             let worst = runs.max_by(|a, b| score(a).total_cmp(&score(b))).expect("the worst seed has a run");
@@ -213,6 +278,10 @@ impl Comparison<'_> {
                 let of_kind = self.cell_runs.finding(&known.checker, Verdict::Invalid, Some(&kind));
                 self.add_finding(of_kind.expect("a run has this kind"), Some(kind));
                 continue;
+            }
+            if known.sizes.is_empty() {
+                self.issues
+                    .push(GateIssue::UnmeasuredFinding { cell: self.cell(), checker: known.checker.clone() });
             }
             for (name, change) in known.changes(self.cell_runs, &finding) {
                 self.add_change(name, change, |run| violation_size(run, &known.checker));
@@ -243,6 +312,12 @@ impl Comparison<'_> {
         let cell = self.cell();
         let runs = self.cell_runs.count();
         let before = known.frequency();
+        if known.sizes.is_empty() {
+            return self
+                .report
+                .notes
+                .push(format!("the accepted {} finding did not occur in {cell}", known.checker));
+        }
         // Any change to the program changes all random choices in virtual time, so only native seeds keep their findings.
         let has_reliable_seed = !self.cell_runs.has_virtual_time() && known.has_reliable_seed();
         if has_reliable_seed || has_become_rare(before, Proportion::new(0, runs)) {
@@ -261,7 +336,7 @@ impl Comparison<'_> {
     fn check_unknown_verdicts(&mut self) {
         let baseline = self.baseline;
         let unknown = self.cell_runs.filter(|run| unexcused(run, baseline).is_some());
-        let first = unknown.runs.values().flatten().find_map(|run| unexcused(run, baseline));
+        let first = unknown.rows().find_map(|run| unexcused(run, baseline));
         if let Some(finding) =
             first.and_then(|checked| unknown.finding(&checked.checker, Verdict::Unknown, None))
         {
@@ -273,7 +348,10 @@ impl Comparison<'_> {
     fn check_sample_size(&mut self) -> bool {
         let cell = self.cell();
         let runs = self.measured.count();
-        let spoiled = self.all.count() - runs;
+        // The budget may end between the two runs of a pair.
+        let unpaired =
+            self.all.rows().filter(|run| self.base.is_some_and(|base| base.partner_of(run).is_none()));
+        let spoiled = self.all.count() - runs - unpaired.count() as u64;
         let seeds = Proportion::new(self.measured.runs.len() as u64, self.all.cell.cell.plan.seeds.len());
         if seeds.complement().count() > 0 || (runs < MIN_RUNS && !self.all.has_virtual_time()) {
             self.issues.push(GateIssue::TooFewRuns { cell, seeds, runs, spoiled });
@@ -303,61 +381,69 @@ impl Comparison<'_> {
         }
     }
 
-    fn compare_metric(&mut self, metric: Metric) {
-        let is_exact = self.all.has_virtual_time();
-        if metric.is_duration() && !is_exact && !self.is_same_machine {
-            return;
-        }
-        let Some(before) = self.baseline.metrics.get(&metric) else { return };
-        let Some(reference) = Reference::new(metric.scale(), before, is_exact) else { return };
-
-        let mut samples = Vec::new();
-        for (&seed, runs) in &self.measured.runs {
-            for run in runs {
-                let Some(value) = self.baseline.measure(metric, run) else { continue };
-                let allowance = match self.added_delay_ms(run) {
-                    Some(delay_ms) => metric.machine_allowance(reference.value(seed), delay_ms),
-                    None => 0.0,
+    fn compare_metric(&mut self, quantity: &Quantity) {
+        let Some(scale) = quantity.scale(self.basis) else { return };
+        let change = match self.base {
+            None => self.baseline.compare(quantity, self.measured, self.basis),
+            Some(base) => {
+                let accepted = |name: &'static str| {
+                    self.baseline.accepted_regressions.iter().any(|accepted| accepted.metric == name)
                 };
-                samples.push(Sample { seed, value, allowance });
+                // A baseline has no p10 latency, so it is accepted together with the median.
+                if matches!(quantity, Quantity::P10Ms) && accepted(Metric::P50Ms.name()) {
+                    return;
+                }
+                let transform = scale.transform;
+                let mut allowed = 0.0;
+                for accepted in self
+                    .baseline
+                    .accepted_regressions
+                    .iter()
+                    .filter(|accepted| accepted.metric == quantity.name())
+                {
+                    allowed += transform.score(accepted.now) - transform.score(accepted.before);
+                    let [before, now] = [accepted.before, accepted.now].map(|value| scale.unit.text(value));
+                    self.report.known.push(format!(
+                        "the {} of {} has changed from {before} to {now}, so the base's values are scaled alike: {}",
+                        accepted.metric,
+                        self.all.name(),
+                        accepted.reason
+                    ));
+                }
+                let before = |run: &Row| {
+                    Some(transform.value(transform.score(quantity.measure(base.partner_of(run)?)?) + allowed))
+                };
+                let sample = |run: &Row| {
+                    Some(Sample { seed: run.seed, value: quantity.measure(run)?, base: Some(before(run)?) })
+                };
+                let samples = Vec::from_iter(self.measured.rows().filter_map(sample));
+                let reference =
+                    Reference::new(scale, &self.measured.values(before), self.all.has_virtual_time());
+                reference.and_then(|reference| reference.compare(&samples))
             }
+        };
+        let Some(mut change) = change else { return };
+        if change.decision == Decision::Regressed && quantity.depends_on_machine() && self.is_machine_busier()
+        {
+            change.decision = Decision::Suspected;
+            change.obstacle = Some(Obstacle::BusierMachine);
         }
-        if let Some(change) = reference.compare(&samples) {
-            let transform = metric.scale().transform;
-            let baseline = self.baseline;
-            let score = |run: &JobResult| {
-                baseline.measure(metric, run).map_or(f64::MIN, |value| transform.score(value))
-            };
-            self.add_change(metric.name().to_owned(), change, score);
-        }
-
-        let busier = samples.iter().filter(|sample| sample.allowance > 0.0).count();
-        if metric == Metric::P50Ms && busier > 0 {
-            self.report.notes.push(format!(
-                "in {} of {}, the machine was busier than in the baseline, so moderate slowdowns were \
-                 attributed to it",
-                many(busier, "run"),
-                self.cell()
-            ));
-        }
+        let score = |run: &Row| quantity.measure(run).map_or(f64::MIN, |value| scale.transform.score(value));
+        self.add_change(quantity.name().to_owned(), change, score);
     }
 
-    /// Returns how much later the controller's timers fired than in the baseline, or `None` if the conditions were the same.
-    fn added_delay_ms(&self, run: &JobResult) -> Option<f64> {
-        if self.all.has_virtual_time() {
-            return None;
-        }
-        if !self.is_same_machine {
-            return Some(0.0);
-        }
-        let before_ms = self.baseline.controller_delay_us? as f64 / 1e3;
-        let now_ms = controller_delay_us(run)? as f64 / 1e3;
-        (now_ms > BUSIER_FACTOR * before_ms).then_some(now_ms - before_ms)
+    /// Returns true if, in most runs, the controller's timers fired later than in any run of the baseline.
+    fn is_machine_busier(&self) -> bool {
+        let before_us = self.baseline.longest_controller_delay_us.or(self.baseline.controller_delay_us);
+        let Some(before_us) = before_us.filter(|_| self.basis == Basis::SameMachine) else { return false };
+        let delays_us = self.measured.rows().filter_map(controller_delay_us);
+        let busier = delays_us.filter(|delay_us| *delay_us as f64 > BUSIER_FACTOR * before_us as f64);
+        2 * busier.count() as u64 > self.measured.count()
     }
 }
 
 /// Returns an unknown judgement of a run, unless the run is thin or an accepted violation explains it.
-fn unexcused<'r>(run: &'r JobResult, baseline: &CellBaseline) -> Option<&'r CheckerVerdict> {
+fn unexcused<'r>(run: &'r Row, baseline: &CellBaseline) -> Option<&'r CheckerVerdict> {
     if run.is_thin() {
         return None;
     }

@@ -59,14 +59,7 @@ impl Declarations {
 
     /// Describes each changed setting, each removed check and each weaker rule. An added checker only strengthens a test.
     pub(super) fn differences_from(&self, baseline: &Self) -> Vec<String> {
-        let mut differences = Vec::new();
-        for name in BTreeSet::from_iter(baseline.settings.keys().chain(self.settings.keys())) {
-            let [before, now] =
-                [baseline, self].map(|declared| declared.settings.get(name).map_or("unset", String::as_str));
-            if before != now {
-                differences.push(format!("{name} was {before} and is now {now}"));
-            }
-        }
+        let mut differences = setting_differences(&baseline.settings, &self.settings);
         for name in baseline.checkers.difference(&self.checkers) {
             differences.push(format!("the {name} checker was removed"));
         }
@@ -79,6 +72,21 @@ impl Declarations {
         }
         differences
     }
+}
+
+/// Describes each setting whose value has changed.
+pub(super) fn setting_differences(
+    before: &BTreeMap<String, String>,
+    now: &BTreeMap<String, String>,
+) -> Vec<String> {
+    let mut differences = Vec::new();
+    for name in BTreeSet::from_iter(before.keys().chain(now.keys())) {
+        let [before, now] = [before, now].map(|settings| settings.get(name).map_or("unset", String::as_str));
+        if before != now {
+            differences.push(format!("{name} was {before} and is now {now}"));
+        }
+    }
+    differences
 }
 
 #[cfg(test)]

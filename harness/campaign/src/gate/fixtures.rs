@@ -8,8 +8,8 @@ use ordalia_judge::{Coverage, CoverageEntry, Requirement, RequirementScope};
 use crate::gate::baseline::{BASELINE, Baseline};
 use crate::gate::issue::{CellChanges, GateIssue};
 use crate::{
-    CampaignOutcome, CampaignStopReason, Cell, CheckerVerdict, Finding, FirstOccurrence, Job, JobResult,
-    Plan, PlanRecord, Run, Summary,
+    CampaignOutcome, CampaignStopReason, Cell, CheckerVerdict, Finding, FirstOccurrence, Plan, PlanRecord,
+    Row, Summary,
 };
 use ordalia_store::metrics::Metrics;
 use ordalia_store::plan::{Engine, TestPlan};
@@ -53,7 +53,7 @@ pub fn coverage(observed: u64) -> Coverage {
 }
 
 /// A run with this response rate and, if given, a checker that did not find it valid.
-pub fn run(cell: &str, seed: u64, response_rate: f64, checked: Option<(&str, Verdict)>) -> Run {
+pub fn run(cell: &str, seed: u64, response_rate: f64, checked: Option<(&str, Verdict)>) -> Row {
     let not_valid: Vec<CheckerVerdict> = checked
         .map(|(checker, verdict)| CheckerVerdict {
             kinds: ["stale-read".to_owned()].into(),
@@ -61,25 +61,26 @@ pub fn run(cell: &str, seed: u64, response_rate: f64, checked: Option<(&str, Ver
         })
         .into_iter()
         .collect();
-    let result = JobResult {
-        not_reached: None,
-        coverage: Some(coverage(10)),
+    Row {
+        cell: cell.to_owned(),
+        seed,
+        coverage: Some(Box::new(coverage(10))),
         verdict: not_valid.first().map_or(Verdict::Valid, |checked| checked.verdict),
         not_valid,
-        directory: None,
         reproduce: format!("ordalia sim raft-kv --seed {seed}"),
         wall_ms: 10,
-        metrics: Some(Metrics { ok: 100, response_rate, ..Metrics::default() }),
-    };
-    Run { cell: cell.to_owned(), seed, result }
+        metrics: Some(Box::new(Metrics { ok: 100, response_rate, ..Metrics::default() })),
+        ..Row::default()
+    }
 }
 
 /// The summary of a campaign with these cells and runs.
-pub fn summary(cells: Vec<Cell>, runs: Vec<Run>) -> Summary {
+pub fn summary(cells: Vec<Cell>, runs: Vec<Row>) -> Summary {
     let plan = plan(cells);
     let record = PlanRecord {
         format: crate::format::PLAN.current,
         system: Default::default(),
+        commit: None,
         name: "ci".to_owned(),
         checksum: "01234567".to_owned(),
         version: "0.1.0".to_owned(),
@@ -87,9 +88,8 @@ pub fn summary(cells: Vec<Cell>, runs: Vec<Run>) -> Summary {
         started: String::new(),
         cells: plan.cells.clone(),
     };
-    let job = |run: &Run| plan.cells.iter().position(|cell| cell.name == run.cell);
-    let done =
-        runs.into_iter().filter_map(|run| Some((Job { cell: job(&run)?, seed: run.seed }, run.result)));
+    let job_of = plan.job_finder();
+    let done = runs.into_iter().filter_map(|run| Some((job_of(&run)?, run)));
     Summary::new(&plan, &record, &CampaignOutcome { done: done.collect(), ended: CampaignStopReason::All })
 }
 

@@ -5,8 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use ordalia_history::verdict::Verdict;
 
 use crate::gate::change::{Change, Decision};
+use crate::gate::changed::ChangedCell;
+use crate::gate::issue_text::{IssueText, short};
 use crate::shard::MissingResults;
-use crate::{Finding, JobId, link_to_run};
+use crate::{Finding, GateOutcome, Summary, link_to_run};
 use ordalia_store::metrics::Proportion;
 
 /// A reason not to merge a change.
@@ -58,6 +60,13 @@ pub enum GateIssue {
         /// The number of runs of the cell.
         runs: u64,
     },
+    /// A finding is accepted, but the baseline does not say how often it occurred.
+    UnmeasuredFinding {
+        /// The name of the cell.
+        cell: String,
+        /// The name of the checker that reported the finding.
+        checker: String,
+    },
     /// No run of a cell was completed: the time limit was too short, or the campaign was interrupted.
     NotRun {
         /// The name of the cell.
@@ -81,6 +90,15 @@ pub enum GateIssue {
         /// The unmet requirements, each with the change that would meet it.
         unmet: Vec<String>,
     },
+    /// A cell differs from the one that the baseline has measured, so it was not run.
+    Changed(ChangedCell),
+    /// The base commit does not build or start.
+    BaseFailed {
+        /// The name of the affected cell, or of the campaign.
+        cell: String,
+        /// The error.
+        why: String,
+    },
     /// A shard is missing or damaged.
     Gap(MissingResults),
 }
@@ -95,16 +113,22 @@ impl GateIssue {
             Self::Worse { .. }
             | Self::Weaker { .. }
             | Self::MissingFinding { .. }
+            | Self::UnmeasuredFinding { .. }
             | Self::NotRun { .. }
             | Self::TooFewRuns { .. }
             | Self::NotCovered { .. }
+            | Self::Changed(_)
+            | Self::BaseFailed { .. }
             | Self::Gap(_) => Verdict::Unknown,
         }
     }
 
     /// Returns true if this is an open question that more runs could answer.
     pub(super) fn needs_more_runs(&self) -> bool {
-        matches!(self, Self::Worse { .. } | Self::TooFewRuns { .. }) && self.verdict() == Verdict::Unknown
+        match self {
+            Self::Worse { change, .. } => change.decision != Decision::Regressed && change.obstacle.is_none(),
+            _ => matches!(self, Self::TooFewRuns { .. }),
+        }
     }
 
     /// Returns the name of the affected cell, or `shards` for a gap.
@@ -116,6 +140,9 @@ impl GateIssue {
             | Self::NotCovered { cell, .. }
             | Self::Worse { cell, .. }
             | Self::MissingFinding { cell, .. }
+            | Self::UnmeasuredFinding { cell, .. }
+            | Self::Changed(ChangedCell { cell, .. })
+            | Self::BaseFailed { cell, .. }
             | Self::NotRun { cell } => cell,
             Self::Gap(_) => "shards",
         }
@@ -138,8 +165,10 @@ pub struct CellChanges {
 pub struct GateReport {
     /// The issues, the worst first.
     pub issues: Vec<GateIssue>,
-    /// The seeds that must be run again before the comparison is final, with their cells.
-    pub reruns: BTreeSet<JobId>,
+    /// The cells that need another round before the comparison is final.
+    pub reruns: BTreeSet<String>,
+    /// Whether the latency of a native cell was compared with nothing.
+    pub lacks_latency: bool,
     /// One line per accepted finding that occurred.
     pub known: Vec<String>,
     /// Notes about what was not compared, and about the machine's load.
@@ -173,6 +202,17 @@ impl GateReport {
             .iter()
             .filter(|(name, _)| cell.is_none_or(|cell| cell == *name))
             .fold(0.0, |sum, (_, ms)| sum + *ms as f64 / 1e3)
+    }
+
+    /// Adds this result to the summary that was compared. An interrupted gate never passes.
+    pub fn record_in(&self, summary: &mut Summary) {
+        let sentence = |issue| {
+            let IssueText { title, why, .. } = IssueText::new(issue);
+            format!("{title} in {}: {}", issue.cell(), short(&why, 400))
+        };
+        let verdict = self.verdict().max(if summary.interrupted { Verdict::Unknown } else { Verdict::Valid });
+        summary.gate =
+            Some(GateOutcome::Compared { verdict, issues: self.issues.iter().map(sentence).collect() });
     }
 
     /// Returns the verdict of the worst issue.

@@ -3,7 +3,7 @@
 use ordalia_history::verdict::text::{many, shorten};
 use ordalia_history::verdict::{self, Verdict};
 
-use crate::gate::change::{Change, Decision};
+use crate::gate::change::{Change, Decision, Obstacle};
 use crate::gate::compare::MIN_RUNS;
 use crate::gate::issue::GateIssue;
 use crate::{Finding, FirstOccurrence};
@@ -57,6 +57,18 @@ impl IssueText {
                 );
                 Self::plain("a known finding is missing", why)
             }
+            GateIssue::UnmeasuredFinding { checker, .. } => {
+                let why = format!(
+                    "the baseline does not say how often the accepted {checker} finding occurs; run with --update"
+                );
+                Self::plain("an accepted finding was not measured", why)
+            }
+            GateIssue::Changed(changed) => {
+                let why =
+                    format!("{}, so it was not tested. If that is intended, run with --update", changed.why);
+                Self::plain("the test has changed", why)
+            }
+            GateIssue::BaseFailed { why, .. } => Self::plain("the base commit cannot be tested", why),
             GateIssue::Gap(gap) => Self::plain("results are missing", gap.to_string()),
             GateIssue::NotRun { .. } => Self::plain("not run", "no run was completed within the budget"),
         }
@@ -87,20 +99,23 @@ impl IssueText {
     }
 
     fn worse(name: &str, change: &Change, is_cut_short: bool) -> Self {
-        let [before, now] = [change.before, change.now].map(|value| change.unit.text(value));
         let scope = change.seed.map_or(String::new(), |seed| format!(" of seed {seed}"));
-        let mut why =
-            format!("{before} before, {now} now, on average over {}{scope}", many(change.runs, "run"));
+        let mut why = format!("{change}, on average over {}{scope}", many(change.runs, "run"));
         if (1..change.runs).contains(&change.far_worse_runs) {
             why += &format!("; {} of them far worse than the baseline", change.far_worse_runs);
         }
         if change.decision == Decision::Regressed {
             return Self::plain(format!("{name} regressed"), why);
         }
-        let remedy = if is_cut_short {
-            "The gate was stopped before it could decide; allow a larger --budget"
-        } else {
-            "That is too few runs to decide; add seeds to the cell"
+        let remedy = match change.obstacle {
+            Some(Obstacle::BusierMachine) => {
+                "The machine is busier than when the baseline was recorded, which may explain that; use an idle machine, or --base"
+            }
+            Some(Obstacle::NoisyBaseline) => {
+                "The baseline's runs vary too much to confirm that; record it on an idle machine, or use --base"
+            }
+            None if is_cut_short => "The gate was stopped before it could decide; allow a larger --budget",
+            None => "That is too few runs to decide; add seeds to the cell",
         };
         Self::plain(format!("{name} may have regressed"), format!("{why}. {remedy}"))
     }

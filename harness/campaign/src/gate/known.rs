@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::gate::cell_runs::CellRuns;
 use crate::gate::change::{Change, Reference, Sample, Scale, ValuesBySeed};
-use crate::{CheckerVerdict, Finding, JobResult};
+use crate::{CheckerVerdict, Finding, Row};
 
 /// The scale for the fraction of runs that have a violation.
 const FREQUENCY: Scale = Scale::fraction(0.1, 0.3);
@@ -19,7 +19,8 @@ const FREQUENCY: Scale = Scale::fraction(0.1, 0.3);
 pub struct KnownFinding {
     /// The name of the checker that reports the finding.
     pub checker: String,
-    /// Why the finding is accepted.
+    /// Why the finding is accepted. On disk, it is in the file of accepted findings.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub reason: String,
     /// The [size](CheckerVerdict::size) of the violation in each run, or 0 if the run did not have it.
     pub sizes: ValuesBySeed,
@@ -37,7 +38,7 @@ impl KnownFinding {
         let mut kinds = BTreeMap::new();
         for kind in cell_runs.kinds(finding) {
             let has_kind =
-                |run: &JobResult| violation(run, &checker).is_some_and(|found| found.kinds.contains(&kind));
+                |run: &Row| violation(run, &checker).is_some_and(|found| found.kinds.contains(&kind));
             kinds.insert(kind.clone(), cell_runs.values(|run| Some(has_kind(run).into())));
         }
         let sizes = cell_runs.values(|run| Some(violation_size(run, &checker)));
@@ -72,7 +73,7 @@ impl KnownFinding {
         let mut add = |what: &str, scale, before: &ValuesBySeed, now: &ValuesBySeed| {
             let mut samples = Vec::new();
             for (&seed, values) in now {
-                samples.extend(values.iter().map(|&value| Sample { seed, value, allowance: 0.0 }));
+                samples.extend(values.iter().map(|&value| Sample { seed, value, base: None }));
             }
             let reference = Reference::new(scale, before, cell_runs.has_virtual_time());
             if let Some(change) = reference.and_then(|reference| reference.compare(&samples)) {
@@ -107,10 +108,10 @@ impl KnownFinding {
 }
 
 /// Returns the size of a checker's violation in a run, or 0 if the run has none.
-pub(super) fn violation_size(run: &JobResult, checker: &str) -> f64 {
+pub(super) fn violation_size(run: &Row, checker: &str) -> f64 {
     violation(run, checker).map_or(0.0, |found| found.size.max(1) as f64)
 }
 
-fn violation<'r>(run: &'r JobResult, checker: &str) -> Option<&'r CheckerVerdict> {
+fn violation<'r>(run: &'r Row, checker: &str) -> Option<&'r CheckerVerdict> {
     run.not_valid.iter().find(|checked| checked.checker == checker && checked.verdict == Verdict::Invalid)
 }

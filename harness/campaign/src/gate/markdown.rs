@@ -93,6 +93,7 @@ fn groups(report: &GateReport) -> Vec<Vec<&GateIssue>> {
 pub(crate) fn headline(report: &GateReport) -> String {
     let worst = groups(report).iter().filter(|group| group[0].verdict() == report.verdict()).count();
     match report.verdict() {
+        Verdict::Valid if report.lacks_latency => "no regression (latency was not compared)".to_owned(),
         Verdict::Valid => "no regression".to_owned(),
         Verdict::Invalid => many(worst, "regression"),
         Verdict::Unknown => many(worst, "unknown result"),
@@ -122,12 +123,11 @@ fn sensitivity(text: &mut String, cell: &CellChanges) {
         code(&cell.cell)
     );
     for (name, change) in &cell.changes {
-        let [before, now] = [change.before, change.now].map(|value| change.unit.text(value));
         let bound = match change.bound {
             Some(bound) => format!("{} is not ruled out", change.unit.text(bound)),
             None => "too few runs for a bound".to_owned(),
         };
-        let _ = writeln!(text, "  - {}: {before} before, {now} now; {bound}", plain(name));
+        let _ = writeln!(text, "  - {}: {change}; {bound}", plain(name));
     }
 }
 

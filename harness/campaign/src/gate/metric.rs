@@ -1,12 +1,14 @@
 //! The metrics of a run that are compared with a baseline.
 
 use ordalia_judge::FailoverOutcome;
-use ordalia_store::metrics::comparison::MetricUnit::Milliseconds;
+use ordalia_store::metrics::MetricKind;
+use ordalia_store::metrics::comparison::MetricDirection;
+use ordalia_store::metrics::comparison::MetricUnit::{Fraction, Microseconds, Milliseconds};
 use ordalia_store::metrics::statistics::median;
 use serde::{Deserialize, Serialize};
 
-use crate::JobResult;
-use crate::gate::change::{Scale, Transform};
+use crate::Row;
+use crate::gate::change::Scale;
 
 ordalia_node::named! {
     /// A metric that is compared with a baseline.
@@ -30,7 +32,7 @@ ordalia_node::named! {
 
 impl Metric {
     /// Returns this metric's value for a run, or `None` if it was not measured.
-    pub fn measure(self, run: &JobResult) -> Option<f64> {
+    pub fn measure(self, run: &Row) -> Option<f64> {
         let metrics = run.metrics.as_ref()?;
         // A run whose faults never pause has no steady state.
         let latency =
@@ -62,32 +64,93 @@ impl Metric {
         match self {
             Self::ErrorRate => Scale::fraction(0.01, 0.03),
             Self::MissedFailovers => Scale::fraction(0.05, 0.25),
-            Self::ResponseRate => Scale { transform: Transform::Negation, ..Scale::fraction(0.05, 0.15) },
+            Self::ResponseRate => Scale::fraction(0.05, 0.15).inverted(),
             Self::RecoveryMs => Scale::ratio(Milliseconds, 200.0, 1.5, 2.5),
-            Self::P50Ms => Scale::ratio(Milliseconds, 0.5, 1.25, 1.75),
+            Self::P50Ms => Scale { is_strict: true, ..Scale::ratio(Milliseconds, 0.5, 1.25, 1.75) },
             Self::P99Ms => Scale::ratio(Milliseconds, 5.0, 1.5, 3.0),
         }
     }
+}
 
-    /// Returns true if the metric is a duration, which cannot be compared between machines.
-    pub(super) fn is_duration(self) -> bool {
-        self.scale().unit == Milliseconds
+/// What a cell's metrics are compared with.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Basis {
+    /// Interleaved runs of the base commit.
+    Base,
+    /// A baseline from this machine, or in virtual time.
+    SameMachine,
+    /// A baseline from another machine.
+    OtherMachine,
+}
+
+/// A metric of any workload, or of one.
+#[derive(Clone, Debug)]
+pub(super) enum Quantity {
+    General(Metric),
+    Workload(MetricKind),
+    /// The 10th percentile of the latency in the steady state, in milliseconds. A busy machine adds the same delay to the medians
+    /// of the base and the head, which shrinks their ratio. The fastest requests escape most of that delay.
+    P10Ms,
+}
+
+impl Quantity {
+    /// Returns the headline metrics of the runs' workload that have a better direction, and then the general metrics.
+    pub fn all<'a>(runs: impl Iterator<Item = &'a Row>) -> Vec<Self> {
+        let mut kinds = MetricKind::all(runs.filter_map(|run| run.metrics.as_deref()));
+        kinds.retain(|kind| {
+            kind.is_of_workload() && kind.is_headline && kind.better != MetricDirection::Neither
+        });
+        kinds
+            .into_iter()
+            .map(Self::Workload)
+            .chain(Metric::ALL.map(Self::General))
+            .chain([Self::P10Ms])
+            .collect()
     }
 
-    /// Returns how much a busier or different machine could worsen the score of a metric whose baseline value is `before`.
-    /// `delay_ms` is how much later than in the baseline the controller's timers fired, on average.
-    pub(super) fn machine_allowance(self, before: f64, delay_ms: f64) -> f64 {
-        // A busy machine gives a process a smaller share of a processor, and makes it wait for its turn.
-        let slower = before * (2.0 + 2.0 * delay_ms);
-        let worst = match self {
-            Self::ErrorRate | Self::MissedFailovers => before,
+    pub fn name(&self) -> &str {
+        match self {
+            Self::General(metric) => metric.name(),
+            Self::Workload(kind) => &kind.title,
+            Self::P10Ms => "p10 latency",
+        }
+    }
+
+    pub fn measure(&self, run: &Row) -> Option<f64> {
+        match self {
+            Self::General(metric) => metric.measure(run),
+            Self::Workload(kind) => kind.of(run.metrics.as_ref()?).filter(|value| *value >= 0.0),
+            Self::P10Ms => Some(run.metrics.as_ref()?.steady?.p10_us? / 1000.0),
+        }
+    }
+
+    /// Returns true if a slower or busier machine makes the quantity worse.
+    pub fn depends_on_machine(&self) -> bool {
+        !matches!(self, Self::General(Metric::ErrorRate | Metric::MissedFailovers))
+    }
+
+    /// Returns how the quantity is compared, or `None` if it cannot be.
+    pub fn scale(&self, basis: Basis) -> Option<Scale> {
+        Some(match (self, basis) {
             // Requests fail for as long as a node takes to restart.
-            Self::ResponseRate => before - (1.0 - before).max(0.2).min(before / 2.0),
-            Self::RecoveryMs => slower + 1_000.0,
-            Self::P50Ms => slower + 2.0 + 3.0 * delay_ms,
-            Self::P99Ms => slower + 100.0,
-        };
-        let transform = self.scale().transform;
-        transform.score(worst) - transform.score(before)
+            (Self::General(Metric::ResponseRate), Basis::OtherMachine) => {
+                Scale::fraction(0.2, 0.35).inverted()
+            }
+            (_, Basis::OtherMachine) if self.depends_on_machine() => return None,
+            (Self::General(Metric::P50Ms) | Self::P10Ms, Basis::Base) => {
+                Scale { is_strict: true, ..Scale::ratio(Milliseconds, 0.1, 1.2, 1.5) }
+            }
+            (Self::P10Ms, _) => return None,
+            (Self::General(metric), _) => metric.scale(),
+            (Self::Workload(kind), _) => {
+                let scale = match kind.unit {
+                    Fraction => Scale::fraction(0.05, 0.15),
+                    Milliseconds => Scale::ratio(kind.unit, 5.0, 1.5, 2.5),
+                    Microseconds => Scale::ratio(kind.unit, 5_000.0, 1.5, 2.5),
+                    _ => Scale::ratio(kind.unit, 2.0, 1.5, 2.5),
+                };
+                if kind.better == MetricDirection::Higher { scale.inverted() } else { scale }
+            }
+        })
     }
 }

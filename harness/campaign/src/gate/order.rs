@@ -1,4 +1,4 @@
-//! The order of the jobs if time is limited.
+//! The order of a gate's jobs.
 
 use std::cmp::Reverse;
 
@@ -7,18 +7,32 @@ use crate::{Job, Plan};
 
 /// Orders a plan's jobs for a limited time budget. Simulated jobs come first because they are fast and
 /// reproducible. Within each mode, every cell gets one run, followed by the cells with the most findings.
-pub fn order(plan: &Plan, baseline: &Baseline) -> Vec<Job> {
+///
+/// Only the cells that `is_wanted` accepts have jobs. Each is adjacent to its job in the base commit's cell, if there is one.
+/// Which of the two comes first alternates, also from round to round, so that a drift in the machine's speed favours neither.
+pub fn order(plan: &Plan, baseline: &Baseline, round: u32, is_wanted: impl Fn(&str) -> bool) -> Vec<Job> {
     let mut jobs: Vec<(bool, bool, Reverse<u64>, usize, Job)> = Vec::new();
-    for (at, cell) in plan.cells.iter().enumerate() {
+    for (at, cell) in
+        plan.cells.iter().enumerate().filter(|(_, cell)| cell.base_of.is_none() && is_wanted(&cell.name))
+    {
         let frequency = frequency(baseline, &cell.name);
         let job_for_seed = |(turn, seed): (usize, u64)| {
-            let job = Job { cell: at, seed };
+            let job = Job::new(at, seed);
             (!cell.plan.is_simulated(), turn > 0, Reverse(frequency), turn, job)
         };
         jobs.extend(cell.plan.seeds.iter().enumerate().map(job_for_seed));
     }
     jobs.sort();
-    jobs.into_iter().map(|(.., job)| job).collect()
+
+    let mut ordered = Vec::new();
+    for (.., turn, job) in jobs {
+        let base =
+            plan.cells.iter().position(|cell| cell.base_of.as_ref() == Some(&plan.cells[job.cell].name));
+        let mut pair = [base.map(|cell| Job { cell, ..job }), Some(job)];
+        pair.rotate_left((turn + round as usize) % 2);
+        ordered.extend(pair.into_iter().flatten());
+    }
+    ordered
 }
 
 /// How many of a thousand runs of a cell were not valid, smoothed. 500 for a cell that has no runs.
@@ -47,7 +61,16 @@ mod tests {
         loud.ran = 30;
         loud.failed = 20;
         let order: Vec<(usize, u64)> =
-            order(&plan, &baseline).iter().map(|job| (job.cell, job.seed)).collect();
+            order(&plan, &baseline, 0, |_| true).iter().map(|job| (job.cell, job.seed)).collect();
         assert_eq!(order, [(2, 1), (0, 1), (2, 2), (2, 3), (0, 2), (0, 3), (1, 1), (1, 2)]);
+    }
+
+    #[test]
+    fn the_base_and_the_head_take_turns_to_run_first() {
+        let base = crate::Cell { base_of: Some("head".to_owned()), ..cell("base", Engine::Native, &[1, 2]) };
+        let plan = plan(vec![cell("head", Engine::Native, &[1, 2]), base]);
+        let cells =
+            |round| Vec::from_iter(order(&plan, &baseline(), round, |_| true).iter().map(|job| job.cell));
+        assert_eq!([cells(0), cells(1)], [[1, 0, 0, 1], [0, 1, 1, 0]]);
     }
 }

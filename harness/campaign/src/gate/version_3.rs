@@ -171,8 +171,13 @@ fn cell_text(cell: &Cell, name: &str, file: &Path, is_deterministic: bool) -> Op
         *faults = Option::<Vec<_>>::from_iter(names)?.join(",");
     }
 
-    let text =
-        serde_json::to_string(&Cell { name: name.to_owned(), plan, expect: cell.expect.clone() }).ok()?;
+    let text = serde_json::to_string(&Cell {
+        name: name.to_owned(),
+        plan,
+        expect: cell.expect.clone(),
+        base_of: None,
+    })
+    .ok()?;
     let members: BTreeMap<&str, &RawValue> = serde_json::from_str(&text).ok()?;
     let mut members = BTreeMap::from_iter(members.into_iter().map(|(key, value)| (key, value.get())));
     members.insert("mode", if cell.plan.is_simulated() { "\"sim\"" } else { "\"real\"" });

@@ -8,17 +8,24 @@ use super::BatchArgs;
 
 /// The options that conflict with `--update`. Clap waives a requirement for `--update` in their presence, so the options that
 /// require it must conflict with them too.
-const NOT_FOR_UPDATES: [&str; 7] = ["budget", "junit", "markdown", "github", "bugs", "shard", "on"];
+const NOT_FOR_UPDATES: [&str; 8] = ["base", "budget", "junit", "markdown", "github", "bugs", "shard", "on"];
 
 /// The arguments of `gate`.
 #[derive(Debug, Args)]
 pub struct GateArgs {
     /// Baseline file
-    #[arg(long, value_name = "FILE")]
-    pub baseline: PathBuf,
+    #[arg(long, value_name = "FILE", required_unless_present = "base")]
+    pub baseline: Option<PathBuf>,
+    /// Compare metrics with this base, by alternating its runs with those of the working directory: a Git revision, or a
+    /// directory with the base's copy of the working directory
+    #[arg(long, value_name = "REVISION|DIR", conflicts_with_all = ["shard", "on", "any_machine"])]
+    pub base: Option<String>,
+    /// Shell command that builds the base, run in its copy of the working directory
+    #[arg(long, value_name = "COMMAND", requires = "base", conflicts_with = "update")]
+    pub base_build: Option<String>,
     /// Campaign file to run [default: the one recorded in the baseline or, for a new baseline, the baseline
     /// path with a .toml extension]
-    #[arg(long, value_name = "FILE.toml")]
+    #[arg(long, value_name = "FILE.toml", required_unless_present = "baseline")]
     pub campaign: Option<PathBuf>,
     /// Compare metrics from real-process runs even if the baseline was recorded on a different machine
     #[arg(long)]
@@ -38,7 +45,7 @@ pub struct GateArgs {
         help_heading = "Baseline"
     )]
     pub update: bool,
-    /// Accept new violations into the baseline, recording the given reason
+    /// Accept new violations and regressions into the baseline, recording the given reason
     #[arg(long, value_name = "REASON", requires = "update", conflicts_with_all = NOT_FOR_UPDATES, help_heading = "Baseline")]
     pub accept: Option<String>,
     /// Number of times to repeat real-process runs to estimate measurement noise (minimum 3)

@@ -4,7 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Output;
 
-use crate::support::{json, ordalia_with, results, status, stderr_of};
+use ordalia_tiers::second_tier;
+
+use crate::support::{expect_in, json, ordalia_with, results, status, stderr_of};
 
 const MATRIX: &str = r#"
 [defaults]
@@ -68,10 +70,12 @@ fn a_known_finding_needs_a_reason_and_must_be_found_again() {
     let baseline = files(directory.path(), &broken);
     let refused = gate(&baseline, &["--update"]);
     assert_eq!(status(&refused), 1, "{}", stderr_of(&refused));
-    assert!(stderr_of(&refused).contains("these findings are new") && !baseline.exists());
+    assert!(stderr_of(&refused).contains("are new or worse") && !baseline.exists());
     let accepted = gate(&baseline, &["--update", "--accept", "planted on purpose"]);
     assert_eq!(status(&accepted), 0, "{}", stderr_of(&accepted));
-    assert!(fs::read_to_string(&baseline).unwrap().contains("planted on purpose"));
+    assert!(
+        fs::read_to_string(baseline.with_extension("accepted.toml")).unwrap().contains("planted on purpose")
+    );
     let known = gate(&baseline, &[]);
     assert_eq!(status(&known), 0, "{}", said(&known));
     assert!(!said(&known).contains("linearizable"), "{}", said(&known));
@@ -105,7 +109,7 @@ fn wrong_baselines_and_flags_are_errors() {
     let empty = r#"{"version": 4, "campaign": "ci.toml", "plan": "00000000", "ordalia": "0.1.0", "machine": "",
         "repetitions": 5, "cells": {}}"#;
     fs::write(&baseline, empty).unwrap();
-    refusal(&[], "expected checksum 00000000, found");
+    refusal(&["--base", "no such revision"], "expected a directory or a Git revision");
     refusal(&["--update", "--budget", "1m"], "cannot be used with");
     refusal(&["--accept", "why"], "--update");
     fs::write(&baseline, empty.replace("ci.toml", "none.toml")).unwrap();
@@ -122,4 +126,39 @@ fn the_error_for_an_unknown_bug_lists_the_known_ones() {
     let output = gate(&baseline, &["--bug", "ack-befor-commit"]);
     assert_eq!(status(&output), 254);
     assert!(stderr_of(&output).contains("ack-before-commit"), "{}", stderr_of(&output));
+}
+
+const TWO_CELLS: &str = r#"
+[matrix]
+target = ["raft-kv", "paxos"]
+nodes = 3
+faults = "kill:leader"
+rate = 50
+time-limit = "4s"
+seeds = "0..5"
+"#;
+
+#[second_tier]
+#[test]
+fn a_changed_cell_is_named_and_its_regression_must_be_accepted() {
+    let directory = results();
+    let here = directory.path();
+    files(here, TWO_CELLS);
+    expect_in(here, "gate --baseline ci.json --update", 0, "2 cells");
+    files(here, &TWO_CELLS.replace("\"paxos\"", "\"paxos --prepare always\""));
+
+    let said = expect_in(
+        here,
+        "gate --baseline ci.json --markdown gate.md --junit gate.xml",
+        2,
+        "5 runs across 1 cell",
+    );
+    assert!(said.contains("the test has changed** in `sim paxos --prepare always"), "{said}");
+    assert!(here.join("gate.md").is_file() && here.join("gate.xml").is_file());
+
+    let before = fs::read(here.join("ci.json")).unwrap();
+    let said = expect_in(here, "gate --baseline ci.json --update", 1, "replaces sim paxos");
+    assert!(said.lines().any(|line| line.contains("response rate") && line.ends_with("(worse)")), "{said}");
+    assert_eq!(fs::read(here.join("ci.json")).unwrap(), before);
+    expect_in(here, "gate --baseline ci.json --update --accept simpler", 0, "wrote ci.json");
 }

@@ -12,21 +12,91 @@ fn refusal(text: &str) -> String {
 }
 
 #[test]
-fn a_baseline_is_read_as_written_and_only_for_its_matrix() {
+fn a_baseline_is_read_as_written() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("ci.json");
-    let matrix = |seeds| plan(vec![cell("a", Engine::Sim, seeds)]);
-    let mut written = Baseline { plan: matrix(&[1]).checksum(), ..baseline() };
+    let mut written = accepting("it is \"by design\"\n");
     let measured = written.cells.entry("a".into()).or_default();
     measured.metrics.entry(Metric::P99Ms).or_default().insert(3, vec![1.5, 2.5]);
     measured.timing = Some(SettingsTable(TestPlan { sustained_rate: Some(90), ..TestPlan::default() }));
     written.write(&path).unwrap();
     let read = Baseline::read(&path).unwrap();
     assert_eq!(read, written);
-    assert!(read.check_plan(&path, Path::new("ci.toml"), &matrix(&[1])).is_ok());
-    let refused = read.check_plan(&path, Path::new("new.toml"), &matrix(&[2])).unwrap_err().to_string();
-    assert!(refused.contains(&format!("expected checksum {}, found", written.plan)), "{refused}");
-    assert!(refused.ends_with("--update --campaign new.toml"), "{refused}");
+}
+
+/// A baseline whose cell `a` accepts lost writes.
+fn accepting(reason: &str) -> Baseline {
+    let samples = ValuesBySeed::from([(1, vec![1.0])]);
+    let kinds = [("lost".to_owned(), samples.clone())].into();
+    let known = KnownFinding {
+        checker: "set".into(),
+        reason: reason.into(),
+        sizes: samples,
+        kinds,
+        lacks_sizes: false,
+    };
+    Baseline {
+        cells: [("a".to_owned(), CellBaseline { known: vec![known], ..CellBaseline::default() })].into(),
+        ..baseline()
+    }
+}
+
+#[test]
+fn the_file_of_accepted_findings_decides_what_is_accepted() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("ci.json");
+    let accepted = directory.path().join("ci.accepted.toml");
+    accepting("by design").write(&path).unwrap();
+    let text = std::fs::read_to_string(&accepted).unwrap();
+    let with_text = |text: &str| {
+        std::fs::write(&accepted, text).unwrap();
+        Baseline::read(&path)
+    };
+    assert_eq!(with_text(&text.replace("by design", "ticket 7")).unwrap(), accepting("ticket 7"));
+    assert_eq!(with_text("").unwrap().known().count(), 0);
+    let merged = with_text(&(text.clone() + &text.replace("lost", "stale"))).unwrap();
+    assert_eq!(Vec::from_iter(merged.cells["a"].known[0].kinds.keys()), ["lost", "stale"]);
+    assert!(
+        with_text(&format!("<<<<<<< HEAD\n{text}")).unwrap_err().to_string().contains("conflict markers")
+    );
+
+    let renamed = with_text(&text.replace("cell = \"a\"", "cell = \"b\"")).unwrap();
+    assert_eq!(["a", "b", "c"].map(|cell| renamed.accepted_in(&path, cell).unwrap().known.len()), [0, 1, 0]);
+
+    let commented = format!("# Reviewed.\n{text}");
+    with_text(&commented).unwrap().write(&path).unwrap();
+    assert_eq!(std::fs::read_to_string(&accepted).unwrap(), commented);
+}
+
+#[test]
+fn conflict_markers_are_named_with_the_way_out() {
+    let refused = refusal("{\n<<<<<<< HEAD\n=======\n>>>>>>> other\n}");
+    assert!(refused.contains(":2: expected a baseline, found merge conflict markers"), "{refused}");
+    assert!(refused.contains("git checkout --ours") && refused.ends_with("--update"), "{refused}");
+}
+
+#[test]
+fn only_the_cells_that_differ_have_changed() {
+    let file = Path::new("ci.toml");
+    let of = |cells: &[(&str, &[u64])]| {
+        plan(cells.iter().map(|(name, seeds)| cell(name, Engine::Sim, seeds)).collect())
+    };
+    let before = of(&[("sim same", &[1]), ("sim seeds", &[1]), ("sim old · set", &[1])]);
+    let recorded =
+        |cell| CellBaseline { settings: crate::gate::cell_settings(cell, file), ..CellBaseline::default() };
+    let baseline = Baseline {
+        cells: before.cells.iter().map(|cell| (cell.name.clone(), recorded(cell))).collect(),
+        ..baseline()
+    };
+
+    let now = of(&[("sim same", &[1]), ("sim seeds", &[1, 2]), ("sim new · set", &[1])]);
+    let changed = baseline.changed_cells(file, &now, &vec![Declarations::default(); 3]);
+    assert_eq!(
+        Vec::from_iter(changed.iter().map(|changed| &changed.cell)),
+        ["sim seeds", "sim new · set", "sim old · set"]
+    );
+    assert_eq!(changed[0].why, "seeds was 1..2 and is now 1..3");
+    assert_eq!(baseline.predecessor(&now, "sim new · set").unwrap().0, "sim old · set");
 }
 
 #[test]
@@ -50,11 +120,11 @@ fn newer_versions_and_findings_without_a_reason_are_refused() {
 #[test]
 fn repetitions_keep_all_values_and_how_often_each_seed_had_a_finding() {
     let invalid = Some(("linearizable", Verdict::Invalid));
-    let cells = || vec![cell("a", Engine::Native, &[1, 2])];
-    let first = summary(cells(), vec![run("a", 1, 0.9, invalid), run("a", 2, 0.8, invalid)]);
-    let second = summary(cells(), vec![run("a", 1, 0.7, None), run("a", 2, 0.6, invalid)]);
-    let again = [second];
-    let cell_runs = &CellRuns::from_rounds(&first, &again)[0];
+    let again = |run| Row { round: 1, ..run };
+    let first = [run("a", 1, 0.9, invalid), run("a", 2, 0.8, invalid)];
+    let runs = [first, [run("a", 1, 0.7, None), run("a", 2, 0.6, invalid)].map(again)].concat();
+    let summary = summary(vec![cell("a", Engine::Native, &[1, 2])], runs);
+    let cell_runs = &CellRuns::all(&summary)[0];
     let cell = CellBaseline::new(cell_runs, |_| Some("known".to_owned()));
     assert_eq!((cell.ran, cell.failed), (4, 3));
     assert_eq!(
@@ -80,9 +150,9 @@ fn version_3() -> Baseline {
 #[test]
 fn a_finding_of_version_3_stays_accepted_whatever_its_size() {
     let mut large = run("native a", 1, 0.9, Some(("set", Verdict::Invalid)));
-    large.result.not_valid[0].size = 1_000;
+    large.not_valid[0].size = 1_000;
     let now = summary(vec![cell("native a", Engine::Sim, &[1])], vec![large]);
-    let cell_runs = &CellRuns::from_rounds(&now, &[])[0];
+    let cell_runs = &CellRuns::all(&now)[0];
     let baseline = version_3();
     let finding = &cell_runs.violations()[0];
     assert_eq!(baseline.cells["native a"].reason(cell_runs, finding), Some("by design"));

@@ -16,7 +16,7 @@ fn decide(metric: Metric, before: Distribution, now: Distribution, rng: &mut Cha
     let reference = Reference::new(metric.scale(), &values, false).unwrap();
     let mut samples = Vec::new();
     loop {
-        samples.extend((0..3).map(|seed| Sample { seed, value: now(rng), allowance: 0.0 }));
+        samples.extend((0..3).map(|seed| Sample { seed, value: now(rng), base: None }));
         samples.sort_by_key(|sample| sample.seed);
         let runs = samples.len() as u64;
         let decision = reference.compare(&samples).unwrap().decision;
@@ -74,7 +74,7 @@ fn a_moderate_change_in_too_few_simulated_seeds_does_not_pass() {
     let before = ValuesBySeed::from_iter((0..3).map(|seed| (seed, vec![10.0])));
     let reference = Reference::new(Metric::P50Ms.scale(), &before, true).unwrap();
     let decide = |value| {
-        let samples = Vec::from_iter((0..3).map(|seed| Sample { seed, value, allowance: 0.0 }));
+        let samples = Vec::from_iter((0..3).map(|seed| Sample { seed, value, base: None }));
         reference.compare(&samples).unwrap().decision
     };
     assert_eq!([decide(11.0), decide(15.0)], [Decision::Passed, Decision::Suspected]);
@@ -89,6 +89,22 @@ fn a_certain_change_within_the_tolerance_passes() {
 fn runs_without_errors_do_not_rule_out_a_small_error_rate() {
     let before = ValuesBySeed::from([(0, vec![0.0; 5])]);
     let reference = Reference::new(Metric::ErrorRate.scale(), &before, false).unwrap();
-    let samples = [Sample { seed: 0, value: 0.0, allowance: 0.0 }; 9];
+    let samples = [Sample { seed: 0, value: 0.0, base: None }; 9];
     assert_eq!(reference.compare(&samples).unwrap().bound, Some(0.03));
+}
+
+/// Compares nine runs with a baseline whose medians range from 8 to 57 ms.
+fn against_noisy_baseline(value: f64) -> Change {
+    let before = ValuesBySeed::from_iter((0..3).map(|seed| (seed, vec![8.0, 20.0, 57.0])));
+    let reference = Reference::new(Metric::P50Ms.scale(), &before, false).unwrap();
+    assert!(reference.is_too_noisy());
+    reference.compare(&[Sample { seed: 0, value, base: None }; 9]).unwrap()
+}
+
+#[test]
+fn a_noisy_baseline_does_not_let_a_doubled_latency_pass() {
+    let doubled = against_noisy_baseline(40.0);
+    assert_eq!((doubled.decision, doubled.obstacle), (Decision::Suspected, Some(Obstacle::NoisyBaseline)));
+    assert_eq!(against_noisy_baseline(21.0).decision, Decision::Passed);
+    assert_eq!(against_noisy_baseline(200.0).decision, Decision::Regressed);
 }

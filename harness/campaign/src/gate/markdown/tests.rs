@@ -17,6 +17,7 @@ fn change(now: f64, decision: Decision) -> Change {
         seed: None,
         worst_seed: 2,
         decision,
+        obstacle: None,
     }
 }
 

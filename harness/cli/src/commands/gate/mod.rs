@@ -1,21 +1,22 @@
 //! `ordalia gate`: runs a campaign and compares it with a baseline, for continuous integration.
 
+mod base;
 mod machine;
 mod outputs;
 mod shard;
 mod update;
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
 
+use base::Base;
 use machine::machine;
 use ordalia::Catalog;
 use ordalia::Error;
-use ordalia::campaign::{Campaign, declarations, read};
+use ordalia::campaign::{Campaign, Rounds, declarations, read};
+use ordalia_campaign::batch::TimeBudget;
 use ordalia_campaign::gate::order::order;
-use ordalia_campaign::gate::{Baseline, BaselineError, GateReport, compare};
-use ordalia_campaign::{FailFast, Job, JobId, Limits, Plan, Summary};
+use ordalia_campaign::gate::{Baseline, BaselineError, Expectations, GateIssue, GateReport};
+use ordalia_campaign::{FailFast, Job, Limits, Plan, Summary};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_store::plan::unknown;
@@ -28,48 +29,101 @@ use crate::commands::interrupt;
 use crate::exit::Outcome;
 use crate::streams::note;
 
-/// Runs the campaign of a baseline and compares the two, or writes a new baseline.
+/// Runs a campaign and compares it with its baseline or its base, or writes a new baseline.
 pub fn gate(catalog: &Catalog, args: &GateArgs) -> Outcome {
-    if args.update {
-        return update::update(catalog, args);
+    let budget = TimeBudget::new(args.batch.limits.budget);
+    let mut expectations = Expectations { any_machine: args.any_machine, ..Expectations::default() };
+    let mut file = args.campaign.clone();
+    if let Some(path) = &args.baseline {
+        if args.update {
+            return update::update(catalog, path, args);
+        }
+        expectations.baseline = Baseline::read(path).map_err(as_usage)?;
+        file.get_or_insert_with(|| relative_to(path, &expectations.baseline.campaign));
     }
-    let mut baseline = Baseline::read(&args.baseline).map_err(as_usage)?;
-    let file = match &args.campaign {
-        Some(file) => file.clone(),
-        None => relative_to(&args.baseline, &baseline.campaign),
-    };
+    let file = file.expect("the arguments include a baseline or a campaign");
     let (mut plan, text) = read(catalog, &file)?;
-    baseline.adopt_names(&plan);
-    baseline.check_plan(&args.baseline, &file, &plan).map_err(as_usage)?;
-    for cell in &plan.cells {
-        baseline
-            .check_declarations(&args.baseline, &cell.name, &declarations(catalog, cell)?)
-            .map_err(as_usage)?;
+    check_plan(&plan)?;
+    if args.baseline.is_some() {
+        expectations.baseline.adopt_names(&plan);
+        let declared =
+            plan.cells.iter().map(|cell| declarations(catalog, cell)).collect::<Result<Vec<_>, _>>()?;
+        expectations.changed = expectations.baseline.changed_cells(&file, &plan, &declared);
+    }
+    let base = args.base.as_deref().map(Base::open).transpose()?;
+    if let Some(base) = &base {
+        base.add_cells(&mut plan)?;
+        if let Some(path) = &args.baseline {
+            // Only the base's own baseline shows which accepted regressions are new.
+            let own = base.counterpart(path).ok().and_then(|path| Baseline::read(&path).ok());
+            expectations
+                .baseline
+                .retain_regressions_since(&own.unwrap_or_else(|| expectations.baseline.clone()));
+        }
+        check_plan(&plan)?;
     }
     plant(catalog, &mut plan, &args.bugs)?;
-    check_plan(&plan)?;
-    if !args.batch.is_local() {
-        return shard::distribute(catalog, (&plan, &text, &file), &baseline, args);
+    if let Some((base, command)) = base.as_ref().zip(args.base_build.as_ref())
+        && let Err(why) = base.build(command)
+    {
+        let issues = vec![GateIssue::BaseFailed { cell: plan.name.clone(), why: format!("{why:#}") }];
+        outputs::print(GateReport { issues, ..GateReport::default() }, &outputs_of(args))?;
+        return Ok(Some(Verdict::Unknown));
     }
 
-    // Only the first round is resumed. Later rounds rerun its jobs and must not reuse its results.
-    let mut next_is_fresh = args.batch.limits.fresh;
-    let run_round = |jobs, budget| {
-        let fresh = std::mem::replace(&mut next_is_fresh, true);
-        run(
-            &Campaign {
-                fresh,
-                timings: baseline.timings(),
-                ..round(catalog, &plan, &text, jobs, args, budget)
-            },
-            args,
-        )
+    let gate = Gate { plan: &plan, expectations: &expectations, machine: machine() };
+    let campaign = Campaign {
+        order: order(&plan, &expectations.baseline, 0, |cell| expectations.covers(cell)),
+        fresh: args.batch.limits.fresh,
+        timings: expectations.baseline.timings(),
+        rounds: Some(&gate),
+        ..new_campaign(catalog, &plan, &text, args, budget)
     };
-    let (found, is_interrupted) = rounds(&plan, &baseline, order(&plan, &baseline), args, run_round)?;
-    // An interrupted gate never passes.
-    let verdict = found.verdict().max(if is_interrupted { Verdict::Unknown } else { Verdict::Valid });
-    outputs::print(found, &outputs_of(args))?;
-    Ok(Some(verdict))
+    if !args.batch.is_local() {
+        return shard::distribute(campaign, &file, &gate, args);
+    }
+    // A temporary checkout cannot be resumed.
+    let interrupted = interrupt::flag(if base.is_some() { "stopping the gate" } else { INTERRUPTED })?;
+    let (_, summary) = campaign.run(&Display::new(args.plain), &interrupted)?;
+    let mut report = gate.compare(&summary);
+    report
+        .notes
+        .extend(args.base.iter().map(|base| format!("the metrics before are those of the base, {base}")));
+    outputs::print(report, &outputs_of(args))?;
+    Ok(summary.verdict_of_gate())
+}
+
+/// Adds rounds to a campaign until every cell is decided.
+struct Gate<'a> {
+    plan: &'a Plan,
+    expectations: &'a Expectations,
+    machine: String,
+}
+
+impl Gate<'_> {
+    fn compare(&self, summary: &Summary) -> GateReport {
+        self.expectations.compare(summary, &self.machine)
+    }
+}
+
+impl Rounds for Gate<'_> {
+    fn next_round(&self, summary: &Summary) -> Vec<Job> {
+        let reruns = self.compare(summary).reruns;
+        let round = next_round_number(summary);
+        let jobs = order(self.plan, &self.expectations.baseline, round, |cell| reruns.contains(cell));
+        if !jobs.is_empty() {
+            note!("adding {} to reach a decision (round {})", many(jobs.len(), "run"), round + 1);
+        }
+        jobs
+    }
+
+    fn conclude(&self, summary: &mut Summary) {
+        self.compare(summary).record_in(summary);
+    }
+}
+
+fn next_round_number(summary: &Summary) -> u32 {
+    summary.runs.iter().map(|run| run.round + 1).max().unwrap_or(0)
 }
 
 fn outputs_of(args: &GateArgs) -> Outputs {
@@ -109,76 +163,22 @@ fn too_large(jobs: u64) -> Error {
     ))
 }
 
-/// Runs the jobs, and adds rounds until every cell is decided. `run` gets the jobs of a round and its budget. Returns the
-/// comparison with the baseline, and whether a round was interrupted.
-fn rounds(
-    plan: &Plan,
-    baseline: &Baseline,
-    jobs: Vec<Job>,
-    args: &GateArgs,
-    mut run: impl FnMut(Vec<Job>, Option<Duration>) -> Result<Summary, Error>,
-) -> Result<(GateReport, bool), Error> {
-    let begun = Instant::now();
-    let summary = run(jobs, args.batch.limits.budget)?;
-    let here = (!args.any_machine).then(machine);
-    let mut is_interrupted = summary.interrupted;
-    let mut again = Vec::new();
-    loop {
-        let found = compare(&summary, &again, baseline, here.as_deref());
-        let left = args.batch.limits.budget.map(|budget| budget.saturating_sub(begun.elapsed()));
-        if found.reruns.is_empty() || is_interrupted || left == Some(Duration::ZERO) {
-            return Ok((found, is_interrupted));
-        }
-        note!("adding {} to reach a decision (round {})", many(found.reruns.len(), "run"), again.len() + 2);
-        let round = run(jobs_of(plan, &found.reruns), left)?;
-        is_interrupted = round.interrupted;
-        // The rest of the budget may be too short for another run.
-        if round.runs.is_empty() {
-            return Ok((found, is_interrupted));
-        }
-        again.push(round);
-    }
-}
-
-/// The jobs of these cells and seeds, in the order of the plan.
-fn jobs_of(plan: &Plan, seeds: &BTreeSet<JobId>) -> Vec<Job> {
-    let mut jobs = plan.jobs_in_order();
-    jobs.retain(|job| plan.cell(*job).is_some_and(|cell| seeds.contains(&(cell.name.clone(), job.seed))));
-    jobs
-}
-
 /// A path that is relative to the baseline's directory.
 fn relative_to(baseline: &Path, path: &str) -> PathBuf {
     baseline.parent().unwrap_or(Path::new("")).join(path)
 }
 
-/// Runs one round in this process.
-fn run(round: &Campaign<'_>, args: &GateArgs) -> Result<Summary, Error> {
-    let interrupted = interrupt::flag(INTERRUPTED)?;
-    let (_, summary) = round.run(&Display::new(args.plain), &interrupted)?;
-    Ok(summary)
-}
-
-/// A new campaign with the jobs of one round, whose budget begins now.
-fn round<'a>(
+/// A campaign with all jobs of a plan, whose faults depend only on their seeds.
+fn new_campaign<'a>(
     catalog: &'a Catalog,
     plan: &'a Plan,
     text: &'a str,
-    order: Vec<Job>,
     args: &GateArgs,
-    budget: Option<Duration>,
+    budget: TimeBudget,
 ) -> Campaign<'a> {
     let limits = Limits { fail_fast: FailFast::Never, ..campaign::within(plan, &args.batch.limits, budget) };
     let whole = campaign::new(catalog, plan, &args.batch.limits, &outputs_of(args));
-    Campaign {
-        text,
-        order,
-        limits,
-        fresh: true,
-        has_fixed_schedules: true,
-        allows_hazards: args.yes,
-        ..whole
-    }
+    Campaign { text, limits, has_fixed_schedules: true, allows_hazards: args.yes, ..whole }
 }
 
 /// Plants bugs in all targets that have them. The cells keep their names, so they are compared with the same cells of
@@ -186,7 +186,7 @@ fn round<'a>(
 fn plant(catalog: &Catalog, plan: &mut Plan, bugs: &[String]) -> Result<(), Error> {
     for bug in bugs {
         let mut planted = false;
-        for cell in &mut plan.cells {
+        for cell in plan.cells.iter_mut().filter(|cell| cell.base_of.is_none()) {
             let info = catalog.infos().find(|info| info.name == cell.plan.target);
             if info.is_some_and(|info| info.bugs.iter().any(|known| known.name == bug)) {
                 cell.plan.bugs.push(bug.clone());
@@ -206,7 +206,7 @@ fn plant(catalog: &Catalog, plan: &mut Plan, bugs: &[String]) -> Result<(), Erro
     Ok(())
 }
 
-/// A baseline that does not fit the campaign is wrong usage; one that cannot be read is not.
+/// A baseline that is missing or has a conflict is wrong usage; one that cannot be read is not.
 fn as_usage(error: BaselineError) -> Error {
     match error {
         BaselineError::Record(error) => error.into(),

@@ -5,14 +5,12 @@ use std::path::Path;
 use ordalia::Catalog;
 use ordalia::campaign::Campaign;
 use ordalia::shard::{Assignment, Worker};
-use ordalia_campaign::gate::order::order;
-use ordalia_campaign::gate::{Baseline, GateIssue, compare};
+use ordalia_campaign::gate::{Expectations, GateIssue};
 use ordalia_campaign::shard::Shards;
 use ordalia_campaign::{CampaignSettings, Plan, PlanRecord, ShardAllocation, Summary};
 use ordalia_checker::Verdict;
 
-use super::machine::machine;
-use super::{outputs, outputs_of, round, rounds};
+use super::{Gate, outputs, outputs_of};
 use crate::args::GateArgs;
 use crate::commands::batch::{self, BatchSize, BundledFile, Outputs, Submitter, print_note};
 use crate::commands::campaign::{Display, carried};
@@ -20,29 +18,22 @@ use crate::commands::interrupt;
 use crate::exit::Outcome;
 use crate::view::waiting;
 
-/// Runs one shard of a gate, or submits all of them. The campaign has this plan, this text and this file.
-pub fn distribute(
-    catalog: &Catalog,
-    (plan, text, file): (&Plan, &str, &Path),
-    baseline: &Baseline,
-    args: &GateArgs,
-) -> Outcome {
+/// Runs one shard of a gate, or submits all of them. The campaign is from this file.
+pub(super) fn distribute(whole: Campaign<'_>, file: &Path, gate: &Gate<'_>, args: &GateArgs) -> Outcome {
+    let Campaign { catalog, plan, text, .. } = whole;
     let outputs = outputs_of(args);
     let size = BatchSize { count: plan.job_count(), unit: "run" };
-    let whole = Campaign {
-        timings: baseline.timings(),
-        ..round(catalog, plan, text, order(plan, baseline), args, None)
-    };
     if let Some(assignment) = batch::assignment(&args.batch, &outputs, size)? {
-        return run_shard(whole, baseline, &assignment, args);
+        return run_shard(whole, gate, &assignment, args);
     }
-    let Some(on) = args.batch.on else { return Ok(None) };
+    let Some((on, baseline)) = args.batch.on.zip(args.baseline.as_ref()) else { return Ok(None) };
 
-    let define = |shards| whole.gate_definition(shards, baseline, args.any_machine);
+    let define = |shards| whole.gate_definition(shards, gate.expectations);
+    // The copy includes the accepted findings.
     let baseline_file = BundledFile {
-        path: args.baseline.display().to_string(),
+        path: baseline.display().to_string(),
         name: "baseline.json".to_owned(),
-        text: serde_json::to_string(baseline)?,
+        text: serde_json::to_string(&gate.expectations.baseline)?,
     };
     let mut submitter = Submitter {
         schedulers: plan.schedulers.clone(),
@@ -59,55 +50,35 @@ pub fn distribute(
 
 /// Runs one shard's jobs, plus any reruns that its native cells require. The verdict reflects only new
 /// findings, because judging metrics and missing findings requires all seeds.
-fn run_shard(
-    mut own: Campaign<'_>,
-    baseline: &Baseline,
-    assignment: &Assignment,
-    args: &GateArgs,
-) -> Outcome {
-    let plan = own.plan;
-    let division = ShardAllocation::for_gate(plan);
+fn run_shard(mut own: Campaign<'_>, gate: &Gate<'_>, assignment: &Assignment, args: &GateArgs) -> Outcome {
+    let division = ShardAllocation::for_gate(own.plan);
     own.order.retain(|job| division.has(assignment.shard, *job));
-    let definition = own.gate_definition(assignment.shard.count(), baseline, args.any_machine)?;
-    let worker = Worker::begin(assignment, definition)?;
+    let worker =
+        Worker::begin(assignment, own.gate_definition(assignment.shard.count(), gate.expectations)?)?;
     let interrupted = interrupt::flag("publishing the results so far")?;
+    let worked = own.run_shard(&worker, &Display::new(args.plain), &interrupted)?;
 
-    let record = PlanRecord::new(plan);
-    let mut worked = Vec::new();
-    let (found, _) = rounds(plan, baseline, own.order.clone(), args, |jobs, budget| {
-        // Each round of a shard has a journal of its own, so all of them can be resumed.
-        let round = Campaign {
-            timings: baseline.timings(),
-            ..round(own.catalog, plan, own.text, jobs, args, budget)
-        };
-        let done = round.run_shard(&worker, worked.len(), &Display::new(args.plain), &interrupted)?;
-        let summary = Summary::new(plan, &record, &done);
-        worked.push(done);
-        Ok(summary)
-    })?;
-
-    let mut published = own.publish(worker, &worked, Some(machine()), &print_note)?;
+    let mut published = own.publish(worker, &worked, Some(gate.machine.clone()), &print_note)?;
+    let found = gate.compare(&Summary::new(own.plan, &PlanRecord::new(own.plan), &worked));
     let new_findings = found.issues.iter().filter(|issue| matches!(issue, GateIssue::NewFinding { .. }));
     let min_verdict = if published.interrupted { Verdict::Unknown } else { Verdict::Valid };
     published.verdict = new_findings.map(GateIssue::verdict).fold(min_verdict, Verdict::max);
     batch::conclude_shard(assignment, &published, "run")
 }
 
-/// Merges the shards of a gate, and compares them with their baseline. The times of real runs count only if all shards ran on the
-/// machine of the baseline, or with `any_machine`.
+/// Merges the shards of a gate, and compares them with their baseline.
 pub fn merge(
     catalog: &Catalog,
     shards: &Shards,
     settings: &CampaignSettings,
-    baseline: &Baseline,
-    any_machine: bool,
+    expectations: &Expectations,
     outputs: &Outputs,
 ) -> Outcome {
     let merged = waiting("merging", || {
         ordalia::campaign::merge(
             catalog,
             (shards, settings),
-            ShardAllocation::for_gate,
+            Some(expectations),
             &outputs.results,
             &print_note,
         )
@@ -115,9 +86,6 @@ pub fn merge(
     if merged.summary.totals.jobs > Plan::MAX_LISTED {
         return Err(super::too_large(merged.summary.totals.jobs));
     }
-    let other_machine = merged.machines.iter().find(|machine| !any_machine && **machine != baseline.machine);
-    let found = compare(&merged.summary, &merged.again, baseline, other_machine.map(String::as_str));
-    let verdict = found.verdict();
-    outputs::print(found, outputs)?;
-    Ok(Some(verdict))
+    outputs::print(expectations.compare(&merged.summary, &merged.machine), outputs)?;
+    Ok(merged.summary.verdict_of_gate())
 }

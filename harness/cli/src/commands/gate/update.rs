@@ -1,14 +1,18 @@
 //! Writing a baseline.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use ordalia::Catalog;
 use ordalia::Error;
-use ordalia::campaign::{Campaign, declarations, read};
-use ordalia_campaign::gate::{BASELINE, Baseline, CellBaseline, CellRuns};
-use ordalia_campaign::{Finding, JobId, Summary};
+use ordalia::campaign::{Campaign, Rounds, declarations, read};
+use ordalia_campaign::batch::TimeBudget;
+use ordalia_campaign::gate::{
+    AcceptedRegression, BASELINE, Baseline, CellBaseline, CellRuns, Change, Decision, cell_settings,
+};
+use ordalia_campaign::{Finding, GateOutcome, Job, Plan, Summary};
 use ordalia_checker::Verdict;
+use ordalia_history::verdict::MetricUnit;
 use ordalia_history::verdict::text::many;
 use ordalia_store::plan::SettingsTable;
 
@@ -22,13 +26,19 @@ use crate::streams::note;
 /// How many runs of one seed are repeated because the controller stalled.
 const MAX_STALLED_RUNS: usize = 5;
 
+/// How many accepted regressions of earlier updates a cell keeps. A pull request may have several updates.
+const MAX_EARLIER_REGRESSIONS: usize = 10;
+
 /// Runs the campaign, its native tests several times, and writes the baseline.
 ///
-/// Each violation needs a reason, from the old baseline or from `--accept`, each run must have a definite verdict or be thin,
-/// and each cell must meet its requirements. Otherwise nothing is written.
-pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
-    let mut former = former(args)?;
-    let file = campaign_file(args, former.as_ref())?;
+/// Each violation and each regression needs a reason, from the old baseline or from `--accept`, each run must have a definite
+/// verdict or be thin, and each cell must meet its requirements. Otherwise nothing is written.
+pub fn update(catalog: &Catalog, path: &Path, args: &GateArgs) -> Outcome {
+    if args.accept.as_ref().is_some_and(|reason| reason.trim().is_empty()) {
+        return Err(Error::usage("--accept: expected a reason, such as the number of a ticket"));
+    }
+    let mut former = path.exists().then(|| Baseline::read(path)).transpose().map_err(super::as_usage)?;
+    let file = campaign_file(path, args, former.as_ref())?;
     let (plan, text) = read(catalog, &file)?;
     super::check_plan(&plan)?;
     if let Some(former) = &mut former {
@@ -36,32 +46,40 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
     }
 
     // All repetitions get the timing that the baseline will store.
-    let round = |jobs| super::round(catalog, &plan, &text, jobs, args, None);
+    let repetitions = Repetitions { plan: &plan, count: args.repetitions.into() };
+    let campaign = Campaign {
+        fresh: true,
+        rounds: Some(&repetitions),
+        ..super::new_campaign(catalog, &plan, &text, args, TimeBudget::new(None))
+    };
     let interrupted = interrupt::flag("leaving the baseline unchanged")?;
-    let (timings, invalid_calibrations) =
-        round(Vec::new()).calibrate(&Display::new(args.plain), &interrupted);
-    let mut summaries: Vec<Summary> = Vec::new();
-    let mut jobs = plan.jobs_in_order();
-    while !jobs.is_empty() {
-        let campaign = Campaign { timings: timings.clone(), ..round(jobs) };
-        let (_, summary) = campaign.run(&Display::new(args.plain), &interrupted)?;
-        if summary.interrupted {
-            return Ok(Some(Verdict::Unknown));
-        }
-        summaries.push(summary);
-        jobs = super::jobs_of(&plan, &seeds_to_repeat(&summaries, args.repetitions.into()));
-        if !jobs.is_empty() {
-            note!("repetition {}: {}", summaries.len() + 1, many(jobs.len(), "run"));
-        }
+    let (timings, invalid_calibrations) = campaign.calibrate(&Display::new(args.plain), &interrupted);
+    let (_, summary) =
+        Campaign { timings: timings.clone(), ..campaign }.run(&Display::new(args.plain), &interrupted)?;
+    if summary.interrupted {
+        return Ok(Some(Verdict::Unknown));
     }
 
     let mut cells = BTreeMap::new();
     let mut unexplained = Vec::new();
     let mut undecided = Vec::new();
-    for all in CellRuns::from_rounds(&summaries[0], &summaries[1..]) {
+    for all in CellRuns::all(&summary) {
         let ran = all.without_stalled();
+        let before = former.as_ref().and_then(|former| former.predecessor(&plan, ran.name()));
+        let regressions =
+            former.as_ref().map(|former| show_changes(former, before, &ran, &file)).unwrap_or_default();
+        if args.accept.is_none() {
+            unexplained
+                .extend(regressions.iter().map(|(name, change)| format!("{}: {name}: {change}", ran.name())));
+        }
+        // An acceptance belongs to a cell's name, so that a similar cell does not inherit it.
+        let accepted = former
+            .as_ref()
+            .unwrap_or(&Baseline::default())
+            .accepted_in(path, ran.name())
+            .map_err(super::as_usage)?;
         let reason =
-            |finding: &Finding| former_reason(former.as_ref(), &ran, finding).or(args.accept.clone());
+            |finding: &Finding| accepted.reason(&ran, finding).map(str::to_owned).or(args.accept.clone());
         for finding in ran.violations() {
             if reason(&finding).is_none() {
                 unexplained.push(format!("{}: {}: {}", ran.name(), finding.checker, finding.first.why));
@@ -78,15 +96,34 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
         for unmet in ran.coverage().map(|coverage| coverage.unmet).unwrap_or_default() {
             undecided.push(format!("{}: {unmet}", all.name()));
         }
-        let timing = timings.get(ran.name()).cloned().map(SettingsTable);
-        let declared = declarations(catalog, &ran.cell.cell)?;
-        cells.insert(
-            ran.name().to_owned(),
-            CellBaseline { timing, declared, ..CellBaseline::new(&ran, reason) },
-        );
+        let mut accepted_regressions =
+            before.map(|(_, cell)| cell.accepted_regressions.clone()).unwrap_or_default();
+        accepted_regressions.drain(..accepted_regressions.len().saturating_sub(MAX_EARLIER_REGRESSIONS));
+        accepted_regressions.extend(regressions.into_iter().map(|(metric, Change { before, now, .. })| {
+            AcceptedRegression { metric, before, now, reason: args.accept.clone().unwrap_or_default() }
+        }));
+        let cell = CellBaseline {
+            settings: cell_settings(&ran.cell.cell, &file),
+            accepted_regressions,
+            timing: timings.get(ran.name()).cloned().map(SettingsTable),
+            declared: declarations(catalog, &ran.cell.cell)?,
+            ..CellBaseline::new(&ran, reason)
+        };
+        if let Some(range_ms) = cell.noisy_latency() {
+            let [least, greatest] = <[f64; 2]>::from(range_ms).map(|ms| MetricUnit::Milliseconds.text(ms));
+            note!(
+                "warning: {}: the median latency ranges from {least} to {greatest}, so a gate with this baseline cannot confirm a \
+                 moderate slowdown; record it on an idle machine, raise --repetitions, or gate with --base",
+                ran.name()
+            );
+        }
+        cells.insert(ran.name().to_owned(), cell);
+    }
+    for name in former.iter().flat_map(|former| former.removed_cells(&plan)) {
+        note!("{name}: removed");
     }
     if !unexplained.is_empty() {
-        refuse("these findings are new, more frequent or larger", &unexplained);
+        refuse("these findings or metrics are new or worse", &unexplained);
         note!("add --accept REASON to accept them");
         return Ok(Some(Verdict::Invalid));
     }
@@ -97,16 +134,53 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
 
     let baseline = Baseline {
         version: BASELINE.current,
-        campaign: relative(&file, &args.baseline),
+        campaign: relative(&file, path)?,
         plan: plan.portable_checksum(&file),
         ordalia: env!("CARGO_PKG_VERSION").to_owned(),
         machine: machine(),
         repetitions: usize::from(args.repetitions),
         cells,
     };
-    baseline.write(&args.baseline).map_err(Error::harness)?;
-    note!("wrote {}: {}", args.baseline.display(), many(baseline.cells.len(), "cell"));
+    baseline.write(path).map_err(Error::harness)?;
+    note!("wrote {}: {}", path.display(), many(baseline.cells.len(), "cell"));
+    if baseline.known().next().is_some() {
+        note!("commit {} with it, which has the accepted findings", Baseline::accepted_path(path).display());
+    }
     Ok(Some(Verdict::Valid))
+}
+
+/// Prints how a cell differs from what the former baseline has measured for it, and returns its regressions.
+fn show_changes(
+    former: &Baseline,
+    before: Option<(&str, &CellBaseline)>,
+    ran: &CellRuns<'_>,
+    file: &Path,
+) -> Vec<(String, Change)> {
+    let Some((name, before)) = before else {
+        note!("{}: added", ran.name());
+        return Vec::new();
+    };
+    note!("{}:", ran.name());
+    if name != ran.name() {
+        note!("  replaces {name}");
+    }
+    for difference in before.differences(&ran.cell.cell, file) {
+        note!("  {difference}");
+    }
+    if !ran.has_virtual_time() && former.machine != machine() {
+        note!("  it was measured on another machine, {}", former.machine);
+    }
+    for known in before.known.iter().filter(|known| !ran.checkers(Verdict::Invalid).contains(&*known.checker))
+    {
+        note!("  the accepted {} finding no longer occurs", known.checker);
+    }
+    let mut regressions = Vec::new();
+    for (name, change) in before.changes(ran) {
+        let is_worse = change.decision >= Decision::Suspected;
+        note!("  {name}: {change}{}", if is_worse { " (worse)" } else { "" });
+        regressions.extend(is_worse.then_some((name, change)));
+    }
+    regressions
 }
 
 fn refuse(why: &str, lines: &[String]) {
@@ -116,21 +190,33 @@ fn refuse(why: &str, lines: &[String]) {
     }
 }
 
-/// The native seeds that have fewer than `repetitions` runs. There are none once a run has ruled out a baseline.
-fn seeds_to_repeat(summaries: &[Summary], repetitions: usize) -> BTreeSet<JobId> {
-    let mut seeds = BTreeSet::new();
-    for all in CellRuns::from_rounds(&summaries[0], &summaries[1..]) {
-        if describe_undecided(&all).is_some() {
-            return BTreeSet::new();
+/// Repeats each native seed until it has enough runs, or until a run has ruled out a baseline.
+struct Repetitions<'a> {
+    plan: &'a Plan,
+    count: usize,
+}
+
+impl Rounds for Repetitions<'_> {
+    fn next_round(&self, summary: &Summary) -> Vec<Job> {
+        let cells = CellRuns::all(summary);
+        if cells.iter().any(|all| describe_undecided(all).is_some()) {
+            return Vec::new();
         }
-        let ran = all.without_stalled();
-        for seed in all.runs.keys() {
-            if !all.has_virtual_time() && ran.runs.get(seed).map_or(0, Vec::len) < repetitions {
-                seeds.insert((all.name().to_owned(), *seed));
-            }
+        let counted = Vec::from_iter(cells.iter().map(CellRuns::without_stalled));
+        let mut jobs = self.plan.jobs_in_order();
+        jobs.retain(|job| {
+            let ran = &counted[job.cell];
+            !ran.has_virtual_time() && ran.runs.get(&job.seed).map_or(0, Vec::len) < self.count
+        });
+        if !jobs.is_empty() {
+            note!("repetition {}: {}", super::next_round_number(summary) + 1, many(jobs.len(), "run"));
         }
+        jobs
     }
-    seeds
+
+    fn conclude(&self, summary: &mut Summary) {
+        summary.gate = Some(GateOutcome::Update);
+    }
 }
 
 /// Describes the first run of a cell that is unknown, and that no other run can replace.
@@ -150,41 +236,29 @@ fn describe_undecided(all: &CellRuns<'_>) -> Option<String> {
     None
 }
 
-/// The old baseline, if there is one.
-fn former(args: &GateArgs) -> Result<Option<Baseline>, Error> {
-    if !args.baseline.exists() {
-        return Ok(None);
-    }
-    Baseline::read(&args.baseline).map(Some).map_err(super::as_usage)
-}
-
 /// The file of the campaign: from `--campaign`, from the old baseline, or the TOML file with the name of the baseline.
-fn campaign_file(args: &GateArgs, former: Option<&Baseline>) -> Result<PathBuf, Error> {
+fn campaign_file(baseline: &Path, args: &GateArgs, former: Option<&Baseline>) -> Result<PathBuf, Error> {
     if let Some(file) = &args.campaign {
         return Ok(file.clone());
     }
     if let Some(former) = former {
-        return Ok(super::relative_to(&args.baseline, &former.campaign));
+        return Ok(super::relative_to(baseline, &former.campaign));
     }
-    let file = args.baseline.with_extension("toml");
+    let file = baseline.with_extension("toml");
     if file.is_file() {
         return Ok(file);
     }
-    let baseline = args.baseline.display();
+    let baseline = baseline.display();
     let file = file.display();
     Err(Error::usage(format!(
         "{baseline}: expected its campaign in {file}; use --campaign to specify a different file"
     )))
 }
 
-/// Why the old baseline accepts a finding.
-fn former_reason(former: Option<&Baseline>, ran: &CellRuns<'_>, finding: &Finding) -> Option<String> {
-    let cell = former?.cells.get(ran.name())?;
-    cell.reason(ran, finding).map(str::to_owned)
-}
-
-/// The path of the campaign, relative to the directory of the baseline if it is in there.
-fn relative(file: &Path, baseline: &Path) -> String {
-    let directory = baseline.parent().unwrap_or(Path::new(""));
-    file.strip_prefix(directory).unwrap_or(file).display().to_string()
+/// The path of the campaign, relative to the directory of the baseline.
+fn relative(file: &Path, baseline: &Path) -> Result<String, Error> {
+    let directory = Path::new(".").join(baseline.parent().unwrap_or(Path::new(""))).canonicalize()?;
+    let parent = Path::new(".").join(file.parent().unwrap_or(Path::new(""))).canonicalize()?;
+    let file = parent.join(file.file_name().unwrap_or_default());
+    Ok(pathdiff::diff_paths(&file, directory).unwrap_or(file).display().to_string())
 }
