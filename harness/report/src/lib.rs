@@ -47,9 +47,11 @@ mod spacetime;
 mod statistics;
 mod status;
 mod summary;
+mod table;
 mod terms;
 mod texts;
 mod throughput;
+mod trends;
 mod violation;
 
 use std::path::PathBuf;
@@ -68,6 +70,8 @@ pub use page::HistoryReport;
 pub use plots::Plot;
 pub use reporter::Reporter;
 pub use section::{RenderedSection, Run, Section};
+pub use table::{RunTable, TableCell};
+pub use trends::{TrendEntry, trends};
 
 impl Reporter<'_> {
     /// Renders a stored run's report and returns the path to `report/index.html`.

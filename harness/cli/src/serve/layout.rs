@@ -54,6 +54,7 @@ pub(super) fn frame(title: &str, content: &Markup) -> Markup {
                         a href="/" { "Runs" }
                         a href="/campaigns" { "Campaigns" }
                         a href="/comparisons" { "Comparisons" }
+                        a href="/trends" { "Trends" }
                     }
                     h1 { (title) }
                     (content)

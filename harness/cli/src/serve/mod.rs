@@ -7,6 +7,7 @@ mod layout;
 mod lists;
 mod run;
 mod side_by_side;
+mod trends;
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -48,6 +49,7 @@ pub fn serve(results: &std::path::Path, args: &ServeArgs) -> Outcome {
         .route("/", page(lists::runs))
         .route("/campaigns", page(lists::campaigns))
         .route("/comparisons", page(lists::comparisons))
+        .route("/trends", page(trends::page))
         .route("/run", page(run::page))
         .route("/history", page(history::page))
         .route("/side-by-side", page(side_by_side::page))

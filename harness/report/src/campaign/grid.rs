@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
-use ordalia_campaign::{CellLabels, CellSummary, JobResult, Plan, Summary};
+use ordalia_campaign::{CellLabels, CellSummary, Plan, Row, Summary};
 
 use super::runs::report_of;
 use crate::format;
@@ -14,8 +14,10 @@ const MAX_TITLE: usize = 300;
 
 /// The section with the grid.
 pub(super) fn section(summary: &Summary, labels: &CellLabels) -> Markup {
-    let results: BTreeMap<(&str, u64), &JobResult> =
-        summary.runs.iter().map(|run| ((run.cell.as_str(), run.seed), &run.result)).collect();
+    let mut results = BTreeMap::<(&str, u64), Vec<&Row>>::new();
+    for run in &summary.runs {
+        results.entry((&run.cell, run.seed)).or_default().push(run);
+    }
     // The summary of a larger campaign has no runs, so each row shows the number of seeds.
     let squares = summary.totals.jobs <= Plan::MAX_LISTED;
     html! {
@@ -41,7 +43,7 @@ pub(super) fn section(summary: &Summary, labels: &CellLabels) -> Markup {
 fn row(
     cell: &CellSummary,
     labels: &CellLabels,
-    results: &BTreeMap<(&str, u64), &JobResult>,
+    results: &BTreeMap<(&str, u64), Vec<&Row>>,
     squares: bool,
 ) -> Markup {
     html! {
@@ -51,7 +53,10 @@ fn row(
                 @if squares {
                     div.squares {
                         @for seed in cell.cell.plan.seeds.iter() {
-                            (square(seed, results.get(&(cell.cell.name.as_str(), seed)).copied()))
+                            @match results.get(&(cell.cell.name.as_str(), seed)) {
+                                Some(rounds) => @for run in rounds { (square(seed, Some(run))) },
+                                None => (square(seed, None)),
+                            }
                         }
                     }
                 } @else { (format::count(cell.cell.plan.seeds.len())) }
@@ -64,7 +69,7 @@ fn row(
 }
 
 /// The square of one run in the grid.
-fn square(seed: u64, result: Option<&JobResult>) -> Markup {
+fn square(seed: u64, result: Option<&Row>) -> Markup {
     let Some(result) = result else {
         return html! { span.square title={ "seed " (seed) " · not run yet" } { (seed) } };
     };

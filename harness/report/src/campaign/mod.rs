@@ -3,31 +3,39 @@
 mod findings;
 mod grid;
 mod metrics;
-mod plots;
 mod runs;
 
 use maud::{Markup, PreEscaped, html};
-use ordalia_campaign::{CellLabels, RunCounts, Summary};
+use ordalia_campaign::{CellLabels, CellSummary, GateOutcome, RunCounts, Summary};
 use ordalia_history::verdict::Verdict;
 use ordalia_store::record::ConfinedPath;
 
 use crate::markup::{SCRIPT, STYLE, appearance, document};
-use crate::{ReportError, format, palette};
+use crate::{ReportError, RunTable, TableCell, format, palette};
 
 /// The style sheet of this page alone.
 const OWN_STYLE: &str = include_str!("style.css");
 
-/// Writes a campaign's page. Its links to runs are relative to `results/campaigns/NAME/STAMP/`.
+/// Writes a campaign's page, its CSV files and its figures. Its links to runs are relative to `results/campaigns/NAME/STAMP/`.
 ///
 /// # Errors
 /// Fails if the page cannot be written.
 pub fn render_campaign(summary: &Summary, path: &ConfinedPath) -> Result<(), ReportError> {
-    crate::error::write(path, &render(summary).into_string())
+    let cell = |(schedule, cell): (usize, &CellSummary)| TableCell {
+        name: cell.cell.name.clone(),
+        settings: cell.cell.plan.named_settings(),
+        schedule,
+    };
+    let cells = Vec::from_iter(summary.cells.iter().enumerate().map(cell));
+    let table = RunTable { cells: &cells, rows: &summary.runs };
+    let labels = &summary.labels();
+    let performance = metrics::section(summary, labels, &table, path)?;
+    let exports = table.export(path)?;
+    crate::error::write(path, &render(summary, labels, &performance, &exports).into_string())
 }
 
 /// Renders the whole page.
-fn render(summary: &Summary) -> Markup {
-    let labels = &summary.labels();
+fn render(summary: &Summary, labels: &CellLabels, performance: &Markup, exports: &Markup) -> Markup {
     let main = html! {
         (header(summary, labels))
         (banner(summary, labels))
@@ -38,14 +46,15 @@ fn render(summary: &Summary) -> Markup {
         }
         (grid::section(summary, labels))
         (findings::section(summary, labels))
-        (metrics::section(summary, labels))
+        (performance)
         footer {
+            (exports) " "
             "Ordalia " (summary.plan.version) " · binary " code { (summary.plan.binary) }
             " · matrix " code { (summary.plan.checksum) } " · started " (summary.started)
         }
     };
     document(
-        &format!("{} · {}", summary.verdict, summary.name),
+        &format!("{} · {}", summary.verdict_of_gate().unwrap_or(summary.verdict), summary.name),
         &(palette::style(STYLE) + OWN_STYLE),
         &main,
         &html! { script { (PreEscaped(SCRIPT)) } },
@@ -55,11 +64,15 @@ fn render(summary: &Summary) -> Markup {
 fn header(summary: &Summary, labels: &CellLabels) -> Markup {
     html! {
         header {
-            p.kicker { "Ordalia · campaign" }
+            p.kicker {
+                "Ordalia · "
+                @match summary.gate { None => "campaign", Some(GateOutcome::Update) => "baseline update", Some(_) => "gate" }
+            }
             h1 { (summary.name) }
             p.under {
                 (format::many(summary.totals.jobs, "run")) " in " (format::many(summary.cells.len(), "cell")) " · "
                 (summary.started)
+                @if let Some(commit) = &summary.commit { " · commit " code { (commit) } }
             }
             @if !labels.shared().is_empty() { p.under { "All cells: " (labels.shared()) } }
         }
@@ -68,11 +81,16 @@ fn header(summary: &Summary, labels: &CellLabels) -> Markup {
 
 /// The verdict in large letters, with its reason and the totals.
 fn banner(summary: &Summary, labels: &CellLabels) -> Markup {
-    let (class, sign) = appearance(summary.verdict);
+    let verdict = summary.verdict_of_gate().unwrap_or(summary.verdict);
+    let (class, sign) = appearance(verdict);
     let RunCounts { jobs, done, valid, unknown, invalid, .. } = summary.totals;
     html! {
         section.verdict.(class) {
-            div.word { span.sign aria-hidden="true" { (sign) } span { (summary.verdict) } }
+            div.word { span.sign aria-hidden="true" { (sign) } span { (verdict) } }
+            @if let Some(GateOutcome::Compared { issues, .. }) = &summary.gate {
+                @if verdict == Verdict::Valid { p.because { "The gate found no regression." } }
+                @for issue in issues { p.because { (issue) "." } }
+            }
             p.because { (because(summary, labels)) }
             @for cell in &summary.cells {
                 @if let Some(why) = cell.missed_expectation() { p.because { (labels.label(&cell.cell.name)) ": " (why) "." } }

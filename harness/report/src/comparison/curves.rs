@@ -1,24 +1,45 @@
-//! The page of a comparison over the values of a setting: a plot and a table for each metric.
+//! The page of a comparison over the values of one or two settings: a figure and a table for each metric.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Markup, html};
 use ordalia_history::verdict::MetricDirection;
-use ordalia_store::metrics::comparison::MetricSummary;
-use ordalia_store::metrics::curves::{Curve, CurveRun, MetricCurves, MetricSeries};
+use ordalia_store::metrics::MetricSummary;
+use ordalia_store::metrics::curves::{AxisValue, Curve, CurveRun, MetricCurves, MetricSeries};
 use ordalia_store::record::ConfinedPath;
 
 use super::page::{command, document};
 use super::table::swatch;
 use crate::markup::scrolling;
 use crate::plots::comparison::colour;
-use crate::plots::curve::{self, Point, Scale, Series};
-use crate::{ReportError, format};
+use crate::plots::figure::{Axis, DISTINCT_LINES, Figure, Line, Panel, Point};
+use crate::plots::metrics::{self, Series};
+use crate::plots::picture::{Picture, publish_all};
+use crate::{ReportError, RunTable, format};
 
-/// Writes the page that plots a comparison's curves.
+/// The latency by percentile is plotted for at most this many combinations of values.
+const MAX_PERCENTILE_PANELS: usize = 12;
+
+/// Writes the page that plots a comparison's curves, with its CSV files and its figures.
 ///
 /// # Errors
-/// Fails if the page cannot be written or a plot cannot be rendered.
-pub fn render_curves(curves: &MetricCurves, path: &ConfinedPath) -> Result<(), ReportError> {
-    let title = format!("{}, by {}", format::shorten(&curves.sides.join(" vs "), 160), curves.setting);
+/// Fails if a file cannot be written.
+pub fn render_curves(
+    curves: &MetricCurves,
+    runs: &RunTable<'_>,
+    path: &ConfinedPath,
+) -> Result<(), ReportError> {
+    let settings = curves
+        .second
+        .iter()
+        .fold(curves.axis.setting.clone(), |first, second| format!("{first} and {}", second.setting));
+    let title = format!("{}, by {settings}", format::shorten(&curves.sides.join(" vs "), 160));
+    let others =
+        curves.curves.iter().filter(|curve| !curves.main_curves().any(|main| main.kind == curve.kind));
+    let section = |curve: &Curve| {
+        let figure = publish_all(picture(curves, curve), path)?;
+        Ok::<_, ReportError>(
+            html! { section id=(curve.kind.metric) { (figure) (scrolling(&table(&curves.table(curve)))) } },
+        )
+    };
     let body = html! {
         header {
             p.kicker { "Ordalia · comparison" }
@@ -26,36 +47,42 @@ pub fn render_curves(curves: &MetricCurves, path: &ConfinedPath) -> Result<(), R
             p.under {
                 (curves.workload) " · " (format::many(curves.runs.len(), "run")) " · "
                 @if curves.simulated { "simulated" } @else { "real processes" } " · " (curves.made)
+                @if let Some(commit) = &curves.commit { " · commit " code { (commit) } }
             }
         }
-        (verdicts(curves))
+        (verdicts(curves, runs))
         @for note in &curves.notes { p.warning { (note) } }
-        (trade_off(curves)?)
-        @for curve in &curves.curves { (section(curves, curve)?) }
-        (command(&curves.command))
+        section #trade-off { (publish_all(trade_off(curves), path)?) }
+        @for curve in curves.main_curves() { (section(curve)?) }
+        section #percentiles { (publish_all(percentiles(curves, runs), path)?) }
+        (runs.fault_section())
+        h2 { "Other metrics" }
+        @for curve in others { (section(curve)?) }
+        (command(&curves.command, &runs.export(path)?))
     };
     crate::error::write(path, &document(&format!("{} · {title}", curves.verdict), &body, "").into_string())
 }
 
-/// The verdict, and the first run of each side that is not valid.
-fn verdicts(curves: &MetricCurves) -> Markup {
+/// The verdict, and the worst stored run of each side that is not valid.
+fn verdicts(curves: &MetricCurves, table: &RunTable<'_>) -> Markup {
     let of_side = |side: usize| -> Vec<&CurveRun> {
         curves.runs.iter().filter(|run| run.side == side && run.is_problem()).collect()
     };
     html! {
         p.outcome {
             span class={ "pill " (curves.verdict) } { (curves.verdict) }
-            " For each seed and value, all sides saw the same faults. Each dot is the median across \
-             seeds, and its bar "
-            "spans the minimum to the maximum. Dashed lines show theoretical values."
+            @if table.cells.iter().all(|cell| cell.schedule == 0) { " Each seed has one fault schedule for all sides and values." }
+            @else { " Each seed has one fault schedule for all runs with the same fault settings and at least three nodes." }
+            " Each point is the median across seeds, with its 95 % confidence interval. With fewer than six seeds, the interval \
+             spans all runs and has less confidence."
         }
         @for (side, name) in curves.sides.iter().enumerate() {
             @let runs = of_side(side);
-            @if let Some(worst) = runs.iter().rev().max_by_key(|run| run.verdict) {
+            @if let Some(worst) = runs.iter().rev().max_by_key(|run| (run.verdict, !run.directory.is_empty())) {
                 p.warning {
                     (swatch(side)) strong { (name) } " is not valid in " (format::many(runs.len(), "run")) ". "
                     a href={ (worst.directory) "/report/index.html" } {
-                        "Seed " (worst.seed) " with " (curves.setting) " " (worst.value) " is " (worst.verdict)
+                        "Seed " (worst.seed) " with " (curves.point_label(worst)) " is " (worst.verdict)
                     }
                     ": " (format::shorten(&worst.why, 360))
                 }
@@ -64,78 +91,122 @@ fn verdicts(curves: &MetricCurves) -> Markup {
     }
 }
 
-fn section(curves: &MetricCurves, curve: &Curve) -> Result<Markup, ReportError> {
-    let values: Vec<f64> = curves.values.iter().map(|value| *value as f64).collect();
-    let lines = curve.lines.iter().enumerate();
-    let series: Vec<Series> = lines.flat_map(|(side, line)| series(side, line, &values)).collect();
-    let svg = curve::render(&series, &Scale::at(&values), curve.unit)?;
-    let better = match curve.better {
-        MetricDirection::Higher => " Higher is better.",
-        MetricDirection::Lower => " Lower is better.",
+/// Arranges the lines of a curve. Each value of the second setting gets a panel or, if there is only one side, a line. `draw` gets
+/// the position of a line, its label and its style.
+fn panels(
+    curves: &MetricCurves,
+    curve: &Curve,
+    draw: impl Fn(usize, String, usize) -> Vec<Line>,
+) -> Vec<Panel> {
+    let sides = curves.sides.len();
+    let second = |line: &MetricSeries| curves.second_label(line.second.as_ref());
+    let lines = Vec::from_iter(curve.lines.iter().enumerate());
+    if sides == 1 && lines.len() <= DISTINCT_LINES {
+        let label = |line| second(line).unwrap_or_else(|| curves.side_label(0));
+        let lines = lines.into_iter().flat_map(|(position, line)| draw(position, label(line), position));
+        return vec![Panel { lines: lines.collect(), ..Panel::default() }];
+    }
+    let panel = |lines: &[(usize, &MetricSeries)]| Panel {
+        title: second(lines[0].1).unwrap_or_default(),
+        lines: lines
+            .iter()
+            .flat_map(|(position, line)| draw(*position, curves.side_label(line.side), line.side))
+            .collect(),
+        spans: Vec::new(),
+    };
+    lines.chunks(sides).map(panel).collect()
+}
+
+fn picture(curves: &MetricCurves, Curve { kind, lines }: &Curve) -> Option<Picture> {
+    let values = &curves.axis.values;
+    let labels = values.iter().map(AxisValue::to_string);
+    let x = match Option::<Vec<f64>>::from_iter(values.iter().map(AxisValue::number)) {
+        Some(numbers) => Axis::at(&curves.axis.setting, numbers.into_iter().zip(labels).collect()),
+        None => Axis::categories(&curves.axis.setting, labels),
+    };
+    let draw = |position: usize, label: String, style| {
+        let MetricSeries { measured, theory, .. } = &lines[position];
+        let predicted = theory.as_ref().map(|theory| {
+            let points = x
+                .ticks
+                .iter()
+                .zip(&theory.values)
+                .map(|((x, _), y)| Some(Point { x: *x, y: *y, ..Point::default() }));
+            Line {
+                label: format!("{label}, theory: {}", theory.formula),
+                style,
+                is_theory: true,
+                points: points.collect(),
+            }
+        });
+        let points =
+            x.ticks.iter().zip(measured).map(|((x, _), summary)| metrics::point(*x, summary)).collect();
+        [Line { label, style, is_theory: false, points }].into_iter().chain(predicted).collect()
+    };
+    let panels = panels(curves, curves.curve(&kind.metric)?, draw);
+    let svg = Figure { x, y_title: kind.title.clone(), unit: kind.unit, panels }.render()?;
+    let better = match kind.better {
+        MetricDirection::Higher => "Higher is better. ",
+        MetricDirection::Lower => "Lower is better. ",
         MetricDirection::Neither => "",
     };
-    let caption = format!(
-        "Horizontal axis: {}.{better} Metric name for --trade-off: “{}”.",
-        curves.setting, curve.metric
-    );
-    Ok(html! {
-        section id=(curve.metric) {
-            (figure(curves, &curve.title, &svg, &caption))
-            (scrolling(&table(&curves.table(curve))))
-        }
-    })
+    let caption =
+        format!("{better}The metric's name in the CSV files and for --trade-off is “{}”.", kind.metric);
+    Some(Picture::new(&kind.metric, &kind.title, &caption, svg))
 }
 
-/// The measured line of a side, and the predicted one.
-fn series(side: usize, line: &MetricSeries, values: &[f64]) -> [Series; 2] {
-    let measured = values.iter().zip(&line.measured).filter_map(|(x, middle)| {
-        Some(Point { x: *x, y: middle.median?, range: middle.least.zip(middle.greatest), label: None })
-    });
-    let predicted = values.iter().zip(line.theory.iter().flat_map(|theory| &theory.values));
-    let predicted = predicted.map(|(x, y)| Point { x: *x, y: *y, range: None, label: None });
-    [
-        Series { colour: colour(side), is_theory: false, points: measured.collect() },
-        Series { colour: colour(side), is_theory: true, points: predicted.collect() },
-    ]
-}
-
-/// One metric against another, with a point for each value of the setting.
-fn trade_off(curves: &MetricCurves) -> Result<Markup, ReportError> {
-    let Some((x, y)) = curves.trade_off.as_ref().and_then(|[x, y]| curves.curve(x).zip(curves.curve(y)))
-    else {
-        return Ok(html! {});
-    };
-    let point = |(value, (x, y)): (&u64, (&MetricSummary, &MetricSummary))| {
-        Some(Point { x: x.median?, y: y.median?, range: None, label: Some(value.to_string()) })
-    };
-    let of_side = |(side, (x, y)): (usize, (&MetricSeries, &MetricSeries))| {
-        let mut points: Vec<Point> =
-            curves.values.iter().zip(x.measured.iter().zip(&y.measured)).filter_map(point).collect();
+/// One metric against another, with a point for each value of the first setting.
+fn trade_off(curves: &MetricCurves) -> Option<Picture> {
+    let [x, y] = curves.trade_off.as_ref()?.each_ref().map(|name| curves.curve(name));
+    let (x, y) = x.zip(y)?;
+    let draw = |position: usize, label, style| {
+        let point = |(value, (x, y)): (&AxisValue, (&MetricSummary, &MetricSummary))| {
+            Some(Point { label: Some(value.to_string()), ..metrics::point(x.median?, y)? })
+        };
+        let summaries = x.lines[position].measured.iter().zip(&y.lines[position].measured);
+        let mut points = Vec::from_iter(curves.axis.values.iter().zip(summaries).filter_map(point));
         points.dedup_by_key(|point| (point.x, point.y));
-        Series { colour: colour(side), is_theory: false, points }
+        vec![Line { label, style, is_theory: false, points: points.into_iter().map(Some).collect() }]
     };
-    let series: Vec<Series> = x.lines.iter().zip(&y.lines).enumerate().map(of_side).collect();
-    let across: Vec<f64> = series.iter().flat_map(|series| &series.points).map(|point| point.x).collect();
-    let svg = curve::render(&series, &Scale::around(&across, x.unit), y.unit)?;
-    let caption = format!(
-        "Horizontal axis: {}. Vertical axis: {}. Each dot is labelled with its {} value.",
-        x.title, y.title, curves.setting
-    );
-    Ok(
-        html! { section #trade-off { (figure(curves, &format!("{} against {}", y.title, x.title), &svg, &caption)) } },
-    )
+    let across = x.lines.iter().flat_map(|line| &line.measured).filter_map(|summary| summary.median);
+    let figure = Figure {
+        x: Axis::around(&x.kind.title, across, x.kind.unit),
+        y_title: y.kind.title.clone(),
+        unit: y.kind.unit,
+        panels: panels(curves, y, draw),
+    };
+    let caption = format!("Each point is labelled with its {} value.", curves.axis.setting);
+    Some(Picture::new(
+        "trade-off",
+        &format!("{} against {}", y.kind.title, x.kind.title),
+        &caption,
+        figure.render()?,
+    ))
 }
 
-fn figure(curves: &MetricCurves, title: &str, svg: &str, caption: &str) -> Markup {
-    html! {
-        h2.curve { (title) }
-        figure {
-            p.legend { @for (side, name) in curves.sides.iter().enumerate() { span { (swatch(side)) (name) } } }
-            // The plots wrote this element, and they escape all text.
-            div.plot role="region" tabindex="0" aria-label=(title) { (PreEscaped(svg)) }
-            figcaption { (caption) }
+/// Latency by percentile, with a panel for each combination of values. A single side has a line for each value of the first setting.
+fn percentiles(curves: &MetricCurves, table: &RunTable<'_>) -> Option<Picture> {
+    let sides = curves.sides.len();
+    let seconds = curves.second.as_ref().map_or(1, |axis| axis.values.len());
+    let has_value_lines = sides == 1 && curves.axis.values.len() <= DISTINCT_LINES;
+    let mut panels: Vec<(String, Vec<Series<'_>>)> = Vec::new();
+    for (position, (_, rows)) in table.by_cell().into_iter().enumerate() {
+        let (point, side) = (position / sides, position % sides);
+        let first = format!("{} {}", curves.axis.setting, curves.axis.values[point / seconds]);
+        let second = curves.second_label(curves.second.as_ref().map(|axis| &axis.values[point % seconds]));
+        let (title, label) = match second {
+            second if has_value_lines => (second.unwrap_or_default(), first),
+            Some(second) => (format!("{first}, {second}"), curves.side_label(side)),
+            None => (first, curves.side_label(side)),
+        };
+        let series = Series { label, colour: colour(side), rows };
+        match panels.iter_mut().find(|(other, _)| *other == title) {
+            Some((_, all)) => all.push(series),
+            None => panels.push((title, vec![series])),
         }
     }
+    panels.truncate(MAX_PERCENTILE_PANELS);
+    metrics::percentiles(metrics::BY_PERCENTILE, &panels)
 }
 
 /// A table whose first row and first column are headers.

@@ -1,14 +1,10 @@
 //! The page of a comparison: the conclusion and the plots over time, then the metrics, recoveries and runs.
 
-use std::collections::BTreeMap;
-
 use maud::{Markup, PreEscaped, html};
 use ordalia_history::verdict::Verdict;
-use ordalia_store::metrics::comparison::{ComparedRun, ComparedSystem, Comparison, MetricUnit};
+use ordalia_store::metrics::comparison::{ComparedRun, ComparedSystem, Comparison, Design, MetricUnit};
 
-use super::recoveries;
 use super::table::{swatch, table};
-use crate::plots::comparison::Picture;
 use crate::{format, markup, palette};
 
 /// The style sheet of this page alone.
@@ -17,25 +13,50 @@ const STYLE: &str = include_str!("comparison.css");
 /// The script that shows the plots of the selected seed.
 const SCRIPT: &str = include_str!("comparison.js");
 
+/// The parts of the page that refer to other files.
+pub(super) struct Parts {
+    /// The figures of each plotted seed.
+    pub seeds: Vec<(u64, Markup)>,
+    pub headlines: Markup,
+    pub percentiles: Markup,
+    pub recoveries: Option<Markup>,
+    pub faults: Markup,
+    pub exports: Markup,
+}
+
 /// Renders the whole page.
-pub(super) fn render(comparison: &Comparison, seeds: &BTreeMap<u64, Vec<Picture>>) -> Markup {
+pub(super) fn render(comparison: &Comparison, parts: &Parts) -> Markup {
     let body = html! {
         (header(comparison))
         div.outcome.judgement.(comparison.verdict) { @for sentence in &comparison.conclusion { p { (sentence) } } }
-        (plots(comparison, seeds))
+        (plots(&parts.seeds))
         section #headlines { h2 { "Headline metrics" } (table(comparison, comparison.headlines())) }
         section #verdicts.sides {
             @for (at, side) in comparison.sides.iter().enumerate() { (article(at, side)) }
         }
         @for note in &comparison.notes { p.warning { (note) } }
+        section #distributions {
+            h2 { "Distributions" }
+            (parts.percentiles)
+            p.note { "Below, each dot is a run, the bar is the median, and the band is its confidence interval." }
+            (parts.headlines)
+        }
         section #metrics {
             h2 { "Other metrics" }
             (table(comparison, comparison.rows.iter().filter(|row| !row.is_headline)))
             (reading(comparison))
         }
-        (after_faults(comparison))
+        @if let Some(recoveries) = &parts.recoveries {
+            section #recovery {
+                h2 { "Recovery" }
+                (recoveries)
+                h3 { "Unavailability and recovery time" }
+                (table(comparison, &comparison.after_faults))
+            }
+        }
+        (parts.faults)
         (runs(comparison))
-        (command(&comparison.command))
+        (command(&comparison.command, &parts.exports))
     };
     document(&format!("{} · {}", comparison.verdict, title(comparison)), &body, SCRIPT)
 }
@@ -69,6 +90,7 @@ fn header(comparison: &Comparison) -> Markup {
                 (seconds(conditions.time_limit_ms)) " of load · " (seeds_text(&conditions.seeds)) " · "
                 @if conditions.simulated { "simulated" } @else { "real processes" }
                 " · " (comparison.made)
+                @if let Some(commit) = &comparison.commit { " · commit " code { (commit) } }
             }
         }
     }
@@ -111,14 +133,18 @@ fn reading(comparison: &Comparison) -> Markup {
     html! {
         p.note {
             "Each side is compared with the first one, the baseline. The runs are paired by seed: both runs of a pair have the "
-            "same operations and the same faults at the same times. A difference is the mean over "
-            (format::many(pairs, "pair")) ", followed by its confidence interval. The intervals for all headline metrics hold "
-            "jointly with 95 % confidence, even if seeds were added after inspecting the results. \
+            "same operations and the same fault schedule. A difference is the mean over "
+            (format::many(pairs, "pair")) ", followed by its 95 % confidence interval. "
+            @match comparison.design {
+                Design::Fixed => "The interval and the p-value are those of the paired t-test. ",
+                Design::Sequential => "The interval remains valid although seeds were added after inspecting the results. ",
+            }
+            "Whether a difference counts as significant also allows for the number of headline metrics and sides. \
              “Equivalent” means within 5 %, "
             "or within one percentage point for a proportion."
         }
         p.note {
-            "Each cell shows the median of the side's runs, followed by the minimum and maximum. \
+            "Each cell shows the median of the side's runs, followed by its 95 % confidence interval. \
              Unavailability is the total length of the periods in "
             "which clients were waiting and none received a response for at least 100 ms. Messages, \
              bytes and fsyncs are counted across the whole "
@@ -131,52 +157,19 @@ fn reading(comparison: &Comparison) -> Markup {
     }
 }
 
-fn plots(comparison: &Comparison, seeds: &BTreeMap<u64, Vec<Picture>>) -> Markup {
+fn plots(seeds: &[(u64, Markup)]) -> Markup {
     html! {
         section #plots {
-            p.chooser.legend {
-                @for (at, side) in comparison.sides.iter().enumerate() { span { (swatch(at)) (side.name) } }
-                span {
-                    label for="seed" { "Seed " }
-                    select #seed { @for seed in seeds.keys() { option value=(seed) { (seed) } } }
-                }
+            p.chooser {
+                label for="seed" { "Seed " }
+                select #seed { @for (seed, _) in seeds { option value=(seed) { (seed) } } }
             }
-            @for (at, (seed, pictures)) in seeds.iter().enumerate() {
-                div.of-seed id={ "seed-" (seed) } hidden[at > 0] {
-                    @for picture in pictures {
-                        figure {
-                            h3 { (picture.title) }
-                            // The plots wrote this element, and they escape all text.
-                            div.plot role="region" tabindex="0" aria-label=(picture.title) { (PreEscaped(&picture.svg)) }
-                        }
-                    }
-                }
+            @for (at, (seed, figures)) in seeds.iter().enumerate() {
+                div.of-seed id={ "seed-" (seed) } hidden[at > 0] { (figures) }
             }
             p.note { "The plots cover the load phase. A gap in a line is a period without successful operations. "
                 "All sides use the same fault schedule. The labels show which nodes were affected on \
                  the first side." }
-        }
-    }
-}
-
-fn after_faults(comparison: &Comparison) -> Markup {
-    let Some(picture) = recoveries::picture(comparison) else { return html! {} };
-    html! {
-        section #recovery {
-            h2 { "Recovery" }
-            figure {
-                h3 { "Time to first response after a fault or heal" }
-                div.plot role="region" tabindex="0" aria-label="recoveries" { (picture) }
-                figcaption {
-                    "Each dot is a fault or a heal in one seed; the vertical bar is the median; the axis is logarithmic. The "
-                    "measurement ends at the first response to an operation invoked after the fault or \
-                     heal. For a heal, it "
-                    "starts once no faults remain active. No value is shown if the next fault started \
-                     first."
-                }
-            }
-            h3 { "Unavailability and recovery time" }
-            (table(comparison, &comparison.after_faults))
         }
     }
 }
@@ -211,20 +204,20 @@ fn run_row(comparison: &Comparison, run: &ComparedRun) -> Markup {
             td.number { (format::count(metrics.fail)) }
             td.number { (format::count(metrics.info)) }
             td.number { (MetricUnit::PerSecond.text(metrics.ok_per_s)) }
-            td.number { (metrics.latency.map_or("–".to_owned(), |latency| MetricUnit::Microseconds.text(latency.invocation.p99_us))) }
+            td.number { (metrics.latency.map_or("–".to_owned(), |latency| MetricUnit::Microseconds.text(latency.intended.unwrap_or(latency.invocation).p99_us))) }
             td.number { (MetricUnit::Milliseconds.text(metrics.unavailable_ms as f64)) }
             td { a href={ (run.directory) "/report/index.html" } title=(run.reproduce) { "report" } }
         }
     }
 }
 
-pub(super) fn command(command: &str) -> Markup {
+pub(super) fn command(command: &str, exports: &Markup) -> Markup {
     html! {
         section #settings {
             h2 { "Settings" }
             p.note { "To reproduce this comparison, run:" }
             div.command { code #reproduce { (command) } button data-copy="reproduce" { "copy" } }
         }
-        footer { a href="compare.json" { "compare.json" } " contains the data behind this page." }
+        footer { a href="compare.json" { "compare.json" } " contains the data behind this page. " (exports) }
     }
 }

@@ -1,24 +1,27 @@
-//! The recovery times of each side: a dot for each fault and each heal, on a logarithmic axis.
+//! The recovery times of each side: a dot for each fault and each heal.
 
 use std::collections::BTreeSet;
 
-use maud::Markup;
 use ordalia_store::metrics::comparison::{Comparison, MetricUnit};
-use ordalia_store::metrics::statistics::median;
-use ordalia_store::metrics::{FaultImpact, FaultTransition};
+use ordalia_store::metrics::{FaultImpact, FaultTransition, MetricSummary};
 
 use crate::format;
 use crate::plots::comparison::colour;
+use crate::plots::picture::Picture;
 use crate::plots::strips::{self, Group, Strip};
 
 /// The plot; `None` if there are no recovery times.
-pub(super) fn picture(comparison: &Comparison) -> Option<Markup> {
-    strips::render(&groups(comparison), MetricUnit::Milliseconds)
+pub(super) fn picture(comparison: &Comparison) -> Option<Picture> {
+    let caption = "Each dot is a fault or a heal in one seed, and the vertical bar is the median. The measurement ends at the first \
+                   response to an operation invoked after the fault or heal. For a heal, it starts once no faults remain active. No \
+                   value is shown if the next fault started first.";
+    let svg = strips::render(&groups(comparison), MetricUnit::Milliseconds)?;
+    Some(Picture::new("recovery", "Time to first response after a fault or heal", caption, svg))
 }
 
 fn groups(comparison: &Comparison) -> Vec<Group> {
-    let recoveries =
-        || comparison.runs.iter().flat_map(|run| run.metrics.after.iter().map(move |after| (run, after)));
+    let complete = || comparison.runs.iter().filter(|run| !run.metrics.stopped_early);
+    let recoveries = || complete().flat_map(|run| run.metrics.after.iter().map(move |after| (run, after)));
     let kinds: BTreeSet<(&str, FaultTransition)> =
         recoveries().map(|(_, after)| (after.kind.as_str(), after.phase)).collect();
     let group = |(kind, mark): (&str, FaultTransition)| {
@@ -31,7 +34,8 @@ fn groups(comparison: &Comparison) -> Vec<Group> {
             Strip {
                 label: comparison.sides[side].name.clone(),
                 colour: colour(side),
-                median: median(&Vec::from_iter(dots.iter().map(|dot| dot.0))),
+                // The faults of one run are not independent, so their median has no interval.
+                summary: MetricSummary { interval: None, ..MetricSummary::new(dots.iter().map(|dot| dot.0)) },
                 // The next fault may have started before any response.
                 missing: own.len() - dots.len(),
                 dots,

@@ -1,9 +1,8 @@
 //! The tables: a row for each metric, a column for each side.
 
 use maud::{Markup, html};
-use ordalia_store::metrics::comparison::{
-    Comparison, MetricDirection, MetricRow, MetricSummary, SignificanceResult,
-};
+use ordalia_store::metrics::MetricSummary;
+use ordalia_store::metrics::comparison::{Comparison, MetricDirection, MetricRow, SignificanceResult};
 
 use crate::format;
 use crate::plots::comparison::colour;
@@ -15,7 +14,7 @@ pub(super) fn table<'a>(comparison: &Comparison, rows: impl IntoIterator<Item = 
         div.scroll role="region" tabindex="0" {
             table.compared {
                 thead { tr {
-                    th { "median of the runs, minimum – maximum" }
+                    th { "median of the runs, with its confidence interval" }
                     @for (at, side) in comparison.sides.iter().enumerate() {
                         th { (swatch(at)) (format::shorten(&side.name, 60)) }
                     }
@@ -42,7 +41,10 @@ pub(super) fn swatch(side: usize) -> Markup {
 
 fn middle(row: &MetricRow, side: &MetricSummary) -> Markup {
     let Some(median) = side.median else { return html! { span.quiet { "–" } } };
-    let span = side.least.zip(side.greatest).filter(|(least, greatest)| least < greatest);
+    let span = side
+        .interval
+        .map(|interval| (interval.low, interval.high))
+        .filter(|(least, greatest)| least < greatest);
     html! {
         b { (row.unit.text(median)) }
         @if let Some((least, greatest)) = span {
@@ -61,6 +63,9 @@ fn against_first(row: &MetricRow, side: usize) -> Markup {
             (summary)
             @if let Some(interval) = difference.interval {
                 span.span { " (" (difference.text(row.unit, interval.low)) " to " (difference.text(row.unit, interval.high)) ")" }
+            }
+            @if let Some(p) = difference.p_value {
+                span.span { @if p < 0.001 { " p < 0.001" } @else { " p = " (format!("{p:.3}")) } }
             }
         }
     }

@@ -1,20 +1,13 @@
 //! Plots that compare the runs of one seed: one line for each side, over the same time and the same faults.
 
 use ordalia_history::FaultWindow;
-use ordalia_history::verdict::OperationSource;
-use plotters::prelude::*;
+use ordalia_history::verdict::{MetricUnit, OperationSource};
 
-use super::frame::{Axis, Chart, DrawResult, Frame, LegendSymbol, legend};
-use super::latency_over_time::broken_line;
-use super::raw_latency::{LogSpan, logarithm, span};
+use super::figure::{Axis, Figure, Line, Panel, Point};
+use super::picture::Picture;
 use crate::palette::{self, ThemeColour};
 use crate::quantiles::{Basis, LatencyWindows, Quantiles};
 use crate::throughput::{Completions, Rates};
-use crate::{ReportError, format};
-
-/// The heights of the plotting areas.
-const LATENCY_HEIGHT: f64 = 190.0;
-const THROUGHPUT_HEIGHT: f64 = 170.0;
 
 /// The average number of successful operations per window. With fewer, the lines would mostly show noise and gaps.
 const OPERATIONS_PER_WINDOW: u64 = 25;
@@ -29,8 +22,8 @@ pub(crate) fn window_width_ns(load_ns: u64, operations: u64) -> u64 {
 pub(crate) struct SideRun {
     /// The name of the side.
     pub name: String,
-    /// The colour of the side.
-    pub colour: ThemeColour,
+    /// The position of the side.
+    pub side: usize,
     latencies: Vec<Option<Quantiles>>,
     rates: Vec<Rates>,
 }
@@ -40,33 +33,24 @@ impl SideRun {
     /// and would dwarf the load.
     pub(crate) fn new(
         name: String,
-        colour: ThemeColour,
+        side: usize,
+        basis: Basis,
         history: &dyn OperationSource,
         load_ns: u64,
         width_ns: u64,
     ) -> Self {
-        let mut latencies =
-            LatencyWindows::with_width(Basis::Invocation, load_ns, width_ns, history.operation_count());
+        let mut latencies = LatencyWindows::with_width(basis, load_ns, width_ns, history.operation_count());
         let mut completions = Completions::with_width(load_ns, width_ns);
         history.each_of_clients(&mut |operation| {
             latencies.add(operation);
             completions.add(operation);
         });
         let windows = (load_ns / width_ns) as usize;
-        let mut side_run =
-            Self { name, colour, latencies: latencies.quantiles(), rates: completions.rates() };
+        let mut side_run = Self { name, side, latencies: latencies.quantiles(), rates: completions.rates() };
         side_run.latencies.truncate(windows);
         side_run.rates.truncate(windows);
         side_run
     }
-}
-
-/// A plot of all sides.
-pub(crate) struct Picture {
-    /// The heading of the plot.
-    pub title: &'static str,
-    /// The element for the page.
-    pub svg: String,
 }
 
 /// The colours of the sides, in their order.
@@ -76,80 +60,51 @@ pub(crate) fn colour(side: usize) -> ThemeColour {
     SIDE_COLOURS[side % SIDE_COLOURS.len()]
 }
 
-/// The plots: throughput, median latency, and the 99th percentile of latency.
+/// Plots the throughput, the median latency and the p99 latency of a seed's runs.
 pub(crate) fn pictures(
+    seed: u64,
     side_runs: &[SideRun],
     faults: &[FaultWindow],
+    basis: Basis,
     end_ns: u64,
     width_ns: u64,
-) -> Result<Vec<Picture>, ReportError> {
-    let mut pictures = vec![rates(side_runs, faults, end_ns)?];
-    let metrics: [Metric; 2] = [("p50 latency", |window| window.p50), ("p99 latency", |window| window.p99)];
-    for metric in metrics {
-        // Each quantile has its own axis, so that outliers do not flatten the median.
-        let windows = side_runs.iter().flat_map(|side_run| side_run.latencies.iter().flatten());
-        if let Some(y) = span(windows.map(metric.1)) {
-            pictures.push(latency(side_runs, faults, end_ns, width_ns, &y.with_two_ticks(), metric)?);
-        }
-    }
-    Ok(pictures)
-}
-
-/// A quantile with its heading.
-type Metric = (&'static str, fn(&Quantiles) -> u64);
-
-fn latency(
-    side_runs: &[SideRun],
-    faults: &[FaultWindow],
-    end_ns: u64,
-    width: u64,
-    y: &LogSpan,
-    (title, metric): Metric,
-) -> Result<Picture, ReportError> {
-    let frame = Frame::new(0, end_ns, LATENCY_HEIGHT, faults);
-    let lines: Vec<(ThemeColour, LinePoints)> = side_runs
-        .iter()
-        .map(|side_run| {
-            let point = |(at, window): (usize, &Option<Quantiles>)| {
-                let middle = (at as f64 + 0.5) * width as f64;
-                window.as_ref().map(|window| (middle, logarithm(metric(window))))
-            };
-            (side_run.colour, side_run.latencies.iter().enumerate().map(point).collect())
-        })
-        .collect();
-    let draw = |chart: &mut Chart<'_>| {
-        lines.iter().try_for_each(|(colour, points)| broken_line(chart, *colour, points))
+) -> Vec<Picture> {
+    let ms = |ns: u64| ns as f64 / 1e6;
+    let picture = |name: &str, title: &str, unit, values: &dyn Fn(&SideRun) -> Vec<Option<f64>>| {
+        let point = |(window, value): (usize, Option<f64>)| {
+            Some(Point { x: (window as f64 + 0.5) * ms(width_ns), y: value?, ..Point::default() })
+        };
+        let line = |run: &SideRun| Line {
+            label: run.name.clone(),
+            style: run.side,
+            is_theory: false,
+            points: values(run).into_iter().enumerate().map(point).collect(),
+        };
+        let span = |fault: &FaultWindow| {
+            (ms(fault.start_ns), ms(fault.end_ns.unwrap_or(end_ns)), fault.label.clone())
+        };
+        let spans = faults.iter().filter(|fault| fault.start_ns < end_ns).map(span).collect();
+        let panel = Panel { title: String::new(), lines: side_runs.iter().map(line).collect(), spans };
+        let x = Axis::around("time", [0.0, ms(end_ns)].into_iter(), MetricUnit::Milliseconds);
+        let svg = Figure { x, y_title: title.to_owned(), unit, panels: vec![panel] }.render()?;
+        Some(Picture::new(&format!("seed-{seed}-{name}"), title, "", svg))
     };
-    let svg = frame.compose("comparison", y.axis(), draw, &legend(&entries(side_runs)))?;
-    Ok(Picture { title, svg: palette::with_variables(&svg) })
-}
-
-/// The points of a line, in order; `None` for a window without a value.
-type LinePoints = Vec<Option<(f64, f64)>>;
-
-fn rates(side_runs: &[SideRun], faults: &[FaultWindow], end_ns: u64) -> Result<Picture, ReportError> {
-    let of = |side_run: &SideRun| -> Vec<(f64, f64)> {
-        side_run.rates.iter().map(|rates| (rates.at_ns, rates.ok)).collect()
+    let latency = |name: &str, quantile: fn(&Quantiles) -> u64| {
+        let title = format!(
+            "{name} latency{}",
+            if basis == Basis::Intended { " from the intended start" } else { "" }
+        );
+        let values = |run: &SideRun| {
+            run.latencies.iter().map(|window| Some(quantile(window.as_ref()?) as f64 / 1e3)).collect()
+        };
+        picture(name, &title, MetricUnit::Microseconds, &values)
     };
-    let lines: Vec<(ThemeColour, Vec<(f64, f64)>)> =
-        side_runs.iter().map(|side_run| (side_run.colour, of(side_run))).collect();
-    let top = lines.iter().flat_map(|(_, points)| points).map(|point| point.1).fold(1.0, f64::max) * 1.05;
-    let frame = Frame::new(0, end_ns, THROUGHPUT_HEIGHT, faults);
-    let y = Axis::round(0.0, top, 4.0, |rate| format!("{}/s", format::count(rate.round().max(0.0) as u64)));
-    let draw = |chart: &mut Chart<'_>| -> DrawResult {
-        for (colour, points) in &lines {
-            chart.draw_series(LineSeries::new(points.iter().copied(), colour.rgb().stroke_width(2)))?;
-        }
-        Ok(())
-    };
-    let svg = frame.compose("comparison", y, draw, &legend(&entries(side_runs)))?;
-    Ok(Picture { title: "throughput of successful operations", svg: palette::with_variables(&svg) })
-}
-
-fn entries(side_runs: &[SideRun]) -> Vec<(String, ThemeColour, LegendSymbol)> {
-    side_runs
-        .iter()
-        .map(|side_run| (format::shorten(&side_run.name, 40), side_run.colour, LegendSymbol::Line))
+    let rates = |run: &SideRun| run.rates.iter().map(|rates| Some(rates.ok)).collect();
+    let throughput =
+        picture("throughput", "throughput of successful operations", MetricUnit::PerSecond, &rates);
+    [throughput, latency("p50", |window| window.p50), latency("p99", |window| window.p99)]
+        .into_iter()
+        .flatten()
         .collect()
 }
 
@@ -175,7 +130,8 @@ mod tests {
         }
         SideRun::new(
             String::new(),
-            colour(0),
+            0,
+            Basis::Invocation,
             &History::new(events).unwrap(),
             LOAD_NS,
             window_width_ns(LOAD_NS, 100),

@@ -113,8 +113,6 @@ const MAX_SHADING: usize = 150;
 
 /// The geometry of one plot over time.
 pub struct Frame {
-    /// The horizontal axis, if it is not the time.
-    across: Option<Axis>,
     /// The first time shown, in nanoseconds.
     pub start_ns: f64,
     /// The last time shown, in nanoseconds.
@@ -135,11 +133,6 @@ struct Band {
 }
 
 impl Frame {
-    /// A frame with any horizontal axis, and without faults.
-    pub(super) fn over(across: Axis, height: f64) -> Self {
-        Self { across: Some(across), ..Self::new(0, 1, height, &[]) }
-    }
-
     /// Creates a frame with a plotting area `height` pixels tall, showing the faults that overlap its time
     /// range.
     pub fn new(start_ns: u64, end_ns: u64, height: f64, faults: &[FaultWindow]) -> Self {
@@ -150,7 +143,7 @@ impl Frame {
             faults.iter().filter(|fault| fault.start_ns as f64 <= end_ns && end_of(fault) >= start_ns);
         let is_crowded = shown.clone().count() > MAX_SHADING;
         let rows = Rows::default();
-        let mut frame = Self { across: None, start_ns, end_ns, height, rows, bands: Vec::new(), is_crowded };
+        let mut frame = Self { start_ns, end_ns, height, rows, bands: Vec::new(), is_crowded };
         let mut spans = Vec::new();
         let mut pixels = HashSet::new();
         for fault in shown {
@@ -230,7 +223,7 @@ impl Frame {
             .margin_right((WIDTH - RIGHT) as i32)
             .set_label_area_size(LabelAreaPosition::Left, LEFT as i32)
             .set_label_area_size(LabelAreaPosition::Bottom, BOTTOM as i32)
-            .build_cartesian_2d(self.across.clone().unwrap_or_else(|| self.time_axis()), y)?;
+            .build_cartesian_2d(self.time_axis(), y)?;
         chart
             .configure_mesh()
             .bold_line_style(palette::GRID.rgb())

@@ -1,11 +1,13 @@
-//! The plots. plotters draws axes, grids, lines and areas. maud writes the other SVG elements: bands with labels, many
+//! The plots. For a single run, plotters draws axes, grids, lines and areas. maud writes the other SVG elements: bands with labels, many
 //! points in one path, and bars with tooltips.
 
 pub(crate) mod comparison;
-pub(crate) mod curve;
+pub(crate) mod figure;
 pub(crate) mod frame;
 mod latency_over_time;
 mod leaders;
+pub(crate) mod metrics;
+pub(crate) mod picture;
 mod plot;
 mod raw_latency;
 pub(crate) mod strips;

@@ -152,12 +152,6 @@ impl LogSpan {
         (logarithm(ns) - self.low) / (self.high - self.low)
     }
 
-    /// Widens the range to a factor of at least five, so that its axis has two ticks.
-    pub(super) fn with_two_ticks(self) -> Self {
-        let margin = ((5_f64.log10() - (self.high - self.low)) / 2.0).max(0.0);
-        Self { low: self.low - margin, high: self.high + margin }
-    }
-
     /// The axis, with ticks at powers of ten; on a short axis also at 2 and 5 times these.
     pub(super) fn axis(&self) -> Axis {
         let factors: &[f64] = if self.high - self.low < 2.3 { &[1.0, 2.0, 5.0] } else { &[1.0] };
