@@ -22,8 +22,8 @@ pub struct CompareArgs {
     #[arg(long, value_name = "RUN", num_args = 1.., conflicts_with_all = ["shard", "on"], help_heading = "Comparison")]
     pub runs: Vec<PathBuf>,
     /// Range of seeds to run (B is exclusive). For a given seed, every target sees the same faults and
-    /// operations [default: 0..10; 0..20 in the simulator; 0..5 with --by; with --budget, seeds are added until the
-    /// headline metrics are conclusive]
+    /// operations [default: 0..10, or 0..6 with --by; 0..20 in the simulator; with --budget and without --by, seeds are added
+    /// until the headline metrics are conclusive]
     #[arg(
         long,
         value_name = "A..B",
@@ -31,10 +31,10 @@ pub struct CompareArgs {
         help_heading = "Comparison"
     )]
     pub seeds: Option<Range<u64>>,
-    /// Vary one parameter and plot each metric against it: nodes, concurrency, rate, keys, value-size or a
-    /// target option
+    /// Vary a setting or a target option and plot each metric against it, as in nodes=3,5 or faults=none,kill+partition (may be
+    /// given twice)
     #[arg(long, value_name = "NAME=A,B,…", conflicts_with_all = ["runs", "warm_up", "shard", "on"], help_heading = "Comparison")]
-    pub by: Option<VariedSetting>,
+    pub by: Vec<VariedSetting>,
     /// Also plot one metric against another (requires --by)
     #[arg(long, value_name = "METRIC,METRIC", requires = "by", value_parser = two_names, help_heading = "Comparison")]
     pub trade_off: Option<[String; 2]>,
@@ -68,13 +68,19 @@ fn two_names(text: &str) -> Result<[String; 2], String> {
 }
 
 impl CompareArgs {
-    /// The minimum number of seeds decides only very large differences. It suffices if a budget adds more, and for curves, which
-    /// decide nothing.
+    /// Returns whether seeds are added until the headline metrics are decided.
+    pub fn is_sequential(&self) -> bool {
+        self.seeds.is_none() && self.by.is_empty() && self.batch.limits.budget.is_some()
+    }
+
     fn default_seeds(&self) -> u64 {
-        if self.by.is_some() || self.batch.limits.budget.is_some() {
-            return MIN_PAIRS as u64;
+        match self.test.plan().is_simulated() {
+            _ if self.is_sequential() => MIN_PAIRS as u64,
+            true => 20,
+            false if self.by.is_empty() => 10,
+            // Fewer runs cannot give a median a 95 % confidence interval.
+            false => 6,
         }
-        if self.test.plan().is_simulated() { 20 } else { 10 }
     }
 
     /// Rejects the flags that the chosen engine does not support, and too many seeds.

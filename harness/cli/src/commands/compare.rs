@@ -3,9 +3,10 @@
 use std::io::Write;
 
 use ordalia::comparison::{
-    ComparisonDirectory, ComparisonRequest, ComparisonSettings, MergedComparison, stored,
+    Compared, ComparisonRequest, ComparisonSettings, MergedComparison, stored, with_whole,
 };
 use ordalia::{Catalog, Error};
+use ordalia_campaign::batch::TimeBudget;
 use ordalia_campaign::junit::TestCase;
 use ordalia_campaign::shard::Shards;
 use ordalia_checker::Verdict;
@@ -28,8 +29,7 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
     args.check_engine()?;
     let outputs = Outputs::new(&args.batch, &args.output);
     if !args.runs.is_empty() {
-        let (comparison, directory) = stored(catalog, &args.runs, &outputs.results)?;
-        return conclude(&comparison, &directory, &outputs);
+        return conclude(&stored(catalog, &args.runs, &outputs.results)?, &outputs);
     }
 
     let limits = &args.batch.limits;
@@ -37,26 +37,27 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
         catalog,
         sides: &args.sides,
         plan: args.plan(),
+        by: &args.by,
         warm_up: args.warm_up,
         allows_hazards: args.yes,
         environment: args.environment.unwrap_or_default(),
         results: &outputs.results,
         jobs: limits.jobs_or(if args.plan().is_simulated() { None } else { Some(1) }),
-        deadline: limits.deadline(),
-        is_sequential: args.seeds.is_none() && limits.deadline().is_some(),
+        budget: TimeBudget::new(limits.budget),
+        is_sequential: args.is_sequential(),
         fresh: limits.fresh && args.batch.is_local(),
         is_unchanged: limits.resume,
     };
     // Before any thread: a side may need a user namespace, which only a single thread can enter.
     sides.prepare();
-    if args.by.is_none() {
+    if args.by.is_empty() {
         sides.check_sides()?;
     }
     // All sides use the first side's default workload.
     if let Some(mut first) = args.sides.first().and_then(|side| sides.plan.with_target(side).ok()) {
-        if let Some(by) = args.by.as_ref().filter(|by| Setting::find(&by.setting).is_some()) {
-            // An invalid value is reported when its step is planned.
-            let _ = first.set(&by.setting, &by.values[0].to_string());
+        for by in args.by.iter().filter(|by| Setting::find(&by.setting).is_some()) {
+            // An invalid value is reported when the runs are planned.
+            let _ = first.set(&by.setting, &by.values[0].to_string().replace('+', ","));
         }
         catalog.check_used(&first, false)?;
     }
@@ -79,7 +80,7 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
     if let Some(assignment) = &assignment {
         let published = sides.run_shard(assignment, &view, &interrupted)?;
         drop(view);
-        return batch::conclude_shard(assignment, &published, "seed");
+        return batch::conclude_shard(assignment, &published, "run");
     }
     match sides.calibrate(Some(&view), &interrupted) {
         Err(Error::Calibration(invalid)) => {
@@ -91,16 +92,15 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
         }
         calibrated => calibrated?,
     }
-    if let Some(by) = &args.by {
-        let (curves, directory) = sides.curves(by, args.trade_off.clone(), &view, &interrupted)?;
+    if !args.by.is_empty() {
+        let compared = sides.curves(args.trade_off.clone(), &view, &interrupted)?;
         drop(view);
-        print(&curves, &curves_text(&curves), &directory, outputs.json)?;
-        outputs.write_junit(|| curve_cases(&curves))?;
-        return Ok(Some(curves.verdict));
+        print(&compared, &curves_text(&compared.summary), &outputs)?;
+        return Ok(Some(compared.summary.verdict));
     }
-    let (comparison, directory) = sides.compare(&view, &interrupted)?;
+    let compared = sides.compare(&view, &interrupted)?;
     drop(view);
-    conclude(&comparison, &directory, &outputs)
+    conclude(&compared, &outputs)
 }
 
 /// Merges the shards of a comparison, and prints the result.
@@ -114,9 +114,7 @@ pub fn merge(
         ordalia::comparison::merge(catalog, shards, settings, &outputs.results, &print_note)
     })?;
     let (verdict, gaps) = match merged {
-        MergedComparison::Compared(comparison, directory) => {
-            return conclude(&comparison, &directory, outputs);
-        }
+        MergedComparison::Compared(compared) => return conclude(&compared, outputs),
         MergedComparison::Nothing { verdict, gaps } => (verdict, gaps),
     };
     for gap in &gaps {
@@ -132,62 +130,27 @@ pub fn merge(
 }
 
 /// Prints a comparison, and returns its verdict.
-fn conclude(comparison: &Comparison, directory: &ComparisonDirectory, outputs: &Outputs) -> Outcome {
-    print(comparison, &text(comparison), directory, outputs.json)?;
-    outputs.write_junit(|| side_cases(comparison))?;
-    Ok(Some(comparison.verdict))
+fn conclude(compared: &Compared<Comparison>, outputs: &Outputs) -> Outcome {
+    print(compared, &text(&compared.summary), outputs)?;
+    Ok(Some(compared.summary.verdict))
 }
 
-/// A test case for each side.
-fn side_cases(comparison: &Comparison) -> Vec<TestCase> {
-    let mut cases = Vec::new();
-    for side in &comparison.sides {
-        let mut case = TestCase::new(&side.name, 0.0);
-        if side.verdict != Verdict::Valid {
-            case.add_problem(side.verdict, &format!("a run is {}", side.verdict), &side.why);
-        }
-        cases.push(case);
+/// Prints the content of `compare.json`, or the text, and writes the JUnit report.
+fn print(compared: &Compared<impl serde::Serialize>, text: &str, outputs: &Outputs) -> anyhow::Result<()> {
+    let Compared { summary, test_cases, directory } = compared;
+    outputs.write_junit(|| test_cases.clone())?;
+    if outputs.json {
+        return print_json(summary);
     }
-    with_whole(cases, comparison.verdict)
-}
-
-/// A test case for each side of curves.
-fn curve_cases(curves: &MetricCurves) -> Vec<TestCase> {
-    let mut cases: Vec<TestCase> = curves.sides.iter().map(|name| TestCase::new(name, 0.0)).collect();
-    for run in curves.runs.iter().filter(|run| run.is_problem()) {
-        let title = format!("{} {}, seed {} is {}", curves.setting, run.value, run.seed, run.verdict);
-        cases[run.side].add_problem(run.verdict, &title, &run.why);
-    }
-    with_whole(cases, curves.verdict)
-}
-
-/// Adds a test case for the whole comparison if its verdict is worse than every side's.
-fn with_whole(mut cases: Vec<TestCase>, verdict: Verdict) -> Vec<TestCase> {
-    if verdict != Verdict::Valid && cases.iter().all(|case| case.verdict < verdict) {
-        let mut whole = TestCase::new("comparison", 0.0);
-        whole.add_problem(verdict, "the comparison is incomplete", "some runs or their evidence are missing");
-        cases.push(whole);
-    }
-    cases
-}
-
-/// Prints the content of `compare.json`, or a table.
-fn print(
-    comparison: &impl serde::Serialize,
-    text: &str,
-    directory: &ComparisonDirectory,
-    json: bool,
-) -> anyhow::Result<()> {
     let mut out = stdout();
-    if json {
-        return print_json(comparison);
-    }
     write!(out, "{text}")?;
+    writeln!(out, "csv         {}", directory.root().join("runs.csv").display())?;
+    writeln!(out, "figures     {}", directory.root().join("figures").display())?;
     writeln!(out, "json        {}", directory.json().display())?;
     Ok(writeln!(out, "report      {}", directory.page().display())?)
 }
 
-/// The verdict, the stored runs that are not valid, and a table for each metric.
+/// The verdict, the stored runs that are not valid, and a table for each main metric.
 fn curves_text(curves: &MetricCurves) -> String {
     let valid = curves.runs.iter().filter(|run| run.verdict == Verdict::Valid).count();
     let mut text =
@@ -195,15 +158,18 @@ fn curves_text(curves: &MetricCurves) -> String {
     for run in curves.runs.iter().filter(|run| run.is_problem() && !run.directory.is_empty()) {
         let side = &curves.sides[run.side];
         let why = one_line(&run.why);
-        text += &format!(
-            "  {side}, {} {}, seed {} is {}: {why}\n",
-            curves.setting, run.value, run.seed, run.verdict
-        );
+        text +=
+            &format!("  {side}, {}, seed {} is {}: {why}\n", curves.point_label(run), run.seed, run.verdict);
     }
     text.extend(curves.notes.iter().map(|note| format!("note        {}\n", one_line(note))));
-    let numbers: Vec<usize> = (1..=curves.values.len()).collect();
-    for curve in &curves.curves {
-        text += &format!("\n{} ({})\n{}", curve.title, curve.metric, table(curves.table(curve), &numbers));
+    let numbers: Vec<usize> = (1..=curves.axis.values.len()).collect();
+    for curve in curves.main_curves() {
+        text += &format!(
+            "\n{} ({})\n{}",
+            curve.kind.title,
+            curve.kind.metric,
+            table(curves.table(curve), &numbers)
+        );
     }
     text + "\n"
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use ordalia_tiers::second_tier;
 use serde_json::{Value, json};
 
-use crate::support::{json as read, ordalia_with, results, status, stderr_of};
+use crate::support::{expect_in, json as read, ordalia_with, results, status, stderr_of};
 
 /// Compares with these arguments, and expects status 254 and these words in the error message.
 fn refused(args: &[&str], words: &[&str]) {
@@ -246,13 +246,18 @@ fn the_sides_of_a_simulated_comparison_have_the_same_faults() {
     let again: Value = serde_json::from_slice(&again.stdout).unwrap();
     assert_eq!((&again["rows"], &again["after_faults"]), (&compared["rows"], &compared["after_faults"]));
 
-    // After an intended change, copy the printed shape to the file.
     let mut found = BTreeSet::new();
     shape(&compared, "", &mut found);
     let found: String = found.into_iter().map(|line| line + "\n").collect();
-    let golden =
-        fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compare.shape")).unwrap();
-    assert_eq!(found, golden, "the shape of compare.json:\n{found}");
+    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compare.shape");
+    if std::env::var_os("UPDATE_GOLDEN").is_some() {
+        fs::write(&golden, &found).unwrap();
+    }
+    assert_eq!(
+        found,
+        fs::read_to_string(golden).unwrap(),
+        "after an intended change, run with UPDATE_GOLDEN=1"
+    );
 }
 
 #[second_tier]
@@ -275,4 +280,64 @@ fn real_processes_are_compared_with_one_recorded_schedule() {
         let directory = made.join(run["directory"].as_str().unwrap());
         assert_eq!(read(&directory.join("schedule.json")), read(&made.join("schedules/7.json")));
     }
+}
+
+/// Returns the runs of a comparison's `runs.csv`, each with its fields by name.
+fn exported(here: &Path, file: &str) -> Vec<std::collections::BTreeMap<String, String>> {
+    let mut reader = csv::Reader::from_path(here.join("results/comparisons/latest").join(file)).unwrap();
+    reader.deserialize().map(Result::unwrap).collect()
+}
+
+#[second_tier]
+#[test]
+fn a_side_without_the_varied_option_has_the_same_results_at_every_value() {
+    let config = proptest::test_runner::Config { cases: 3, max_shrink_iters: 0, ..Default::default() };
+    let faults = proptest::sample::select(&["kill:leader", "partition", "kill,pause"][..]);
+    proptest::proptest!(config, |(seed in 0_u64..1_000_000, short in 50_u64..250, long in 400_u64..900, faults in faults)| {
+        let directory = results();
+        let command = format!(
+            "compare pbft paxos --engine sim -n 4 -r 20 -t 8s --faults {faults} --seeds {seed}..{} --by view-timeout-ms={short},{long}",
+            seed + 1
+        );
+        let (_, said) = crate::support::command_in(directory.path(), &command);
+        assert!(said.contains("paxos (has no view-timeout-ms)"), "{said}");
+        let curves = read(&directory.path().join("results/comparisons/latest/compare.json"));
+        let paxos = [1, 3].map(|position| &curves["runs"][position]["metrics"]);
+        assert!(paxos[0] == paxos[1] && paxos[0][0]["value"].is_number(), "{curves}");
+    });
+}
+
+#[second_tier]
+#[test]
+fn two_settings_vary_under_one_schedule_and_are_exported() {
+    let directory = results();
+    let here = directory.path();
+    let command = "compare raft-kv paxos --engine sim -w register -r 30 -t 6s --seeds 0..1 --by nodes=3,5 --by faults=none,kill+pause";
+    expect_in(here, command, 0, "8 of 8 runs valid");
+    let runs = exported(here, "runs.csv");
+    assert_eq!([&runs[7]["side"], &runs[7]["nodes"], &runs[7]["faults"]], ["paxos", "5", "kill+pause"]);
+    assert!(runs[7]["intended_p99_us"].parse::<f64>().is_ok(), "{runs:?}");
+
+    let faults = exported(here, "faults.csv");
+    let outline = |cell: &str| {
+        let own = faults.iter().filter(|fault| fault["cell"] == cell);
+        Vec::from_iter(
+            own.map(|fault| (&fault["kind"], fault["start_ms"].parse::<f64>().unwrap() as u64 / 100)),
+        )
+    };
+    assert!(
+        !outline(&runs[2]["cell"]).is_empty() && outline(&runs[2]["cell"]) == outline(&runs[7]["cell"]),
+        "{faults:?}"
+    );
+    assert!(here.join("results/comparisons/latest/figures/latency-by-percentile.svg").is_file());
+}
+
+#[second_tier]
+#[test]
+fn the_size_of_a_group_can_vary() {
+    let directory = results();
+    let command = "compare sensor-barrier --engine sim -t 2s --faults none --seeds 0..1 --by sensors=2,3";
+    expect_in(directory.path(), command, 0, "longest stall");
+    let runs = exported(directory.path(), "runs.csv");
+    assert_eq!([&runs[1]["sensors"], &runs[1]["nodes"]], ["3", "6"]);
 }

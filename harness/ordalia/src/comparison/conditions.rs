@@ -123,6 +123,17 @@ impl Conditions {
             FaultSource::Simulator(tests) => Ok(self.cluster.scope.fit(tests.test(seed).settings.schedule)),
         }
     }
+
+    /// Transfers a schedule from the conditions for which it was generated.
+    pub fn adopt(&self, schedule: Schedule, source: &Self) -> Schedule {
+        match self.plan.nodes.filter(|nodes| *nodes != schedule.nodes) {
+            Some(nodes) => {
+                let [before, after] = [source, self].map(|conditions| &conditions.cluster.under_test.groups);
+                self.cluster.scope.fit(schedule.resized(before, nodes, after))
+            }
+            None => schedule,
+        }
+    }
 }
 
 /// Whether each seed samples the faults that the plan leaves open. The simulator's samples rely on one target's groups,

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use ordalia_nemesis::Schedule;
+use ordalia_report::RunTable;
 use ordalia_store::metrics::comparison::Comparison;
 use ordalia_store::metrics::curves::MetricCurves;
 use ordalia_store::record::{
@@ -34,6 +35,11 @@ impl ComparisonDirectory {
         ConfinedPath::new(&self.root).join("index.html")
     }
 
+    /// Returns the directory's path.
+    pub fn root(&self) -> &Path {
+        &self.root
+    }
+
     /// Returns the path of the comparison's data, `compare.json`.
     pub fn json(&self) -> ConfinedPath {
         ConfinedPath::new(&self.root).join("compare.json")
@@ -51,10 +57,10 @@ impl ComparisonDirectory {
 
     /// Returns a run's path relative to this directory, or an absolute path for runs outside the results
     /// directory.
-    pub(super) fn relative(&self, run: &RunDirectory) -> String {
+    pub(super) fn relative(&self, run: &Path) -> String {
         let whole = |path: &Path| fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
         let here = whole(&self.root);
-        let run = whole(run.root());
+        let run = whole(run);
         let inside = here.ancestors().nth(2).and_then(|results| run.strip_prefix(results).ok());
         inside.map_or(run.clone(), |inside| Path::new("../..").join(inside)).display().to_string()
     }
@@ -69,7 +75,7 @@ impl ComparisonDirectory {
         let link = self.links().join(format!("seed-{seed}-side-{}", side + 1));
         if !link.is_symlink() {
             // Joining an absolute path does not change it.
-            let target = Path::new("..").join(self.relative(run));
+            let target = Path::new("..").join(self.relative(run.root()));
             fs::create_dir_all(self.links())
                 .and_then(|()| symlink(&target, &link))
                 .with_context(|| link.display().to_string())?;
@@ -77,23 +83,24 @@ impl ComparisonDirectory {
         Ok(())
     }
 
-    /// Writes `compare.json`, the page, and a link to each run.
+    /// Writes `compare.json`, the page with its tables and figures, and a link to each run.
     pub(super) fn write(
         &self,
         comparison: &Comparison,
+        table: &RunTable<'_>,
         runs: &[((usize, u64), RunDirectory)],
     ) -> Result<(), Error> {
         write_json(&self.json(), comparison)?;
         for ((side, seed), run) in runs {
             self.link(*side, *seed, run)?;
         }
-        Ok(ordalia_report::render_comparison(comparison, runs, &self.page())?)
+        Ok(ordalia_report::render_comparison(comparison, table, runs, &self.page())?)
     }
 
     /// Writes `compare.json` and the page of curves.
-    pub(super) fn write_curves(&self, curves: &MetricCurves) -> Result<(), Error> {
+    pub(super) fn write_curves(&self, curves: &MetricCurves, table: &RunTable<'_>) -> Result<(), Error> {
         write_json(&self.json(), curves)?;
-        Ok(ordalia_report::render_curves(curves, &self.page())?)
+        Ok(ordalia_report::render_curves(curves, table, &self.page())?)
     }
 
     /// Links `results/comparisons/latest` to this directory. The link is replaced atomically.

@@ -1,59 +1,57 @@
 //! Compares targets, or one target with different options, under the same faults and operations.
 //!
 //! [`ComparisonRequest`] makes the runs and compares them, `stored` compares stored runs. Both write a [`ComparisonDirectory`] with
-//! `compare.json`, a page and links to the runs.
+//! `compare.json`, a page, CSV tables, figures and links to the runs.
 
 mod by;
 mod conditions;
 mod curves;
 mod directory;
 mod environment;
+mod experiment;
 mod faults;
+mod judged;
+mod pairwise;
 mod request;
 mod runs;
-mod seeds;
 mod settings;
 mod shards;
 mod side;
+mod source;
 mod stored;
 
-use ordalia_store::plan::TestPlan;
-use std::path::Path;
+use std::collections::BTreeSet;
 
 pub use by::VariedSetting;
-use conditions::Conditions;
 pub use directory::ComparisonDirectory;
 pub use environment::SimEnvironment;
+use experiment::{Experiment, Group};
+pub use judged::with_whole;
+use ordalia_campaign::junit::TestCase;
 use ordalia_checker::Verdict;
-use ordalia_judge::{Coverage, CoveragePool};
 use ordalia_nemesis::Schedule;
 use ordalia_runner::Observer;
-use ordalia_store::metrics::comparison::{Comparison, ComparisonInput, IncomparableRunsError, compare};
-use ordalia_store::metrics::metrics_of;
-use ordalia_store::plan::{Command, span};
-use ordalia_store::record::{RunDirectory, RunInfo, read_json};
+use ordalia_store::metrics::comparison::{Comparison, Design};
+use ordalia_store::plan::{Command, TestPlan, span};
+use pairwise::Runs;
 pub use request::ComparisonRequest;
-use seeds::Step;
 pub use settings::ComparisonSettings;
 pub use shards::{MergedComparison, merge};
+use source::Measured;
 pub use stored::stored;
 use tokio::sync::watch;
 
 use crate::Error;
 use crate::calibration::{slowest, with_timing};
 
-/// The runs of a comparison.
-struct Runs {
-    /// The names of the sides, in their order.
-    names: Vec<String>,
-    /// One for each side and seed.
-    entries: Vec<(ComparisonInput, RunDirectory)>,
-    /// Notes for the reader of the comparison.
-    notes: Vec<String>,
-    /// Whether some runs are missing.
-    interrupted: bool,
-    /// The command that reproduces the comparison.
-    command: String,
+/// A comparison that has been stored.
+pub struct Compared<T> {
+    /// The content of `compare.json`.
+    pub summary: T,
+    /// One test case for each side and combination of values.
+    pub test_cases: Vec<TestCase>,
+    /// Where the comparison is stored.
+    pub directory: ComparisonDirectory,
 }
 
 impl ComparisonRequest<'_> {
@@ -84,14 +82,22 @@ impl ComparisonRequest<'_> {
         if self.plan.is_simulated() {
             return Ok(());
         }
-        let (sides, notes) = side::sides(self, 1)?;
-        let conditions = Conditions::new(self.catalog, &self.plan, &sides, notes)?;
+        let experiment = Experiment::new(self, 1)?;
+        let leaders =
+            experiment.groups.iter().enumerate().filter(|(position, group)| group.leader == *position);
+        let variants = leaders.flat_map(|(_, Group { conditions, variants, .. })| {
+            variants.iter().map(move |side| (conditions, side))
+        });
         let mut timings = Vec::new();
-        for side in &sides {
+        let mut calibrated = BTreeSet::new();
+        for (conditions, side) in variants {
             let plan = side.entry.with_defaults(side.plan(&conditions.merged));
             let test = self.real_test(&plan)?;
             if !test.needs_calibration(self.catalog) {
                 timings.push(plan);
+                continue;
+            }
+            if !calibrated.insert(&side.name) {
                 continue;
             }
             let Some(observer) = observer else {
@@ -118,11 +124,9 @@ impl ComparisonRequest<'_> {
     /// # Errors
     /// Fails if a side is not a valid target, or if the sides do not support the requested faults.
     pub fn resolve(&self) -> Result<(TestPlan, Schedule, Vec<String>), Error> {
-        let (sides, notes) = side::sides(self, 1)?;
-        let conditions = Conditions::new(self.catalog, &self.plan, &sides, notes)?;
-        let schedule =
-            conditions.schedule(self.catalog, &sides[0], self.plan.seeds.get(0).unwrap_or_default())?;
-        Ok((conditions.plan, schedule, conditions.notes))
+        let experiment = Experiment::new(self, 1)?;
+        let schedule = experiment.schedule(self.catalog, 0, self.plan.seeds.get(0).unwrap_or_default())?;
+        Ok((experiment.groups[0].conditions.plan.clone(), schedule, experiment.notes))
     }
 
     /// Executes all runs and compares them. If `interrupted` becomes true, compares the runs completed so
@@ -135,31 +139,35 @@ impl ComparisonRequest<'_> {
         &self,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<(Comparison, ComparisonDirectory), Error> {
-        let (sides, notes) = side::sides(self, 2)?;
-        let conditions = Conditions::new(self.catalog, &self.plan, &sides, notes)?;
-        for note in &conditions.notes {
+    ) -> Result<Compared<Comparison>, Error> {
+        let experiment = Experiment::new(self, 2)?;
+        for note in &experiment.notes {
             observer.note(note);
         }
         let directory = ComparisonDirectory::create(self.results)?;
-        let mut progress = self.open_progress(&sides, &conditions, None, observer)?;
-        if self.warm_up.is_some() {
-            self.warm_up(&sides, &conditions, observer, interrupted)?;
+        let planned = self.plan.seeds.range().unwrap_or_default();
+        let Measured { rows, seeds, is_complete, journal } =
+            self.measure(&experiment, planned, &directory, observer, interrupted)?;
+
+        let Experiment { names, mut notes, .. } = experiment;
+        if !is_complete {
+            let note = "The comparison was interrupted or ran out of time, so it includes only the seeds that every side completed.";
+            notes.push(note.to_owned());
         }
-        let seeds = self.plan.seeds.range().unwrap_or_default();
-        let step = Step { value: None, sides, conditions };
-        let mut runs = self.make_runs(&step, seeds, &directory, &mut progress, observer, interrupted)?;
-        if self.is_sequential {
-            self.add_seeds(&mut runs, &step, &directory, &mut progress, observer, interrupted)?;
+        let plan = TestPlan { seeds: seeds.into(), ..self.plan.clone() };
+        let runs = Runs {
+            names,
+            rows,
+            notes,
+            command: ComparisonRequest { plan, ..*self }.command().to_string(),
+            design: if self.is_sequential { Design::Sequential } else { Design::Fixed },
+            min_verdict: if is_complete { Verdict::Valid } else { Verdict::Unknown },
+        };
+        let compared = runs.compare(directory, self.results)?;
+        if !*interrupted.borrow() {
+            journal.remove()?;
         }
-        let directories: Vec<RunDirectory> = runs.entries.iter().map(|(_, run)| run.clone()).collect();
-        let comparison = runs.compare(&directory, self.results, Verdict::Valid)?;
-        // All commands can read compressed histories.
-        for run in &directories {
-            run.compress().map(drop)?;
-        }
-        progress.finish_unless(*interrupted.borrow())?;
-        Ok((comparison, directory))
+        Ok(compared)
     }
 
     /// Returns the command that reproduces the comparison.
@@ -176,78 +184,9 @@ impl ComparisonRequest<'_> {
             let is_default = self.environment == SimEnvironment::default();
             command.flag_if("--environment", (!is_default).then_some(self.environment));
         }
+        for by in self.by {
+            command.flag("--by", by);
+        }
         command
-    }
-}
-
-/// The entry of a stored run with a verdict. `directory` is its path in `compare.json`.
-fn entry(
-    side: usize,
-    info: RunInfo,
-    run: &RunDirectory,
-    directory: String,
-) -> Result<ComparisonInput, Error> {
-    Ok(ComparisonInput {
-        side,
-        info,
-        schedule: read_json(&run.schedule(), "a fault schedule")?,
-        verdict: read_json(&run.verdict(), "a verdict")?,
-        metrics: metrics_of(run)?,
-        directory,
-    })
-}
-
-impl Runs {
-    /// Compares the sides, and writes `compare.json` and the page. The verdict is at least `min_verdict`.
-    fn compare(
-        self,
-        directory: &ComparisonDirectory,
-        results: &Path,
-        min_verdict: Verdict,
-    ) -> Result<Comparison, Error> {
-        let Runs { names, entries, mut notes, interrupted, command } = self;
-        if entries.is_empty() {
-            let why = "nothing to compare: interrupted before every side had completed a run";
-            return Err(anyhow::anyhow!(why).into());
-        }
-        let (entries, runs): (Vec<ComparisonInput>, Vec<RunDirectory>) = entries.into_iter().unzip();
-        let sides_and_seeds = entries.iter().map(|entry| (entry.side, entry.info.seed)).collect::<Vec<_>>();
-        // Runs that cannot be compared are wrong usage.
-        let refused = |unlike: IncomparableRunsError| Error::usage_from(unlike);
-        let mut pools = vec![CoveragePool::default(); names.len()];
-        for entry in &entries {
-            pools[entry.side].add(entry.verdict.valid, Coverage::from_verdict(&entry.verdict).as_ref());
-        }
-        let mut comparison = compare(&names, entries).map_err(refused)?;
-
-        // Each side is a batch of its own.
-        comparison.verdict = min_verdict;
-        for (side, pool) in comparison.sides.iter_mut().zip(&pools) {
-            let pooled = pool.conclude();
-            if pooled.verdict() == Verdict::Valid {
-                side.why.clear();
-            } else if side.verdict == Verdict::Valid {
-                side.why = pooled.unmet.join("; ");
-            }
-            side.verdict = pooled.verdict();
-            comparison.verdict = comparison.verdict.max(side.verdict);
-            notes.extend(pooled.describe_thin().map(|thin| format!("{} has {thin}.", side.name)));
-        }
-        if interrupted {
-            notes.push(
-                "The comparison was interrupted or ran out of time, so it includes only the seeds that \
-                 every side completed."
-                    .to_owned(),
-            );
-            comparison.verdict = comparison.verdict.max(Verdict::Unknown);
-        }
-        notes.append(&mut comparison.notes);
-        comparison.notes = notes;
-        comparison.made = ordalia_store::record::time_text();
-        comparison.command = command;
-        comparison.conclusion = comparison.conclude();
-        directory.write(&comparison, &sides_and_seeds.into_iter().zip(runs).collect::<Vec<_>>())?;
-        directory.point_latest(results)?;
-        Ok(comparison)
     }
 }

@@ -1,11 +1,12 @@
 //! What is to be compared, and how.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use ordalia_campaign::batch::TimeBudget;
 use ordalia_store::plan::TestPlan;
 
-use super::SimEnvironment;
+use super::{SimEnvironment, VariedSetting};
 use crate::Catalog;
 
 /// The settings of a comparison, with the targets to compare.
@@ -16,6 +17,8 @@ pub struct ComparisonRequest<'a> {
     pub sides: &'a [String],
     /// The settings that all sides share. Each seed gives one fault schedule and one sequence of operations.
     pub plan: TestPlan,
+    /// The settings to vary, at most two. Every side runs with each combination of their values.
+    pub by: &'a [VariedSetting],
     /// The duration of each side's fault-free warm-up run, which is excluded from the results.
     pub warm_up: Option<Duration>,
     /// Whether the user has consented to the [hazards](crate::run::RealTest::hazards) of all real tests.
@@ -26,9 +29,9 @@ pub struct ComparisonRequest<'a> {
     pub results: &'a Path,
     /// How many seeds run in parallel. Real runs that share a machine disturb each other's metrics.
     pub jobs: usize,
-    /// The time after which no new seeds are started.
-    pub deadline: Option<Instant>,
-    /// Whether to keep adding seeds until the headline metrics are conclusive or the deadline passes.
+    /// When no more runs start.
+    pub budget: TimeBudget,
+    /// Whether to keep adding seeds until the headline metrics are conclusive or the budget is spent.
     pub is_sequential: bool,
     /// True to start over, even if an unfinished comparison could be resumed.
     pub fresh: bool,

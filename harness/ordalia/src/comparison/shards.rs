@@ -4,48 +4,26 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use ordalia_campaign::shard::{Attempt, MergedResults, MissingResults, Shards, TestResult};
+use ordalia_campaign::Row;
+use ordalia_campaign::shard::{Attempt, MergedResults, MissingResults, Shards};
 use ordalia_checker::Verdict;
 use ordalia_runner::Observer;
-use ordalia_store::metrics::comparison::{Comparison, ComparisonInput};
+use ordalia_store::metrics::comparison::{Comparison, Design};
 use ordalia_store::plan::{Seeds, TestPlan};
 use ordalia_store::record::RunDirectory;
-use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use super::conditions::Conditions;
-use super::seeds::Step;
-use super::{ComparisonDirectory, ComparisonRequest, ComparisonSettings, Runs, entry, side};
+use super::experiment::Experiment;
+use super::pairwise::Runs;
+use super::{Compared, ComparisonDirectory, ComparisonRequest, ComparisonSettings};
 use crate::run::info_of;
 use crate::shard::{
-    Assignment, NoteCallback, Outcome, PublishedShard, ShardSetDefinition, ShardedBatch, Worker, as_failure,
-    import, note_attempts, replace_command,
+    Assignment, NoteCallback, Outcome, PublishedShard, ShardSetDefinition, ShardedBatch, Worker, import_runs,
+    merge_shards, replace_command,
 };
 use crate::{Catalog, Error};
 
-/// The runs of one seed.
-#[derive(Serialize, Deserialize)]
-struct Pair {
-    seed: u64,
-    /// The worst verdict of the runs.
-    verdict: Verdict,
-    /// The directory of the run of each side.
-    runs: Vec<String>,
-}
-
-impl TestResult for Pair {
-    type Id = u64;
-
-    fn id(&self) -> u64 {
-        self.seed
-    }
-
-    fn verdict(&self) -> Verdict {
-        self.verdict
-    }
-}
-
-/// What a shard records beside its pairs: the notes for the reader.
+/// What a shard records beside its rows: the notes for the reader.
 type Notes = Vec<String>;
 
 impl ComparisonRequest<'_> {
@@ -54,15 +32,14 @@ impl ComparisonRequest<'_> {
     /// # Errors
     /// Fails if the sides cannot be compared, or if this executable cannot be read.
     pub fn definition(&self, shards: u32) -> Result<ShardSetDefinition, Error> {
-        let (sides, notes) = side::sides(self, 2)?;
-        let conditions = Conditions::new(self.catalog, &self.plan, &sides, notes)?;
+        let experiment = Experiment::new(self, 2)?;
         let settings = ComparisonSettings {
-            sides: sides.iter().map(|side| side.name.clone()).collect(),
-            plan: TestPlan { seeds: Seeds::default(), ..conditions.plan },
+            sides: experiment.names.clone(),
+            plan: TestPlan { seeds: Seeds::default(), ..experiment.groups[0].conditions.plan.clone() },
             seeds: self.plan.seeds.range().unwrap_or_default(),
             command: self.command().to_string(),
         };
-        let plans: Vec<TestPlan> = sides.iter().map(|side| side.plan(&settings.plan)).collect();
+        let plans = experiment.plans();
         ShardSetDefinition::new(
             ShardedBatch::Comparison(Box::new(settings)),
             shards,
@@ -81,9 +58,8 @@ impl ComparisonRequest<'_> {
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<PublishedShard, Error> {
-        let (sides, notes) = side::sides(self, 2)?;
-        let conditions = Conditions::new(self.catalog, &self.plan, &sides, notes)?;
-        for note in &conditions.notes {
+        let experiment = Experiment::new(self, 2)?;
+        for note in &experiment.notes {
             observer.note(note);
         }
         let own = assignment.shard.part(&self.plan.seeds.range().unwrap_or_default());
@@ -96,45 +72,23 @@ impl ComparisonRequest<'_> {
             ..*self
         };
         // The journal is removed with the work directory.
-        let mut progress = here.open_progress(&sides, &conditions, None, observer)?;
-        if self.warm_up.is_some() {
-            here.warm_up(&sides, &conditions, observer, interrupted)?;
-        }
-        let step = Step { value: None, sides, conditions };
-        let directory = ComparisonDirectory::create(&work)?;
-        let runs = here.make_runs(&step, own.clone(), &directory, &mut progress, observer, interrupted)?;
-        for (_, run) in &runs.entries {
-            run.compress().map(drop)?;
-        }
-        let pairs = pairs(runs.entries, &work);
+        let planned = (own.end - own.start) * experiment.names.len() as u64;
+        let measured =
+            here.measure(&experiment, own, &ComparisonDirectory::create(&work)?, observer, interrupted)?;
         let outcome = Outcome {
-            totals: runs.notes,
-            tests: &pairs,
-            planned: own.end - own.start,
-            runs: pairs.iter().flat_map(|pair| &pair.runs).map(String::as_str).collect(),
-            interrupted: runs.interrupted,
+            totals: experiment.notes,
+            tests: &measured.rows,
+            planned,
+            interrupted: !measured.is_complete,
         };
         worker.publish(&outcome, &|text| observer.note(text))
     }
 }
 
-fn pairs(mut entries: Vec<(ComparisonInput, RunDirectory)>, work: &Path) -> Vec<Pair> {
-    entries.sort_by_key(|(entry, _)| entry.side);
-    let mut pairs = BTreeMap::new();
-    for (entry, run) in entries {
-        let seed = entry.info.seed;
-        let verdict = entry.verdict.valid;
-        let pair = pairs.entry(seed).or_insert(Pair { seed, verdict, runs: Vec::new() });
-        pair.verdict = pair.verdict.max(verdict);
-        pair.runs.push(run.root().strip_prefix(work).unwrap_or(run.root()).display().to_string());
-    }
-    pairs.into_values().collect()
-}
-
 /// The result of merging the shards of a comparison.
 pub enum MergedComparison {
     /// The comparison of the available pairs. Its notes list what is missing.
-    Compared(Box<Comparison>, ComparisonDirectory),
+    Compared(Box<Compared<Comparison>>),
     /// No pair can be compared.
     Nothing {
         /// Invalid if any shard is invalid, and unknown otherwise.
@@ -156,48 +110,43 @@ pub fn merge(
     note: NoteCallback<'_>,
 ) -> Result<MergedComparison, Error> {
     let ComparisonSettings { sides, seeds, command, .. } = settings.clone();
-    let merged: MergedResults<Notes, Pair> = shards
-        .merge(|shard, pair: &Pair| shard.part(&seeds).contains(&pair.seed) && pair.runs.len() == sides.len())
-        .map_err(as_failure)?;
-    note_attempts(&merged, note);
+    let mut merged: MergedResults<Notes, Row> = merge_shards(
+        shards,
+        |shard, row| shard.part(&seeds).contains(&row.seed) && sides.contains(&row.cell),
+        note,
+    )?;
+    let failures = import_runs(&mut merged, results, |_| true, |run| replace_command(catalog, run));
     let MergedResults { attempts, tests, mut gaps, .. } = merged;
-    let mut runs = Vec::new();
-    for (attempt, pair) in tests.iter().map(|(attempt, pair)| (&attempts[*attempt], pair)) {
-        match import_pair(catalog, attempt, pair, results) {
-            Ok(of_pair) => runs.extend(of_pair.into_iter().enumerate()),
-            Err(failure) => {
-                let why = format!("the runs for seed {} ({}): {failure}", pair.seed, pair.verdict);
-                gaps.push(MissingResults::Damaged { address: attempt.set.address(), why });
-            }
+    gaps.extend(
+        failures.into_iter().map(|why| MissingResults::Damaged { address: shards.first().address(), why }),
+    );
+
+    // A violation counts even if the files of its run are lost.
+    let is_whole =
+        gaps.is_empty() && tests.len() as u64 == seeds.end.saturating_sub(seeds.start) * sides.len() as u64;
+    let problems = tests.iter().filter(|(_, row)| row.is_problem()).map(|(_, row)| row.verdict);
+    let min_verdict = problems.fold(if is_whole { Verdict::Valid } else { Verdict::Unknown }, Verdict::max);
+
+    let mut by_seed = BTreeMap::<u64, Vec<Row>>::new();
+    for (_, row) in tests {
+        if let Some(run) = &row.directory {
+            let reproduce = info_of(&RunDirectory::open(&results.join(run))?)?.command;
+            by_seed.entry(row.seed).or_default().push(Row { reproduce, ..row });
         }
     }
-    // A violation counts even if the files of its run are lost.
-    let is_whole = gaps.is_empty() && tests.len() as u64 == seeds.end.saturating_sub(seeds.start);
-    let min_verdict = if is_whole { Verdict::Valid } else { Verdict::Unknown };
-    let verdict = tests.iter().map(|(_, pair)| pair.verdict).fold(min_verdict, Verdict::max);
-    if runs.is_empty() {
-        return Ok(MergedComparison::Nothing { verdict: verdict.max(Verdict::Unknown), gaps });
+    let rows = Vec::from_iter(by_seed.into_values().filter(|rows| rows.len() == sides.len()).flatten());
+    if rows.is_empty() {
+        return Ok(MergedComparison::Nothing { verdict: min_verdict.max(Verdict::Unknown), gaps });
     }
-    let directory = ComparisonDirectory::create(results)?;
-    let with_entry = |(side, run): (usize, RunDirectory)| {
-        Ok((entry(side, info_of(&run)?, &run, directory.relative(&run))?, run))
+    let runs = Runs {
+        names: sides,
+        rows,
+        notes: notes(&attempts, &gaps),
+        command,
+        design: Design::Fixed,
+        min_verdict,
     };
-    let entries = runs.into_iter().map(with_entry).collect::<Result<_, Error>>()?;
-    let runs = Runs { names: sides, entries, notes: notes(&attempts, &gaps), interrupted: false, command };
-    Ok(MergedComparison::Compared(Box::new(runs.compare(&directory, results, verdict)?), directory))
-}
-
-fn import_pair(
-    catalog: &Catalog,
-    attempt: &Attempt<Notes>,
-    pair: &Pair,
-    results: &Path,
-) -> Result<Vec<RunDirectory>, Error> {
-    let copy = |run: &String| {
-        let run = RunDirectory::open(&results.join(import(attempt, run, results)?))?;
-        replace_command(catalog, &run).map(|()| run)
-    };
-    pair.runs.iter().map(copy).collect()
+    Ok(MergedComparison::Compared(Box::new(runs.compare(ComparisonDirectory::create(results)?, results)?)))
 }
 
 /// The notes of all shards, each once, and then the gaps.

@@ -10,6 +10,7 @@ use crate::catalog::{RunnableTarget, is_required};
 use crate::run::{Cluster, resolve};
 
 /// One side: a target with its options.
+#[derive(Clone)]
 pub struct Side {
     /// The target with its options, as on the command line.
     pub name: String,
@@ -66,6 +67,25 @@ impl Side {
             (Engine::Sim, RunnableTarget::Own(own)) => Cluster::simulated(own, nodes, &plan),
             (_, entry) => Cluster::real(entry.make(&plan)?.as_ref(), nodes, entry.nodes(), &plan),
         })
+    }
+
+    /// Whether the side's target has this option.
+    pub fn has_option(&self, name: &str) -> bool {
+        self.entry.info().options.iter().any(|option| option.name == name)
+    }
+
+    /// Returns the smallest cluster in which a group of the side's target, such as `sensors`, has this many nodes.
+    pub fn size_with_group(&self, name: &str, members: &str) -> Option<u16> {
+        let RunnableTarget::Own(entry) = &self.entry else { return None };
+        let members = members.parse::<u16>().ok()?;
+        let has_group = |nodes: &u16| {
+            let groups = || (entry.topology.groups)(*nodes, &self.own.options);
+            entry.check_size(*nodes, &self.own.options).is_ok()
+                && groups()
+                    .iter()
+                    .any(|group| group.name == name && group.nodes.len() == usize::from(members))
+        };
+        (members..members.saturating_add(TestPlan::MAX_PROCESSES)).find(has_group)
     }
 
     /// What theory predicts for a cluster of this size.

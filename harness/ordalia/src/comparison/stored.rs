@@ -3,12 +3,16 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
-use ordalia_checker::Verdict;
-use ordalia_store::metrics::comparison::{Comparison, ComparisonInput};
+use ordalia_campaign::{Row, not_valid};
+use ordalia_checker::{TestVerdict, Verdict};
+use ordalia_judge::Coverage;
+use ordalia_store::metrics::comparison::{Comparison, Design};
+use ordalia_store::metrics::metrics_of;
 use ordalia_store::plan::Command;
-use ordalia_store::record::{RunDirectory, RunInfo, TargetSettings};
+use ordalia_store::record::{RunDirectory, RunInfo, TargetSettings, read_json};
 
-use super::{ComparisonDirectory, Runs, SimEnvironment, entry};
+use super::pairwise::Runs;
+use super::{Compared, ComparisonDirectory, SimEnvironment};
 use crate::Catalog;
 use crate::Error;
 use crate::run::{SimTest, info_of, target_of};
@@ -17,34 +21,37 @@ use crate::run::{SimTest, info_of, target_of};
 ///
 /// # Errors
 /// Fails if a run cannot be read, or if the runs cannot be compared.
-pub fn stored(
-    catalog: &Catalog,
-    runs: &[PathBuf],
-    results: &Path,
-) -> Result<(Comparison, ComparisonDirectory), Error> {
+pub fn stored(catalog: &Catalog, runs: &[PathBuf], results: &Path) -> Result<Compared<Comparison>, Error> {
     let mut command = Command::new([catalog.program(), "compare", "--runs"]);
     for run in runs {
         command.word(run.display());
     }
-    let mut runs = read(runs, command.to_string())?;
-    runs.notes.extend(environment_note(catalog, &runs));
-    let directory = ComparisonDirectory::create(results)?;
-    Ok((runs.compare(&directory, results, Verdict::Valid)?, directory))
+    let (names, rows) = read(runs)?;
+    let notes = Vec::from_iter(environment_note(catalog, runs));
+    let runs = Runs {
+        names,
+        rows,
+        notes,
+        command: command.to_string(),
+        design: Design::Fixed,
+        min_verdict: Verdict::Valid,
+    };
+    runs.compare(ComparisonDirectory::create(results)?, results)
 }
 
 /// Describes the simulated network. Returns `None` for native runs, and for targets that this binary does not
 /// include.
-fn environment_note(catalog: &Catalog, runs: &Runs) -> Option<String> {
+fn environment_note(catalog: &Catalog, runs: &[PathBuf]) -> Option<String> {
     let mut environments = Vec::new();
-    for (_, run) in &runs.entries {
-        environments.push(SimTest::read(catalog, run.root()).ok()?.settings.environment);
+    for run in runs {
+        environments.push(SimTest::read(catalog, run).ok()?.settings.environment);
     }
     Some(SimEnvironment::common_to(&environments).note())
 }
 
 /// Reads the runs and sorts them into sides. Runs are on the same side if their target, options, bugs and build are the
 /// same and their seeds differ.
-fn read(runs: &[PathBuf], command: String) -> Result<Runs, Error> {
+fn read(runs: &[PathBuf]) -> Result<(Vec<String>, Vec<Row>), Error> {
     let mut sides: Vec<(TargetSettings, String, Vec<u64>)> = Vec::new();
     let mut entries = Vec::new();
     for path in runs {
@@ -58,19 +65,15 @@ fn read(runs: &[PathBuf], command: String) -> Result<Runs, Error> {
             sides.len() - 1
         });
         sides[side].2.push(info.seed);
-        entries.push((stored_entry(side, info, &run, path)?, run));
+        entries.push((side, stored_row(info, &run, path)?));
     }
     let names = names(&sides);
-    Ok(Runs { names, entries, notes: Vec::new(), interrupted: false, command })
+    let rows = entries.into_iter().map(|(side, row)| Row { cell: names[side].clone(), ..row }).collect();
+    Ok((names, rows))
 }
 
-/// The entry of a stored run, with its absolute path.
-fn stored_entry(
-    side: usize,
-    info: RunInfo,
-    run: &RunDirectory,
-    path: &Path,
-) -> Result<ComparisonInput, Error> {
+/// The row of a stored run, with its absolute path.
+fn stored_row(info: RunInfo, run: &RunDirectory, path: &Path) -> Result<Row, Error> {
     if !run.verdict().exists() {
         return Err(Error::usage(format!(
             "{} has no verdict yet; run this first: ordalia results report {0}",
@@ -78,7 +81,17 @@ fn stored_entry(
         )));
     }
     let directory = std::fs::canonicalize(path).map_err(|error| anyhow!("{}: {error}", path.display()))?;
-    entry(side, info, run, directory.display().to_string())
+    let verdict: TestVerdict = read_json(&run.verdict(), "a verdict")?;
+    let row = Row {
+        seed: info.seed,
+        verdict: verdict.valid,
+        not_valid: not_valid(&verdict),
+        coverage: Coverage::from_verdict(&verdict).map(Box::new),
+        directory: Some(directory.display().to_string()),
+        reproduce: info.command,
+        ..Row::default()
+    };
+    Ok(row.with_metrics(metrics_of(run)?))
 }
 
 /// The names of the sides. Equal names get the build or a number.
