@@ -78,10 +78,15 @@ fn a_stored_baseline_still_belongs_to_its_campaign_and_to_no_other() {
             let (mut plan, _) = ordalia::campaign::read(&catalog(), &file).unwrap();
             let mut baseline = Baseline::read(&path).unwrap();
             baseline.adopt_names(&plan);
-            baseline.check_plan(&path, &file, &plan).unwrap();
+            let changed = |plan: &ordalia_campaign::Plan| {
+                let declared =
+                    plan.cells.iter().map(|cell| ordalia::campaign::declarations(&catalog(), cell).unwrap());
+                baseline.changed_cells(&file, plan, &Vec::from_iter(declared))
+            };
+            assert_eq!(changed(&plan), []);
             assert!(plan.cells.iter().all(|cell| baseline.cells.contains_key(&cell.name)));
             plan.cells[0].plan.set("rate", "1").unwrap();
-            assert!(baseline.check_plan(&path, &file, &plan).is_err());
+            assert!(changed(&plan).iter().any(|changed| changed.cell == plan.cells[0].name));
         }
         let (status, said) = command_in(fixture.root(), "gate --baseline simulated.json");
         assert!(status <= 2 && said.contains("local reads may be stale"), "{said}");

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use ordalia_campaign::format::{PLAN, SUMMARY};
 use ordalia_campaign::gate::{BASELINE, Baseline};
-use ordalia_campaign::{Expectation, FirstDetection, JobResult, PlanRecord, Summary};
+use ordalia_campaign::{Expectation, FirstDetection, PlanRecord, Row, Summary};
 use ordalia_history::verdict::{self, LinearizabilityVisualization, TestVerdict};
 use ordalia_judge::{BatchVerdict, Coverage, FaultLimitations, LossCount, WriteDetails};
 use ordalia_nemesis::{self as nemesis, FaultRecord, Injection, Schedule};
@@ -157,7 +157,7 @@ fn a_campaign_keeps_its_names() {
         "cell detection": FirstDetection,
         "cell expect": Expectation,
         "cell findings": ordalia_campaign::Finding,
-        "run": JobResult,
+        "run": Row,
     };
     check(&SUMMARY, &(&summary | &plan()));
     check(&PLAN, &(&names! { "record": PlanRecord, "cell expect": Expectation } | &plan()));
