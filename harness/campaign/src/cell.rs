@@ -20,12 +20,15 @@ pub struct Cell {
     /// The expected outcome. If absent, every run must be valid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expect: Option<Expectation>,
+    /// If this cell tests a gate's base commit, the name of the cell with the same tests of the head.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub base_of: Option<String>,
 }
 
 impl Cell {
     /// Creates a cell whose runs must be valid.
     pub fn new(name: &str, plan: TestPlan) -> Self {
-        Self { name: name.to_owned(), plan, expect: None }
+        Self { name: name.to_owned(), plan, expect: None, base_of: None }
     }
 
     /// Returns the seeds known before the campaign runs. For an open-ended range, this is only the first
@@ -69,4 +72,13 @@ pub struct Job {
     pub cell: usize,
     /// The seed of the test.
     pub seed: u64,
+    /// As in [`Row::round`](crate::Row::round).
+    pub round: u32,
+}
+
+impl Job {
+    /// Creates a job of the first round.
+    pub fn new(cell: usize, seed: u64) -> Self {
+        Self { cell, seed, round: 0 }
+    }
 }

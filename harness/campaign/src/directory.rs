@@ -4,9 +4,10 @@
 //! |---|---|
 //! | `campaign.toml` | a copy of the campaign's file |
 //! | `plan.json` | [`PlanRecord`]: the cells, and the version of the system |
-//! | `journal.jsonl` | the jobs that were begun and that are done |
+//! | `journal.jsonl` | the runs that were begun, and the rows of those that are done |
 //! | `summary.json` | [`Summary`]: the results |
 //! | `index.html` | the results as a web page |
+//! | `*.csv`, `figures/` | the rows as tables, and the page's plots |
 
 use std::path::{Path, PathBuf};
 

@@ -106,10 +106,10 @@ impl Summary {
     /// The runs of a finding, each with the seeds that it represents. If the runs are not listed, the first represents all.
     fn runs_with(&self, cell: &CellSummary, finding: &Finding) -> Vec<(FirstOccurrence, Vec<u64>)> {
         let mut runs = Vec::new();
-        for run in self.runs.iter().filter(|run| run.cell == cell.cell.name && !run.result.is_thin()) {
-            for checked in &run.result.not_valid {
+        for run in self.runs.iter().filter(|run| run.cell == cell.cell.name && !run.is_thin()) {
+            for checked in &run.not_valid {
                 if checked.checker == finding.checker && checked.verdict == finding.verdict {
-                    runs.push((FirstOccurrence::new(run.seed, &run.result, checked), vec![run.seed]));
+                    runs.push((FirstOccurrence::new(run, checked), vec![run.seed]));
                 }
             }
         }

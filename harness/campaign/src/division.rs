@@ -115,10 +115,9 @@ mod tests {
     use super::*;
 
     fn plan() -> Plan {
-        let cell = |engine, seeds: Range<u64>| Cell {
-            name: format!("{seeds:?}"),
-            plan: TestPlan { engine: Some(engine), seeds: seeds.into(), ..TestPlan::default() },
-            expect: None,
+        let cell = |engine, seeds: Range<u64>| {
+            let name = format!("{seeds:?}");
+            Cell::new(&name, TestPlan { engine: Some(engine), seeds: seeds.into(), ..TestPlan::default() })
         };
         let cells =
             [(Engine::Native, 0..4), (Engine::Sim, 5..7), (Engine::Native, 1..3), (Engine::Sim, 10..17)];
@@ -142,7 +141,7 @@ mod tests {
         assert_eq!(cells(&allocation), [vec![0, 0, 2, 3, 3], vec![0, 1, 2, 3, 3], vec![0, 1, 3, 3, 3]]);
         let for_gate = cells(&ShardAllocation::for_gate(&plan()));
         assert_eq!(for_gate, [vec![0, 0, 0, 0, 1, 3, 3], vec![1, 2, 2, 3, 3], vec![3, 3, 3]]);
-        for foreign in [Job { cell: 0, seed: 4 }, Job { cell: 4, seed: 0 }] {
+        for foreign in [Job::new(0, 4), Job::new(4, 0)] {
             assert!(!allocation.has(Shard::WHOLE, foreign));
         }
     }

@@ -1,21 +1,13 @@
 //! Errors that occur while running a campaign.
 
-use std::path::PathBuf;
-
 use thiserror::Error;
 
 /// Why a campaign could not continue.
 #[derive(Debug, Error)]
 pub enum CampaignError {
-    /// Another process is running the campaign.
-    #[error("{}: another process is running this campaign; use --fresh to start a new one", path.display())]
-    UnderWay {
-        /// The path of the journal, which the other process has locked.
-        path: PathBuf,
-    },
     /// A worker thread could not be spawned.
     #[error(transparent)]
-    Threads(#[from] crate::pool::PoolError),
+    Threads(#[from] crate::batch::ThreadError),
     /// A stored file could not be read or written.
     #[error(transparent)]
     Record(#[from] ordalia_store::record::RecordError),

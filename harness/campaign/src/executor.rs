@@ -3,13 +3,13 @@
 use ordalia_node::BoxError;
 use ordalia_store::record::DiskFull;
 
-use crate::{Cell, Job, JobResult};
+use crate::{Cell, Job, Row};
 
 /// The outcome of a job.
 #[derive(Clone, Debug, PartialEq)]
 pub enum JobOutcome {
-    /// The job is done. This includes a test that could not be completed: [`JobResult::failed`].
-    Done(Box<JobResult>),
+    /// The job is done. This includes a test that could not be completed: [`Row::failed`].
+    Done(Box<Row>),
     /// The job was interrupted and will be rerun. Its run directory, if any, is marked as having ended early.
     Interrupted(Option<String>),
     /// The results disk is full. The campaign stops, and reruns the job when it is resumed.
@@ -22,9 +22,6 @@ pub trait JobExecutor: Sync {
     /// results directory.
     fn execute(&self, cell: &Cell, job: Job, recording: &(dyn Fn(&str) + Sync)) -> JobOutcome;
 
-    /// Returns the command that reproduces a job.
-    fn repeat(&self, cell: &Cell, job: Job) -> String;
-
     /// Marks a run as abandoned after its controller died. `directory` comes from the journal and is relative
     /// to the results directory.
     ///
@@ -34,5 +31,5 @@ pub trait JobExecutor: Sync {
 
     /// Returns the result of an abandoned run if what it recorded already shows a violation. Repeating such a job could hide
     /// an intermittent bug.
-    fn recover_violation(&self, cell: &Cell, seed: u64, directory: &str) -> Option<JobResult>;
+    fn recover_violation(&self, cell: &Cell, seed: u64, directory: &str) -> Option<Row>;
 }

@@ -3,7 +3,7 @@
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
 
-use crate::{CellSummary, Summary};
+use crate::{CellSummary, Finding, Summary};
 
 /// One part of a batch that passes or fails on its own: a cell of a campaign, a side of a comparison, or a whole sweep.
 #[derive(Clone, Debug, PartialEq)]
@@ -33,6 +33,29 @@ impl TestCase {
             message: String::new(),
             details: String::new(),
         }
+    }
+
+    /// Creates the test case of several runs, from their findings and the requirements that they do not meet together.
+    pub fn of_runs(name: &str, seconds: f64, findings: &[Finding], unmet: &[String]) -> Self {
+        let mut case = Self::new(name, seconds);
+        for Finding { checker, verdict, count, first, .. } in findings {
+            let mut details = format!("seed {}: {}", first.seed, first.why);
+            if !first.reproduce.is_empty() {
+                details += &format!("\nto reproduce: {}", first.reproduce);
+            }
+            details.extend(first.directory.iter().map(|directory| format!("\nrun: {directory}")));
+            case.add_problem(
+                *verdict,
+                &format!("{checker} is {verdict} in {}", many(*count, "run")),
+                &details,
+            );
+        }
+        if case.verdict != Verdict::Invalid {
+            for unmet in unmet {
+                case.add_problem(Verdict::Unknown, "not tested", unmet);
+            }
+        }
+        case
     }
 
     /// Adds a reason why the test case is unknown or invalid.
@@ -68,22 +91,13 @@ impl Summary {
 
 impl CellSummary {
     fn test_case(&self) -> TestCase {
-        let mut case = TestCase::new(&self.cell.name, self.wall_ms as f64 / 1e3);
-        if self.cell.expected_violation().is_some() {
-            if let Some(why) = self.missed_expectation() {
-                case.add_problem(self.verdict, "the expected violation is missing", &why);
-            }
-            return case;
+        let seconds = self.wall_ms as f64 / 1e3;
+        if self.cell.expected_violation().is_none() {
+            return TestCase::of_runs(&self.cell.name, seconds, &self.findings, self.unmet());
         }
-        for finding in &self.findings {
-            let title =
-                format!("{} is {} in {}", finding.checker, finding.verdict, many(finding.count, "run"));
-            let first = &finding.first;
-            let details = format!("seed {}: {}\nto reproduce: {}", first.seed, first.why, first.reproduce);
-            case.add_problem(finding.verdict, &title, &details);
-        }
-        for unmet in self.unmet() {
-            case.add_problem(Verdict::Unknown, "not tested", unmet);
+        let mut case = TestCase::new(&self.cell.name, seconds);
+        if let Some(why) = self.missed_expectation() {
+            case.add_problem(self.verdict, "the expected violation is missing", &why);
         }
         case
     }

@@ -51,7 +51,14 @@ impl CellLabels {
 impl Summary {
     /// Returns the labels under which the cells are displayed.
     pub fn labels(&self) -> CellLabels {
-        CellLabels::new(&Vec::from_iter(self.cells.iter().map(|cell| &cell.cell)))
+        let cells = self.cells.iter().map(|cell| &cell.cell);
+        let mut labels =
+            CellLabels::new(&Vec::from_iter(cells.clone().filter(|cell| cell.base_of.is_none())));
+        for (name, head) in cells.filter_map(|cell| Some((&cell.name, cell.base_of.as_ref()?))) {
+            let label = format!("base of {}", labels.label(head));
+            labels.labels.insert(name.clone(), label);
+        }
+        labels
     }
 }
 

@@ -1,5 +1,6 @@
 //! The plan of a campaign: all cells, and how they are run.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
@@ -7,9 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::cell::as_written;
 use crate::format::PLAN;
-use crate::{CampaignOutcome, Cell, Job, SchedulerSettings};
+use crate::{CampaignOutcome, Cell, Job, Row, SchedulerSettings};
 use ordalia_store::plan::ValueError;
-use ordalia_store::record::Fingerprint;
+use ordalia_store::record::{Commit, Fingerprint};
 
 /// The estimated time of a real test beyond its load: start, heal, final phase.
 const REAL_EXTRA: Duration = Duration::from_secs(10);
@@ -144,7 +145,7 @@ impl Plan {
             let max_seeds = cells.iter().map(|(_, seeds)| seeds.len()).max().unwrap_or(0);
             for turn in 0..max_seeds {
                 let seeds = cells.iter().filter_map(|(at, seeds)| Some((*at, seeds.get(turn)?)));
-                jobs.extend(seeds.map(|(cell, seed)| Job { cell, seed }));
+                jobs.extend(seeds.map(|(cell, seed)| Job::new(cell, seed)));
             }
         }
         jobs
@@ -166,6 +167,13 @@ impl Plan {
                 .saturating_add(cell.plan.time_limit().saturating_add(REAL_EXTRA).saturating_mul(tests));
         }
         reserve.min(if is_endless { budget / 10 * 9 } else { budget / 2 })
+    }
+
+    /// Returns a function that finds the job of a row, if its cell is in this plan.
+    pub fn job_finder(&self) -> impl Fn(&Row) -> Option<Job> {
+        let positions =
+            BTreeMap::<_, _>::from_iter(self.cells.iter().map(|cell| cell.name.as_str()).zip(0..));
+        move |row| Some(Job { cell: *positions.get(row.cell.as_str())?, seed: row.seed, round: row.round })
     }
 
     /// Returns a job's cell, if the job belongs to this plan.
@@ -190,6 +198,9 @@ pub struct PlanRecord {
     /// The version of the systems under test, and the limits of the checkers.
     #[serde(default)]
     pub system: Fingerprint,
+    /// The commit of the first cell's system.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commit: Option<Commit>,
     /// When the campaign started, as an RFC 3339 timestamp in UTC.
     pub started: String,
     /// The cells of the matrix.
@@ -206,6 +217,7 @@ impl PlanRecord {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             binary: ordalia_store::record::binary_checksum(),
             system: Fingerprint::default(),
+            commit: plan.cells.first().and_then(|cell| Commit::of(&cell.plan)),
             started: ordalia_store::record::time_text(),
             cells: plan.cells.clone(),
         }

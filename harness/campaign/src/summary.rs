@@ -9,13 +9,13 @@ use ordalia_judge::{BatchVerdict, CoveragePool};
 use serde::{Deserialize, Serialize};
 
 use crate::format::SUMMARY;
-use crate::row::METRICS;
 use crate::shard::MissingResults;
 use crate::{
-    CampaignOutcome, CampaignStopReason, Cell, CheckerVerdict, Diagnosis, FirstDetection, JobResult,
-    JobSummary, Plan, PlanRecord, UnreachedCoveragePoints,
+    CampaignOutcome, CampaignStopReason, Cell, CheckerVerdict, Diagnosis, FirstDetection, Plan, PlanRecord,
+    Row, UnreachedCoveragePoints,
 };
-use ordalia_store::metrics::statistics::median_with_interval;
+use ordalia_store::metrics::MetricKind;
+use ordalia_store::record::Commit;
 
 /// The results of a campaign.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -26,6 +26,12 @@ pub struct Summary {
     pub name: String,
     /// The worst verdict of all cells. At least unknown if a shard is missing, or a required coverage point was not reached.
     pub verdict: Verdict,
+    /// The outcome of the gate that ran the campaign.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub gate: Option<GateOutcome>,
+    /// The commit of the first cell's system.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commit: Option<Commit>,
     /// When the campaign began, as RFC 3339 in UTC.
     pub started: String,
     /// Whether the campaign has finished: all jobs are done, or `fail_fast` or the time limit ended it.
@@ -45,17 +51,39 @@ pub struct Summary {
     pub plan: PlanId,
     /// The numbers of runs.
     pub totals: RunCounts,
+    /// The metrics that the cells may have.
+    #[serde(default = "general_metrics")]
+    pub metrics: Vec<MetricKind>,
     /// The cells, in the order of the plan.
     pub cells: Vec<CellSummary>,
     /// The completed runs, by cell and seed. Empty if the campaign has more than [`Plan::MAX_LISTED`] jobs.
-    pub runs: Vec<Run>,
+    pub runs: Vec<Row>,
+}
+
+/// Why a gate ran a campaign, and what it found.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum GateOutcome {
+    /// The runs were measured for a new baseline.
+    Update,
+    /// The runs were compared with a baseline or a base.
+    Compared {
+        /// The verdict, which allows for accepted findings and covers regressions.
+        verdict: Verdict,
+        /// A sentence for each issue, the worst first.
+        issues: Vec<String>,
+    },
+}
+
+fn general_metrics() -> Vec<MetricKind> {
+    MetricKind::all([])
 }
 
 /// The results from which a summary is made, from one machine or from many.
 #[derive(Clone, Debug)]
 pub struct Results {
-    /// One row for each job that is done, sorted by cell and seed.
-    pub rows: Vec<JobSummary>,
+    /// One row for each job that is done.
+    pub rows: Vec<Row>,
     /// The demanded coverage points that none of the runs has reached.
     pub not_reached: UnreachedCoveragePoints,
     /// Why the campaign ended.
@@ -166,23 +194,11 @@ pub struct MedianEstimate {
     pub high: f64,
 }
 
-/// A completed run.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Run {
-    /// The name of the cell.
-    pub cell: String,
-    /// The seed of the run.
-    pub seed: u64,
-    /// The verdict, duration and metrics of the run.
-    #[serde(flatten)]
-    pub result: JobResult,
-}
-
 impl Summary {
     /// Summarizes the results of a plan.
     pub fn new(plan: &Plan, record: &PlanRecord, outcome: &CampaignOutcome) -> Self {
         let plan = &plan.closed(outcome);
-        let rows = JobSummary::all(plan, outcome, 0);
+        let rows = outcome.rows(plan);
         let not_reached = UnreachedCoveragePoints::new(plan, outcome);
         Self::from_results(
             plan,
@@ -195,11 +211,13 @@ impl Summary {
     pub fn from_results(plan: &Plan, record: &PlanRecord, results: Results) -> Self {
         let Results { mut rows, not_reached, ended, gaps } = results;
 
-        // The rows are sorted by cell, so the rows of each cell are one slice.
-        let start = |cell: usize| rows.partition_point(|row| row.job.cell < cell);
-        let summarize_cell = |(at, cell)| CellSummary::new(cell, &rows[start(at)..start(at + 1)]);
+        let job_of = plan.job_finder();
+        rows.sort_by_cached_key(&job_of);
+        let metrics = MetricKind::all(rows.iter().filter_map(|row| row.metrics.as_deref()));
+        let start = |cell: usize| rows.partition_point(|row| job_of(row).is_none_or(|job| job.cell < cell));
+        let summarize_cell = |(at, cell)| CellSummary::new(cell, &rows[start(at)..start(at + 1)], &metrics);
         let cells: Vec<CellSummary> = plan.cells.iter().enumerate().map(summarize_cell).collect();
-        let jobs = plan.job_count();
+        let jobs = plan.job_count() + rows.iter().filter(|row| row.round > 0).count() as u64;
         let sum = |count: fn(&CellSummary) -> u64| cells.iter().map(count).sum();
         let valid = sum(|c| c.valid);
         let unknown = sum(|c| c.unknown);
@@ -211,14 +229,11 @@ impl Summary {
         if !plan.lists_runs() {
             rows.clear();
         }
-        let runs = rows.into_iter().filter_map(|row| {
-            let cell = plan.cell(row.job)?.name.clone();
-            Some(Run { cell, seed: row.job.seed, result: row.into_result() })
-        });
 
         // The verdict is the worst of the cells, but at best unknown if coverage points or results are missing.
         let not_reached = not_reached.lines();
-        let mut verdict = cells.iter().map(|cell| cell.verdict).max().unwrap_or(Verdict::Unknown);
+        let judged = cells.iter().filter(|cell| cell.cell.base_of.is_none());
+        let mut verdict = judged.map(|cell| cell.verdict).max().unwrap_or(Verdict::Unknown);
         if !not_reached.is_empty() || !gaps.is_empty() || ended == CampaignStopReason::Interrupted {
             verdict = verdict.max(Verdict::Unknown);
         }
@@ -226,6 +241,8 @@ impl Summary {
             version: SUMMARY.current,
             name: record.name.clone(),
             verdict,
+            gate: None,
+            commit: record.commit.clone(),
             not_reached,
             gaps,
             started: record.started.clone(),
@@ -242,14 +259,27 @@ impl Summary {
                 binary: record.binary.clone(),
             },
             totals,
+            metrics,
             cells,
-            runs: runs.collect(),
+            runs: rows,
         }
+    }
+
+    /// Returns the verdict of the gate that has compared the runs, if one has.
+    pub fn verdict_of_gate(&self) -> Option<Verdict> {
+        if let Some(GateOutcome::Compared { verdict, .. }) = self.gate { Some(verdict) } else { None }
+    }
+
+    /// Returns the metrics that at least one cell has.
+    pub fn measured(&self) -> impl Iterator<Item = &MetricKind> {
+        self.metrics
+            .iter()
+            .filter(|kind| self.cells.iter().any(|cell| cell.metrics.contains_key(&kind.metric)))
     }
 }
 
 impl CellSummary {
-    fn new(cell: &Cell, rows: &[JobSummary]) -> Self {
+    fn new(cell: &Cell, rows: &[Row], metrics: &[MetricKind]) -> Self {
         let count =
             |verdict| rows.iter().filter(|row| row.verdict == verdict && !row.is_thin()).count() as u64;
         let unknown = count(Verdict::Unknown);
@@ -263,10 +293,11 @@ impl CellSummary {
         }
         let change = "resume it if it was interrupted; otherwise rerun it with a longer budget, or use an \
              open-ended range such as \"0..\" to run as many seeds as time allows";
-        pool.require_seeds(seeds, rows.len() as u64, change);
+        let tested_seeds = rows.chunk_by(|a, b| a.seed == b.seed).count() as u64;
+        pool.require_seeds(seeds, tested_seeds, change);
         let coverage = pool.conclude();
 
-        let undecided = unknown + coverage.thin + seeds.saturating_sub(rows.len() as u64);
+        let undecided = unknown + coverage.thin + seeds.saturating_sub(tested_seeds);
         let verdict = match cell.expected_violation() {
             Some(expectation) => expectation.judge(seeds, found, undecided),
             None => coverage.verdict(),
@@ -281,8 +312,8 @@ impl CellSummary {
             unknown,
             invalid,
             detection: FirstDetection::find(cell, rows),
-            findings: findings(rows),
-            metrics: spreads(rows),
+            findings: Finding::all(rows),
+            metrics: estimates(metrics, rows),
         }
     }
 
@@ -312,54 +343,55 @@ impl CellSummary {
     }
 }
 
-/// Summarizes the metrics of several runs. Equal runs have equal summaries.
-fn spreads(rows: &[JobSummary]) -> BTreeMap<String, MedianEstimate> {
-    let spread = |(at, (name, _)): (usize, (&str, _))| {
-        let (median, interval) = median_with_interval(rows.iter().map(|row| row.values[at]).collect())?;
-        Some((name.to_owned(), MedianEstimate { median, low: interval.low, high: interval.high }))
+fn estimates(metrics: &[MetricKind], rows: &[Row]) -> BTreeMap<String, MedianEstimate> {
+    let estimate = |kind: &MetricKind| {
+        let summary = kind.summarize(rows.iter().filter_map(|row| row.metrics.as_deref()));
+        let (median, interval) = summary.median.zip(summary.interval)?;
+        Some((kind.metric.clone(), MedianEstimate { median, low: interval.low, high: interval.high }))
     };
-    METRICS.into_iter().enumerate().filter_map(spread).collect()
-}
-
-/// The findings of runs that are sorted by seed: by checker and verdict, the worst first.
-fn findings(rows: &[JobSummary]) -> Vec<Finding> {
-    let mut found: BTreeMap<(Reverse<Verdict>, &str), Finding> = BTreeMap::new();
-    for row in rows.iter().filter(|row| !row.is_thin()) {
-        for checked in &row.not_valid {
-            let key = (Reverse(checked.verdict), checked.checker.as_str());
-            let finding = found.entry(key).or_insert_with(|| Finding::first(checked, row));
-            finding.seeds.push(row.job.seed);
-            finding.count += 1;
-        }
-    }
-    found.into_values().collect()
+    metrics.iter().filter_map(estimate).collect()
 }
 
 impl FirstOccurrence {
     /// A run with the verdict of one of its checkers.
-    pub(crate) fn new(seed: u64, result: &JobResult, checked: &CheckerVerdict) -> Self {
+    pub(crate) fn new(row: &Row, checked: &CheckerVerdict) -> Self {
         Self {
-            seed,
+            seed: row.seed,
             why: checked.why.clone(),
             diagnosis: checked.diagnosis.clone(),
-            reproduce: result.reproduce.clone(),
-            directory: result.directory.clone(),
+            reproduce: row.reproduce.clone(),
+            directory: row.directory.clone(),
         }
     }
 }
 
 impl Finding {
+    /// Groups the findings of the runs that are not thin by checker and verdict, the worst first.
+    pub fn all<'a>(rows: impl IntoIterator<Item = &'a Row>) -> Vec<Self> {
+        let mut found: BTreeMap<(Reverse<Verdict>, &str), Self> = BTreeMap::new();
+        for row in rows.into_iter().filter(|row| !row.is_thin()) {
+            for checked in &row.not_valid {
+                let key = (Reverse(checked.verdict), checked.checker.as_str());
+                found.entry(key).or_insert_with(|| Self::first(row, checked)).add(row);
+            }
+        }
+        found.into_values().collect()
+    }
+
     /// A finding without seeds, with this first run.
-    fn first(checked: &CheckerVerdict, row: &JobSummary) -> Self {
-        let first = FirstOccurrence {
-            seed: row.job.seed,
-            why: checked.why.clone(),
-            diagnosis: checked.diagnosis.clone(),
-            reproduce: row.reproduce.clone(),
-            directory: row.directory.clone(),
-        };
-        let checker = checked.checker.clone();
-        let verdict = checked.verdict;
-        Self { checker, verdict, seeds: Vec::new(), count: 0, first }
+    pub(crate) fn first(row: &Row, checked: &CheckerVerdict) -> Self {
+        let first = FirstOccurrence::new(row, checked);
+        Self {
+            checker: checked.checker.clone(),
+            verdict: checked.verdict,
+            seeds: Vec::new(),
+            count: 0,
+            first,
+        }
+    }
+
+    pub(crate) fn add(&mut self, row: &Row) {
+        self.seeds.push(row.seed);
+        self.count += 1;
     }
 }

@@ -35,7 +35,7 @@ use std::path::Path;
 
 pub use batch::{BatchArgs, LimitArgs, SchedulerKind};
 pub use browser::{OpenArgs, ServeArgs};
-pub use campaign::CampaignArgs;
+pub use campaign::{CampaignArgs, SeedChoice};
 pub use check::CheckArgs;
 use clap::{Parser, Subcommand};
 pub use cluster::{Action, ClusterArgs, ClusterCommand, KeyArgs, UpArgs};

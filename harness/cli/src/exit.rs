@@ -6,7 +6,7 @@ use std::io::ErrorKind;
 use std::process::ExitCode;
 
 use ordalia::{Error, HarnessError};
-use ordalia_campaign::pool::catch_panic;
+use ordalia_campaign::batch::catch_panic;
 use ordalia_checker::Verdict;
 use ordalia_host::HostError;
 use ordalia_runner::PANICKED;

@@ -102,7 +102,7 @@ harness_errors!(
     anyhow::Error,
     std::io::Error,
     serde_json::Error,
-    ordalia_campaign::pool::PoolError,
+    ordalia_campaign::batch::ThreadError,
     ordalia_history::ReadError,
     ordalia_report::ReportError,
     ordalia_store::record::DiskFull,
@@ -115,7 +115,7 @@ harness_errors!(ordalia_campaign::CampaignError, ordalia_deterministic::Failure)
 impl From<RecordError> for Error {
     fn from(error: RecordError) -> Self {
         match error {
-            RecordError::Version(_) => Self::usage_from(error),
+            RecordError::Version(_) | RecordError::UnderWay { .. } => Self::usage_from(error),
             _ => Self::harness(error),
         }
     }

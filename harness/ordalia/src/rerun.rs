@@ -4,7 +4,8 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use ordalia_campaign::{CheckerVerdict, not_valid, pool};
+use ordalia_campaign::batch::{Batch, TimeBudget};
+use ordalia_campaign::{CheckerVerdict, not_valid};
 use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_history::verdict::{Finding, Judgement, LinearizabilityFailure};
 use ordalia_judge::{Coverage, Requirement};
@@ -166,24 +167,52 @@ pub(crate) struct Reruns<'a> {
     /// Whether the user has consented to the hazards of the tests.
     pub allows_hazards: bool,
     pub jobs: usize,
-    /// No test begins after this time.
-    pub deadline: Option<Instant>,
+    /// When tests no longer begin, and when they are stopped.
+    pub budget: TimeBudget,
     pub interrupted: watch::Receiver<bool>,
     /// Whether an interrupted run counts if it has a violation or seems to hang. That biases a failure rate, but a pass must hide
     /// neither.
     pub judges_stopped_runs: bool,
 }
 
+/// A stored run with its verdict, or `None` if it was stopped and removed.
+pub(crate) type Rerun = Result<Option<(RunDirectory, TestVerdict)>, Error>;
+
 impl Reruns<'_> {
-    /// Runs one test. Returns `None` if it was interrupted, and removes its run then.
-    pub(crate) fn run(&self, plan: &TestPlan) -> Result<Option<(RunDirectory, TestVerdict)>, Error> {
+    /// Runs tests as a batch, and passes each with its result and its duration to `finish`.
+    pub(crate) fn run_batch<T: Send>(
+        &self,
+        tests: impl Iterator<Item = (T, TestPlan)>,
+        mut finish: impl FnMut(T, Rerun, Duration) -> Result<ControlFlow<()>, Error>,
+    ) -> Result<(), Error> {
+        let stop = watch::Sender::new(false);
+        let on_stop = &|_| _ = stop.send_replace(true);
+        let is_interrupted = &|| *self.interrupted.borrow();
+        let batch: Batch<'_> = Batch { on_stop, ..Batch::new(self.jobs, self.budget, is_interrupted) };
+        let execute = |(_, plan): &(T, TestPlan)| {
+            let begun = Instant::now();
+            (self.run(plan, &stop.subscribe()), begun.elapsed())
+        };
+        batch.run_each(tests, execute, |(test, _), (ran, time)| {
+            Ok(finish(test, ran, time)?.map_break(|()| Vec::new()).map_continue(|()| Vec::new()))
+        })
+    }
+
+    /// Returns a copy whose tests begin however much time has passed.
+    pub(crate) fn without_limit(&self) -> Self {
+        let mut reruns = self.clone();
+        reruns.budget.limit = None;
+        reruns
+    }
+
+    fn run(&self, plan: &TestPlan, stopped: &watch::Receiver<bool>) -> Rerun {
         let mut test = RealTest::new(self.catalog, plan, Path::new(RESULTS))?.stored_in(&self.directory);
         if self.allows_hazards {
             test.allow_hazards();
         }
-        let ran = test.run_without_cross_check(&NoopObserver, &self.interrupted);
+        let ran = test.run_without_cross_check(&NoopObserver, stopped);
         let is_invalid = ran.as_ref().is_ok_and(|(_, verdict)| verdict.valid == Verdict::Invalid);
-        if !*self.interrupted.borrow() || (is_invalid && self.judges_stopped_runs) {
+        if !*stopped.borrow() || (is_invalid && self.judges_stopped_runs) {
             return ran.map(|(run, verdict)| Some((run, verdict.into_judgements())));
         }
         if let Ok((run, _)) = ran {
@@ -194,7 +223,7 @@ impl Reruns<'_> {
 
     /// Whether further tests may begin.
     pub(crate) fn has_time(&self) -> bool {
-        !*self.interrupted.borrow() && self.deadline.is_none_or(|deadline| Instant::now() < deadline)
+        !*self.interrupted.borrow() && !self.budget.is_spent()
     }
 
     /// Runs tests in parallel until `on_run` stops them or the time is over. It gets each outcome, also of the tests that were in
@@ -210,11 +239,7 @@ impl Reruns<'_> {
     ) -> Result<(), Error> {
         let mut is_first = true;
         let mut longest = None;
-        let execute = |plan: &TestPlan| {
-            let begun = Instant::now();
-            Ok((self.run(plan), begun.elapsed()))
-        };
-        pool::run_each(plans.take_while(|_| self.has_time()), self.jobs, execute, |_, (ran, time)| {
+        self.run_batch(plans.map(|plan| ((), plan)), |(), ran, time| {
             let may_fail = !std::mem::take(&mut is_first);
             let (run, verdict) = match ran {
                 Ok(Some(ran)) => ran,

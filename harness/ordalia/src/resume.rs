@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
-use ordalia_campaign::Checkpoint;
+use ordalia_campaign::batch::{BatchJournal, Earlier, UNFINISHED};
 use ordalia_campaign::shard::checksum;
 use ordalia_store::plan::TestPlan;
-use ordalia_store::record::{Fingerprint, Portability, StaleReason};
+use ordalia_store::record::{ConfinedPath, Fingerprint, Portability, StaleReason};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -19,7 +19,10 @@ use crate::Error;
 /// Receives a message for the user.
 pub type NoteCallback<'a> = &'a dyn Fn(&str);
 
-/// Where a batch keeps its [`Checkpoint`].
+/// An open journal, and what earlier processes have written to it.
+type Opened<R, X> = (BatchJournal<R, X>, Earlier<R, X>);
+
+/// Where a batch keeps its journal.
 #[derive(Clone, Copy, Debug)]
 pub struct ResumeOptions<'a> {
     /// A results directory, or a shard's work directory.
@@ -30,69 +33,24 @@ pub struct ResumeOptions<'a> {
     pub is_unchanged: bool,
 }
 
-impl<'a> ResumeOptions<'a> {
-    /// Locates the stored state of the batch with these settings. `kind` begins the names of its files.
-    pub(crate) fn batch(
+impl ResumeOptions<'_> {
+    /// Opens the journal of the batch with these settings and this time limit. `kind` begins the name of its file.
+    pub(crate) fn open<R: Serialize + DeserializeOwned, X: Serialize + DeserializeOwned + Default>(
         self,
         kind: &str,
         settings: &impl Serialize,
         system: Fingerprint,
-        note: NoteCallback<'a>,
-    ) -> Result<StoredBatch<'a>, Error> {
-        let name = format!("{kind}-{}", checksum(&serde_json::to_vec(settings)?));
-        let system = system.vouched_for(self.is_unchanged);
-        Ok(StoredBatch { directory: self.directory, fresh: self.fresh, name, system, note })
-    }
-}
-
-/// The stored state of one batch.
-pub(crate) struct StoredBatch<'a> {
-    pub directory: &'a Path,
-    /// True to drop the results of earlier processes.
-    pub fresh: bool,
-    pub name: String,
-    pub system: Fingerprint,
-    /// Receives the reason when state is discarded.
-    pub note: NoteCallback<'a>,
-}
-
-impl StoredBatch<'_> {
-    /// Opens the checkpoint, and returns it with the lines of earlier processes. Stale lines are discarded with a note.
-    pub fn open<T: Serialize + DeserializeOwned>(&self) -> Result<(Checkpoint<T>, Vec<T>), Error> {
-        let (checkpoint, restored) = Checkpoint::open(self.directory, &self.name, &self.system, self.fresh)?;
-        if let Err(stale) = &restored {
-            (self.note)(&discarded(stale));
+        limit: Option<Duration>,
+        note: NoteCallback<'_>,
+    ) -> Result<Opened<R, X>, Error> {
+        let name = format!("{kind}-{}.jsonl", checksum(&serde_json::to_vec(settings)?));
+        let path = ConfinedPath::new(self.directory).join(UNFINISHED).join(name);
+        let (journal, earlier) =
+            BatchJournal::open(path, system.vouched_for(self.is_unchanged), self.fresh, limit)?;
+        if let Some(stale) = earlier.discarded.as_ref().filter(|_| !self.fresh) {
+            note(&discarded(stale));
         }
-        Ok((checkpoint, restored.unwrap_or_default()))
-    }
-
-    /// Records that the batch has used up its time limit without a finding. The caller keeps its checkpoint.
-    pub fn note_exhausted(&self, time: Duration) -> Result<(), Error> {
-        let (mut limits, _) = Checkpoint::open(self.directory, &self.exhausted(), &self.system, true)?;
-        Ok(limits.add(&time)?)
-    }
-
-    /// Decides whether a batch with this time limit resumes one that was [exhausted](Self::note_exhausted). It does so only with
-    /// more time. With the same time again, the user wants new tests.
-    pub fn with_time_limit(mut self, time: Option<Duration>) -> Result<Self, Error> {
-        let (limits, restored) =
-            Checkpoint::<Duration>::open(self.directory, &self.exhausted(), &self.system, self.fresh)?;
-        limits.finish()?;
-        match restored {
-            Ok(mut earlier) => {
-                self.fresh |= earlier.pop().zip(time).is_some_and(|(earlier, time)| time <= earlier)
-            }
-            Err(stale) => {
-                (self.note)(&discarded(&stale));
-                self.fresh = true;
-            }
-        }
-        Ok(self)
-    }
-
-    /// The name of the checkpoint that has the time limit of an exhausted batch.
-    fn exhausted(&self) -> String {
-        format!("{}-exhausted", self.name)
+        Ok((journal, earlier))
     }
 }
 

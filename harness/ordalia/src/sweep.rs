@@ -1,34 +1,24 @@
 //! Runs simulated tests for many seeds in parallel.
-//!
-//! A seed takes only milliseconds, so syncing a journal line for each would slow the sweep down. Results are
-//! therefore journalled once per second. A killed sweep loses the last second, but those seeds produce the
-//! same results when rerun.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use ordalia_campaign::batch::{Batch, BatchJournal, Earlier, Source, TimeBudget};
 use ordalia_campaign::junit::TestCase;
-use ordalia_campaign::pool::{self, JobSource};
 use ordalia_campaign::shard::MissingResults;
-use ordalia_campaign::{CheckerVerdict, Checkpoint, not_valid};
+use ordalia_campaign::{CheckerVerdict, Finding, Row};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
-use ordalia_judge::{BatchVerdict, Coverage, CoveragePool, Requirement};
+use ordalia_judge::{BatchVerdict, CoveragePool, Requirement};
 use ordalia_node::Assertions;
 use ordalia_sim::RecordingOptions;
-use ordalia_store::plan::span;
-use serde::{Deserialize, Serialize};
+use ordalia_store::record::RecordError;
+use serde::Serialize;
 
 use crate::Error;
-use crate::resume::{NoteCallback, ResumeOptions, StoredBatch, plan_fingerprint};
+use crate::resume::{NoteCallback, ResumeOptions, plan_fingerprint};
 use crate::run::SimTests;
-
-/// The least time between two lines of the journal.
-const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
-
-/// How many seeds of each verdict a test case describes.
-const MAX_DESCRIBED: usize = 20;
 
 /// A range of seeds to run.
 pub struct Sweep<'a> {
@@ -101,6 +91,9 @@ pub struct SweepSummary {
     pub failures: Vec<(u64, String, String)>,
     /// The seeds with an unknown verdict in ascending order, each with a checker and its reason.
     pub unknowns: Vec<(u64, String, String)>,
+    /// The runs that are invalid or unknown, apart from thin ones.
+    #[serde(skip)]
+    problems: Vec<Row>,
     /// The nodes' assertions, merged across all runs.
     pub assertions: Assertions,
     /// Whether all coverage points must be reached.
@@ -113,48 +106,10 @@ pub struct SweepSummary {
     pub gaps: Vec<MissingResults>,
 }
 
-/// The result of one test.
-#[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct SeedResult {
-    pub seed: u64,
-    pub verdict: Verdict,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    not_valid: Vec<CheckerVerdict>,
-    /// Absent if the earlier seeds have already provided all of its evidence. That keeps journals and shards small.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    coverage: Option<Box<Coverage>>,
-    virtual_ns: u64,
-    messages: u64,
-}
-
-impl SeedResult {
-    pub fn is_thin(&self) -> bool {
-        self.verdict == Verdict::Unknown && self.coverage.as_ref().is_some_and(|coverage| coverage.is_thin)
-    }
-}
-
-/// What a worker returns for a test.
-struct Outcome {
-    result: SeedResult,
-    assertions: Assertions,
-}
-
-/// A line of the journal: the seeds that were finished since the last line.
-#[derive(Default, Serialize, Deserialize)]
-struct Chunk {
-    results: Vec<SeedResult>,
-    assertions: Assertions,
-    /// The time of the sweep so far in all of its processes, in milliseconds.
-    elapsed_ms: u64,
-}
-
 /// Returns the number of CPUs on this machine.
 pub fn processors() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
-
-/// The kind of the checkpoint of a sweep.
-const CHECKPOINT_KIND: &str = "sim";
 
 /// The checker name for tests that are not deterministic.
 pub const DETERMINISM: &str = "determinism";
@@ -184,202 +139,159 @@ impl Sweep<'_> {
     pub(crate) fn run_each(
         &self,
         watcher: SweepWatcher<'_>,
-        on_result: &mut dyn FnMut(&SeedResult),
+        on_row: &mut dyn FnMut(&Row),
     ) -> Result<SweepSummary, Error> {
+        let plan = self.tests.plan();
+        let settings = (&self.seeds, self.check_determinism, plan);
+        let open = |resume: ResumeOptions<'_>| {
+            resume.open("sim", &settings, plan_fingerprint([plan]), self.time, watcher.note)
+        };
+        let (journal, earlier) = self.resume.map(open).transpose()?.unzip();
+        let Earlier { rows, totals, elapsed, .. } = earlier.unwrap_or_default();
+
+        let budget = TimeBudget::new(self.time).after(elapsed);
         let mut source = SeedSource {
             sweep: self,
             watcher,
-            on_result,
-            swept: self.empty(),
+            on_row,
+            budget,
+            swept: SweepSummary { assertions: totals, ..self.empty() },
             next_seed: self.seeds.start,
             done_before: BTreeSet::new(),
-            time_before: Duration::ZERO,
-            started: Instant::now(),
-            batch: None,
-            checkpoint: None,
-            chunk: Chunk::default(),
-            chunk_started: Instant::now(),
+            has_lost_journal: false,
         };
-        if let Some(resume) = self.resume {
-            source.resume(resume)?;
-        }
-        pool::run(&mut source, self.jobs, |seed| self.run_test(*seed))?;
-        source.conclude()
-    }
-
-    /// Returns the settings, other than the plan, that must match for a sweep to resume an earlier one.
-    fn identity(&self) -> impl Serialize {
-        (self.seeds.clone(), self.check_determinism)
+        source.restore(&rows);
+        let batch =
+            Batch { journal: journal.as_ref(), ..Batch::new(self.jobs, budget, watcher.is_interrupted) };
+        batch.run(&mut source, |seed| self.run_test(*seed))?;
+        source.conclude(journal.as_ref())
     }
 
     /// Runs and checks a test.
-    fn run_test(&self, seed: u64) -> Result<Outcome, Error> {
+    fn run_test(&self, seed: u64) -> Result<(Row, Assertions), Error> {
         let test = self.tests.test(seed);
         let difference = if self.check_determinism { test.difference()? } else { None };
 
         let (verdict, run, _) = test.judged(RecordingOptions::default(), &self.tests.plan().budget())?;
-        let mut result = SeedResult {
-            seed,
-            verdict: verdict.valid,
-            not_valid: not_valid(&verdict),
-            coverage: Some(Box::new(verdict.coverage().clone())),
+        let mut row = Row {
             virtual_ns: run.effort.virtual_ns,
             messages: run.effort.messages,
+            ..Row::judged(seed, &verdict)
         };
         if let Some(why) = difference {
-            result.verdict = Verdict::Invalid;
-            result.not_valid = vec![CheckerVerdict::new(DETERMINISM, Verdict::Invalid, why)];
+            row.verdict = Verdict::Invalid;
+            row.not_valid = vec![CheckerVerdict::new(DETERMINISM, Verdict::Invalid, why)];
         }
-
-        Ok(Outcome { result, assertions: run.info.assertions })
+        Ok((row, run.info.assertions))
     }
 }
 
-/// The seeds of a sweep, as a source for the pool.
+/// The seeds of a sweep, as the source of a batch.
 struct SeedSource<'a> {
     sweep: &'a Sweep<'a>,
     watcher: SweepWatcher<'a>,
-    on_result: &'a mut dyn FnMut(&SeedResult),
+    on_row: &'a mut dyn FnMut(&Row),
+    budget: TimeBudget,
     swept: SweepSummary,
     next_seed: u64,
     /// The seeds that earlier processes have finished, and that this one has not passed yet.
     done_before: BTreeSet<u64>,
-    time_before: Duration,
-    started: Instant,
-    batch: Option<StoredBatch<'a>>,
-    checkpoint: Option<Checkpoint<Chunk>>,
-    /// The results that are not in the journal yet.
-    chunk: Chunk,
-    chunk_started: Instant,
+    has_lost_journal: bool,
 }
 
-impl<'a> SeedSource<'a> {
-    /// Takes over the results of earlier processes.
-    fn resume(&mut self, resume: ResumeOptions<'a>) -> Result<(), Error> {
-        let plan = self.sweep.tests.plan();
-        let settings = (self.sweep.identity(), plan);
-        let batch = resume.batch(CHECKPOINT_KIND, &settings, plan_fingerprint([plan]), self.watcher.note)?;
-        let batch = batch.with_time_limit(self.sweep.time)?;
-
-        let (checkpoint, chunks) = batch.open::<Chunk>()?;
-        self.batch = Some(batch);
-        self.checkpoint = Some(checkpoint);
-        for chunk in chunks {
-            for result in &chunk.results {
-                if self.sweep.seeds.contains(&result.seed) && self.done_before.insert(result.seed) {
-                    self.swept.add(result);
-                    (self.on_result)(result);
-                }
+impl SeedSource<'_> {
+    /// Takes over the rows of earlier processes.
+    fn restore(&mut self, rows: &[Row]) {
+        for row in rows {
+            if self.sweep.seeds.contains(&row.seed) && self.done_before.insert(row.seed) {
+                self.swept.add(row);
+                (self.on_row)(row);
             }
-            self.swept.assertions.merge(&chunk.assertions);
-            self.time_before = Duration::from_millis(chunk.elapsed_ms);
         }
+        self.skip_done();
         if self.swept.ran > 0 {
             let done = many(self.swept.ran, "seed");
             (self.watcher.note)(&format!("resuming after {done}; --fresh starts over"));
         }
-        Ok(())
     }
 
-    fn elapsed(&self) -> Duration {
-        self.time_before.saturating_add(self.started.elapsed())
-    }
-
-    /// True if the time is over, or if the sweep has the failure at which it stops.
-    fn is_over(&self) -> bool {
-        let is_out_of_time = self.sweep.time.is_some_and(|time| self.elapsed() >= time);
-        is_out_of_time || (self.sweep.fail_fast && self.has_failure())
-    }
-
-    fn has_failure(&self) -> bool {
-        self.swept.invalid > 0
-    }
-
-    /// Writes pending results to the journal. If that fails, the sweep continues without a journal.
-    fn write_chunk(&mut self) {
-        let mut chunk = std::mem::take(&mut self.chunk);
-        chunk.elapsed_ms = span::in_ms(self.elapsed());
-        self.chunk_started = Instant::now();
-        if let Some(checkpoint) = &mut self.checkpoint
-            && let Err(error) = checkpoint.add(&chunk)
-        {
-            (self.watcher.note)(&format!("this sweep cannot be resumed: {error}"));
-            self.checkpoint = None;
+    fn skip_done(&mut self) {
+        while self.done_before.remove(&self.next_seed) {
+            self.next_seed += 1;
         }
     }
 
-    fn conclude(mut self) -> Result<SweepSummary, Error> {
+    fn conclude(mut self, journal: Option<&BatchJournal<Row, Assertions>>) -> Result<SweepSummary, Error> {
         let seeds = &self.sweep.seeds;
         let has_all_seeds = self.swept.ran == seeds.end - seeds.start;
-        let has_holes = !self.done_before.is_empty();
-        self.swept.interrupted = !has_all_seeds && (has_holes || !self.is_over());
-        self.swept.wall_s = self.elapsed().as_secs_f64();
+        let is_over = self.budget.is_spent() || self.is_decided();
+        self.swept.interrupted = !has_all_seeds && (self.owes_test() || !is_over);
+        self.swept.wall_s = self.budget.elapsed().as_secs_f64();
         if seeds.end == u64::MAX {
             // Seeds are begun in order, and all that were begun were finished.
             self.swept.seeds[1] = seeds.start + self.swept.ran;
         }
-
-        // A larger budget resumes the sweep, instead of repeating its seeds.
-        let is_exhausted = !self.swept.interrupted && !has_all_seeds && !self.has_failure();
-        if is_exhausted
-            && self.checkpoint.is_some()
-            && let Some((batch, time)) = self.batch.as_ref().zip(self.sweep.time)
-            && let Err(error) = batch.note_exhausted(time)
-        {
-            (self.watcher.note)(&format!("this sweep cannot be resumed: {error}"));
-        }
-        let may_go_on = self.swept.interrupted || is_exhausted;
-        // The tests finish in any order, but the output must not depend on it.
-        self.swept.failures.sort();
-        self.swept.unknowns.sort();
         self.swept.conclude(seeds);
 
-        if may_go_on {
-            self.write_chunk();
-        } else if let Some(checkpoint) = self.checkpoint {
-            checkpoint.finish()?;
+        let Some(journal) = journal else { return Ok(self.swept) };
+        // A larger budget resumes the sweep, instead of repeating its seeds.
+        let exhausted =
+            self.sweep.time.filter(|_| !self.swept.interrupted && !has_all_seeds && self.swept.invalid == 0);
+        if self.swept.interrupted || exhausted.is_some() {
+            let saved = journal.flush(self.totals(), self.budget.elapsed());
+            saved
+                .and_then(|()| exhausted.map_or(Ok(()), |time| journal.note_exhausted(time)))
+                .or_else(|error| self.on_journal_error(error))?;
+        } else {
+            journal.remove()?;
         }
         Ok(self.swept)
     }
 }
 
-impl JobSource for SeedSource<'_> {
-    type Job = u64;
-    type Outcome = Result<Outcome, Error>;
+impl Source<Row, Assertions> for SeedSource<'_> {
+    type Test = u64;
+    type Outcome = Result<(Row, Assertions), Error>;
     type Error = Error;
 
-    fn next_job(&mut self) -> Result<Option<u64>, Error> {
-        while self.done_before.remove(&self.next_seed) {
-            self.next_seed += 1;
-        }
-        // A killed process leaves holes below its last seed. They are filled even if the sweep is over, so that its seeds are
-        // one range.
-        let is_hole = !self.done_before.is_empty();
-        if self.next_seed >= self.sweep.seeds.end
-            || (self.watcher.is_interrupted)()
-            || (self.is_over() && !is_hole)
-        {
+    fn next(&mut self) -> Result<Option<u64>, Error> {
+        let seed = self.next_seed;
+        if seed >= self.sweep.seeds.end {
             return Ok(None);
         }
         self.next_seed += 1;
-        Ok(Some(self.next_seed - 1))
+        self.skip_done();
+        Ok(Some(seed))
     }
 
-    fn finish(&mut self, _seed: u64, outcome: Self::Outcome) -> Result<(), Error> {
-        let Outcome { mut result, assertions } = outcome?;
-        result.coverage.take_if(|coverage| !self.swept.pool.needs(coverage));
-        self.swept.add(&result);
-        (self.on_result)(&result);
+    fn finish(&mut self, _seed: u64, outcome: Self::Outcome) -> Result<Vec<Row>, Error> {
+        let (mut row, assertions) = outcome?;
+        row.coverage.take_if(|coverage| !self.swept.pool.needs(coverage));
+        self.swept.add(&row);
+        (self.on_row)(&row);
         self.swept.assertions.merge(&assertions);
-        self.swept.wall_s = self.elapsed().as_secs_f64();
+        self.swept.wall_s = self.budget.elapsed().as_secs_f64();
         (self.watcher.on_progress)(&self.swept);
+        Ok(vec![row])
+    }
 
-        if self.checkpoint.is_some() {
-            self.chunk.results.push(result);
-            self.chunk.assertions.merge(&assertions);
-            if self.chunk_started.elapsed() >= CHECKPOINT_INTERVAL {
-                self.write_chunk();
-            }
+    fn is_decided(&self) -> bool {
+        self.sweep.fail_fast && self.swept.invalid > 0
+    }
+
+    /// A killed process leaves holes below its last seed. They are filled, so that the seeds of the sweep are one range.
+    fn owes_test(&self) -> bool {
+        !self.done_before.is_empty()
+    }
+
+    fn totals(&self) -> Assertions {
+        self.swept.assertions.clone()
+    }
+
+    /// A sweep stores nothing else, so it also works in a read-only directory.
+    fn on_journal_error(&mut self, error: RecordError) -> Result<(), Error> {
+        if !std::mem::replace(&mut self.has_lost_journal, true) {
+            (self.watcher.note)(&format!("this sweep cannot be resumed: {error}"));
         }
         Ok(())
     }
@@ -389,43 +301,43 @@ impl SweepSummary {
     /// Summarizes the whole sweep as a single test case. `tests` supplies the commands that reproduce its
     /// seeds.
     pub fn test_case(&self, tests: &SimTests) -> TestCase {
-        let mut case = TestCase::new(&format!("sim {}", tests.plan().target_words()), self.wall_s);
-        for (verdict, list) in [(Verdict::Invalid, &self.failures), (Verdict::Unknown, &self.unknowns)] {
-            for (seed, checker, why) in list.iter().take(MAX_DESCRIBED) {
-                let command = tests.test(*seed).command.unwrap_or_default();
-                let title = format!("{checker} is {verdict} with seed {seed}");
-                case.add_problem(verdict, &title, &format!("{why}\nto reproduce: {command}"));
-            }
+        let mut findings = Finding::all(&self.problems);
+        for Finding { first, .. } in &mut findings {
+            first.reproduce = tests.test(first.seed).command.unwrap_or_default();
         }
-        if self.failures.is_empty() {
-            for unmet in &self.coverage.unmet {
-                case.add_problem(Verdict::Unknown, "not tested", unmet);
-            }
-        }
-        case
+        TestCase::of_runs(
+            &format!("sim {}", tests.plan().target_words()),
+            self.wall_s,
+            &findings,
+            &self.coverage.unmet,
+        )
     }
 
-    pub(crate) fn add(&mut self, result: &SeedResult) {
-        let SeedResult { seed, verdict, not_valid, coverage, virtual_ns, messages } = result;
+    pub(crate) fn add(&mut self, row: &Row) {
         self.ran += 1;
-        self.pool.add(*verdict, coverage.as_deref());
-        self.virtual_s += Duration::from_nanos(*virtual_ns).as_secs_f64();
-        self.messages = self.messages.saturating_add(*messages);
-        let (list, count) = match verdict {
+        self.pool.add(row.verdict, row.coverage.as_deref());
+        self.virtual_s += Duration::from_nanos(row.virtual_ns).as_secs_f64();
+        self.messages = self.messages.saturating_add(row.messages);
+        let (list, count) = match row.verdict {
             Verdict::Valid => return self.valid += 1,
-            Verdict::Unknown if result.is_thin() => return,
+            Verdict::Unknown if row.is_thin() => return,
             Verdict::Unknown => (&mut self.unknowns, &mut self.unknown),
             Verdict::Invalid => (&mut self.failures, &mut self.invalid),
         };
         *count += 1;
-        list.extend(not_valid.first().map(|worst| (*seed, worst.checker.clone(), worst.why.clone())));
-        for CheckerVerdict { checker, .. } in not_valid {
+        list.extend(row.not_valid.first().map(|worst| (row.seed, worst.checker.clone(), worst.why.clone())));
+        for CheckerVerdict { checker, .. } in &row.not_valid {
             *self.by_checker.entry(checker.clone()).or_default() += 1;
         }
+        self.problems.push(Row { coverage: None, ..row.clone() });
     }
 
     /// Pools the evidence of the seeds that were run, out of the `planned` ones.
     pub(crate) fn conclude(&mut self, planned: &Range<u64>) {
+        // The tests finish in any order, but the output must not depend on it.
+        self.failures.sort();
+        self.unknowns.sort();
+        self.problems.sort_by_key(|row| row.seed);
         if planned.end != u64::MAX && !self.interrupted {
             let change = format!(
                 "use a longer --budget, or --seeds {}.. to run as many seeds as the budget allows",

@@ -97,7 +97,7 @@ fn make(
         plan.time_limit = Some(plan.time_limit());
     }
     let name = name(&as_written(&plan, reader.source.path), given);
-    Ok(ParsedCell { line: *at, cell: Cell { name, plan, expect }, from: merged })
+    Ok(ParsedCell { line: *at, cell: Cell { name, plan, expect, base_of: None }, from: merged })
 }
 
 /// True if two keys are settings that exclude each other.

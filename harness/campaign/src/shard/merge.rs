@@ -4,37 +4,17 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fmt;
 
-use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::Record;
 use crate::shard::file::VerifiedContent;
 use crate::shard::outdated::outdated_attempts;
 use crate::shard::{
     AttemptStart, FORMAT, Header, SETTINGS, Settings, Shard, ShardError, ShardSet, checksum, ranges,
 };
-
-/// The result of one test: a line in the result of a shard.
-pub trait TestResult: Serialize + DeserializeOwned {
-    /// Identifies a test across all shards.
-    type Id: Ord;
-
-    /// Returns the test's ID. Results that share an ID come from different attempts.
-    fn id(&self) -> Self::Id;
-
-    /// Returns the test's verdict. If there were several attempts, the worst verdict wins.
-    fn verdict(&self) -> Verdict;
-
-    /// Returns true if this verdict contributes to the batch's verdict.
-    fn is_judged(&self) -> bool {
-        true
-    }
-
-    /// Merges in anything found only by `other`, a result for the same test whose verdict is no worse.
-    fn absorb(&mut self, _other: &Self) {}
-}
 
 /// A reason why merged results are incomplete, which makes the verdict unknown at best.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -171,7 +151,7 @@ impl Shards {
     /// Fails if a directory cannot be listed, or if a result was produced with different settings. A missing,
     /// unreadable or corrupt result is reported as a [`MissingResults`] rather than an error, because the other results
     /// may still prove a violation.
-    pub fn merge<X: DeserializeOwned, T: TestResult>(
+    pub fn merge<X: DeserializeOwned, T: Record>(
         &self,
         belongs: impl Fn(Shard, &T) -> bool,
     ) -> Result<MergedResults<X, T>, ShardError> {
@@ -222,7 +202,7 @@ impl Shards {
         Ok(merged)
     }
 
-    fn read<X: DeserializeOwned, T: TestResult>(
+    fn read<X: DeserializeOwned, T: Record>(
         &self,
         set: &ShardSet,
         name: &str,
@@ -296,7 +276,7 @@ fn common_settings(set: &ShardSet, content: &[u8]) -> Result<Settings<IgnoredAny
     }
 }
 
-impl<X, T: TestResult> MergedResults<X, T> {
+impl<X, T: Record> MergedResults<X, T> {
     fn add(&mut self, attempt: Attempt<X>, tests: Vec<T>) {
         let position = self.attempts.len();
         self.tests.extend(tests.into_iter().map(|test| (position, test)));
@@ -306,11 +286,18 @@ impl<X, T: TestResult> MergedResults<X, T> {
     /// Keeps the worst result of each test. Real runs differ each time, and a second one does not undo a violation.
     fn count_each_test_once(&mut self) {
         let count_before = self.tests.len();
-        self.tests.sort_unstable_by_key(|(attempt, test)| (test.id(), Reverse(test.verdict()), *attempt));
+        self.tests.sort_unstable_by(|(one_attempt, one), (other_attempt, other)| {
+            let [one, other] = [one.row(), other.row()];
+            (one.id(), Reverse(one.verdict), one_attempt).cmp(&(
+                other.id(),
+                Reverse(other.verdict),
+                other_attempt,
+            ))
+        });
         self.tests.dedup_by(|(_, later), (_, kept)| {
-            let is_repeated = later.id() == kept.id();
+            let is_repeated = later.row().id() == kept.row().id();
             if is_repeated {
-                kept.absorb(later);
+                kept.row_mut().absorb(later.row());
             }
             is_repeated
         });

@@ -27,7 +27,7 @@ mod tests;
 
 pub use error::ShardError;
 pub use file::{Header, RunFiles, checksum};
-pub use merge::{Attempt, MergedResults, MissingResults, Shards, TestResult};
+pub use merge::{Attempt, MergedResults, MissingResults, Shards};
 pub use number::{Shard, ranges};
 pub use outdated::AttemptStart;
 pub use set::{FORMAT, SETTINGS, SHARDS, Settings, ShardSet};

@@ -5,24 +5,13 @@ use std::fs;
 use std::sync::Arc;
 
 use ordalia_history::verdict::Verdict::{self, Invalid, Valid};
-use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
 use super::*;
+use crate::Row;
 
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
-struct Seed(u64, Verdict);
-
-impl TestResult for Seed {
-    type Id = u64;
-
-    fn id(&self) -> u64 {
-        self.0
-    }
-
-    fn verdict(&self) -> Verdict {
-        self.1
-    }
+fn row(seed: u64, verdict: Verdict) -> Row {
+    Row { seed, verdict, ..Row::default() }
 }
 
 /// The directory of two shards.
@@ -63,7 +52,7 @@ impl Fixture {
     }
 
     /// Returns the path of the result.
-    fn put(&self, shard: &str, attempt: &str, tests: &[Seed]) -> String {
+    fn put(&self, shard: &str, attempt: &str, tests: &[Row]) -> String {
         self.set.put_result(&self.header(shard, attempt), tests).unwrap()
     }
 
@@ -79,13 +68,13 @@ impl Fixture {
         header
     }
 
-    fn put_real(&self, shard: &str, hour: u8, test: Seed) {
+    fn put_real(&self, shard: &str, hour: u8, test: Row) {
         self.set.put_result(&self.start_real(shard, hour, false), &[test]).unwrap();
     }
 
-    fn merge(&self) -> Result<MergedResults<(), Seed>, ShardError> {
+    fn merge(&self) -> Result<MergedResults<(), Row>, ShardError> {
         let storage: Arc<dyn Storage> = Arc::new(DirectoryStorage::new(self.directory.path()));
-        Shards::open(ShardSet::find(&storage)?, "here")?.merge(|shard, test: &Seed| shard.has(test.0))
+        Shards::open(ShardSet::find(&storage)?, "here")?.merge(|shard, test: &Row| shard.has(test.seed))
     }
 }
 
@@ -93,22 +82,22 @@ impl Fixture {
 fn each_test_counts_once_with_its_worst_verdict() {
     for (first, second) in [(Valid, Invalid), (Invalid, Valid)] {
         let fixture = Fixture::new("build", "tests");
-        fixture.put("1/2", "a", &[Seed(0, first), Seed(2, Valid)]);
-        fixture.put("1/2", "b", &[Seed(0, second), Seed(2, Valid)]);
-        fixture.put("2/2", "a", &[Seed(1, Valid)]);
+        fixture.put("1/2", "a", &[row(0, first), row(2, Valid)]);
+        fixture.put("1/2", "b", &[row(0, second), row(2, Valid)]);
+        fixture.put("2/2", "a", &[row(1, Valid)]);
         let merged = fixture.merge().unwrap();
         assert_eq!((merged.repeated, &merged.gaps[..]), (2, &[][..]));
-        let tests: Vec<Seed> = merged.tests.into_iter().map(|(_, test)| test).collect();
-        assert_eq!(tests, [Seed(0, Invalid), Seed(1, Valid), Seed(2, Valid)]);
+        let tests: Vec<Row> = merged.tests.into_iter().map(|(_, test)| test).collect();
+        assert_eq!(tests, [row(0, Invalid), row(1, Valid), row(2, Valid)]);
     }
 }
 
 #[test]
 fn a_shard_of_an_earlier_submission_does_not_replace_a_missing_one() {
     let fixture = Fixture::new("build", "tests");
-    fixture.put_real("1/2", 1, Seed(0, Valid));
-    fixture.put_real("2/2", 1, Seed(1, Valid));
-    fixture.put_real("1/2", 9, Seed(0, Valid));
+    fixture.put_real("1/2", 1, row(0, Valid));
+    fixture.put_real("2/2", 1, row(1, Valid));
+    fixture.put_real("1/2", 9, row(0, Valid));
     assert_eq!(fixture.merge().unwrap().gaps, [MissingResults::Missing { shards: vec![2], of: 2 }]);
 }
 
@@ -116,28 +105,28 @@ fn a_shard_of_an_earlier_submission_does_not_replace_a_missing_one() {
 fn a_violation_of_an_earlier_submission_does_not_count() {
     let fixture = Fixture::new("build", "tests");
     for (hour, verdict) in [(1, Invalid), (9, Valid)] {
-        fixture.put_real("1/2", hour, Seed(0, verdict));
-        fixture.put_real("2/2", hour, Seed(1, verdict));
+        fixture.put_real("1/2", hour, row(0, verdict));
+        fixture.put_real("2/2", hour, row(1, verdict));
     }
     let merged = fixture.merge().unwrap();
     assert_eq!(merged.outdated, 2);
-    assert!(merged.gaps.is_empty() && merged.tests.iter().all(|(_, test)| test.1 == Valid));
+    assert!(merged.gaps.is_empty() && merged.tests.iter().all(|(_, test)| test.verdict == Valid));
 }
 
 #[test]
 fn a_shard_of_an_unfinished_submission_does_not_complete_the_next_one() {
     let fixture = Fixture::new("build", "tests");
     fixture.start_real("1/2", 1, false);
-    fixture.put_real("2/2", 1, Seed(1, Valid));
-    fixture.put_real("1/2", 9, Seed(0, Valid));
+    fixture.put_real("2/2", 1, row(1, Valid));
+    fixture.put_real("1/2", 9, row(0, Valid));
     assert_eq!(fixture.merge().unwrap().gaps, [MissingResults::Missing { shards: vec![2], of: 2 }]);
 }
 
 #[test]
 fn a_submission_without_any_result_replaces_the_earlier_one() {
     let fixture = Fixture::new("build", "tests");
-    fixture.put_real("1/2", 1, Seed(0, Valid));
-    fixture.put_real("2/2", 1, Seed(1, Valid));
+    fixture.put_real("1/2", 1, row(0, Valid));
+    fixture.put_real("2/2", 1, row(1, Valid));
     fixture.start_real("1/2", 9, false);
     assert_eq!(fixture.merge().unwrap().gaps, [MissingResults::Missing { shards: vec![1, 2], of: 2 }]);
 }
@@ -145,33 +134,33 @@ fn a_submission_without_any_result_replaces_the_earlier_one() {
 #[test]
 fn a_resumed_retry_before_the_last_shard_has_finished_belongs_to_the_same_submission() {
     let fixture = Fixture::new("build", "tests");
-    fixture.put_real("1/2", 1, Seed(0, Invalid));
-    fixture.put_real("2/2", 2, Seed(1, Valid));
-    fixture.set.put_result(&fixture.start_real("1/2", 2, true), &[Seed(0, Valid)]).unwrap();
+    fixture.put_real("1/2", 1, row(0, Invalid));
+    fixture.put_real("2/2", 2, row(1, Valid));
+    fixture.set.put_result(&fixture.start_real("1/2", 2, true), &[row(0, Valid)]).unwrap();
     let merged = fixture.merge().unwrap();
-    assert_eq!((merged.outdated, &merged.tests[0].1), (0, &Seed(0, Invalid)));
+    assert_eq!((merged.outdated, &merged.tests[0].1), (0, &row(0, Invalid)));
 }
 
 #[test]
 fn neither_a_copy_nor_an_interrupted_attempt_replaces_a_shard() {
     let fixture = Fixture::new("build", "tests");
-    let first = fixture.put("1/2", "a", &[Seed(0, Valid)]);
+    let first = fixture.put("1/2", "a", &[row(0, Valid)]);
     let interrupted = Header { interrupted: true, ..fixture.header("2/2", "a") };
-    fixture.set.put_result(&interrupted, &[Seed(1, Invalid)]).unwrap();
+    fixture.set.put_result(&interrupted, &[row(1, Invalid)]).unwrap();
     assert_eq!(Vec::from_iter(fixture.set.finished().unwrap()), [1]);
     fs::copy(&first, first.replace("1-of-2", "2-of-2")).unwrap();
     let merged = fixture.merge().unwrap();
     assert_eq!(merged.gaps, [MissingResults::Missing { shards: vec![2], of: 2 }]);
-    assert_eq!(merged.tests[1].1, Seed(1, Invalid));
+    assert_eq!(merged.tests[1].1, row(1, Invalid));
 }
 
 #[test]
 fn every_truncation_and_every_changed_byte_is_a_gap() {
     let fixture = Fixture::new("build", "tests");
-    fixture.put("1/2", "a", &[Seed(0, Valid)]);
-    fixture.put("2/2", "a", &[Seed(1, Valid), Seed(3, Valid)]);
+    fixture.put("1/2", "a", &[row(0, Valid)]);
+    fixture.put("2/2", "a", &[row(1, Valid), row(3, Valid)]);
     // Another attempt has all of its tests, but only this one has the violation.
-    let path = fixture.put("2/2", "b", &[Seed(1, Valid), Seed(3, Invalid)]);
+    let path = fixture.put("2/2", "b", &[row(1, Valid), row(3, Invalid)]);
     let whole = fs::read(&path).unwrap();
     for at in 0..whole.len() - 1 {
         let mut changed = whole.clone();
@@ -190,7 +179,7 @@ fn every_truncation_and_every_changed_byte_is_a_gap() {
 #[test]
 fn a_shard_cannot_answer_for_the_tests_of_another() {
     let fixture = Fixture::new("build", "tests");
-    fixture.put("1/2", "a", &[Seed(0, Valid), Seed(1, Valid)]);
+    fixture.put("1/2", "a", &[row(0, Valid), row(1, Valid)]);
     let merged = fixture.merge().unwrap();
     assert!(merged.tests.is_empty());
     assert!(
@@ -209,8 +198,8 @@ fn other_builds_and_other_tests_are_refused() {
         let other = Fixture::new(build, tests);
         let apart = Shards::open(vec![own.set.clone(), other.set.clone()], "here").err().unwrap();
         assert_eq!(apart.to_string().contains("starting with /tests"), tests == "other", "{apart}");
-        own.put("1/2", "a", &[Seed(0, Valid)]);
-        own.set.put_result(&other.header("2/2", "a"), &[Seed(1, Valid)]).unwrap();
+        own.put("1/2", "a", &[row(0, Valid)]);
+        own.set.put_result(&other.header("2/2", "a"), &[row(1, Valid)]).unwrap();
         for error in [apart, own.merge().err().unwrap()] {
             assert!(
                 matches!(error, ShardError::Mixed { .. }) && error.to_string().contains(expected),

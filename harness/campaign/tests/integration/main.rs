@@ -9,10 +9,11 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use ordalia_campaign::batch::{BatchJournal, Earlier, TimeBudget, catch_panic};
 use ordalia_campaign::{
     CampaignDirectory, CampaignObserver, CampaignOutcome, CampaignRunner, CampaignStopReason, Cell,
-    CheckerVerdict, Expectation, FailFast, FirstDetection, Job, JobExecutor, JobOutcome, JobResult, Limits,
-    Plan, PlanRecord, StoredCampaign, Summary, open_journal,
+    CheckerVerdict, Expectation, FailFast, FirstDetection, Job, JobExecutor, JobOutcome, Limits, Plan,
+    PlanRecord, Row, StoredCampaign, Summary,
 };
 use ordalia_history::verdict::Verdict;
 use ordalia_judge::{Coverage, CoverageEntry, Requirement, RequirementScope};
@@ -39,6 +40,7 @@ fn record(plan: &Plan, server: &str) -> PlanRecord {
     PlanRecord {
         format: ordalia_campaign::format::PLAN.current,
         system,
+        commit: None,
         name: plan.name.clone(),
         checksum: plan.checksum(),
         version: "1".to_owned(),
@@ -70,14 +72,12 @@ impl JobExecutor for FakeExecutor {
             return JobOutcome::Interrupted(Some("t.w/left".to_owned()));
         }
         self.executed.lock().unwrap().push(job);
-        let mut result = JobResult::failed("why".to_owned(), None, self.repeat(cell, job), 1);
-        result.verdict = Verdict::Valid;
-        result.not_valid.clear();
+        let mut result = Row { verdict: Verdict::Valid, wall_ms: 1, ..Row::default() };
         let claim = CoverageEntry {
             observed: 1,
             ..CoverageEntry::new(Requirement::Claim("linearizable".to_owned()), RequirementScope::Run)
         };
-        result.coverage = Some(Coverage { requirements: vec![claim], ..Coverage::default() });
+        result.coverage = Some(Box::new(Coverage { requirements: vec![claim], ..Coverage::default() }));
         if self.invalid == Some((job.cell, job.seed)) {
             result.verdict = Verdict::Invalid;
             let checker = "linearizable".to_owned();
@@ -87,50 +87,33 @@ impl JobExecutor for FakeExecutor {
         JobOutcome::Done(Box::new(result))
     }
 
-    fn repeat(&self, cell: &Cell, job: Job) -> String {
-        format!("again {} {}", cell.name, job.seed)
-    }
-
     fn abandon(&self, directory: &str) -> Result<(), BoxError> {
         self.abandoned.lock().unwrap().push(directory.to_owned());
         Ok(())
     }
 
-    fn recover_violation(&self, _: &Cell, seed: u64, _: &str) -> Option<JobResult> {
-        let result = JobResult::failed("why".to_owned(), None, String::new(), 1);
-        (self.recovers == Some(seed)).then_some(JobResult { verdict: Verdict::Invalid, ..result })
+    fn recover_violation(&self, _: &Cell, seed: u64, _: &str) -> Option<Row> {
+        (self.recovers == Some(seed))
+            .then(|| Row { verdict: Verdict::Invalid, ..Row::failed(seed, "why".to_owned()) })
     }
 }
 
-impl CampaignObserver for FakeExecutor {
-    fn begun(&self, _: &Cell, _: Job) {}
-    fn done(&self, _: &Cell, _: Job, _: &JobResult) {}
-    fn interrupted(&self, _: &Cell, _: Job) {}
-}
+impl CampaignObserver for FakeExecutor {}
 
 fn limits(jobs: usize, fail_fast: FailFast) -> Limits {
-    Limits { jobs, real_jobs: 1, fail_fast, deadline: None, reserve: Duration::ZERO }
+    Limits { jobs, real_jobs: 1, fail_fast, budget: TimeBudget::new(None), reserve: Duration::ZERO }
+}
+
+fn open(journal: &Path) -> (BatchJournal, Earlier) {
+    BatchJournal::open(ConfinedPath::new(journal), Fingerprint::default(), false, None).unwrap()
 }
 
 fn run_campaign(fake: &FakeExecutor, plan: &Plan, journal: &Path, limits: Limits) -> CampaignOutcome {
-    let (journal, journal_state) =
-        open_journal(&ConfinedPath::new(journal), &Fingerprint::default()).unwrap();
-    let stop = || fake.stop.load(Ordering::Relaxed);
-    let runner = CampaignRunner { plan, executor: fake, observer: fake, stop: &stop };
-    runner.run(&plan.jobs_in_order(), journal, &journal_state, limits).unwrap()
-}
-
-/// How often each job has a line of that kind.
-fn lines(journal: &Path, kind: &str) -> BTreeMap<(String, u64), u32> {
-    let mut count = BTreeMap::new();
-    for line in std::fs::read_to_string(journal).unwrap().lines() {
-        let line: serde_json::Value = serde_json::from_str(line).unwrap();
-        if line["line"] == kind {
-            let id = (line["cell"].as_str().unwrap().to_owned(), line["seed"].as_u64().unwrap());
-            *count.entry(id).or_default() += 1;
-        }
-    }
-    count
+    let (journal, earlier) = open(journal);
+    let is_interrupted = &|| fake.stop.load(Ordering::Relaxed);
+    let runner =
+        CampaignRunner { plan, executor: fake, observer: fake, journal: &journal, limits, is_interrupted };
+    runner.run(&plan.jobs_in_order(), earlier, &|_| Vec::new()).unwrap()
 }
 
 #[test]
@@ -142,7 +125,7 @@ fn each_job_runs_once_and_simulated_jobs_come_first() {
     let outcome = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Never));
     assert_eq!((outcome.ended, outcome.done.len()), (CampaignStopReason::All, 24));
     let executed = fake.executed.lock().unwrap();
-    let expected = [(1, 0), (2, 0), (1, 1), (2, 1)].map(|(cell, seed)| Job { cell, seed });
+    let expected = [(1, 0), (2, 0), (1, 1), (2, 1)].map(|(cell, seed)| Job::new(cell, seed));
     assert_eq!(executed[..4], expected);
     assert_eq!(executed[20..].iter().map(|job| job.cell).collect::<Vec<_>>(), [0; 4]);
 }
@@ -158,15 +141,17 @@ fn a_campaign_is_resumed_without_repeating_or_losing_a_job() {
     for cut in (0..text.len()).step_by(397).chain([1, text.len() - 1, text.len()]) {
         let journal = directory.path().join("cut");
         std::fs::write(&journal, &text[..cut]).unwrap();
-        let (_, before) = open_journal(&ConfinedPath::new(&journal), &Fingerprint::default()).unwrap();
+        let (_, before) = open(&journal);
         let fake = FakeExecutor::default();
         let outcome = run_campaign(&fake, &plan, &journal, limits(2, FailFast::Never));
         assert_eq!((outcome.ended, outcome.done.len()), (CampaignStopReason::All, 24), "cut at {cut}");
-        assert_eq!(fake.executed.lock().unwrap().len(), 24 - before.done.len(), "cut at {cut}");
-        let begun = before.begun.values().flatten().cloned().collect::<Vec<_>>();
-        assert_eq!(*fake.abandoned.lock().unwrap(), begun, "cut at {cut}");
-        let done = lines(&journal, "done");
-        assert!(done.len() == 24 && done.values().all(|times| *times == 1), "cut at {cut}: {done:?}");
+        assert_eq!(fake.executed.lock().unwrap().len(), 24 - before.rows.len(), "cut at {cut}");
+        assert_eq!(
+            fake.abandoned.lock().unwrap().len(),
+            before.recordings.len() - before.rows.len(),
+            "cut at {cut}"
+        );
+        assert_eq!(open(&journal).1.rows.len(), 24, "cut at {cut}");
     }
 }
 
@@ -175,7 +160,7 @@ fn an_interrupted_job_is_run_again() {
     let directory = tempfile::tempdir().unwrap();
     let plan = plan();
     let journal = directory.path().join("j");
-    let fake = FakeExecutor { interrupt_at: Some(Job { cell: 2, seed: 4 }), ..FakeExecutor::default() };
+    let fake = FakeExecutor { interrupt_at: Some(Job::new(2, 4)), ..FakeExecutor::default() };
     let outcome = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Never));
     assert_eq!((&outcome.ended, outcome.done.len()), (&CampaignStopReason::Interrupted, 9));
     let summary = Summary::new(&plan, &record(&plan, "x"), &outcome);
@@ -184,7 +169,7 @@ fn an_interrupted_job_is_run_again() {
     let fake = FakeExecutor::default();
     let outcome = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Never));
     assert_eq!((outcome.ended, outcome.done.len()), (CampaignStopReason::All, 24));
-    assert_eq!(fake.executed.lock().unwrap()[0], Job { cell: 2, seed: 4 });
+    assert_eq!(fake.executed.lock().unwrap()[0], Job::new(2, 4));
     assert!(fake.abandoned.lock().unwrap().is_empty(), "the interrupted job was marked already");
 }
 
@@ -201,15 +186,7 @@ fn a_violation_in_an_abandoned_run_survives_resuming() {
     let directory = tempfile::tempdir().unwrap();
     let journal = directory.path().join("j");
     let dying = FakeExecutor { panics_at: Some(7), ..FakeExecutor::default() };
-    assert!(
-        ordalia_campaign::pool::catch_panic(|| run_campaign(
-            &dying,
-            &plan(),
-            &journal,
-            limits(1, FailFast::Never)
-        ))
-        .is_err()
-    );
+    assert!(catch_panic(|| run_campaign(&dying, &plan(), &journal, limits(1, FailFast::Never))).is_err());
 
     let resuming = FakeExecutor { recovers: Some(7), ..FakeExecutor::default() };
     let outcome = run_campaign(&resuming, &plan(), &journal, limits(1, FailFast::Never));
@@ -306,7 +283,7 @@ fn the_violation_of_another_checker_is_not_the_expected_one() {
 
 /// Stops a campaign after the job with this seed of its first cell has begun.
 fn interrupted_at(seed: u64) -> FakeExecutor {
-    FakeExecutor { interrupt_at: Some(Job { cell: 0, seed }), ..FakeExecutor::default() }
+    FakeExecutor { interrupt_at: Some(Job::new(0, seed)), ..FakeExecutor::default() }
 }
 
 #[test]
@@ -317,11 +294,11 @@ fn a_range_without_an_end_continues_after_the_closed_ranges_and_resumes_where_it
         Plan::new("p", vec![cell("open", Engine::Sim, 5..u64::MAX), cell("closed", Engine::Sim, 0..2)]);
     let first = interrupted_at(7);
     run_campaign(&first, &plan, &journal, limits(1, FailFast::Never));
-    let expected = [(0, 5), (1, 0), (1, 1), (0, 6)].map(|(cell, seed)| Job { cell, seed });
+    let expected = [(0, 5), (1, 0), (1, 1), (0, 6)].map(|(cell, seed)| Job::new(cell, seed));
     assert_eq!(*first.executed.lock().unwrap(), expected);
 
     let second = interrupted_at(8);
     let outcome = run_campaign(&second, &plan, &journal, limits(1, FailFast::Never));
-    assert_eq!(*second.executed.lock().unwrap(), [Job { cell: 0, seed: 7 }]);
+    assert_eq!(*second.executed.lock().unwrap(), [Job::new(0, 7)]);
     assert_eq!(plan.closed(&outcome).cells[0].plan.seeds, (5..8).into());
 }

@@ -1,7 +1,7 @@
 //! The flags of every command that runs a batch of tests.
 
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use ordalia::shard::Submission;
@@ -41,11 +41,6 @@ impl LimitArgs {
     /// Returns the value of `--jobs`, falling back to `other` and then to the number of CPUs.
     pub fn jobs_or(&self, other: Option<usize>) -> usize {
         self.jobs().or(other).unwrap_or_else(processors)
-    }
-
-    /// Returns the deadline for a budget that starts now.
-    pub fn deadline(&self) -> Option<Instant> {
-        Instant::now().checked_add(self.budget?)
     }
 }
 

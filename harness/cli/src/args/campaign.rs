@@ -1,11 +1,12 @@
 //! The arguments of `campaign`.
 
+use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
 use ordalia_campaign::FailFast;
-use ordalia_store::plan::span;
+use ordalia_store::plan::{Seeds, ValueError, span};
 
 use super::{BatchArgs, CheckLimitArgs, OutputArgs};
 
@@ -15,6 +16,10 @@ pub struct CampaignArgs {
     /// Campaign file that defines the test matrix. Command-line flags override the limits set in the file
     #[arg(value_name = "FILE.toml")]
     pub file: PathBuf,
+    /// Seeds for every cell, instead of those in the file: a range (B is exclusive), an open-ended range, or `random` for as many
+    /// fresh seeds as the cell has
+    #[arg(long, value_name = "A..B|A..|random", value_parser = SeedChoice::parse)]
+    pub seeds: Option<SeedChoice>,
     /// Number of real-process tests to run in parallel [default: from the campaign file, or 1]
     #[arg(long, value_name = "JOBS", value_parser = clap::value_parser!(u16).range(1..=256))]
     pub real_jobs: Option<u16>,
@@ -44,4 +49,19 @@ pub struct CampaignArgs {
     pub check_limits: CheckLimitArgs,
     #[command(flatten)]
     pub output: OutputArgs,
+}
+
+/// The value of `campaign --seeds`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SeedChoice {
+    /// These seeds.
+    Range(Range<u64>),
+    /// As many seeds as each cell has, from a random first one.
+    Random,
+}
+
+impl SeedChoice {
+    fn parse(text: &str) -> Result<Self, ValueError> {
+        if text == "random" { Ok(Self::Random) } else { Seeds::parse_open_range(text).map(Self::Range) }
+    }
 }

@@ -229,7 +229,7 @@ fn text(searched: &SearchSummary) -> String {
     let tests = many(searched.tests, "test");
     let mut lines = Vec::new();
     if let Some(found) = &searched.finding {
-        let SearchTestResult { seed, choice, .. } = found;
+        let SearchTestResult { row: ordalia_campaign::Row { seed, .. }, choice, .. } = found;
         let what = if choice.scenario == TestChoice::CALIBRATION {
             choice.scenario.clone()
         } else {

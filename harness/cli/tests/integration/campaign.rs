@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
 use std::time::Duration;
 
-use ordalia_campaign::{CampaignDirectory, JournalEntry, open_journal};
+use ordalia_campaign::CampaignDirectory;
+use ordalia_campaign::batch::{BatchJournal, Recording};
 use ordalia_tiers::second_tier;
 
 use crate::support::{assert_same_verdict_again, json, ordalia, ordalia_with, results, status, stderr_of};
@@ -24,13 +25,13 @@ fn campaign(results: &Path, file: &Path, more: &[&str]) -> Output {
     ordalia_with(&[&args, more].concat())
 }
 
-/// The number of lines of this kind in the journal, for each job.
-fn lines(campaign: &Path, kind: &str) -> BTreeMap<(String, u64), u32> {
+/// The number of rows in the journal, for each job.
+fn rows(campaign: &Path) -> BTreeMap<(String, u64), u32> {
     let mut count = BTreeMap::new();
     for line in fs::read_to_string(campaign.join("journal.jsonl")).unwrap().lines() {
         let line: serde_json::Value = serde_json::from_str(line).unwrap();
-        if line["line"] == kind {
-            let id = (line["cell"].as_str().unwrap().to_owned(), line["seed"].as_u64().unwrap());
+        for row in line["done"]["rows"].as_array().into_iter().flatten() {
+            let id = (row["cell"].as_str().unwrap().to_owned(), row["seed"].as_u64().unwrap());
             *count.entry(id).or_default() += 1;
         }
     }
@@ -106,24 +107,19 @@ fn a_killed_campaign_is_resumed() {
     let newest = newest(directory.path());
     let journal = newest.join("journal.jsonl");
     let written = || fs::read_to_string(&journal).unwrap_or_default().lines().count();
-    while written() < 20 {
+    while written() < 2 {
         assert!(killed.try_wait().unwrap().is_none(), "it ended before it could be killed");
         std::thread::sleep(Duration::from_millis(5));
     }
     killed.kill().unwrap();
     killed.wait().unwrap();
-    let before = lines(&newest, "done");
+    let before = rows(&newest);
     assert!(!before.is_empty() && before.len() < 24, "{before:?}");
     let output = campaign(directory.path(), &file, &[]);
     assert_eq!(status(&output), 0, "{}", stderr_of(&output));
     assert!(stderr_of(&output).contains("resuming"), "{}", stderr_of(&output));
-    let done = lines(&newest, "done");
+    let done = rows(&newest);
     assert_eq!((done.len(), done.values().max()), (24, Some(&1)), "lost or repeated: {done:?}");
-    let begun = lines(&newest, "begun");
-    let abandoned = lines(&newest, "abandoned");
-    for (job, times) in begun {
-        assert_eq!(times, 1 + abandoned.get(&job).copied().unwrap_or(0), "{job:?}");
-    }
     assert_eq!(json(&newest.join("summary.json"))["totals"]["valid"], 24);
     // A finished campaign is not resumed.
     let output = campaign(directory.path(), &file, &["--fail-fast"]);
@@ -167,10 +163,9 @@ fn a_real_run_of_a_killed_campaign_is_marked_and_repeated() {
         .skip(1)
         .map(|line| serde_json::from_str(line).unwrap())
         .collect();
-    let kinds: Vec<&str> = journal.iter().map(|line| line["line"].as_str().unwrap()).collect();
-    assert_eq!(kinds, ["begun", "recording", "abandoned", "begun", "recording", "done"]);
-    let left = journal[2]["directory"].as_str().unwrap();
-    let whole = journal[4]["directory"].as_str().unwrap();
+    assert_eq!(journal.len(), 4, "{journal:?}");
+    let left = journal[1]["abandoned"]["directory"].as_str().unwrap();
+    let whole = journal[3]["done"]["rows"][0]["directory"].as_str().unwrap();
     assert_ne!(left, whole);
     let info = json(&directory.path().join(left).join("run.json"));
     assert_eq!(info["ended_early"], "its campaign was killed");
@@ -207,9 +202,15 @@ fn a_journal_cannot_name_a_directory_outside_of_the_results() {
     // Without its summary the campaign is resumed, and marks the runs that were under way.
     fs::remove_file(newest.join("summary.json")).unwrap();
     let stored = CampaignDirectory::at(&newest);
-    let (mut journal, _) = open_journal(&stored.journal(), &stored.record().unwrap().system).unwrap();
+    let (journal, _): (BatchJournal, _) =
+        BatchJournal::open(stored.journal(), stored.record().unwrap().system, false, None).unwrap();
     journal
-        .add(&JournalEntry::Recording { cell: "c".to_owned(), seed: 1, directory: "../victim".to_owned() })
+        .note_recording(Recording {
+            cell: "c".to_owned(),
+            seed: 1,
+            round: 0,
+            directory: "../victim".to_owned(),
+        })
         .unwrap();
     drop(journal);
     fs::create_dir(&victim).unwrap();
@@ -328,7 +329,8 @@ fn a_campaign_prints_a_row_per_cell_and_the_shared_settings_once() {
 }
 
 #[test]
-fn the_page_plots_two_latencies_and_the_availability_of_each_run() {
+fn the_page_plots_the_headline_metrics_of_each_run() {
     let (_, page) = two_sizes();
-    assert_eq!(page.matches("<title>seed 1: ").count(), 2 * 3);
+    // A single node sends no messages.
+    assert_eq!(page.matches("<title>seed 1: ").count(), 2 * 5 - 1);
 }

@@ -7,7 +7,7 @@
 use std::{env, process};
 
 use anyhow::Context;
-use ordalia_campaign::pool::catch_panic;
+use ordalia_campaign::batch::catch_panic;
 use ordalia_checker::Verdict;
 use ordalia_host::{HostError, HostSettings};
 use ordalia_judge::{CoveragePool, RunVerdict};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia_campaign::pool::catch_panic;
+use ordalia_campaign::batch::catch_panic;
 use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::{Finding, Verdict};
 use ordalia_node::Node;

@@ -5,9 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use ordalia_campaign::{
-    CampaignObserver, Cell, CheckerVerdict, Job, JobOutcome, JobResult, not_valid, storable,
-};
+use ordalia_campaign::{CampaignObserver, Cell, CheckerVerdict, Job, JobOutcome, Row, not_valid};
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_judge::RunVerdict;
 use ordalia_node::{Assertions, BoxError};
@@ -68,7 +66,7 @@ impl Observer for NoteObserver<'_> {
 /// The result of a test.
 struct TestResult {
     verdict: RunVerdict,
-    metrics: Option<Metrics>,
+    metrics: Metrics,
     assertions: Assertions,
     directory: Option<String>,
     reproduce: String,
@@ -133,13 +131,8 @@ impl<'a> LocalExecutor<'a> {
         }
 
         let reproduce = test.command.clone().unwrap_or_default();
-        let mut result = TestResult {
-            verdict,
-            metrics: Some(metrics),
-            assertions: info.assertions,
-            directory: None,
-            reproduce,
-        };
+        let mut result =
+            TestResult { verdict, metrics, assertions: info.assertions, directory: None, reproduce };
         if result.verdict.valid != Verdict::Valid
             && !result.verdict.coverage().is_thin
             && self.campaign.stores_simulated
@@ -177,17 +170,9 @@ impl<'a> LocalExecutor<'a> {
         Ok(self.relative(kept.directory.root()))
     }
 
-    fn job_result(&self, cell: &Cell, test: TestResult, wall_ms: u64) -> JobResult {
-        let mut result = JobResult {
-            verdict: test.verdict.valid,
-            not_valid: not_valid(&test.verdict),
-            directory: test.directory,
-            reproduce: test.reproduce,
-            wall_ms,
-            metrics: test.metrics.and_then(storable),
-            not_reached: None,
-            coverage: Some(test.verdict.coverage().clone()),
-        };
+    fn row(&self, cell: &Cell, seed: u64, test: TestResult) -> Row {
+        let judged = Row::judged(seed, &test.verdict).with_metrics(test.metrics);
+        let mut result = Row { directory: test.directory, reproduce: test.reproduce, ..judged };
         if self.campaign.plan.require_coverage {
             result.not_reached = Some(test.assertions.missing().map(|(point, _)| point.to_owned()).collect());
         }
@@ -218,6 +203,11 @@ impl<'a> LocalExecutor<'a> {
     /// Returns the test of a seed with the timing of its cell. The first seed that needs a timing calibrates the system.
     pub(super) fn calibrated_test(&self, cell: &Cell, seed: u64) -> Result<RealTest, Error> {
         let catalog = self.campaign.catalog;
+        if let Some(head) =
+            self.campaign.plan.cells.iter().find(|head| Some(&head.name) == cell.base_of.as_ref())
+        {
+            return self.base_test(cell, &self.calibrated_test(head, seed)?);
+        }
         let mut test = self.real_test(&self.plan(cell, seed))?;
         // Other jobs wait for the calibration, because they would disturb it.
         let mut timings = self.timings.lock().unwrap_or_else(PoisonError::into_inner);
@@ -230,6 +220,30 @@ impl<'a> LocalExecutor<'a> {
             test = test.with_plan(catalog, &with_timing(catalog, test.given(), timing)?)?;
         }
         if self.campaign.has_fixed_schedules { test.with_fixed_schedule(catalog) } else { Ok(test) }
+    }
+
+    /// Returns the head's test with the target of the base commit's cell.
+    fn base_test(&self, base: &Cell, head: &RealTest) -> Result<RealTest, Error> {
+        let TestPlan { target, executable, bugs, .. } = base.plan.clone();
+        let test = self.real_test(&TestPlan { target, executable, bugs, ..head.settings().plan.clone() })?;
+        if test.settings().schedule.faults != head.settings().schedule.faults {
+            let why = "its target file leads to another fault schedule; to make both equal, give the cell a `schedule`";
+            return Err(Error::usage(why));
+        }
+        Ok(test)
+    }
+
+    /// The command that reproduces a job. Empty if its test cannot be created.
+    fn command(&self, cell: &Cell, seed: u64) -> String {
+        let plan = self.plan(cell, seed);
+        let command = match plan.engine() {
+            Engine::Sim => SimTests::with_all_workloads(self.campaign.catalog, &plan)
+                .map(|tests| tests.test(seed).command),
+            Engine::Native | Engine::Deterministic => {
+                self.real_test(&plan).map(|test| Some(test.settings().command.clone()))
+            }
+        };
+        command.ok().flatten().unwrap_or_default()
     }
 
     /// The timings of all cells that have one.
@@ -275,7 +289,7 @@ impl<'a> LocalExecutor<'a> {
         let assertions = RunInfo::read(&directory.run_json())?.assertions;
         directory.compress()?;
         let directory = Some(self.relative(directory.root()));
-        Ok(TestResult { verdict, metrics: Some(metrics), assertions, directory, reproduce })
+        Ok(TestResult { verdict, metrics, assertions, directory, reproduce })
     }
 }
 
@@ -297,28 +311,20 @@ impl ordalia_campaign::JobExecutor for LocalExecutor<'_> {
         let seen = || seen.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let result = match result {
             Ok(None) => return JobOutcome::Interrupted(seen()),
-            Ok(Some(result)) => self.job_result(cell, result, wall_ms),
+            Ok(Some(result)) => self.row(cell, job.seed, result),
             Err(failure) => match DiskFull::diagnose(&failure, &self.directory) {
                 Some(full) => return JobOutcome::DiskFull(full),
-                None => JobResult::failed(failure.to_string(), seen(), self.repeat(cell, job), wall_ms),
+                None => Row {
+                    directory: seen(),
+                    reproduce: self.command(cell, job.seed),
+                    ..Row::failed(job.seed, failure.to_string())
+                },
             },
         };
-        JobOutcome::Done(Box::new(result))
+        JobOutcome::Done(Box::new(Row { wall_ms, ..result }))
     }
 
-    fn repeat(&self, cell: &Cell, job: Job) -> String {
-        let plan = self.plan(cell, job.seed);
-        let command = match plan.engine() {
-            Engine::Sim => SimTests::with_all_workloads(self.campaign.catalog, &plan)
-                .map(|tests| tests.test(job.seed).command),
-            Engine::Native | Engine::Deterministic => {
-                self.real_test(&plan).map(|test| Some(test.settings().command.clone()))
-            }
-        };
-        command.ok().flatten().unwrap_or_default()
-    }
-
-    fn recover_violation(&self, cell: &Cell, seed: u64, directory: &str) -> Option<JobResult> {
+    fn recover_violation(&self, cell: &Cell, seed: u64, directory: &str) -> Option<Row> {
         // A simulated test has the same verdict when it is repeated.
         if cell.plan.is_simulated() {
             return None;
@@ -332,7 +338,7 @@ impl ordalia_campaign::JobExecutor for LocalExecutor<'_> {
         }
         let reproduce = info_of(&run).ok()?.command;
         self.campaign.catalog.render(&run).ok()?;
-        Some(self.job_result(cell, self.store_real(&run, verdict, reproduce).ok()?, 0))
+        Some(self.row(cell, seed, self.store_real(&run, verdict, reproduce).ok()?))
     }
 
     fn abandon(&self, directory: &str) -> Result<(), BoxError> {

@@ -9,11 +9,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use executor::LocalExecutor;
+use ordalia_campaign::batch::{BatchJournal, Earlier};
 use ordalia_campaign::gate::Declarations;
 use ordalia_campaign::{
-    CampaignDirectory, CampaignError, CampaignObserver, CampaignRunner, Cell, FileError, Job, Journal,
-    JournalState, Limits, Plan, PlanRecord, SchedulerSettings, StoredCampaign, Summary, open_journal,
-    read_plan, read_schedulers,
+    CampaignDirectory, CampaignObserver, CampaignOutcome, CampaignRunner, Cell, FileError, Job, Limits, Plan,
+    PlanRecord, SchedulerSettings, StoredCampaign, Summary, read_plan, read_schedulers,
 };
 use ordalia_history::verdict::text::many;
 use ordalia_store::plan::TestPlan;
@@ -64,6 +64,15 @@ fn file_failure(error: FileError) -> Error {
     }
 }
 
+/// Continues a campaign after its first round, as a gate does.
+pub trait Rounds {
+    /// Returns the jobs of a further round, given the results so far. An empty list ends the campaign.
+    fn next_round(&self, summary: &Summary) -> Vec<Job>;
+
+    /// Records the [outcome of the gate](Summary::gate) before the summary is stored.
+    fn conclude(&self, summary: &mut Summary);
+}
+
 /// A campaign to run: its plan, its limits, and the directory for its results.
 pub struct Campaign<'a> {
     /// The catalog in which the names of targets and workloads are looked up.
@@ -97,6 +106,8 @@ pub struct Campaign<'a> {
     pub stores_simulated: bool,
     /// Whether the user has consented to the [hazards](RealTest::allow_hazards) of all real tests.
     pub allows_hazards: bool,
+    /// Adds further rounds. Without it, each job runs once.
+    pub rounds: Option<&'a (dyn Rounds + Sync)>,
 }
 
 impl Campaign<'_> {
@@ -122,7 +133,7 @@ impl Campaign<'_> {
         interrupted: &watch::Receiver<bool>,
     ) -> Result<(CampaignDirectory, Summary), Error> {
         if let Some(cell) = self.plan.open_cell()
-            && self.limits.deadline.is_none()
+            && self.limits.budget.limit.is_none()
         {
             let why = format!(
                 "{}: an open-ended seed range requires a budget; set `budget` in the file, or use \
@@ -135,19 +146,45 @@ impl Campaign<'_> {
             self.first_real_tests().try_for_each(|test| test.check_consent())?;
         }
         let (directory, record) = self.directory(observer)?;
-        let (journal, past) = resume_journal(&directory.journal(), &record.system, observer)?;
+        let (journal, earlier) = open_journal(directory.journal(), &record.system, observer)?;
         let _lock = DirectoryLock::new(directory.root())?;
-        if !past.done.is_empty() {
-            observer.note(&format!("already done: {}", many(past.done.len(), "run")));
+        if !earlier.rows.is_empty() {
+            observer.note(&format!("already done: {}", many(earlier.rows.len(), "run")));
         }
         let executor = LocalExecutor::new(self, observer, interrupted.clone());
-        let stop = || *interrupted.borrow();
-        let work = CampaignRunner { plan: self.plan, executor: &executor, observer, stop: &stop };
-        let worked = work.run(&self.order, journal, &past, self.limits)?;
-        let summary = Summary::new(self.plan, &record, &worked);
+        let outcome = self.run_jobs(&executor, (&journal, earlier), &record, observer, interrupted)?;
+        let mut summary = Summary::new(self.plan, &record, &outcome);
+        if let Some(rounds) = self.rounds {
+            rounds.conclude(&mut summary);
+        }
         directory.write_summary(&summary)?;
         ordalia_report::render_campaign(&summary, &directory.page())?;
         Ok((directory, summary))
+    }
+
+    fn run_jobs(
+        &self,
+        executor: &LocalExecutor<'_>,
+        (journal, earlier): (&BatchJournal, Earlier),
+        record: &PlanRecord,
+        observer: &dyn CampaignObserver,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<CampaignOutcome, Error> {
+        let is_interrupted = &|| *interrupted.borrow();
+        let runner = CampaignRunner {
+            plan: self.plan,
+            executor,
+            observer,
+            journal,
+            limits: self.limits,
+            is_interrupted,
+        };
+        let next_round = |outcome: &CampaignOutcome| {
+            self.rounds
+                .map(|rounds| rounds.next_round(&Summary::new(self.plan, record, outcome)))
+                .unwrap_or_default()
+        };
+        Ok(runner.run(&self.order, earlier, &next_round)?)
     }
 
     /// Calibrates each real cell that requires it. Returns the [timings](Self::timings) and any invalid
@@ -232,23 +269,16 @@ impl Campaign<'_> {
     }
 }
 
-/// Opens a journal, and returns it with the results of earlier processes. Stale results are discarded with a note.
-fn resume_journal(
-    path: &ConfinedPath,
+/// Opens and locks a journal, and returns it with the results of earlier processes. Stale results are discarded with a note.
+fn open_journal(
+    path: ConfinedPath,
     system: &Fingerprint,
     observer: &dyn CampaignObserver,
-) -> Result<(Journal, JournalState), Error> {
-    let (journal, past) = open_journal(path, system).map_err(as_usage)?;
-    if let Some(stale) = &past.discarded {
+) -> Result<(BatchJournal, Earlier), Error> {
+    let (journal, earlier) = BatchJournal::open(path, system.clone(), false, None)?;
+    journal.lock()?;
+    if let Some(stale) = &earlier.discarded {
         observer.note(&discarded(stale));
     }
-    Ok((journal, past))
-}
-
-/// Converts an error of a campaign. It is a usage error if another process is running the campaign.
-fn as_usage(error: CampaignError) -> Error {
-    match error {
-        CampaignError::UnderWay { .. } => Error::usage_from(error),
-        _ => Error::harness(error),
-    }
+    Ok((journal, earlier))
 }

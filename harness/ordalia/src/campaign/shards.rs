@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use ordalia_campaign::gate::Baseline;
+use ordalia_campaign::gate::Expectations;
 use ordalia_campaign::shard::{Attempt, MergedResults, Shards};
 use ordalia_campaign::{
-    CampaignDirectory, CampaignObserver, CampaignOutcome, CampaignRunner, CampaignSettings,
-    CampaignStopReason, JobSummary, Plan, PlanRecord, Results, ShardAllocation, Summary,
-    UnreachedCoveragePoints,
+    CampaignDirectory, CampaignObserver, CampaignOutcome, CampaignSettings, CampaignStopReason, Plan,
+    PlanRecord, Results, Row, ShardAllocation, Summary, UnreachedCoveragePoints,
 };
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
@@ -18,11 +17,11 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::executor::{KEPT_PER_CELL, LocalExecutor};
-use super::{Campaign, resume_journal};
+use super::{Campaign, open_journal};
 use crate::run::SimTest;
 use crate::shard::{
-    NoteCallback, Outcome, PublishedShard, ShardSetDefinition, ShardedBatch, Worker, as_failure, import,
-    note_attempts, replace_command,
+    NoteCallback, Outcome, PublishedShard, ShardSetDefinition, ShardedBatch, Worker, as_failure, import_runs,
+    merge_shards, replace_command,
 };
 use crate::{Catalog, Error};
 
@@ -50,14 +49,9 @@ impl Campaign<'_> {
     pub fn gate_definition(
         &self,
         shards: u32,
-        baseline: &Baseline,
-        any_machine: bool,
+        expectations: &Expectations,
     ) -> Result<ShardSetDefinition, Error> {
-        self.define(shards, |campaign| ShardedBatch::Gate {
-            campaign,
-            baseline: baseline.clone(),
-            any_machine,
-        })
+        self.define(shards, |campaign| ShardedBatch::Gate { campaign, expectations: expectations.clone() })
     }
 
     fn define(
@@ -70,7 +64,7 @@ impl Campaign<'_> {
         Ok(ShardSetDefinition::new(tests, shards, plans, self.fingerprint())?.with_campaign_file(self.text))
     }
 
-    /// Runs jobs in a worker's directory, skipping any already in this round's journal. [`Campaign::order`]
+    /// Runs jobs in a worker's directory, skipping any already in its journal. [`Campaign::order`]
     /// must contain only jobs from the worker's shard. Stops cleanly when `interrupted` becomes true.
     ///
     /// # Errors
@@ -78,15 +72,14 @@ impl Campaign<'_> {
     pub fn run_shard(
         &self,
         worker: &Worker,
-        round: usize,
         observer: &dyn CampaignObserver,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<CampaignOutcome, Error> {
         let directory = worker.directory();
-        let journal = ConfinedPath::new(&directory).join(format!("journal-{}.jsonl", round + 1));
-        let (journal, past) = resume_journal(&journal, worker.system(), observer)?;
+        let (journal, earlier) =
+            open_journal(ConfinedPath::new(&directory).join("journal.jsonl"), worker.system(), observer)?;
         let runs = many(self.order.len(), "run");
-        let done = past.done.len();
+        let done = earlier.rows.len();
         observer.note(&format!(
             "shard {}: {runs}, {done} already done; working in {}",
             worker.shard(),
@@ -95,48 +88,34 @@ impl Campaign<'_> {
         // Storing a run costs more than simulating it, so the shards share the limit.
         let kept = KEPT_PER_CELL.div_ceil(worker.shard().count());
         let executor = LocalExecutor::new(self, observer, interrupted.clone()).storing(directory, kept);
-        let stop = || *interrupted.borrow();
-        let work = CampaignRunner { plan: self.plan, executor: &executor, observer, stop: &stop };
-        Ok(work.run(&self.order, journal, &past, self.limits)?)
+        self.run_jobs(&executor, (&journal, earlier), &PlanRecord::new(self.plan), observer, interrupted)
     }
 
-    /// Publishes the results of a shard, with the runs that are not valid. A campaign has one round, a gate may have more.
-    /// `machine` describes this machine, for a gate.
+    /// Publishes the results of a shard, with the runs that are not valid. `machine` describes this machine, for a gate.
     ///
     /// # Errors
     /// Fails if the results cannot be written. The error says where they are.
     pub fn publish(
         &self,
         worker: Worker,
-        rounds: &[CampaignOutcome],
+        worked: &CampaignOutcome,
         machine: Option<String>,
         note: NoteCallback<'_>,
     ) -> Result<PublishedShard, Error> {
-        let of_round = |(worked, round): (&CampaignOutcome, u8)| JobSummary::all(self.plan, worked, round);
-        let mut rows: Vec<JobSummary> = rounds.iter().zip(0..=u8::MAX).flat_map(of_round).collect();
+        let mut rows = worked.rows(self.plan);
         for row in rows.iter_mut().filter(|row| row.verdict == Verdict::Valid) {
             row.directory = None;
         }
-        let later: usize = rounds.iter().skip(1).map(|worked| worked.done.len()).sum();
-        let first = rounds.first();
+        let not_reached = UnreachedCoveragePoints::new(self.plan, worked);
         let outcome = Outcome {
-            totals: Totals {
-                ended: first.map_or(CampaignStopReason::Interrupted, |worked| worked.ended.clone()),
-                not_reached: first
-                    .map(|worked| UnreachedCoveragePoints::new(self.plan, worked))
-                    .unwrap_or_default(),
-                machine,
-            },
+            totals: Totals { ended: worked.ended.clone(), not_reached, machine },
             tests: &rows,
-            planned: (self.order.len() + later) as u64,
-            runs: rows.iter().filter_map(|row| row.directory.as_deref()).collect(),
-            interrupted: rounds.iter().any(|worked| worked.ended == CampaignStopReason::Interrupted),
+            planned: (self.order.len() + rows.iter().filter(|row| row.round > 0).count()) as u64,
+            interrupted: worked.ended == CampaignStopReason::Interrupted,
         };
         let mut published = worker.publish(&outcome, note)?;
-        if let Some(first) = first
-            && !published.interrupted
-        {
-            published.verdict = self.shard_verdict(first);
+        if !published.interrupted {
+            published.verdict = self.shard_verdict(worked);
         }
         Ok(published)
     }
@@ -162,36 +141,55 @@ impl Campaign<'_> {
 pub struct MergedCampaign {
     /// The directory with the summary and the page.
     pub directory: CampaignDirectory,
-    /// The results of all shards, or of the first round of a gate.
+    /// The results of all shards.
     pub summary: Summary,
-    /// The later rounds of a gate.
-    pub again: Vec<Summary>,
-    /// The machines on which the shards of a gate ran.
-    pub machines: Vec<String>,
+    /// For a gate, a machine on which a shard ran. It is the baseline's only if all of them ran there.
+    pub machine: String,
 }
 
-/// Merges the shards of a campaign or a gate, and stores the summary, the page and the runs in `results`. `divide` is how the
-/// shards were divided.
+/// Merges the shards of a campaign, or of a gate with these expectations. Stores the summary, the page and the runs in `results`.
 ///
 /// # Errors
 /// Fails if the shards do not belong together, or if the summary cannot be written.
 pub fn merge(
     catalog: &Catalog,
     (shards, settings): (&Shards, &CampaignSettings),
-    divide: fn(&Plan) -> ShardAllocation,
+    gate: Option<&Expectations>,
     results: &Path,
     note: NoteCallback<'_>,
 ) -> Result<MergedCampaign, Error> {
     let plan = settings.plan().map_err(|why| as_failure(shards.wrong_settings(why.to_string())))?;
-    let division = divide(&plan);
-    let mut merged: MergedResults<Totals, JobSummary> =
-        shards.merge(|shard, row: &JobSummary| division.has(shard, row.job)).map_err(as_failure)?;
-    note_attempts(&merged, note);
-    import_runs(catalog, &plan, &mut merged, results, note);
+    let division =
+        if gate.is_some() { ShardAllocation::for_gate(&plan) } else { ShardAllocation::for_campaign(&plan) };
+    let job_of = plan.job_finder();
+    let mut merged: MergedResults<Totals, Row> =
+        merge_shards(shards, |shard, row| job_of(row).is_some_and(|job| division.has(shard, job)), note)?;
+
+    // Of a simulated cell, the runs with the lowest seeds are copied.
+    let mut copied = BTreeMap::<usize, u32>::new();
+    let is_wanted = |row: &Row| {
+        let Some(job) = job_of(row) else { return false };
+        let count = copied.entry(job.cell).or_default();
+        *count += 1;
+        *count <= KEPT_PER_CELL || !plan.cells[job.cell].plan.is_simulated()
+    };
+    // A shrunk test cannot be repeated from its seed.
+    let adapt = |run: &RunDirectory| match SimTest::read(catalog, run.root()) {
+        Ok(test) if test.command.is_none() => replace_command(catalog, run),
+        _ => Ok(()),
+    };
+    for failure in import_runs(&mut merged, results, is_wanted, adapt) {
+        note(&failure);
+    }
+
     let record = record(&plan, shards, &merged.attempts)?;
-    let machines =
-        merged.attempts.iter().filter_map(|attempt| attempt.header.totals.machine.clone()).collect();
-    let (summary, again) = summaries(&plan, &record, merged);
+    let recorded_on = gate.map(|gate| gate.baseline.machine.clone()).unwrap_or_default();
+    let mut machines = merged.attempts.iter().filter_map(|attempt| attempt.header.totals.machine.clone());
+    let machine = machines.find(|machine| *machine != recorded_on).unwrap_or(recorded_on);
+    let mut summary = summary(&plan, &record, merged);
+    if let Some(gate) = gate {
+        gate.compare(&summary, &machine).record_in(&mut summary);
+    }
     let text = shards.first().get(ShardSetDefinition::CAMPAIGN_FILE).unwrap_or_else(|error| {
         note(&format!("the stored copy of the campaign file is missing: {error}"));
         Vec::new()
@@ -201,7 +199,7 @@ pub fn merge(
     let _lock = DirectoryLock::new(directory.root())?;
     directory.write_summary(&summary)?;
     ordalia_report::render_campaign(&summary, &directory.page())?;
-    Ok(MergedCampaign { directory, summary, again, machines })
+    Ok(MergedCampaign { directory, summary, machine })
 }
 
 /// The record of the plan, with the build of the workers and the start of the first.
@@ -213,25 +211,9 @@ fn record(plan: &Plan, shards: &Shards, attempts: &[Attempt<Totals>]) -> Result<
     Ok(PlanRecord { version: settings.version, binary: settings.build, started, ..own })
 }
 
-/// Returns the summaries of the first round and of the later rounds.
-fn summaries(
-    plan: &Plan,
-    record: &PlanRecord,
-    merged: MergedResults<Totals, JobSummary>,
-) -> (Summary, Vec<Summary>) {
+fn summary(plan: &Plan, record: &PlanRecord, merged: MergedResults<Totals, Row>) -> Summary {
     let MergedResults { attempts, tests, gaps, .. } = merged;
-    let mut rows: Vec<JobSummary> = tests.into_iter().map(|(_, row)| row).collect();
-    let later = rows.split_off(rows.partition_point(|row| row.round == 0));
-    let of_round = |rows: &[JobSummary]| {
-        let rows = rows.to_vec();
-        let not_reached = UnreachedCoveragePoints::default();
-        Summary::from_results(
-            plan,
-            record,
-            Results { rows, not_reached, ended: CampaignStopReason::All, gaps: Vec::new() },
-        )
-    };
-    let again = later.chunk_by(|a, b| a.round == b.round).map(of_round).collect();
+    let rows = Vec::from_iter(tests.into_iter().map(|(_, row)| row));
     let mut not_reached = UnreachedCoveragePoints::default();
     for attempt in &attempts {
         not_reached.merge(&attempt.header.totals.not_reached);
@@ -241,46 +223,10 @@ fn summaries(
     let early =
         ends.find(|ended| matches!(ended, CampaignStopReason::Stopped(_) | CampaignStopReason::OutOfTime));
     let ended = match early {
-        Some(ended) if (rows.len() as u64) < plan.job_count() => ended.clone(),
+        Some(ended) if (rows.iter().filter(|row| row.round == 0).count() as u64) < plan.job_count() => {
+            ended.clone()
+        }
         _ => CampaignStopReason::All,
     };
-    (Summary::from_results(plan, record, Results { rows, not_reached, ended, gaps }), again)
-}
-
-/// Copies the stored runs, of a simulated cell those with the lowest seeds. A run that cannot be copied keeps its verdict.
-fn import_runs(
-    catalog: &Catalog,
-    plan: &Plan,
-    merged: &mut MergedResults<Totals, JobSummary>,
-    results: &Path,
-    note: NoteCallback<'_>,
-) {
-    let mut kept: BTreeMap<usize, u32> = BTreeMap::new();
-    for (attempt, row) in &mut merged.tests {
-        let Some(run) = row.directory.take() else { continue };
-        let is_simulated = plan.cell(row.job).is_some_and(|cell| cell.plan.is_simulated());
-        let count = kept.entry(row.job.cell).or_default();
-        if is_simulated && *count == KEPT_PER_CELL {
-            continue;
-        }
-        match import_run(catalog, &merged.attempts[*attempt], &run, results) {
-            Ok(directory) => (row.directory, *count) = (Some(directory), *count + 1),
-            Err(failure) => note(&format!("cannot copy the run for seed {}: {failure}", row.job.seed)),
-        }
-    }
-}
-
-fn import_run(
-    catalog: &Catalog,
-    attempt: &Attempt<Totals>,
-    run: &str,
-    results: &Path,
-) -> Result<String, Error> {
-    let directory = import(attempt, run, results)?;
-    let root = results.join(&directory);
-    // A shrunk test cannot be repeated from its seed.
-    if SimTest::read(catalog, &root).is_ok_and(|test| test.command.is_none()) {
-        replace_command(catalog, &RunDirectory::open(&root)?)?;
-    }
-    Ok(directory)
+    Summary::from_results(plan, record, Results { rows, not_reached, ended, gaps })
 }

@@ -43,7 +43,7 @@ pub fn campaign(catalog: &Catalog, rows: &[&TargetClaim], seeds: &Range<u64>) ->
         }
         if let Some(plan) = row.plan_beyond()? {
             let expectation = Expectation { checkers: vec![checker], ..Expectation::any_violation() };
-            cells.push(Cell { name: row.cell_beyond(), plan, expect: Some(expectation) });
+            cells.push(Cell { name: row.cell_beyond(), plan, expect: Some(expectation), base_of: None });
         }
     }
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use anyhow::Context;
-use ordalia_campaign::pool::catch_panic;
+use ordalia_campaign::batch::catch_panic;
 use ordalia_deterministic::{Control, GUEST_DIRECTORY};
 use ordalia_nemesis::Schedule;
 use ordalia_runner::{Observer, Progress, TestSettings, lock, run_test};

@@ -10,8 +10,8 @@ use ordalia_runner::placement::{ScratchDirectory, copy_redacted_logs};
 use ordalia_runner::target::Target;
 use ordalia_runner::{NoopObserver, Observer, RecordedTest, TestSettings, create_run};
 use ordalia_store::record::{
-    Capture, ConfinedPath, DeterministicRunInfo, RecordError, Redactor, ReplayOutcome, RunDirectory, RunInfo,
-    read_json, write_json,
+    Capture, Commit, ConfinedPath, DeterministicRunInfo, RecordError, Redactor, ReplayOutcome, RunDirectory,
+    RunInfo, read_json, write_json,
 };
 use tokio::sync::watch;
 
@@ -154,8 +154,13 @@ fn collect(session: &Session, run: &RunDirectory, planned: RunInfo) -> Result<Ru
         file.open_to_append().map_err(RecordError::at(&file))?;
     }
     let recorded = RunInfo::read(&run.run_json())?;
-    let mut info =
-        RunInfo { command: planned.command, started: planned.started, unoptimised: false, ..recorded };
+    let mut info = RunInfo {
+        command: planned.command,
+        started: planned.started,
+        commit: Commit::of(&planned.plan),
+        unoptimised: false,
+        ..recorded
+    };
     info.set_budget(&planned.plan.budget());
     Ok(info)
 }

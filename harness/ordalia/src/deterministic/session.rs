@@ -5,7 +5,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 use std::{env, fs};
 
-use ordalia_campaign::pool::CaughtPanic;
+use ordalia_campaign::batch::CaughtPanic;
 use ordalia_deterministic::{
     self as engine, Engine, Event, GUEST_DIRECTORY, GUEST_OUTPUT, Settings, Summary, TerminationReason,
     copy_new_lines,

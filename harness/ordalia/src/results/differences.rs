@@ -5,7 +5,7 @@ use std::path::Path;
 
 use ordalia_checker::TestVerdict;
 use ordalia_history::verdict::text::one_line;
-use ordalia_store::metrics::metrics_of;
+use ordalia_store::metrics::{Metrics, metrics_of};
 use ordalia_store::record::{RunDirectory, read_json};
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -114,9 +114,13 @@ fn side(results: &Path, name: &Path, with_metrics: bool) -> Result<Side, Error> 
             .map_or(Value::Null, |text| format!("{:08x}", crc32fast::hash(&text)).into())
     });
     settings.insert("schedule (checksum)".to_owned(), faults);
-    let metrics = if with_metrics { metrics_of(&directory).ok().map(serde_json::to_value) } else { None };
-    let metrics = metrics.unwrap_or(Ok(Value::Null))?;
-    Ok(Side { name: run.name, settings, verdicts, metrics: flat(&metrics) })
+    let mut metrics = Map::new();
+    if with_metrics && let Ok(measured) = metrics_of(&directory) {
+        metrics.extend(measured.workload.iter().map(|own| (own.name.clone(), own.value.into())));
+        let general = Metrics { workload: Vec::new(), percentiles_us: Vec::new(), ..measured };
+        metrics.extend(flat(&serde_json::to_value(general)?));
+    }
+    Ok(Side { name: run.name, settings, verdicts, metrics })
 }
 
 /// All values in an object by their path, without those that always differ.

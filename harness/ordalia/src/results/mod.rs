@@ -22,7 +22,7 @@ use crate::run::target_of;
 
 /// The directories in the results directory that have no runs.
 const OTHERS: [&str; 6] =
-    ["calibration", "campaigns", "comparisons", "baselines", "shards", ordalia_campaign::UNFINISHED];
+    ["calibration", "campaigns", "comparisons", "baselines", "shards", ordalia_campaign::batch::UNFINISHED];
 
 /// A stored run, identified by its directory name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use ordalia_campaign::batch::CaughtPanic;
 use ordalia_campaign::not_valid;
-use ordalia_campaign::pool::CaughtPanic;
 use ordalia_checker::{Budget, Verdict, VerdictCriteria};
 use ordalia_external::programs::judged_by;
 use ordalia_generator::Workload;

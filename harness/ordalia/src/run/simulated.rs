@@ -272,6 +272,7 @@ impl SimTest {
             status: &run.status,
             links: &run.links,
             disks: &run.disks,
+            workload: &verdict.metrics,
         });
         Ok((verdict, metrics, run.info))
     }

@@ -13,11 +13,12 @@ mod summary;
 mod tested;
 
 use crate::run::fitting::{PRESET_ELECTION_TIMEOUTS, RANDOMIZED_TIME_LIMIT};
+use ordalia_campaign::batch::TimeBudget;
 use ordalia_checker::Verdict;
 use ordalia_runner::Observer;
 use std::ops::Range;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 pub use findings::{AcceptedFindings, FindingGroup, FindingPolicy};
 use ordalia_store::plan::{TestPlan, span};
@@ -49,8 +50,8 @@ pub struct Search<'a> {
     has_given_jobs: bool,
     /// No test starts after this much time, including time used by earlier processes.
     time: Duration,
-    /// When the calibration began, which counts towards the budget.
-    started: Instant,
+    /// The clock of that time. It starts with the calibration.
+    budget: TimeBudget,
     /// Whether the user has left the length of the tests and of their faults open.
     has_open_times: bool,
     /// What the search does about violations. By default it stops at the first.
@@ -109,7 +110,7 @@ impl<'a> Search<'a> {
             has_given_jobs: jobs.is_some(),
             first,
             time,
-            started: Instant::now(),
+            budget: TimeBudget::new(Some(time)),
             has_open_times,
             policy: FindingPolicy::default(),
             seeds: None,
@@ -129,7 +130,7 @@ impl<'a> Search<'a> {
         interrupted: &watch::Receiver<bool>,
     ) -> Result<Self, Error> {
         // The user may have taken a while to consent.
-        self.started = Instant::now();
+        self.budget = TimeBudget::new(Some(self.time));
         let first = self.first.with_plan(self.catalog, self.first.given())?;
         match first.calibrated(self.catalog, is_unchanged, observer, interrupted) {
             Err(Error::Calibration(invalid)) => {
@@ -153,7 +154,7 @@ impl<'a> Search<'a> {
         watcher: SearchWatcher<'_>,
     ) -> Result<(Vec<SearchTestResult>, SearchGoals), Error> {
         let Some(invalid) = &self.invalid_calibration else {
-            return TestSource::new(self, first_seed, end_seed, resume, watcher)?.run();
+            return TestSource::run(self, (first_seed, end_seed), None, resume, watcher);
         };
         let mut run = invalid.run.clone();
         // A shard publishes only the runs in its work directory.
@@ -171,7 +172,7 @@ impl<'a> Search<'a> {
         if !self.continues_after(&tested) {
             return Ok((vec![tested], SearchGoals::default()));
         }
-        TestSource::new(self, first_seed, end_seed, resume, watcher)?.after(tested)?.run()
+        TestSource::run(self, (first_seed, end_seed), Some(tested), resume, watcher)
     }
 
     /// Describes a calibration that has found a violation as a test with this seed.
@@ -179,7 +180,7 @@ impl<'a> Search<'a> {
         let workload = invalid.verdict.coverage().workload.clone();
         let choice =
             TestChoice { scenario: TestChoice::CALIBRATION.to_owned(), workload, ..TestChoice::default() };
-        let mut tested = SearchTestResult::new(seed, choice, span::in_ms(self.started.elapsed()));
+        let mut tested = SearchTestResult::new(seed, choice, span::in_ms(self.budget.elapsed()));
         tested.add_verdict(&invalid.verdict, &self.policy);
         tested
     }

@@ -10,8 +10,7 @@ use super::{Search, SearchSettings, SearchSummary, SearchTestResult, SearchWatch
 use crate::Error;
 use crate::resume::{NoteCallback, ResumeOptions};
 use crate::shard::{
-    Assignment, Outcome, PublishedShard, ShardSetDefinition, ShardedBatch, Worker, as_failure, import,
-    note_attempts,
+    Assignment, Outcome, PublishedShard, ShardSetDefinition, ShardedBatch, Worker, import_runs, merge_shards,
 };
 
 /// The distance between the seeds of two shards. It is larger than every random first seed.
@@ -63,15 +62,15 @@ impl Search<'_> {
         let (mut tests, expected) = self.run_tests(first_seed, end_seed, resume, watcher)?;
 
         // The merge copies each run to another place.
-        for run in tests.iter_mut().filter_map(|tested| tested.run.as_mut()) {
-            *run = run.strip_prefix(&directory).unwrap_or(run).to_owned();
+        for tested in &mut tests {
+            let relative = |run: &Path| run.strip_prefix(&directory).unwrap_or(run).display().to_string();
+            tested.row.directory = tested.run.take().as_deref().map(relative);
         }
         let has_finding = tests.iter().any(|tested| tested.verdict == Verdict::Invalid);
         let outcome = Outcome {
             totals: expected,
             tests: &tests,
             planned: tests.len().max(1) as u64,
-            runs: tests.iter().filter_map(|tested| tested.run.as_ref()?.to_str()).collect(),
             interrupted: *watcher.interrupted.borrow() && !has_finding,
         };
         worker.publish(&outcome, watcher.note)
@@ -88,19 +87,14 @@ pub fn merge(
     results: &Path,
     note: NoteCallback<'_>,
 ) -> Result<SearchSummary, Error> {
-    let belongs = |shard, tested: &SearchTestResult| settings.belongs_to(shard, tested.seed);
-    let merged: MergedResults<SearchGoals, SearchTestResult> = shards.merge(belongs).map_err(as_failure)?;
-    note_attempts(&merged, note);
-
-    let mut tests = Vec::new();
-    for (attempt, mut tested) in merged.tests {
-        if let Some(run) = tested.run.take() {
-            match import(&merged.attempts[attempt], &run.to_string_lossy(), results) {
-                Ok(copied) => tested.run = Some(results.join(copied)),
-                Err(error) => note(&format!("cannot copy the run for seed {}: {error:#}", tested.seed)),
-            }
-        }
-        tests.push(tested);
+    let mut merged: MergedResults<SearchGoals, SearchTestResult> =
+        merge_shards(shards, |shard, row| settings.belongs_to(shard, row.seed), note)?;
+    for failure in import_runs(&mut merged, results, |_| true, |_| Ok(())) {
+        note(&failure);
+    }
+    let mut tests = Vec::from_iter(merged.tests.into_iter().map(|(_, tested)| tested));
+    for tested in &mut tests {
+        tested.run = tested.row.directory.take().map(|run| results.join(run));
     }
     tests.sort_by_key(|tested| tested.after_ms);
 

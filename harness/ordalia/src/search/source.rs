@@ -1,12 +1,12 @@
-//! The tests of a search, as an endless source of jobs for the pool.
+//! The tests of a search, as the endless source of a batch.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use ordalia_campaign::pool::{self, JobSource};
-use ordalia_campaign::{CheckerVerdict, Checkpoint, not_valid};
+use ordalia_campaign::batch::{Batch, Earlier, Source, StopReason, TimeBudget};
+use ordalia_campaign::{CheckerVerdict, Row, not_valid};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_judge::RunVerdict;
@@ -20,11 +20,8 @@ use super::planner::{Attempt, Goal, Limits, Magnitude, Planner, TestChoice};
 use super::summary::SearchGoals;
 use super::{Search, SearchTestResult, SearchWatcher};
 use crate::Error;
-use crate::resume::{ResumeOptions, StoredBatch};
+use crate::resume::ResumeOptions;
 use crate::run::{RealTest, TestSpace, vary_cluster};
-
-/// The kind of the checkpoint of a search.
-const CHECKPOINT_KIND: &str = "search";
 
 /// How many unknown runs are kept.
 const MAX_KEPT_UNKNOWN: usize = 10;
@@ -40,9 +37,7 @@ pub(super) struct TestSource<'a> {
     /// Where the runs are stored: the directory of results, or the work directory of a shard.
     directory: &'a Path,
     watcher: SearchWatcher<'a>,
-    checkpoint: Checkpoint<SearchTestResult>,
-    /// Opens the journals of this search.
-    batch: StoredBatch<'a>,
+    budget: TimeBudget,
     /// `None` if the user has given the number of jobs.
     admission: Option<Admission>,
     /// The seeds and the choices of the tests that are running.
@@ -56,11 +51,10 @@ pub(super) struct TestSource<'a> {
     end_seed: Option<u64>,
     /// What the clusters of the tests so far call for.
     expected: SearchGoals,
-    time_before: Duration,
-    /// Tells the running tests to stop.
-    cancel: watch::Sender<bool>,
-    /// Stops the running tests, but lets their findings be proven and cross-checked.
-    stop: watch::Sender<bool>,
+    /// Whether the running tests were told to stop.
+    cancelled: watch::Receiver<bool>,
+    /// Whether they were stopped, even if their findings may still be proven and cross-checked.
+    stopped: watch::Receiver<bool>,
 }
 
 /// A test that has ended.
@@ -70,45 +64,57 @@ pub(super) struct FinishedTest {
     /// The directory of its run, which may exist even if the test has failed.
     run: Option<PathBuf>,
     verdict: Result<RunVerdict, Error>,
+    time: Duration,
 }
 
 impl<'a> TestSource<'a> {
-    /// Opens the journal, and takes over the tests of earlier processes.
-    pub fn new(
+    /// Resumes the search, runs tests until it ends, and returns all of them with what it was expected to try. A `calibration` counts
+    /// as the first test.
+    pub fn run(
         search: &'a Search<'a>,
-        first_seed: u64,
-        end_seed: Option<u64>,
+        (first_seed, end_seed): (u64, Option<u64>),
+        calibration: Option<SearchTestResult>,
         resume: ResumeOptions<'a>,
         watcher: SearchWatcher<'a>,
-    ) -> Result<Self, Error> {
+    ) -> Result<(Vec<SearchTestResult>, SearchGoals), Error> {
         let mut system = search.catalog.fingerprint([&search.plan]);
         // The verdicts in the journal depend on it.
         system.add_value(
             "the list of accepted findings",
             serde_json::to_vec(&search.policy).map_err(Error::harness)?,
         );
-        let batch = resume.batch(CHECKPOINT_KIND, &(&search.plan, end_seed), system, watcher.note)?;
-        let batch = batch.with_time_limit(Some(search.time))?;
-        let (mut checkpoint, tests) = batch.open::<SearchTestResult>()?;
-        checkpoint.lock()?;
+        let (journal, Earlier { rows: mut tests, elapsed, .. }) = resume.open::<SearchTestResult, ()>(
+            "search",
+            &(&search.plan, end_seed),
+            system,
+            Some(search.time),
+            watcher.note,
+        )?;
+        journal.lock()?;
+        let mut budget = search.budget.after(elapsed);
+        // A native test has a time limit, but one in the deterministic engine can take any amount of real time.
+        budget.cutoff = search.plan.is_deterministic().then(|| search.time.saturating_add(OVERTIME));
 
-        let time_before = Duration::from_millis(tests.last().map_or(0, |last| last.after_ms));
         if !tests.is_empty() {
             let count = many(tests.len(), "test");
-            let time = span::text(Duration::from_secs(time_before.as_secs()));
+            let time = span::text(Duration::from_secs(elapsed.as_secs()));
             (watcher.note)(&format!("resuming after {count} in {time}; --fresh starts over"));
+        } else if let Some(calibration) = calibration {
+            journal.push([calibration.clone()]);
+            tests.push(calibration);
+            (watcher.on_test)(&tests);
         }
         // Unless a seed was specified, this process picked a different first seed from the earlier ones.
         let next_seed = match tests.iter().map(|tested| tested.seed).min() {
             Some(lowest) if search.plan.seeds.is_empty() => lowest,
             _ => first_seed,
         };
-        Ok(Self {
+        let [cancel, stop] = [(); 2].map(|()| watch::Sender::new(false));
+        let mut source = Self {
             search,
             directory: resume.directory,
             watcher,
-            checkpoint,
-            batch,
+            budget,
             admission: (!search.has_given_jobs).then(|| Admission::new(search.jobs)),
             running: BTreeMap::new(),
             tests,
@@ -116,50 +122,35 @@ impl<'a> TestSource<'a> {
             next_seed,
             end_seed,
             expected: SearchGoals::new(&search.first, &TestSpace::new(search.catalog, search.first.given())?),
-            time_before,
-            cancel: watch::Sender::new(false),
-            stop: watch::Sender::new(false),
-        })
-    }
+            cancelled: cancel.subscribe(),
+            stopped: stop.subscribe(),
+        };
 
-    /// Counts a calibration as a test, unless an earlier process has done so.
-    pub fn after(mut self, calibration: SearchTestResult) -> Result<Self, Error> {
-        if self.tests.is_empty() {
-            self.checkpoint.add(&calibration)?;
-            self.tests.push(calibration);
-            (self.watcher.on_test)(&self.tests);
-        }
-        Ok(self)
-    }
-
-    /// Runs tests until the search ends, and returns all of them with what the search was expected to try.
-    pub fn run(mut self) -> Result<(Vec<SearchTestResult>, SearchGoals), Error> {
-        let cancelled = self.cancel.subscribe();
-        let stopped = self.stop.subscribe();
-        let threads = self.search.jobs;
-        let ran = pool::run(&mut self, threads, |test| run_test(test, &stopped, &cancelled));
-        crate::results::repair_links(self.directory)?;
+        let on_stop = |reason| {
+            if reason == StopReason::Cancelled {
+                cancel.send_replace(true);
+            } else if !*stop.borrow() {
+                (watcher.note)("the budget is exhausted; stopping the tests that have no finding");
+            }
+            stop.send_replace(true);
+        };
+        let is_interrupted = &|| *watcher.interrupted.borrow();
+        let batch =
+            Batch { jobs: search.jobs, budget, is_interrupted, on_stop: &on_stop, journal: Some(&journal) };
+        let ran = batch.run(&mut source, |test| run_test(test, &stop.subscribe(), &cancel.subscribe()));
+        crate::results::repair_links(resume.directory)?;
         ran?;
-        if let Some(failure) = self.first_failure.take() {
+        if let Some(failure) = source.first_failure.take() {
             return Err(failure);
         }
 
-        if self.has_finding() {
+        if source.has_finding() {
             // `removed.jsonl` still has the command of each test whose run was not kept.
-            self.checkpoint.finish()?;
-        } else if !*self.watcher.interrupted.borrow() {
-            self.batch.note_exhausted(self.search.time)?;
+            journal.remove()?;
+        } else if !is_interrupted() {
+            journal.note_exhausted(search.time)?;
         }
-        Ok((self.tests, self.expected))
-    }
-
-    fn elapsed(&self) -> Duration {
-        self.time_before.saturating_add(self.search.started.elapsed())
-    }
-
-    /// A native test has a time limit, but one in the deterministic engine can take any amount of real time.
-    fn is_overdue(&self) -> bool {
-        self.search.plan.is_deterministic() && self.elapsed() > self.search.time.saturating_add(OVERTIME)
+        Ok((source.tests, source.expected))
     }
 
     fn has_finding(&self) -> bool {
@@ -197,7 +188,7 @@ impl<'a> TestSource<'a> {
         let running = self.running.values().map(|choice| Attempt { choice, result: None });
         let jobs = self.search.jobs as u64;
         let limits = Limits {
-            remaining: self.search.time.saturating_sub(self.elapsed()),
+            remaining: self.budget.remaining().unwrap_or_default(),
             nodes: self.search.first.settings().schedule.nodes,
             may_choose_times: self.search.has_open_times,
             may_choose_volume: self.search.plan.preload.is_none(),
@@ -253,31 +244,22 @@ impl<'a> TestSource<'a> {
     }
 }
 
-impl JobSource for TestSource<'_> {
-    type Job = Box<RealTest>;
+impl Source<SearchTestResult> for TestSource<'_> {
+    type Test = Box<RealTest>;
     type Outcome = FinishedTest;
     type Error = Error;
 
-    fn tick(&mut self, has_failed: bool) {
-        let is_done = !self.tests.iter().all(|tested| self.search.continues_after(tested));
-        if has_failed || *self.watcher.interrupted.borrow() || is_done {
-            self.cancel.send_replace(true);
-            self.stop.send_replace(true);
-        } else if self.is_overdue() && !self.stop.send_replace(true) {
-            (self.watcher.note)("the budget is exhausted; stopping the tests that have no finding");
-        }
+    fn is_decided(&self) -> bool {
+        !self.tests.iter().all(|tested| self.search.continues_after(tested))
     }
 
-    fn next_job(&mut self) -> Result<Option<Self::Job>, Error> {
-        if *self.stop.borrow() {
-            return Ok(None);
-        }
+    /// Even if the calibration has used up the budget, the user gets one test.
+    fn owes_test(&self) -> bool {
+        self.tests.is_empty() && self.running.is_empty() && !*self.stopped.borrow()
+    }
+
+    fn next(&mut self) -> Result<Option<Self::Test>, Error> {
         if self.admission.as_mut().is_some_and(|admission| !admission.admits(self.running.len())) {
-            return Ok(None);
-        }
-        // Even if the calibration has used up the budget, the user gets one test.
-        let is_first = self.tests.is_empty() && self.running.is_empty();
-        if self.elapsed() >= self.search.time && !is_first {
             return Ok(None);
         }
         let Some(seed) = self.take_seed() else { return Ok(None) };
@@ -286,7 +268,7 @@ impl JobSource for TestSource<'_> {
         Ok(Some(Box::new(test.stored_in(self.directory))))
     }
 
-    fn finish(&mut self, test: Self::Job, ended: FinishedTest) -> Result<(), Error> {
+    fn finish(&mut self, test: Self::Test, ended: FinishedTest) -> Result<Vec<SearchTestResult>, Error> {
         let info = ended.run.as_deref().and_then(read_info);
         if let Some(admission) = &mut self.admission {
             if !info.as_ref().is_some_and(was_overloaded) {
@@ -313,12 +295,12 @@ impl JobSource for TestSource<'_> {
         };
         let is_invalid =
             ended.verdict.as_ref().is_ok_and(|verdict| not_valid(verdict).iter().any(is_counted));
-        if (ended.was_stopped || *self.cancel.borrow()) && !is_invalid {
-            return self.discard(&test, ended.run.as_deref(), None);
+        if (ended.was_stopped || *self.cancelled.borrow()) && !is_invalid {
+            return self.discard(&test, ended.run.as_deref(), None).map(|()| Vec::new());
         }
 
         let settings = test.settings();
-        let mut tested = SearchTestResult::new(settings.seed(), choice, span::in_ms(self.elapsed()));
+        let mut tested = SearchTestResult::new(settings.seed(), choice, span::in_ms(self.budget.elapsed()));
         tested.preload_rate = info.and_then(|info| info.preload_rate);
         match ended.verdict {
             Ok(verdict) => {
@@ -335,6 +317,7 @@ impl JobSource for TestSource<'_> {
                 if let Some(first) = self.first_failure.take() {
                     return Err(first);
                 }
+                tested.row = Row::failed(settings.seed(), failure.to_string());
                 tested.why = Some(failure.to_string());
                 tested.note_limit(None);
                 if self.tests.is_empty() {
@@ -342,6 +325,9 @@ impl JobSource for TestSource<'_> {
                 }
             }
         }
+
+        tested.row.reproduce.clone_from(&settings.command);
+        tested.row.wall_ms = span::in_ms(ended.time);
 
         let unknown_before = self.tests.iter().filter(|earlier| earlier.is_inconclusive()).count();
         let is_kept =
@@ -353,12 +339,10 @@ impl JobSource for TestSource<'_> {
         }
 
         // A resumed search must not take a broken target file for one that has worked.
-        if self.first_failure.is_none() {
-            self.checkpoint.add(&tested)?;
-        }
+        let journalled = Vec::from_iter(self.first_failure.is_none().then(|| tested.clone()));
         self.tests.push(tested);
         (self.watcher.on_test)(&self.tests);
-        Ok(())
+        Ok(journalled)
     }
 }
 
@@ -387,10 +371,11 @@ fn run_test(
     stopped: &watch::Receiver<bool>,
     cancelled: &watch::Receiver<bool>,
 ) -> FinishedTest {
+    let started = Instant::now();
     let observer = DirectoryObserver(OnceLock::new());
     let directory = test.record(&observer, stopped);
     let was_stopped = *stopped.borrow();
     let concluded = directory.and_then(|directory| test.conclude(directory, &observer, cancelled));
     let verdict = concluded.map(|(_, verdict)| verdict);
-    FinishedTest { run: observer.0.into_inner(), verdict, was_stopped }
+    FinishedTest { run: observer.0.into_inner(), verdict, was_stopped, time: started.elapsed() }
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_campaign::junit::TestCase;
 use ordalia_campaign::shard::MissingResults;
+use ordalia_campaign::{Finding, Row};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::bytes;
 use ordalia_judge::{BatchVerdict, CoveragePool, Exposure, Requirement};
@@ -14,7 +15,7 @@ use super::{FindingGroup, SearchTestResult};
 use crate::run::{RealTest, TestSpace};
 
 /// The result of a search.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct SearchSummary {
     /// The verdict of [`coverage`](Self::coverage).
     pub verdict: Verdict,
@@ -88,21 +89,12 @@ impl SearchGoals {
 impl SearchSummary {
     /// Summarizes the whole search as a single named test case.
     pub fn test_case(&self, name: &str) -> TestCase {
-        let mut case = TestCase::new(name, self.wall_ms as f64 / 1e3);
-        for tested in self.finding.iter().chain(&self.unknown) {
-            let title = format!("seed {} is {}", tested.seed, tested.verdict);
-            let mut details = tested.why.clone().unwrap_or_default();
-            if let Some(run) = &tested.run {
-                details += &format!("\nrun: {}", run.display());
-            }
-            case.add_problem(tested.verdict, &title, &details);
-        }
-        if self.finding.is_none() {
-            for what in &self.coverage.unmet {
-                case.add_problem(Verdict::Unknown, "unmet requirement", what);
-            }
-        }
-        case
+        let row = |tested: &SearchTestResult| Row {
+            directory: tested.run.as_ref().map(|run| run.display().to_string()),
+            ..tested.row.clone()
+        };
+        let rows = Vec::from_iter(self.finding.iter().chain(&self.unknown).map(row));
+        TestCase::of_runs(name, self.wall_ms as f64 / 1e3, &Finding::all(&rows), &self.coverage.unmet)
     }
 
     /// Summarizes the tests of a search. `gaps` are the shards whose results are missing.
@@ -122,7 +114,7 @@ impl SearchSummary {
                 left_out.extend(describe_limit(tested).filter(|limit| !left_out.contains(limit)));
                 continue;
             }
-            pool.add(tested.verdict, tested.coverage.as_ref());
+            pool.add(tested.verdict, tested.coverage.as_deref());
             if let Some(own) = tested.coverage.as_ref().and_then(|coverage| coverage.exposure.as_ref()) {
                 exposure.add(own);
             }
@@ -194,11 +186,11 @@ mod tests {
             CoverageEntry::new(fault, RequirementScope::Optional),
         ];
         let requirements = entries.map(|entry| CoverageEntry { observed: faults, ..entry }).to_vec();
-        let coverage = Some(Coverage { requirements, faults, is_thin: faults == 0, ..Coverage::default() });
+        let coverage =
+            Some(Box::new(Coverage { requirements, faults, is_thin: faults == 0, ..Coverage::default() }));
         let verdict = if faults == 0 { Verdict::Unknown } else { Verdict::Valid };
         SearchTestResult {
-            verdict,
-            coverage,
+            row: Row { verdict, coverage, ..Row::default() },
             ..SearchTestResult::new(0, choice("restarts", "store", kind), 0)
         }
     }
@@ -237,10 +229,16 @@ mod tests {
 
     #[test]
     fn a_search_is_valid_only_with_evidence() {
-        let unknown = SearchTestResult { verdict: Verdict::Unknown, ..valid(1, true) };
+        let unknown = SearchTestResult {
+            row: Row { verdict: Verdict::Unknown, ..valid(1, true).row },
+            ..valid(1, true)
+        };
         for (tests, is_interrupted) in [
             (&[][..], false),
-            (&[SearchTestResult { coverage: None, ..valid(1, true) }], false),
+            (
+                &[SearchTestResult { row: Row { coverage: None, ..valid(1, true).row }, ..valid(1, true) }],
+                false,
+            ),
             (
                 &[SearchTestResult { choice: choice("other", "store", FaultKind::Kill), ..valid(1, true) }],
                 false,
@@ -270,7 +268,10 @@ mod tests {
 
     #[test]
     fn a_violation_counts_although_the_search_was_interrupted() {
-        let found = SearchTestResult { verdict: Verdict::Invalid, ..valid(0, false) };
+        let found = SearchTestResult {
+            row: Row { verdict: Verdict::Invalid, ..valid(0, false).row },
+            ..valid(0, false)
+        };
         assert_eq!(searched(&[found], true).verdict, Verdict::Invalid);
     }
 

@@ -1,15 +1,15 @@
 //! One test of a search: a line of its journal, and of the result of a shard.
 
 use std::collections::BTreeMap;
+use std::ops::Deref;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use ordalia_campaign::shard::TestResult;
-use ordalia_campaign::{CheckerVerdict, not_valid};
+use ordalia_campaign::{CheckerVerdict, Record, Row, not_valid};
 use ordalia_checker::Verdict;
 use ordalia_judge::{
-    CONTROLLER_STALLED, COVERAGE, Coverage, FaultLimitations, NO_PRELOAD, Requirement, RunVerdict,
-    STORE_FULL, is_shortage, may_hide_violation,
+    CONTROLLER_STALLED, COVERAGE, FaultLimitations, NO_PRELOAD, Requirement, RunVerdict, STORE_FULL,
+    is_shortage, may_hide_violation,
 };
 use ordalia_nemesis::{FaultKind, Preset};
 use ordalia_runner::TestSettings;
@@ -20,14 +20,13 @@ use super::planner::{Magnitude, TestChoice};
 use crate::run::{CLEAN_RESTARTS, STALLS, TRANSIENT_DISK_ERRORS};
 
 /// The result of one test in a search.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct SearchTestResult {
-    /// The seed from which the test's settings were sampled.
-    pub seed: u64,
+    /// The row of the test. Its verdict ignores accepted violations.
+    #[serde(flatten)]
+    pub row: Row,
     /// What the search chose to test.
     pub choice: TestChoice,
-    /// The verdict, apart from accepted violations. A test that could not be completed is unknown.
-    pub verdict: Verdict,
     /// The checker and the reason, unless it is valid.
     pub why: Option<String>,
     /// The violations that are not accepted.
@@ -40,8 +39,6 @@ pub struct SearchTestResult {
     pub run: Option<PathBuf>,
     /// The time from the start of the search to the end of the test, in milliseconds.
     pub after_ms: u64,
-    /// The test's requirements and evidence, or `None` if it could not be completed.
-    pub coverage: Option<Coverage>,
     /// For each trigger in its schedule, whether it fired.
     pub triggers: BTreeMap<String, bool>,
     /// True if the test's values or data were too large for the system, which says nothing about its guarantees.
@@ -56,15 +53,13 @@ impl SearchTestResult {
     /// A test without a verdict so far.
     pub(super) fn new(seed: u64, choice: TestChoice, after_ms: u64) -> Self {
         Self {
-            seed,
+            row: Row { seed, verdict: Verdict::Unknown, ..Row::default() },
             choice,
-            verdict: Verdict::Unknown,
             why: None,
             violations: Vec::new(),
             accepted: Vec::new(),
             run: None,
             after_ms,
-            coverage: None,
             triggers: BTreeMap::new(),
             exceeds_limit: false,
             preload_rate: None,
@@ -154,8 +149,9 @@ impl SearchTestResult {
         for checked in &mut others {
             policy.name_new_kind(checked);
         }
-        self.verdict = others.first().map_or(Verdict::Valid, |worst| worst.verdict);
-        self.why = others.first().map(|worst| format!("{}: {}", worst.checker, worst.why));
+        self.row.verdict = others.first().map_or(Verdict::Valid, |worst| worst.verdict);
+        self.row.not_valid.clone_from(&others);
+        self.why = self.row.why();
 
         // An accepted violation may have ended the test before it had tested enough. Other tests can provide that evidence, but
         // cannot replace a check that was not completed.
@@ -168,7 +164,7 @@ impl SearchTestResult {
         coverage.is_thin |= !accepted.is_empty()
             && self.verdict == Verdict::Unknown
             && others.iter().all(lacks_only_evidence);
-        self.coverage = Some(coverage);
+        self.row.coverage = Some(Box::new(coverage));
 
         others.retain(|checked| checked.verdict == Verdict::Invalid);
         self.violations = others;
@@ -186,15 +182,21 @@ impl SearchTestResult {
     }
 }
 
-impl TestResult for SearchTestResult {
-    type Id = u64;
+impl Deref for SearchTestResult {
+    type Target = Row;
 
-    fn id(&self) -> Self::Id {
-        self.seed
+    fn deref(&self) -> &Row {
+        &self.row
+    }
+}
+
+impl Record for SearchTestResult {
+    fn row(&self) -> &Row {
+        &self.row
     }
 
-    fn verdict(&self) -> Verdict {
-        self.verdict
+    fn row_mut(&mut self) -> &mut Row {
+        &mut self.row
     }
 
     fn is_judged(&self) -> bool {

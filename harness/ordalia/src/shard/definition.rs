@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use ordalia_campaign::CampaignSettings;
-use ordalia_campaign::gate::Baseline;
+use ordalia_campaign::gate::Expectations;
 use ordalia_campaign::shard::{FORMAT, SETTINGS, Settings, ShardSet, checksum};
 use ordalia_store::plan::{TestPlan, ValueError};
 use ordalia_store::record::{Fingerprint, RecordError, binary_checksum, time_stamp};
@@ -26,10 +26,7 @@ pub enum ShardedBatch {
         /// The matrix, with the planted bugs.
         campaign: CampaignSettings,
         /// A copy of the baseline, so that a merge needs no other file.
-        baseline: Baseline,
-        /// Whether to compare metrics from real runs even if the baseline was recorded on a different
-        /// machine.
-        any_machine: bool,
+        expectations: Expectations,
     },
     /// A range of simulated seeds.
     Sweep(Box<SweepSettings>),

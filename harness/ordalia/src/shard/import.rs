@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use anyhow::{Context, bail};
-use ordalia_campaign::shard::{Attempt, RunFiles, checksum};
+use ordalia_campaign::shard::{Attempt, MergedResults, RunFiles, checksum};
+use ordalia_campaign::{Record, Row};
 use ordalia_store::plan::Command;
 use ordalia_store::record::{
     ConfinedPath, DirectoryLock, RecordError, RunDirectory, create_directory, link_latest, read_bytes,
@@ -13,9 +14,34 @@ use ordalia_store::record::{
 use crate::run::info_of;
 use crate::{Catalog, Error};
 
+/// Copies the stored runs that `is_wanted` accepts to `results`, and passes each copy to `adapt`. Any other row loses its
+/// directory, but keeps its verdict. Returns a message for each run that could not be copied.
+pub(crate) fn import_runs<X, T: Record>(
+    merged: &mut MergedResults<X, T>,
+    results: &Path,
+    mut is_wanted: impl FnMut(&Row) -> bool,
+    adapt: impl Fn(&RunDirectory) -> Result<(), Error>,
+) -> Vec<String> {
+    let mut failures = Vec::new();
+    for (attempt, test) in &mut merged.tests {
+        let row = test.row_mut();
+        let Some(run) = row.directory.take().filter(|_| is_wanted(row)) else { continue };
+        let copy = || {
+            let directory = import(&merged.attempts[*attempt], &run, results)?;
+            adapt(&RunDirectory::open(&results.join(&directory))?).map(|()| directory)
+        };
+        match copy() {
+            Ok(directory) => row.directory = Some(directory),
+            Err(failure) => failures
+                .push(format!("cannot copy the run for seed {} ({}): {failure:#}", row.seed, row.verdict)),
+        }
+    }
+    failures
+}
+
 /// Copies a run of an attempt, and returns its directory relative to `results`. That has another name than `run` if two shards
 /// have used the same one. A run that an earlier merge has copied is not copied again.
-pub(crate) fn import<X>(attempt: &Attempt<X>, run: &str, results: &Path) -> anyhow::Result<String> {
+fn import<X>(attempt: &Attempt<X>, run: &str, results: &Path) -> anyhow::Result<String> {
     let files = attempt.header.runs.get(run).with_context(|| format!("its shard did not upload {run}"))?;
     let is_name = |part: &str| !part.is_empty() && !part.starts_with('.') && !part.contains('/');
     let (test, name) = run

@@ -13,9 +13,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 pub use definition::{ShardSetDefinition, ShardedBatch, Submission};
-pub(crate) use import::{import, replace_command};
-use ordalia_campaign::shard::{MergedResults, Shard, ShardError, Storage};
+pub(crate) use import::{import_runs, replace_command};
+use ordalia_campaign::shard::{MergedResults, Shard, ShardError, Shards, Storage};
+use ordalia_campaign::{Record, Row};
 use ordalia_history::verdict::text::many;
+use serde::de::DeserializeOwned;
 pub use sweep::{merge_sweep, sweep_shard};
 pub use sweep_settings::SweepSettings;
 pub(crate) use worker::Outcome;
@@ -56,8 +58,14 @@ pub fn as_failure(error: ShardError) -> Error {
     }
 }
 
-/// Says which results were dropped, and from when the others are if the system under test may have changed since.
-pub(crate) fn note_attempts<X, T>(merged: &MergedResults<X, T>, note: NoteCallback<'_>) {
+/// Reads the results of all shards. `belongs` returns whether a row is assigned to a shard. The notes say which results were
+/// dropped, and from when the others are if the system under test may have changed since.
+pub(crate) fn merge_shards<X: DeserializeOwned, T: Record>(
+    shards: &Shards,
+    belongs: impl Fn(Shard, &Row) -> bool,
+    note: NoteCallback<'_>,
+) -> Result<MergedResults<X, T>, Error> {
+    let merged = shards.merge(|shard, test: &T| belongs(shard, test.row())).map_err(as_failure)?;
     if merged.outdated > 0 {
         let results = many(merged.outdated, "result");
         note(&format!(
@@ -82,4 +90,5 @@ pub(crate) fn note_attempts<X, T>(merged: &MergedResults<X, T>, note: NoteCallba
              {results}"
         ));
     }
+    Ok(merged)
 }

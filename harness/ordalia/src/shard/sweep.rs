@@ -3,8 +3,8 @@
 
 use std::ops::Range;
 
-use ordalia_campaign::shard::{MergedResults, Shards, TestResult};
-use ordalia_checker::Verdict;
+use ordalia_campaign::Row;
+use ordalia_campaign::shard::{MergedResults, Shards};
 use ordalia_node::Assertions;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
@@ -12,33 +12,17 @@ use serde::{Deserialize, Serialize};
 use super::worker::Outcome;
 use super::{
     Assignment, NoteCallback, PublishedShard, ShardSetDefinition, ShardedBatch, SweepSettings, Worker,
-    as_failure, note_attempts,
+    as_failure, merge_shards,
 };
 use crate::resume::{ResumeOptions, plan_fingerprint};
 use crate::run::SimTests;
-use crate::sweep::{SeedResult, Sweep, SweepSummary, SweepWatcher};
+use crate::sweep::{Sweep, SweepSummary, SweepWatcher};
 use crate::{Catalog, Error};
 
 #[derive(Serialize, Deserialize)]
 struct Totals {
     wall_s: f64,
     assertions: Assertions,
-}
-
-impl TestResult for SeedResult {
-    type Id = u64;
-
-    fn id(&self) -> u64 {
-        self.seed
-    }
-
-    fn verdict(&self) -> Verdict {
-        self.verdict
-    }
-
-    fn is_judged(&self) -> bool {
-        !self.is_thin()
-    }
 }
 
 impl SweepSettings {
@@ -83,8 +67,7 @@ pub fn sweep_shard(
     let mut results = Vec::new();
     let swept = sweep.run_each(watcher, &mut |result| results.push(result.clone()))?;
     let totals = Totals { wall_s: swept.wall_s, assertions: swept.assertions };
-    let outcome =
-        Outcome { totals, tests: &results, planned, runs: Vec::new(), interrupted: swept.interrupted };
+    let outcome = Outcome { totals, tests: &results, planned, interrupted: swept.interrupted };
     worker.publish(&outcome, watcher.note)
 }
 
@@ -111,10 +94,8 @@ pub fn merge_sweep(
             stored.build, own.build
         )));
     }
-    let merged: MergedResults<Totals, SeedResult> = shards
-        .merge(|shard, result: &SeedResult| shard.part(&settings.seeds).contains(&result.seed))
-        .map_err(as_failure)?;
-    note_attempts(&merged, note);
+    let merged: MergedResults<Totals, Row> =
+        merge_shards(shards, |shard, row| shard.part(&settings.seeds).contains(&row.seed), note)?;
     let mut swept = settings.sweep(&tests, settings.seeds.clone(), 1).empty();
     for (_, result) in &merged.tests {
         swept.add(result);

@@ -5,8 +5,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::anyhow;
+use ordalia_campaign::Record;
 use ordalia_campaign::shard::{
-    AttemptStart, DirectoryStorage, Header, RunFiles, SHARDS, Shard, ShardSet, Storage, TestResult, checksum,
+    AttemptStart, DirectoryStorage, Header, RunFiles, SHARDS, Shard, ShardSet, Storage, checksum,
 };
 use ordalia_checker::Verdict;
 use ordalia_store::record::{
@@ -65,10 +66,9 @@ pub struct PublishedShard {
 /// What a worker has to publish.
 pub(crate) struct Outcome<'a, X, T> {
     pub totals: X,
+    /// The run of each row with a directory is uploaded from the work directory.
     pub tests: &'a [T],
     pub planned: u64,
-    /// The directories of the runs to upload, relative to the work directory.
-    pub runs: Vec<&'a str>,
     pub interrupted: bool,
 }
 
@@ -143,12 +143,12 @@ impl Worker {
     }
 
     /// Uploads the runs, then the result. If that fails, nothing is removed, and the error says where the results are.
-    pub(crate) fn publish<X: Serialize, T: TestResult>(
+    pub(crate) fn publish<X: Serialize, T: Record>(
         self,
         outcome: &Outcome<'_, X, T>,
         note: NoteCallback<'_>,
     ) -> Result<PublishedShard, Error> {
-        let verdicts: Vec<Verdict> = outcome.tests.iter().map(T::verdict).collect();
+        let verdicts: Vec<Verdict> = outcome.tests.iter().map(|test| test.row().verdict).collect();
         let mut left_out = Vec::new();
         let address = self.upload(&self.set, outcome, &mut left_out);
         let address = address.map_err(|error| self.keep_here(&error, outcome))?;
@@ -169,22 +169,22 @@ impl Worker {
         let interrupted = outcome.is_interrupted();
         let judged = outcome.tests.iter().filter(|test| test.is_judged());
         let without_evidence = if verdicts.is_empty() { Verdict::Valid } else { Verdict::Unknown };
-        let mut verdict = judged.map(T::verdict).max().unwrap_or(without_evidence);
+        let mut verdict = judged.map(|test| test.row().verdict).max().unwrap_or(without_evidence);
         if interrupted || (verdicts.len() as u64) < outcome.planned {
             verdict = verdict.max(Verdict::Unknown);
         }
         Ok(PublishedShard { address, verdicts, planned: outcome.planned, interrupted, verdict })
     }
 
-    fn upload<X: Serialize, T: TestResult>(
+    fn upload<X: Serialize, T: Record>(
         &self,
         set: &ShardSet,
         outcome: &Outcome<'_, X, T>,
         left_out: &mut Vec<RecordError>,
     ) -> Result<String, RecordError> {
         let mut runs = BTreeMap::new();
-        for run in &outcome.runs {
-            runs.insert((*run).to_owned(), self.upload_run(set, run, left_out)?);
+        for run in outcome.tests.iter().filter_map(|test| test.row().directory.as_ref()) {
+            runs.insert(run.clone(), self.upload_run(set, run, left_out)?);
         }
         let Header { settings, build, shard, attempt, started, can_be_outdated, .. } = self.header.clone();
         let header = Header {
@@ -236,11 +236,7 @@ impl Worker {
     }
 
     /// Publishes on this machine what the storage has refused, and returns the error that says so.
-    fn keep_here<X: Serialize, T: TestResult>(
-        &self,
-        error: &RecordError,
-        outcome: &Outcome<'_, X, T>,
-    ) -> Error {
+    fn keep_here<X: Serialize, T: Record>(&self, error: &RecordError, outcome: &Outcome<'_, X, T>) -> Error {
         let written = self.definition.write(&self.local_set);
         let remedy = match written.and_then(|()| self.upload(&self.local_set, outcome, &mut Vec::new())) {
             Ok(_) => {

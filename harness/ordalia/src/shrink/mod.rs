@@ -16,9 +16,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use candidate::{Candidate, FailingRun, NumberedFault};
+use ordalia_campaign::batch::TimeBudget;
 use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_history::verdict::Judgement;
 use ordalia_history::verdict::text::many;
@@ -39,7 +40,7 @@ use crate::{Catalog, Error};
 /// The trials directory, under the run directory.
 const DIRECTORY: &str = "shrink";
 
-/// The regression test runs this many times, to show that it fails and to measure how often.
+/// If the budget allows, the regression test runs this many times, to show that it fails and to measure how often.
 const REGRESSION_RUNS: u64 = 10;
 /// The directory of those runs, under that of the trials. Only a run with another finding, or with no verdict, stays there.
 const REGRESSION_DIRECTORY: &str = "regression";
@@ -237,18 +238,20 @@ impl<'a> RunShrinker<'a> {
         on_progress: &dyn Fn(Progress<'_>),
     ) -> Result<ShrinkSummary, Error> {
         let directory = self.run.file(DIRECTORY);
-        let begun = Instant::now();
+        let budget = TimeBudget::new(Some(time));
         directory.create_dir_all().map_err(RecordError::at(&directory))?;
         let _lock = DirectoryLock::new(directory.path())?;
         let mut trials = RealTrials::open(self, directory.path().to_owned(), interrupted, on_progress)?;
         let mut strategy = Strategy::new(self.original.clone(), self.nodes);
-        trials.reruns.deadline = begun.checked_add(time.mul_f64(MINIMIZING));
+        trials.reruns.budget = budget.with_limit(time.mul_f64(MINIMIZING));
         let mut stop = strategy.minimize(&mut trials).err();
+        let per_round = trials.overhead + Duration::from_millis(strategy.test.time_limit_ms);
+        // The last round is reserved for the regression test.
+        let before_last_round = budget.with_limit(time.saturating_sub(per_round));
         if matches!(stop, None | Some(Stop::OutOfTime)) {
-            let per_round = trials.overhead + Duration::from_millis(strategy.test.time_limit_ms);
             let estimate = per_round.saturating_mul(strategy.rounds_to_blame(self.jobs));
             on_progress(Progress::Blaming { size: (&strategy.test).into(), estimate });
-            trials.reruns.deadline = begun.checked_add(time);
+            trials.reruns.budget = before_last_round;
             stop = strategy.blame(&mut trials).err().or(stop);
         }
         let mut native = None;
@@ -276,9 +279,8 @@ impl<'a> RunShrinker<'a> {
         let origins = faults.map(|fault| (fault.origin, fault.timed.label(None))).collect();
         let mut regression = None;
         if experiment.repeats.failed > 0 && end != ShrinkStopReason::Interrupted {
-            // A test that was never run must not be offered, so these runs happen even if the time is over.
             let directory = directory.path().join(REGRESSION_DIRECTORY);
-            let reruns = Reruns { directory, deadline: None, ..trials.reruns.clone() };
+            let reruns = Reruns { directory, budget: before_last_round, ..trials.reruns.clone() };
             regression = self.check_regression(&RunDirectory::open(&run)?, &reruns, on_progress)?;
         }
         Ok(ShrinkSummary { before, after, trials: trials.count(), end, run, experiment, origins, regression })
@@ -296,9 +298,11 @@ impl<'a> RunShrinker<'a> {
         let plan = TestPlan { executable: self.plan.executable.clone(), ..plan };
         let mut runs = ReproductionCounts::default();
         let mut kept = Vec::new();
-        reruns.run_each(
+        // A test that was never run must not be offered, so the first round happens even if the time is over.
+        let seeds = (0..REGRESSION_RUNS).take_while(|seed| *seed < self.jobs as u64 || reruns.has_time());
+        reruns.without_limit().run_each(
             &self.finding,
-            (0..REGRESSION_RUNS).map(|seed| plan.with_seed(seed)),
+            seeds.map(|seed| plan.with_seed(seed)),
             |recurrence, run| {
                 recurrence.count_in(&mut runs);
                 if matches!(recurrence, Recurrence::Recurred | Recurrence::Thin(_)) {

@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use ordalia_campaign::pool;
+use ordalia_campaign::batch::TimeBudget;
 use ordalia_campaign::shard::checksum;
 use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_history::FaultPhase;
@@ -23,7 +23,7 @@ use super::candidate::{Candidate, FailingRun, NumberedFault};
 use super::strategy::{Outcome, Stop, Trial, Trials};
 use super::{Progress, RunShrinker};
 use crate::Error;
-use crate::rerun::{Recurrence, Reruns};
+use crate::rerun::{Recurrence, Rerun, Reruns};
 
 const JOURNAL: &str = "trials.jsonl";
 
@@ -44,12 +44,14 @@ struct Line {
 /// The trials of one run. Their directory is a directory of results of its own.
 pub(super) struct RealTrials<'a> {
     shrink: &'a RunShrinker<'a>,
-    /// No trial begins after its deadline.
+    /// No round begins that would end after its budget, except for the first.
     pub reruns: Reruns<'a>,
     journal: Journal<Line>,
     known: BTreeMap<(String, u8), Outcome>,
     /// How much longer than its load the last round of trials took.
     pub overhead: Duration,
+    /// Whether this call has run a trial.
+    has_run: bool,
     /// Whether a deterministic run's trials now use native execution.
     is_native: bool,
     on_progress: &'a dyn Fn(Progress<'_>),
@@ -79,11 +81,20 @@ impl<'a> RealTrials<'a> {
             directory,
             allows_hazards: shrink.first.settings().allows_hazards,
             jobs: shrink.jobs,
-            deadline: None,
+            budget: TimeBudget::new(None),
             interrupted,
             judges_stopped_runs: false,
         };
-        Ok(Self { shrink, reruns, journal, known, overhead: Duration::ZERO, is_native: false, on_progress })
+        Ok(Self {
+            shrink,
+            reruns,
+            journal,
+            known,
+            overhead: Duration::ZERO,
+            has_run: false,
+            is_native: false,
+            on_progress,
+        })
     }
 
     /// Removes the failing runs of all calls, except for the smallest, and repairs the link to the latest run.
@@ -107,11 +118,15 @@ impl<'a> RealTrials<'a> {
     /// Runs a deterministic test natively until it fails.
     pub(super) fn confirm(&mut self, test: &Candidate) -> Result<ReproductionCounts, Stop> {
         self.is_native = true;
-        // The confirmation is the most important part, so it is made even if the time is over.
-        self.reruns.deadline = None;
+        // The confirmation is the most important part, so its first run is made even if the time is over.
+        self.has_run = false;
         let mut repeats = ReproductionCounts::default();
         for number in 0..ORDINARY_TRIES {
-            match self.run(&[(test, number)])?.pop() {
+            let mut outcomes = match self.run(&[(test, number)]) {
+                Err(Stop::OutOfTime) => break,
+                outcomes => outcomes?,
+            };
+            match outcomes.pop() {
                 Some(Outcome::Failed(_)) => return Ok(ReproductionCounts { failed: 1, ..repeats }),
                 Some(Outcome::Passed) => repeats.passed += 1,
                 _ => repeats.undecided += 1,
@@ -151,20 +166,14 @@ impl<'a> RealTrials<'a> {
 
     fn run_new(&mut self, trials: &[Trial<'_>]) -> Result<(), Error> {
         let plans = trials.iter().map(|trial| self.plan(*trial)).collect::<Result<Vec<_>, _>>()?;
-        let reruns = self.reruns.clone();
-        let execute = |position: &usize| Ok(reruns.run(&plans[*position]));
-        pool::run_each(0..plans.len(), plans.len(), execute, |position, ran| {
-            self.record(trials[position], ran)?;
-            Ok(ControlFlow::Continue(()))
+        let reruns = Reruns { jobs: plans.len(), ..self.reruns.without_limit() };
+        reruns.run_batch(plans.into_iter().enumerate(), |position, ran, _| {
+            self.record(trials[position], ran).map(ControlFlow::Continue)
         })
     }
 
     /// Judges the run of a trial, and adds its outcome to the journal.
-    fn record(
-        &mut self,
-        (test, number): Trial<'_>,
-        ran: Result<Option<(RunDirectory, TestVerdict)>, Error>,
-    ) -> Result<(), Error> {
+    fn record(&mut self, (test, number): Trial<'_>, ran: Rerun) -> Result<(), Error> {
         let outcome = match ran {
             Ok(Some((run, verdict))) => self.outcome(test, run, &verdict)?,
             Ok(None) => return Ok(()),
@@ -242,13 +251,15 @@ impl Trials for RealTrials<'_> {
                 .filter(|(test, number)| !self.known.contains_key(&(self.key(test), *number))),
         );
         if !new.is_empty() && !*self.reruns.interrupted.borrow() {
-            if self.reruns.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
+            let load =
+                Duration::from_millis(new.iter().map(|(test, _)| test.time_limit_ms).max().unwrap_or(0));
+            let is_too_long = self.reruns.budget.remaining().is_some_and(|left| left < load + self.overhead);
+            if std::mem::replace(&mut self.has_run, true) && is_too_long {
                 return Err(Stop::OutOfTime);
             }
             let started = Instant::now();
             self.run_new(&new).map_err(Stop::Broken)?;
-            let load_ms = new.iter().map(|(test, _)| test.time_limit_ms).max().unwrap_or(0);
-            self.overhead = started.elapsed().saturating_sub(Duration::from_millis(load_ms));
+            self.overhead = started.elapsed().saturating_sub(load);
         }
         let known = |&(test, number): &Trial<'_>| match self.known.get(&(self.key(test), number)) {
             // With such a line, tests would not become smaller, and there would be no end.

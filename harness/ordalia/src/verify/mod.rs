@@ -4,7 +4,6 @@
 //! is rerun until the budget ends, and similar tests look for a partial fix. A fix counts once that bound is clearly below the
 //! rate before it, and only if the test has not become weaker. All runs are stored in the `verify` directory of the run.
 
-mod cutoff;
 mod nearby;
 mod program;
 mod rates;
@@ -13,8 +12,9 @@ mod report;
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use ordalia_campaign::batch::TimeBudget;
 use ordalia_checker::TestVerdict;
 use ordalia_judge::{Coverage, Requirement, stores_plain_values};
 use ordalia_nemesis::FaultKind;
@@ -222,25 +222,27 @@ impl<'a> Verifier<'a> {
         directory.create_dir_all().map_err(RecordError::at(&directory))?;
         let _lock = DirectoryLock::new(directory.path())?;
 
-        let begun = Instant::now();
         let time = budget.saturating_sub(SHUTDOWN_TIME).max(budget / 2);
         let first_test = self.plan.time_limit().saturating_mul(2).saturating_add(FIRST_TEST_OVERHEAD);
-        cutoff::with_cutoff(begun.checked_add(time.max(first_test)), interrupted, |stopped| {
-            let reruns = Reruns {
-                catalog: self.catalog,
-                directory: directory.path().to_owned(),
-                allows_hazards: first.settings().allows_hazards,
-                jobs: first.jobs(jobs)?,
-                deadline: begun.checked_add(time),
-                interrupted: stopped,
-                judges_stopped_runs: true,
-            };
-            if !self.evidence.options.is_empty() && !self.has_changed_program() {
-                let half = Reruns { deadline: begun.checked_add(time / 2), ..reruns.clone() };
-                self.measure_rate(&half, on_progress)?;
-            }
-            self.test_fix(&reruns, on_progress)
-        })?;
+        let mut budget = TimeBudget::new(Some(time));
+        // A system that hangs could otherwise overrun the budget by minutes.
+        budget.cutoff = Some(time.max(first_test));
+        let reruns = Reruns {
+            catalog: self.catalog,
+            directory: directory.path().to_owned(),
+            allows_hazards: first.settings().allows_hazards,
+            jobs: first.jobs(jobs)?,
+            budget,
+            interrupted: interrupted.clone(),
+            judges_stopped_runs: true,
+        };
+        if !self.evidence.options.is_empty() && !self.has_changed_program() {
+            self.measure_rate(
+                &Reruns { budget: budget.with_limit(time / 2), ..reruns.clone() },
+                on_progress,
+            )?;
+        }
+        self.test_fix(&reruns, on_progress)?;
 
         if let Some(failure) = &self.evidence.failure {
             self.catalog.render(&RunDirectory::open(&failure.run)?)?;
@@ -334,7 +336,11 @@ impl<'a> Verifier<'a> {
             return Ok(());
         }
         let plan = TestPlan { capture: true, ..self.plan.clone() };
-        let Some((run, verdict)) = reruns.run(&plan)? else {
+        let mut captured = None;
+        reruns.without_limit().run_batch([((), plan)].into_iter(), |(), ran, _| {
+            ran.map(|ran| captured = ran).map(ControlFlow::Continue)
+        })?;
+        let Some((run, verdict)) = captured else {
             self.evidence.undecided = Some("it was stopped before its end".to_owned());
             return Ok(());
         };

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use ordalia::campaign::Campaign;
 use ordalia::{Catalog, Error};
-use ordalia_campaign::{CampaignObserver, Cell, Job, JobResult, Limits, Plan, Summary};
+use ordalia_campaign::batch::TimeBudget;
+use ordalia_campaign::{CampaignObserver, Limits, Plan, Summary};
 use tokio::sync::watch;
 
 use crate::args::CampaignArgs;
@@ -16,12 +17,6 @@ impl CampaignObserver for NotePrinter {
     fn note(&self, text: &str) {
         eprintln!("{text}");
     }
-
-    fn begun(&self, _: &Cell, _: Job) {}
-
-    fn done(&self, _: &Cell, _: Job, _: &JobResult) {}
-
-    fn interrupted(&self, _: &Cell, _: Job) {}
 }
 
 /// Runs every job of a plan, without storing the runs.
@@ -35,7 +30,7 @@ pub fn run(catalog: &Catalog, plan: &Plan, args: &CampaignArgs) -> Result<Summar
             jobs: args.jobs(),
             real_jobs: 1,
             fail_fast: plan.fail_fast,
-            deadline: None,
+            budget: TimeBudget::new(None),
             reserve: Duration::ZERO,
         },
         results: args.results.clone(),
@@ -48,6 +43,7 @@ pub fn run(catalog: &Catalog, plan: &Plan, args: &CampaignArgs) -> Result<Summar
         has_fixed_schedules: false,
         stores_simulated: false,
         allows_hazards: false,
+        rounds: None,
     };
     let (_sender, never_interrupted) = watch::channel(false);
     let (_, summary) = campaign.run(&NotePrinter, &never_interrupted)?;

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use ordalia_campaign::{CampaignObserver, Cell, Job, JobResult, Limits};
+use ordalia_campaign::batch::TimeBudget;
+use ordalia_campaign::{CampaignObserver, Cell, Job, Limits, Row};
 use ordalia_checker::Verdict;
 use ordalia_store::plan::span;
 
@@ -33,8 +34,8 @@ struct State {
     running: BTreeMap<Job, String>,
     sim: Estimate,
     real: Estimate,
-    deadline: Option<Instant>,
-    /// Whether only the deadline ends the campaign.
+    budget: Option<TimeBudget>,
+    /// Whether only the budget ends the campaign.
     is_endless: bool,
     findings: BTreeMap<String, u64>,
 }
@@ -90,8 +91,7 @@ impl CampaignObserver for Display {
             done: (jobs - left.len()) as u64,
             sim: Estimate::new(true, left, limits.jobs),
             real: Estimate::new(false, left, limits.real_jobs),
-            deadline: limits.deadline,
-
+            budget: Some(limits.budget),
             ..State::default()
         };
 
@@ -109,7 +109,7 @@ impl CampaignObserver for Display {
         self.view.count(state.tally());
     }
 
-    fn done(&self, cell: &Cell, job: Job, result: &JobResult) {
+    fn done(&self, cell: &Cell, job: Job, result: &Row) {
         let mut state = self.state();
         state.running.remove(&job);
         state.done += 1;
@@ -144,8 +144,7 @@ impl CampaignObserver for Display {
 impl State {
     fn tally(&self) -> BatchProgress {
         let left = self.sim.left_ms().zip(self.real.left_ms()).map(|(sim, real)| sim.saturating_add(real));
-        let ms_to_deadline =
-            self.deadline.map(|deadline| span::in_ms(deadline.saturating_duration_since(Instant::now())));
+        let ms_to_deadline = self.budget.and_then(|budget| budget.remaining()).map(span::in_ms);
         let left = if self.is_endless { ms_to_deadline } else { left };
         let left = left.map(|ms| Duration::from_millis(ms.min(ms_to_deadline.unwrap_or(u64::MAX))));
         let mut now: Vec<&str> = self.running.values().take(NAMED).map(String::as_str).collect();

@@ -3,21 +3,36 @@
 use std::cmp::Reverse;
 
 use ordalia_campaign::{CellLabels, CellSummary, Summary};
-use ordalia_history::verdict::MetricUnit;
 use ordalia_history::verdict::text::{count, many, one_line};
+use ordalia_store::metrics::MetricKind;
 
 use crate::commands::table::table;
 
 /// A larger matrix is reduced to its worst cells.
 const MAX_ROWS: usize = 60;
 
-/// The heading, the name in the summary, and the unit of each metric.
-const METRICS: [(&str, &str, MetricUnit); 4] = [
-    ("throughput", "ok_per_s", MetricUnit::PerSecond),
-    ("p50", "p50_us", MetricUnit::Microseconds),
-    ("p99", "p99_us", MetricUnit::Microseconds),
-    ("availability", "availability", MetricUnit::Fraction),
-];
+/// The table has this many metrics.
+const METRICS: usize = 4;
+
+/// Returns the first headline metrics, each with its heading.
+fn columns(summary: &Summary) -> Vec<(&str, &MetricKind)> {
+    let mut columns: Vec<(&str, &MetricKind)> = Vec::new();
+    let has_plain_latency = summary.metrics.iter().any(|kind| kind.metric == "p50_us" && kind.is_headline);
+    for kind in summary.measured().filter(|kind| kind.is_headline) {
+        let heading = match kind.metric.as_str() {
+            "p50_us" => "p50",
+            "p99_us" => "p99",
+            // Only some cells have a fixed rate.
+            "intended_p50_us" | "intended_p99_us" if has_plain_latency => continue,
+            "intended_p50_us" => "intended p50",
+            "intended_p99_us" => "intended p99",
+            _ => &kind.title,
+        };
+        columns.push((heading, kind));
+    }
+    columns.truncate(METRICS);
+    columns
+}
 
 /// Returns the table between blank lines. Cells that expect a violation are left out, because they have their own table.
 pub fn text(summary: &Summary, labels: &CellLabels) -> String {
@@ -29,9 +44,11 @@ pub fn text(summary: &Summary, labels: &CellLabels) -> String {
         if omitted > 0 {
             cells.sort_by_key(|cell| Reverse(cell.verdict));
         }
-        let headings = ["cell", "verdict", "valid runs"].into_iter().chain(METRICS.map(|metric| metric.0));
+        let columns = columns(summary);
+        let headings =
+            ["cell", "verdict", "valid runs"].into_iter().chain(columns.iter().map(|column| column.0));
         let mut rows = vec![Vec::from_iter(headings.map(str::to_owned))];
-        rows.extend(cells.iter().take(MAX_ROWS).map(|cell| row(cell, labels)));
+        rows.extend(cells.iter().take(MAX_ROWS).map(|cell| row(cell, labels, &columns)));
         text += &table(rows, &[2, 3, 4, 5, 6]);
         if omitted > 0 {
             text += &format!("… and {} in the report\n", many(omitted, "more cell"));
@@ -43,14 +60,18 @@ pub fn text(summary: &Summary, labels: &CellLabels) -> String {
     if text.is_empty() { text } else { format!("\n{text}\n") }
 }
 
-fn row(cell: &CellSummary, labels: &CellLabels) -> Vec<String> {
+fn row(cell: &CellSummary, labels: &CellLabels, columns: &[(&str, &MetricKind)]) -> Vec<String> {
     let mut row = vec![
         labels.label(&cell.cell.name).to_owned(),
         cell.verdict.to_string().to_uppercase(),
         format!("{} of {}", count(cell.valid), count(cell.runs())),
     ];
-    for (_, name, unit) in METRICS {
-        row.push(cell.metrics.get(name).map_or("–".to_owned(), |estimate| unit.text(estimate.median)));
+    for (_, kind) in columns {
+        row.push(
+            cell.metrics
+                .get(&kind.metric)
+                .map_or("–".to_owned(), |estimate| kind.unit.text(estimate.median)),
+        );
     }
     row
 }

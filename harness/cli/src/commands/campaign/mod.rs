@@ -5,17 +5,18 @@ mod matrix;
 mod summary;
 
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 pub use display::Display;
 use ordalia::campaign::{Campaign, read};
 use ordalia::shard::{Assignment, Worker};
 use ordalia::{Catalog, Error};
+use ordalia_campaign::batch::TimeBudget;
 use ordalia_campaign::shard::Shards;
 use ordalia_campaign::{CampaignDirectory, CampaignSettings, Limits, Plan, ShardAllocation, Summary};
 pub use summary::print as print_summary;
 
-use crate::args::{BatchArgs, CampaignArgs, LimitArgs};
+use crate::args::{BatchArgs, CampaignArgs, LimitArgs, SeedChoice};
 use crate::commands::batch::{self, BatchSize, BundledFile, Outputs, Submitter, print_note};
 use crate::commands::{consent, interrupt};
 use crate::exit::Outcome;
@@ -26,7 +27,10 @@ pub const INTERRUPTED: &str = "stopping the campaign; to continue, rerun the com
 
 /// Runs the campaign of a file, or resumes it.
 pub fn campaign(catalog: &Catalog, args: &CampaignArgs) -> Outcome {
-    let (plan, text) = read(catalog, &args.file)?;
+    let (mut plan, text) = read(catalog, &args.file)?;
+    if let Some(choice) = &args.seeds {
+        replace_seeds(&mut plan, choice, &args.batch)?;
+    }
     let outputs = Outputs::new(&args.batch, &args.output);
     let mut campaign = Campaign {
         text: &text,
@@ -47,6 +51,35 @@ pub fn campaign(catalog: &Catalog, args: &CampaignArgs) -> Outcome {
     Ok(Some(summary.verdict))
 }
 
+/// Gives every cell the seeds from the command line.
+fn replace_seeds(plan: &mut Plan, choice: &SeedChoice, batch: &BatchArgs) -> Result<(), Error> {
+    if *choice == SeedChoice::Random && (!batch.is_local() || batch.limits.resume) {
+        return Err(Error::usage(
+            "--seeds random differs in every process, so shards and --resume need a range, for example one from the number of the CI run",
+        ));
+    }
+    let first = u64::from(rand::random::<u32>());
+    for cell in &mut plan.cells {
+        cell.plan.seeds = match choice {
+            SeedChoice::Range(seeds) => seeds.clone(),
+            SeedChoice::Random if cell.plan.seeds.open_start().is_some() => first..u64::MAX,
+            SeedChoice::Random => first..first + cell.plan.seeds.len(),
+        }
+        .into();
+    }
+    if *choice == SeedChoice::Random {
+        print_note(&format!("the seeds start at {first}"));
+    }
+    let jobs = plan.cells.iter().map(|cell| cell.planned_seeds().len()).fold(0, u64::saturating_add);
+    if jobs > Plan::MAX_JOBS {
+        return Err(Error::usage(format!(
+            "--seeds: expected at most {} runs in all cells, found {jobs}",
+            Plan::MAX_JOBS
+        )));
+    }
+    Ok(())
+}
+
 /// A campaign with all jobs of a plan, whose budget begins now. The flags override the limits of the plan.
 pub fn new<'a>(catalog: &'a Catalog, plan: &'a Plan, limits: &LimitArgs, outputs: &Outputs) -> Campaign<'a> {
     Campaign {
@@ -54,7 +87,7 @@ pub fn new<'a>(catalog: &'a Catalog, plan: &'a Plan, limits: &LimitArgs, outputs
         plan,
         text: "",
         order: plan.jobs_in_order(),
-        limits: within(plan, limits, limits.budget.or(plan.budget)),
+        limits: within(plan, limits, TimeBudget::new(limits.budget.or(plan.budget))),
         results: crate::storage::local(&outputs.results).to_owned(),
         check_time: None,
         check_memory: None,
@@ -65,17 +98,18 @@ pub fn new<'a>(catalog: &'a Catalog, plan: &'a Plan, limits: &LimitArgs, outputs
         has_fixed_schedules: false,
         stores_simulated: true,
         allows_hazards: false,
+        rounds: None,
     }
 }
 
-/// The limits for running a plan within a budget that begins now.
-pub fn within(plan: &Plan, limits: &LimitArgs, budget: Option<Duration>) -> Limits {
+/// The limits for running a plan within a budget.
+pub fn within(plan: &Plan, limits: &LimitArgs, budget: TimeBudget) -> Limits {
     Limits {
         jobs: limits.jobs_or(plan.jobs),
         real_jobs: plan.real_jobs,
         fail_fast: plan.fail_fast,
-        deadline: budget.and_then(|budget| Instant::now().checked_add(budget)),
-        reserve: budget.map_or(Duration::ZERO, |budget| plan.reserve(budget)),
+        budget,
+        reserve: budget.limit.map_or(Duration::ZERO, |budget| plan.reserve(budget)),
     }
 }
 
@@ -134,21 +168,15 @@ fn run_shard(mut campaign: Campaign<'_>, assignment: &Assignment, outputs: &Outp
     campaign.order.retain(|job| division.has(assignment.shard, *job));
     let worker = Worker::begin(assignment, campaign.definition(assignment.shard.count())?)?;
     let interrupted = interrupt::flag(INTERRUPTED)?;
-    let worked = campaign.run_shard(&worker, 0, &Display::new(outputs.plain), &interrupted)?;
-    let published = campaign.publish(worker, &[worked], None, &print_note)?;
+    let worked = campaign.run_shard(&worker, &Display::new(outputs.plain), &interrupted)?;
+    let published = campaign.publish(worker, &worked, None, &print_note)?;
     batch::conclude_shard(assignment, &published, "run")
 }
 
 /// Merges the shards of a campaign, and prints its summary.
 pub fn merge(catalog: &Catalog, shards: &Shards, settings: &CampaignSettings, outputs: &Outputs) -> Outcome {
     let merged = waiting("merging", || {
-        ordalia::campaign::merge(
-            catalog,
-            (shards, settings),
-            ShardAllocation::for_campaign,
-            &outputs.results,
-            &print_note,
-        )
+        ordalia::campaign::merge(catalog, (shards, settings), None, &outputs.results, &print_note)
     })?;
     summary::print(&merged.directory, &merged.summary, outputs.json)?;
     outputs.write_junit(|| merged.summary.test_cases())?;

@@ -37,8 +37,8 @@ pub fn conclude(catalog: &Catalog, shards: &Shards, outputs: &Outputs) -> Outcom
     }
     match &tests {
         ShardedBatch::Campaign(settings) => campaign::merge(catalog, shards, settings, outputs),
-        ShardedBatch::Gate { campaign, baseline, any_machine } => {
-            gate::merge(catalog, shards, campaign, baseline, *any_machine, outputs)
+        ShardedBatch::Gate { campaign, expectations } => {
+            gate::merge(catalog, shards, campaign, expectations, outputs)
         }
         ShardedBatch::Sweep(settings) => sim::merge(catalog, shards, settings, outputs),
         ShardedBatch::Comparison(settings) => compare::merge(catalog, shards, settings, outputs),

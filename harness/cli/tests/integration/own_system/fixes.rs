@@ -96,7 +96,8 @@ fn a_replay_that_passes_says_that_it_proves_little() {
     let directory = roster();
     let run = failing_run(directory.path(), DROPPING);
     // This is the name that `results list` prints.
-    let run = &run[run.rfind("roster.g-set/").unwrap()..];
+    let path = directory.path().join(run).canonicalize().unwrap();
+    let run = path.strip_prefix(directory.path().canonicalize().unwrap().join("results")).unwrap().display();
     let said =
         expect_in(directory.path(), &format!("run --replay {run} --mode sound"), 0, "One run proves little");
     assert!(said.contains("did not recur; no change is known"), "{said}");

@@ -10,7 +10,8 @@ use ordalia::campaign::{Campaign, read};
 use ordalia::catalog::TargetFileSupport;
 use ordalia::comparison::{ComparisonRequest, SimEnvironment};
 use ordalia::run::RealTest;
-use ordalia_campaign::{CampaignObserver, Cell, FailFast, Job, JobResult, Limits};
+use ordalia_campaign::batch::TimeBudget;
+use ordalia_campaign::{CampaignObserver, FailFast, Limits};
 use ordalia_nemesis::{FaultKind, Schedule};
 use ordalia_store::plan::{Engine, TestPlan};
 use ordalia_tiers::needs;
@@ -67,11 +68,7 @@ fn plan(settings: &[(&str, &str)]) -> TestPlan {
 
 struct Silent;
 
-impl CampaignObserver for Silent {
-    fn begun(&self, _: &Cell, _: Job) {}
-    fn done(&self, _: &Cell, _: Job, _: &JobResult) {}
-    fn interrupted(&self, _: &Cell, _: Job) {}
-}
+impl CampaignObserver for Silent {}
 
 fn campaign_test(
     directory: &Path,
@@ -96,7 +93,7 @@ fn campaign_test(
             jobs: 1,
             real_jobs: 1,
             fail_fast: FailFast::Never,
-            deadline: None,
+            budget: TimeBudget::new(None),
             reserve: Duration::ZERO,
         },
         results: directory.to_owned(),
@@ -109,6 +106,7 @@ fn campaign_test(
         has_fixed_schedules,
         stores_simulated: false,
         allows_hazards: false,
+        rounds: None,
     };
     campaign.resolve(&plan.cells[0], SEED, &Silent, &watch::channel(false).1).unwrap()
 }
@@ -123,13 +121,14 @@ fn comparison_with(sides: &[String], plan: TestPlan) -> (TestPlan, Schedule, Str
         catalog: &catalog(),
         sides,
         plan,
+        by: &[],
         warm_up: None,
         is_unchanged: false,
         allows_hazards: false,
         environment: SimEnvironment::default(),
         results: Path::new("results"),
         jobs: 1,
-        deadline: None,
+        budget: TimeBudget::new(None),
         is_sequential: false,
         fresh: true,
     };

@@ -182,7 +182,7 @@ fn a_killed_shard_is_resumed_and_uploads_no_valid_run() {
     eventually("the real run", || {
         let set = fs::read_dir(here.join("results/shards")).ok()?.next()?.ok()?.path();
         let work = fs::read_dir(set.join("work")).ok()?.next()?.ok()?.path();
-        fs::read_to_string(work.join("journal-1.jsonl")).ok()?.contains("recording").then_some(())
+        fs::read_to_string(work.join("journal.jsonl")).ok()?.contains("recording").then_some(())
     });
     drop(worker);
     expect_in(here, "results merge results", 2, "0 of 3 runs");
@@ -205,7 +205,7 @@ fn tests_that_were_published_are_not_resumed() {
     command_in(here, command);
     let kept = set(&here.join("results")).join("work/1-of-1.kept");
     fs::create_dir(&kept).unwrap();
-    fs::copy(here.join("whole/campaigns/trial/latest/journal.jsonl"), kept.join("journal-1.jsonl")).unwrap();
+    fs::copy(here.join("whole/campaigns/trial/latest/journal.jsonl"), kept.join("journal.jsonl")).unwrap();
     let (_, said) = command_in(here, command);
     assert!(said.contains("2 runs, 0 already done") && said.contains("already contains a result"), "{said}");
 }
@@ -303,7 +303,7 @@ fn a_merged_comparison_is_that_of_one_machine() {
     );
     expect_in(here, "results merge 1", 2, "Incomplete: 1 of 2 shards did not finish: 2");
     fs::remove_dir_all(set(&here.join("2")).join("runs")).unwrap();
-    expect_in(here, "results merge 1 2 --results lost", 2, "the runs for seed 1 (valid)");
+    expect_in(here, "results merge 1 2 --results lost", 2, "the run for seed 1 (valid)");
     expect_in(here, "results merge 2 --results lost", 2, "there are no runs to compare");
 }
 

@@ -77,7 +77,7 @@ class Worker:
         return dict(one.split("=", 1) for one in (self.process / "environ").read_text().split("\0") if one)[name]
 
     def is_working(self):
-        return any(file.readlink().name == "journal-1.jsonl" and '"done"' in file.read_text() for file in (self.process / "fd").iterdir())
+        return any(file.readlink().name == "journal.jsonl" and '"done"' in file.read_text() for file in (self.process / "fd").iterdir())
 
     @classmethod
     def stop_one(cls, submitter, but=None):

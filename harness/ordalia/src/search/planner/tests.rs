@@ -1,6 +1,5 @@
 use std::collections::BTreeSet;
 
-use ordalia_checker::Verdict;
 use ordalia_judge::{Coverage, CoverageEntry, Exposure, Requirement, RequirementScope};
 use ordalia_nemesis::{FaultKind, Preset, RequestedFault};
 
@@ -70,8 +69,7 @@ fn succeed(choice: TestChoice) -> SearchTestResult {
     let coverage =
         Coverage { requirements: faults.into_iter().map(met).collect(), exposure, ..Coverage::default() };
     SearchTestResult {
-        verdict: Verdict::Valid,
-        coverage: Some(coverage),
+        row: ordalia_campaign::Row { coverage: Some(Box::new(coverage)), ..Default::default() },
         preload_rate: Some(2_000_000),
         ..SearchTestResult::new(0, choice, 0)
     }
@@ -242,7 +240,7 @@ fn a_test_whose_trigger_never_fired_does_not_reach_its_scenario() {
     assert!(goal.is_reached_by(&tested));
 
     let missed = CoverageEntry::new(Requirement::TriggeredFault(None), RequirementScope::Run);
-    tested.coverage.as_mut().unwrap().requirements.push(missed);
+    tested.row.coverage.as_mut().unwrap().requirements.push(missed);
     assert!(!goal.is_reached_by(&tested));
 }
 
@@ -254,7 +252,7 @@ fn compact_at(threshold: u64, choice: TestChoice) -> SearchTestResult {
         ..CoverageEntry::new(Requirement::Compaction, RequirementScope::Optional)
     };
     let mut tested = succeed(choice);
-    tested.coverage.as_mut().unwrap().requirements.push(entry);
+    tested.row.coverage.as_mut().unwrap().requirements.push(entry);
     tested
 }
 
@@ -305,7 +303,7 @@ fn an_optional_scenario_waits_for_the_second_attempt_at_a_fault() {
     let mut tests = search(9, limits, |choice| {
         let mut tested = miss_clock(choice);
         let entry = CoverageEntry::new(Requirement::Compaction, RequirementScope::Optional);
-        tested.coverage.as_mut().unwrap().requirements.push(entry);
+        tested.row.coverage.as_mut().unwrap().requirements.push(entry);
         tested
     });
     tests.retain(|tested| ["clock", "compaction"].contains(&tested.choice.scenario.as_str()));

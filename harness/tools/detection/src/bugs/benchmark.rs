@@ -11,7 +11,8 @@ use anyhow::Context;
 use ordalia::catalog::PlantedBug;
 use ordalia::run::{SimTest, SimTests, fault_lines, shrink_if};
 use ordalia::{Catalog, Error};
-use ordalia_campaign::{Cell, CellSummary, Expectation, Plan, Summary, pool};
+use ordalia_campaign::batch::{Batch, TimeBudget};
+use ordalia_campaign::{Cell, CellSummary, Expectation, Plan, Summary};
 use ordalia_checker::{Budget, Verdict};
 use ordalia_sim::ShrinkAttempt;
 use ordalia_store::plan::{Seeds, TestPlan};
@@ -113,7 +114,7 @@ impl DetectionBenchmark<'_> {
                 let offset = round * SEEDS_PER_ROUND;
                 let seeds = Seeds::from(self.seeds.start + offset..self.seeds.end + offset);
                 let plan = TestPlan { seeds, ..plan.clone() };
-                cells.push(Cell { name, plan, expect: Some(Expectation::any_violation()) });
+                cells.push(Cell { name, plan, expect: Some(Expectation::any_violation()), base_of: None });
             }
         }
         Ok(Plan::new("planted-bugs", cells))
@@ -154,9 +155,10 @@ impl DetectionBenchmark<'_> {
         let seeds = first_seed..first_seed.saturating_add(self.sample);
         let mut sampled = Vec::new();
         let execute = |seed: &u64| fails_because_of_bug(&tests.test(*seed));
-        pool::run_each(seeds, self.jobs, execute, |seed, fails| {
-            sampled.push((tests.test(seed).settings.choices(), fails));
-            Ok(ControlFlow::Continue(()))
+        let batch: Batch<'_> = Batch::new(self.jobs, TimeBudget::new(None), &|| false);
+        batch.run_each(seeds, execute, |seed, fails| {
+            sampled.push((tests.test(seed).settings.choices(), fails?));
+            Ok::<_, Error>(ControlFlow::Continue(Vec::new()))
         })?;
         Ok(correlation::correlations(&sampled))
     }

@@ -1,13 +1,11 @@
-//! The result of a job.
+//! What a checker has found in a run, in brief.
 
 use std::collections::BTreeSet;
 
 use ordalia_history::verdict::details::LinearizabilityFailureKinds;
 use ordalia_history::verdict::{Judgement, LinearizabilityFailure, TestVerdict, Verdict};
-use ordalia_judge::{CONTROLLER_STALLED, COVERAGE, Coverage, violation_size};
+use ordalia_judge::{CONTROLLER_STALLED, COVERAGE, violation_size};
 use serde::{Deserialize, Serialize};
-
-use ordalia_store::metrics::Metrics;
 
 /// The placeholder checker name for a test that could not be completed.
 pub const HARNESS: &str = "harness";
@@ -90,55 +88,6 @@ impl CheckerVerdict {
     }
 }
 
-/// The result of a job.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct JobResult {
-    /// The verdict on the run.
-    pub verdict: Verdict,
-    /// The invalid and unknown checker verdicts, worst first. Empty if the run is valid.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub not_valid: Vec<CheckerVerdict>,
-    /// The run directory, relative to the results directory. Absent if the run was not stored.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub directory: Option<String>,
-    /// The command that reproduces the run.
-    pub reproduce: String,
-    /// The duration of the job, in milliseconds of real time.
-    pub wall_ms: u64,
-    /// The metrics of the run. Absent if the test could not be completed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub metrics: Option<Metrics>,
-    /// The coverage points that the run did not reach. Present only if the campaign requires coverage.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub not_reached: Option<Vec<String>>,
-    /// The run's requirements and its evidence. Absent if the test could not be completed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub coverage: Option<Coverage>,
-}
-
-impl JobResult {
-    /// Returns true if the verdict is unknown only for lack of evidence that other runs in the cell can
-    /// provide.
-    pub fn is_thin(&self) -> bool {
-        self.verdict == Verdict::Unknown && self.coverage.as_ref().is_some_and(|coverage| coverage.is_thin)
-    }
-
-    /// Creates an unknown result for a test that the harness could not complete.
-    pub fn failed(why: String, directory: Option<String>, reproduce: String, wall_ms: u64) -> Self {
-        let checked = CheckerVerdict::new(HARNESS, Verdict::Unknown, why);
-        Self {
-            verdict: Verdict::Unknown,
-            not_valid: vec![checked],
-            directory,
-            reproduce,
-            wall_ms,
-            metrics: None,
-            not_reached: None,
-            coverage: None,
-        }
-    }
-}
-
 /// Returns the invalid and unknown checker verdicts, sorted by severity and then by name. Missing coverage
 /// comes after the other unknown verdicts, which often explain it.
 pub fn not_valid(verdict: &TestVerdict) -> Vec<CheckerVerdict> {
@@ -156,11 +105,4 @@ pub fn link_to_run(directory: &str, checker: Option<&str>) -> String {
         return format!("{directory}/");
     }
     format!("{directory}/report/index.html")
-}
-
-/// Returns the metrics if they can be serialized. JSON cannot represent infinity, and the journal must remain
-/// readable.
-pub fn storable(metrics: Metrics) -> Option<Metrics> {
-    let text = serde_json::to_string(&metrics).ok()?;
-    serde_json::from_str::<Metrics>(&text).is_ok().then_some(metrics)
 }
