@@ -96,12 +96,7 @@ pub fn update(catalog: &Catalog, path: &Path, args: &GateArgs) -> Outcome {
         for unmet in ran.coverage().map(|coverage| coverage.unmet).unwrap_or_default() {
             undecided.push(format!("{}: {unmet}", all.name()));
         }
-        let mut accepted_regressions =
-            before.map(|(_, cell)| cell.accepted_regressions.clone()).unwrap_or_default();
-        accepted_regressions.drain(..accepted_regressions.len().saturating_sub(MAX_EARLIER_REGRESSIONS));
-        accepted_regressions.extend(regressions.into_iter().map(|(metric, Change { before, now, .. })| {
-            AcceptedRegression { metric, before, now, reason: args.accept.clone().unwrap_or_default() }
-        }));
+        let accepted_regressions = accept_regressions(before.map(|(_, cell)| cell), regressions, args);
         let cell = CellBaseline {
             settings: cell_settings(&ran.cell.cell, &file),
             accepted_regressions,
@@ -109,14 +104,7 @@ pub fn update(catalog: &Catalog, path: &Path, args: &GateArgs) -> Outcome {
             declared: declarations(catalog, &ran.cell.cell)?,
             ..CellBaseline::new(&ran, reason)
         };
-        if let Some(range_ms) = cell.noisy_latency() {
-            let [least, greatest] = <[f64; 2]>::from(range_ms).map(|ms| MetricUnit::Milliseconds.text(ms));
-            note!(
-                "warning: {}: the median latency ranges from {least} to {greatest}, so a gate with this baseline cannot confirm a \
-                 moderate slowdown; record it on an idle machine, raise --repetitions, or gate with --base",
-                ran.name()
-            );
-        }
+        warn_if_noisy(ran.name(), &cell);
         cells.insert(ran.name().to_owned(), cell);
     }
     for name in former.iter().flat_map(|former| former.removed_cells(&plan)) {
@@ -147,6 +135,30 @@ pub fn update(catalog: &Catalog, path: &Path, args: &GateArgs) -> Outcome {
         note!("commit {} with it, which has the accepted findings", Baseline::accepted_path(path).display());
     }
     Ok(Some(Verdict::Valid))
+}
+
+/// Returns the most recent regressions that a cell has accepted, followed by the new ones.
+fn accept_regressions(
+    former: Option<&CellBaseline>,
+    regressions: Vec<(String, Change)>,
+    args: &GateArgs,
+) -> Vec<AcceptedRegression> {
+    let mut accepted = former.map(|cell| cell.accepted_regressions.clone()).unwrap_or_default();
+    accepted.drain(..accepted.len().saturating_sub(MAX_EARLIER_REGRESSIONS));
+    for (metric, Change { before, now, .. }) in regressions {
+        let reason = args.accept.clone().unwrap_or_default();
+        accepted.push(AcceptedRegression { metric, before, now, reason });
+    }
+    accepted
+}
+
+fn warn_if_noisy(name: &str, cell: &CellBaseline) {
+    let Some(range_ms) = cell.noisy_latency() else { return };
+    let [least, greatest] = <[f64; 2]>::from(range_ms).map(|ms| MetricUnit::Milliseconds.text(ms));
+    note!(
+        "warning: {name}: the median latency ranges from {least} to {greatest}, so a gate with this baseline cannot confirm a \
+         moderate slowdown; record it on an idle machine, raise --repetitions, or gate with --base"
+    );
 }
 
 /// Prints how a cell differs from what the former baseline has measured for it, and returns its regressions.
