@@ -4,6 +4,7 @@ use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::os::unix::fs::symlink;
+use std::process::Command;
 
 use ordalia_tiers::second_tier;
 
@@ -89,4 +90,36 @@ fn beyond_loopback_a_token_is_needed() {
     expect(&url, "/files/x?token=", "", 403, "token");
     expect(&url, &format!("/?token={token}"), "", 200, "no runs");
     expect(&url, "/campaigns", &format!("Cookie: ordalia-token={token}\r\n"), 200, "no campaigns");
+}
+
+#[second_tier]
+#[test]
+fn trends_show_each_commit_with_its_subject_as_text() {
+    let directory = results();
+    let git = |arguments: &[&str]| {
+        let mut command = Command::new("git");
+        command.args([
+            "-c",
+            "user.name=test",
+            "-c",
+            "user.email=test@example.com",
+            "-c",
+            "commit.gpgsign=false",
+        ]);
+        let output = command.args(arguments).current_dir(directory.path()).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+    };
+    let campaign = "[matrix]\nengine = 'sim'\ntarget = 'raft-kv'\nworkload = 'register'\nfaults = 'none'\n\
+                    rate = 300\ntime-limit = '1s'\nseeds = '0..2'\n";
+    fs::write(directory.path().join("nightly.toml"), campaign).unwrap();
+    git(&["init"]);
+    for subject in ["Add a log", "Escape <script>"] {
+        git(&["commit", "--allow-empty", "--message", subject]);
+        expect_in(directory.path(), "campaign nightly.toml --fresh", 0, "");
+    }
+    let (_server, url) = start(directory.path(), "results serve --port 0");
+    for text in ["Add a log", "Escape &lt;script&gt;", "p99 latency"] {
+        expect(&url, "/trends", "", 200, text);
+    }
+    expect(&url, "/trends?campaign=..", "", 404, "no such");
 }
