@@ -88,7 +88,7 @@ pub fn gate(catalog: &Catalog, args: &GateArgs) -> Outcome {
     let mut report = gate.compare(&summary);
     report
         .notes
-        .extend(args.base.iter().map(|base| format!("the metrics before are those of the base, {base}")));
+        .extend(args.base.iter().map(|base| format!("the metrics before come from the base, {base}")));
     outputs::print(report, &outputs_of(args))?;
     Ok(summary.verdict_of_gate())
 }
