@@ -2,12 +2,14 @@
 
 use std::error::Error;
 use std::net::Ipv4Addr;
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::time::{Duration, SystemTime};
 
 use ordalia_nemesis::{Link, LinkChange};
 use ordalia_node::NodeId;
-use ordalia_supervisor::{AttachHandle, DataLossMode, InterceptOptions, Skew, Supervisor, SyscallFault};
+use ordalia_supervisor::{
+    AttachHandle, DataLossMode, InterceptOptions, Skew, Supervisor, SyscallFault, clock,
+};
 use tokio::net::TcpListener;
 
 pub use crate::network::namespaces::acquire;
@@ -64,7 +66,8 @@ pub fn clock(directory: &std::path::Path) -> Diagnosis {
 fn shell(supervisor: &Supervisor, directory: &std::path::Path, script: &str) -> Diagnosis {
     let mut command = Command::new("/bin/sh");
     supervisor.entrance().admit(command.args(["-c", script]).current_dir(directory));
-    let output = command.output().map_err(|error| AttachHandle::refusal(&error).unwrap_or(error.into()))?;
+    let child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn();
+    let output = clock::wait(child.map_err(|error| AttachHandle::refusal(&error).unwrap_or(error.into()))?)?;
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 

@@ -3,7 +3,6 @@
 use nix::libc;
 
 use crate::arguments::is_page_aligned;
-use crate::clock::{self, Reading, Stat, Timer, Wait};
 use crate::seccomp::{Condition, Rule};
 use crate::write::{CopyCall, Length, Offset, SENDFILE, Source, WRITES, Write};
 use crate::{InterceptOptions, interruptions, stalls};
@@ -24,8 +23,7 @@ pub(crate) const HANDOVER_FLAG: i32 = libc::MSG_DONTROUTE;
 
 /// The rules for these things.
 pub(crate) fn rules(intercept: InterceptOptions) -> Vec<Rule> {
-    let mut rules = if intercept.clock { clock::rules() } else { Vec::new() };
-    rules.extend(interruptions::rules());
+    let mut rules = Vec::from(interruptions::rules());
     if intercept.stalls {
         rules.extend(stalls::rules());
     }
@@ -118,21 +116,11 @@ pub(crate) enum Call {
     Unlink(FileName),
     /// A call that can only write to a socket.
     Send,
-    ReadClock(Reading),
-    Wait(Wait),
-    SetTimer(Timer),
-    Stat(Stat),
-    /// New times for a file, which are at this address.
-    SetFileTimes {
-        address: u64,
-    },
     /// A new action for a signal, which is at this address.
     SetSignalAction {
         signal: i32,
         address: u64,
     },
-    /// A program has just been executed.
-    Start,
     /// Nothing that concerns the supervisor.
     Other,
 }
@@ -249,9 +237,7 @@ impl Call {
             number if Some(number) == UNLINK => Self::Unlink(FileName::path(a)),
             libc::SYS_sendto | libc::SYS_sendmsg | libc::SYS_sendmmsg => Self::Send,
             libc::SYS_rt_sigaction => Self::SetSignalAction { signal: a as i32, address: b },
-            libc::SYS_exit_group => Self::Other,
-            libc::SYS_futex if stalls::futex_wake().matches(number, arguments) => Self::Other,
-            number => clock::call(number, arguments),
+            _ => Self::Other,
         }
     }
 }

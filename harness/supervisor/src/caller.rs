@@ -10,7 +10,7 @@ use nix::libc;
 use rustix::fs::{Mode, OFlags, ResolveFlags, open, openat2};
 
 use crate::write::{Length, Source, WRITES, Write};
-use crate::{Buffers, Mapping, Memory, untraced};
+use crate::{Buffers, Mapping, Memory, clock, untraced};
 
 /// Whether an executable is a shell.
 pub(crate) fn is_shell(executable: &Path) -> bool {
@@ -70,9 +70,18 @@ impl Caller {
 
     /// The thread that a field of the `status` file refers to, such as `PPid:`.
     pub(crate) fn related(self, field: &str) -> Option<Self> {
-        let status = fs::read_to_string(self.entry("status")).ok()?;
-        let id = status.lines().find_map(|line| line.strip_prefix(field))?;
-        id.trim().parse().ok().map(Self)
+        self.relatives([field]).map(|[relative]| relative)
+    }
+
+    /// Like [`related`](Self::related), for several fields. Of a field with one ID for each namespace, this returns the innermost.
+    pub(crate) fn relatives<const N: usize>(self, fields: [&str; N]) -> Option<[Self; N]> {
+        let status = fs::read(self.entry("status")).ok()?;
+        let status = String::from_utf8_lossy(&status);
+        let read = |field: &str| {
+            let ids = status.lines().find_map(|line| line.strip_prefix(field))?;
+            ids.split_whitespace().last()?.parse().ok().map(Self)
+        };
+        Vec::from_iter(fields.into_iter().map_while(read)).try_into().ok()
     }
 
     /// The processes of this thread's node: its ancestors below the supervisor's process, and all of their descendants.
@@ -101,9 +110,9 @@ impl Caller {
         Path::new(&format!("/proc/self/task/{}", self.0)).exists()
     }
 
-    /// Whether the supervisor traces the thread, and so restarts its interrupted calls.
+    /// Whether the supervisor or the test's clock traces the thread, and so restarts its interrupted calls.
     pub(crate) fn is_traced_by_supervisor(self) -> bool {
-        self.related("TracerPid:").is_some_and(Self::is_in_this_process)
+        self.related("TracerPid:").is_some_and(Self::is_in_this_process) || clock::is_inherited()
     }
 
     /// The program that the thread runs. `None` if it has exited.
@@ -152,29 +161,6 @@ impl Caller {
         }
     }
 
-    /// Whether a signal has arrived for a thread whose call the supervisor is holding. The thread keeps
-    /// waiting, but its state changes from interruptible to uninterruptible.
-    pub(crate) fn is_held_back_from_signal(self) -> bool {
-        if !self.may_have_signal() {
-            return false;
-        }
-        let Ok(stat) = fs::read(self.entry("stat")) else { return false };
-        // The state follows the name, which is in parentheses and may contain some.
-        let after_name = stat.rsplit(|byte| *byte == b')').next().unwrap_or_default();
-        after_name.starts_with(b" D")
-    }
-
-    /// False if no signal is pending. The deterministic engine intercepts none of these calls, so it stays fast with many waits.
-    fn may_have_signal(self) -> bool {
-        const NONE_PENDING: &str = "SigPnd:\t0000000000000000\nShdPnd:\t0000000000000000";
-        let mut status = [0; 4096];
-        let read =
-            untraced::open(&self.entry("status")).and_then(|file| untraced::read_at(&file, &mut status, 0));
-        let status = str::from_utf8(&status[..read.unwrap_or(0)]).unwrap_or_default();
-        // A stop of the whole process is not among the pending signals.
-        !status.contains(NONE_PENDING) || status.contains("State:\tD")
-    }
-
     /// The signals for which the process has a handler. Bit 0 is for signal 1.
     pub(crate) fn caught_signals(self) -> io::Result<u64> {
         let status = fs::read(self.entry("status"))?;
@@ -221,11 +207,5 @@ impl Caller {
 
     pub(crate) fn memory(self) -> Memory {
         Memory(self.0)
-    }
-
-    /// Writes a structure of signed words, such as a time.
-    pub(crate) fn write_words(self, address: u64, words: &[i64]) -> io::Result<()> {
-        let unsigned = Vec::from_iter(words.iter().map(|word| word.cast_unsigned()));
-        Ok(self.memory().write_words(address, &unsigned)?)
     }
 }

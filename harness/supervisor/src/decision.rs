@@ -15,7 +15,7 @@ use crate::access::Access;
 use crate::arguments::{WriteOutcome, check_write, file_range, synced_addresses};
 use crate::call::{AllocationMode, Call, FileName};
 use crate::caller::{Caller, Extent};
-use crate::clock::{FileTimes, Patch, Progress, Reading, Skew, Stat, Wait, true_time_ns};
+use crate::clock::{NodeClock, Skew};
 use crate::crash_points::{CrashCountdown, CrashPointFilter, Step, Steps};
 use crate::data::{Inode, path_of};
 use crate::interruptions::Interruptions;
@@ -91,7 +91,6 @@ impl SyscallFaultEffect {
 #[derive(Debug)]
 struct ActiveFault {
     disturbance: SyscallFault,
-    since: Instant,
     effect: SyscallFaultEffect,
     transient: TransientProgress,
     stalls: Option<Stalls>,
@@ -101,7 +100,6 @@ impl ActiveFault {
     fn new(disturbance: SyscallFault) -> Self {
         Self {
             disturbance,
-            since: Instant::now(),
             effect: SyscallFaultEffect::default(),
             transient: TransientProgress::default(),
             stalls: match disturbance {
@@ -139,14 +137,6 @@ impl ActiveFault {
     fn shortens(&mut self, access: Access) -> bool {
         matches!(self.disturbance, SyscallFault::Transient(error) if self.transient.shortens(error, access))
     }
-
-    /// How far this fault sets the wall clock ahead now, in nanoseconds.
-    fn ahead_ns(&self) -> i64 {
-        match self.disturbance {
-            SyscallFault::Clock(skew) => skew.ahead_ns(self.since.elapsed()),
-            _ => 0,
-        }
-    }
 }
 
 pub(crate) enum Decision {
@@ -181,15 +171,10 @@ pub(crate) struct State {
     data: DataDirectory,
     intercept: InterceptOptions,
     faults: BTreeMap<u64, ActiveFault>,
-    /// Present if the clock is watched.
-    patch: Option<Patch>,
-    /// Why the clock of a process could not be changed.
-    unpatched: Option<String>,
+    /// Present if the node's wall clock can be skewed.
+    pub clock: Option<NodeClock>,
     /// Why a write could not be shortened.
     unshortened: Option<String>,
-    file_times: FileTimes,
-    /// What the node has given a deadline that follows only the true clock.
-    true_timer: Option<&'static str>,
     /// Why the thread has ended.
     pub failure: Option<String>,
     pub is_over: bool,
@@ -206,42 +191,35 @@ impl State {
             data: data.clone(),
             intercept,
             faults: BTreeMap::new(),
-            patch: intercept.clock.then(Patch::new).transpose()?,
-            unpatched: None,
+            clock: intercept.clock.then(NodeClock::new).transpose()?,
             unshortened: None,
-            file_times: FileTimes::default(),
-            true_timer: None,
             failure: None,
             is_over: false,
         })
     }
 
     pub(crate) fn begin(&mut self, fault: u64, disturbance: SyscallFault) {
-        if let SyscallFault::Clock(skew) = disturbance {
-            self.file_times.begin(fault, skew);
+        if let (SyscallFault::Clock(skew), Some(clock)) = (disturbance, &mut self.clock) {
+            clock.begin(fault, skew);
         }
         self.faults.insert(fault, ActiveFault::new(disturbance));
     }
 
     pub(crate) fn effect(&self, fault: u64) -> SyscallFaultEffect {
-        self.faults.get(&fault).map(ActiveFault::effect).unwrap_or_default()
+        let of_clock = self.clock.as_ref().and_then(|clock| clock.effect(fault));
+        of_clock.or_else(|| self.faults.get(&fault).map(ActiveFault::effect)).unwrap_or_default()
     }
 
     pub(crate) fn end(&mut self, fault: u64) -> Result<SyscallFaultEffect, SupervisorError> {
-        self.file_times.end(fault);
+        let of_clock = self.clock.as_mut().and_then(|clock| clock.end(fault));
         let ended = self.faults.remove(&fault);
         if let Some(why) = &self.failure {
             return Err(SupervisorError::Ended(why.clone()));
         }
-        let Some(mut ended) = ended else { return Ok(SyscallFaultEffect::default()) };
-        if matches!(ended.disturbance, SyscallFault::Clock(_)) {
-            if let Some(why) = &self.unpatched {
-                return Err(SupervisorError::Clock(why.clone()));
-            }
-            if let Some(name) = self.true_timer {
-                return Err(SupervisorError::Deadline(name));
-            }
+        if let Some(effect) = of_clock {
+            return effect;
         }
+        let Some(mut ended) = ended else { return Ok(SyscallFaultEffect::default()) };
         if matches!(ended.disturbance, SyscallFault::Transient(TransientError::ShortWrites(_)))
             && ended.effect.calls == 0
             && let Some(why) = self.unshortened.take()
@@ -257,10 +235,8 @@ impl State {
 
     /// See [`Supervisor::interference`](crate::Supervisor::interference).
     pub(crate) fn interference(&self) -> Option<String> {
-        match self.true_timer {
-            Some(name) if self.file_times.has_periods() => Some(SupervisorError::Deadline(name).to_string()),
-            _ => self.interruptions.describe(),
-        }
+        let escape = self.clock.as_ref().and_then(NodeClock::escape);
+        escape.map(|error| error.to_string()).or_else(|| self.interruptions.describe())
     }
 
     /// Returns the time until which a new call stalls before it is decided, if it does.
@@ -319,19 +295,6 @@ impl State {
                 self.sync_all();
                 CONTINUE
             })),
-            Call::ReadClock(reading) => Ok(self.read_clock(caller, reading)),
-            Call::Wait(wait) => Ok(self.wait(caller, wait, since)),
-            Call::SetTimer(timer) => {
-                if timer.is_of_wall_clock(caller) {
-                    self.true_timer = Some(timer.name);
-                }
-                Ok(CONTINUE)
-            }
-            Call::Stat(stat) => Ok(self.stat(caller, stat)),
-            Call::SetFileTimes { address } => {
-                self.file_times.note_given(caller, address);
-                Ok(CONTINUE)
-            }
             Call::SetSignalAction { signal, address } => {
                 let is_risky = self.interruptions.note_action(caller, signal, address);
                 if is_risky && notification.is_interruptible {
@@ -339,7 +302,6 @@ impl State {
                 }
                 Ok(CONTINUE)
             }
-            Call::Start => self.patch.iter().try_for_each(|patch| patch.apply(caller)).map(|()| CONTINUE),
             Call::Rename { .. } | Call::Unlink(_) | Call::Send | Call::Other => Ok(CONTINUE),
         }
     }
@@ -360,13 +322,10 @@ impl State {
     }
 
     /// Decides a call that could not be inspected, although its thread is alive.
-    pub(crate) fn decide_unseen(&mut self, notification: &Notification, error: &io::Error) -> Decision {
-        match Call::new(notification.number, notification.arguments) {
-            Call::Start => self.unpatched = Some(error.to_string()),
-            // With a closed descriptor or a wrong address, the call does nothing.
-            _ if matches!(error.raw_os_error().map(Errno::from_raw), Some(Errno::ENOENT | Errno::EFAULT)) => {
-            }
-            _ => self.unsynced.sync_unseen(error),
+    pub(crate) fn decide_unseen(&mut self, error: &io::Error) -> Decision {
+        // With a closed descriptor or a wrong address, the call does nothing.
+        if !matches!(error.raw_os_error().map(Errno::from_raw), Some(Errno::ENOENT | Errno::EFAULT)) {
+            self.unsynced.sync_unseen(error);
         }
         CONTINUE
     }
@@ -694,55 +653,5 @@ impl State {
         }
         let now = Instant::now();
         since.unwrap_or(now).checked_add(delay).filter(|until| *until > now).map(Decision::Wait)
-    }
-
-    /// How far the wall clock of the node is ahead now, in nanoseconds.
-    fn ahead_ns(&self) -> i64 {
-        self.faults.values().map(ActiveFault::ahead_ns).fold(0, i64::saturating_add)
-    }
-
-    /// Notes that a call has met this time of a clock that is so far ahead.
-    fn note_wrong_time(&mut self, time_ns: i64, ahead_ns: i64) {
-        for fault in self.faults.values_mut().filter(|fault| fault.ahead_ns() != 0) {
-            fault.effect.calls += 1;
-            fault.effect.read_ms = Some(time_ns / 1_000_000);
-            fault.effect.ahead_ms = Some(ahead_ns / 1_000_000);
-        }
-    }
-
-    fn read_clock(&mut self, caller: Caller, reading: Reading) -> Decision {
-        let ahead_ns = self.ahead_ns();
-        if ahead_ns == 0 {
-            return CONTINUE;
-        }
-        // On error, defer to the kernel so that an invalid address fails as usual.
-        let Ok((read_ns, result)) = reading.respond(caller, ahead_ns) else { return CONTINUE };
-        self.note_wrong_time(read_ns, ahead_ns);
-        Decision::SyscallResponse(SyscallResponse::Return(result))
-    }
-
-    /// A wait is held even while the clock is right, because it may jump before the deadline.
-    fn wait(&mut self, caller: Caller, wait: Wait, since: Option<Instant>) -> Decision {
-        let ahead_ns = self.ahead_ns();
-        let now_ns = true_time_ns().saturating_add(ahead_ns);
-        let waited = since.map_or(Duration::ZERO, |since| since.elapsed());
-        match wait.progress(caller, now_ns, waited) {
-            Ok(Progress::Due(response)) => {
-                self.note_wrong_time(now_ns, ahead_ns);
-                Decision::SyscallResponse(response)
-            }
-            Ok(Progress::Ended(response)) => Decision::SyscallResponse(response),
-            Ok(Progress::Waiting(interval)) => Decision::Wait(Instant::now() + interval),
-            // Defer to the kernel so that an invalid address fails as usual.
-            Err(_) => CONTINUE,
-        }
-    }
-
-    fn stat(&self, caller: Caller, stat: Stat) -> Decision {
-        // On error, defer to the kernel so that a missing file is reported as usual.
-        if self.file_times.has_periods() && stat.respond(caller, &self.file_times).unwrap_or(false) {
-            return Decision::SyscallResponse(SyscallResponse::Return(0));
-        }
-        CONTINUE
     }
 }

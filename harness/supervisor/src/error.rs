@@ -5,6 +5,8 @@ use std::path::PathBuf;
 
 use thiserror::Error;
 
+use crate::Escape;
+
 /// Why a node cannot be supervised.
 #[derive(Debug, Error)]
 pub enum SupervisorError {
@@ -48,12 +50,17 @@ pub enum SupervisorError {
         /// The processors that are supported.
         needed: &'static str,
     },
-    /// The clock functions of a process cannot be replaced.
-    #[error("cannot skew a process's clock because its vDSO cannot be patched: {0}")]
-    Clock(String),
-    /// A process has a deadline that cannot follow its skewed clock.
-    #[error("it used {0} with a wall-clock deadline, which cannot follow the skewed clock")]
-    Deadline(&'static str),
+    /// This machine lacks something that a clock needs.
+    #[error("this feature requires {needed} ({source})")]
+    Clock {
+        /// What is missing.
+        needed: &'static str,
+        /// The error that has shown it.
+        source: io::Error,
+    },
+    /// A process does not follow its skewed clock.
+    #[error("one of its processes cannot follow the skewed clock, because {0}")]
+    Escaped(Escape),
     /// The supervisor cannot write on behalf of a process.
     #[error(
         "cannot shorten a write ({0}); this requires Linux 5.6 or later and permission to call \

@@ -1,4 +1,4 @@
-//! Crash points, power loss, disk faults, thread stalls and clock skew for any unmodified Linux program, without root.
+//! Crash points, power loss, disk faults, thread stalls, clock skew and compressed time for any unmodified Linux program, without root.
 //!
 //! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
 //!
@@ -19,8 +19,8 @@
 //! | `crash_points` | stopping the node between file operations and sends |
 //! | `file_events` | reporting the writes and syncs of data files |
 //! | `stalls` | delaying single threads at their system calls |
-//! | `clock` | the node's wall clock |
-//! | `restarts`, `interruptions` | restarting intercepted calls that a signal interrupted, or else detecting that they may have failed |
+//! | `clock` | the test's compressed [`Clock`], and each node's wall clock |
+//! | `tracee`, `restarts`, `interruptions` | restarting intercepted calls that a signal interrupted, or else detecting that they may have failed |
 //! | `data`, `damage` | the node's data directory, and damaging it while the node is down |
 //!
 //! Nothing outside the [`DataDirectory`] is ever modified.
@@ -35,7 +35,7 @@ mod aio;
 mod arguments;
 mod call;
 mod caller;
-mod clock;
+pub mod clock;
 mod crash_points;
 mod damage;
 mod data;
@@ -53,6 +53,7 @@ mod short_write;
 mod space;
 mod stalls;
 mod sync_errors;
+mod tracee;
 mod transient;
 mod unsynced;
 mod untraced;
@@ -66,7 +67,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 
 pub use aio::{AioOperation, AioRequest};
-pub use clock::{Skew, auxiliary_value, vdso_function};
+use clock::NodeClock;
+pub use clock::{Clock, Escape, Skew, auxiliary_value, vdso_function};
 pub use crash_points::{CrashCountdown, CrashPointFilter, Operation};
 pub use damage::{Damage, DamageRecord, FilePatterns};
 pub use data::DataDirectory;
@@ -107,8 +109,9 @@ impl Supervisor {
             DataDirectory::unused()
         };
         let (outer, inner) = UnixDatagram::pair()?;
-        let entrance = AttachHandle::new(outer, intercept)?;
-        let state = Arc::new(Mutex::new(State::new(&data, intercept)?));
+        let state = State::new(&data, intercept)?;
+        let entrance = AttachHandle::new(outer, intercept, state.clock.as_ref().map(NodeClock::entrance))?;
+        let state = Arc::new(Mutex::new(state));
         let shared = Arc::clone(&state);
         let thread = thread::Builder::new().name("supervisor".to_owned());
         let thread = thread.spawn(move || service::serve(&inner, &shared))?;
@@ -253,6 +256,6 @@ impl Drop for Supervisor {
     }
 }
 
-fn lock(state: &Mutex<State>) -> MutexGuard<'_, State> {
-    state.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -15,7 +15,7 @@ use crate::decision::{Decision, State};
 use crate::lock;
 use crate::seccomp::{Listener, Notification};
 
-/// A call that a fault is delaying, or that is waiting for a wall-clock time.
+/// A call that a fault is delaying.
 struct DelayedCall {
     listener: Rc<Listener>,
     call: Notification,
@@ -119,7 +119,7 @@ impl Service<'_> {
         let decided = lock(self.state).decide(&call, since);
         let decision = match decided {
             Ok(decision) => decision,
-            Err(error) if listener.is_waiting(&call) => lock(self.state).decide_unseen(&call, &error),
+            Err(error) if listener.is_waiting(&call) => lock(self.state).decide_unseen(&error),
             // The thread was killed meanwhile.
             Err(_) => return Ok(()),
         };

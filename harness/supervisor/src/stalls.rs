@@ -31,14 +31,10 @@ pub(crate) fn rules() -> Vec<Rule> {
     for flag in [libc::LOCK_NB, libc::LOCK_UN] {
         rules.push(Rule::always(libc::SYS_flock).only_if(Condition::has_flag(1, flag)));
     }
-    rules.push(futex_wake());
+    // A thread makes this call just after it has released a contended mutex.
+    let is_wake = Condition::equal(1, libc::FUTEX_WAKE).ignoring(libc::FUTEX_PRIVATE_FLAG);
+    rules.push(Rule::always(libc::SYS_futex).only_if(is_wake));
     rules
-}
-
-/// The call that a thread makes just after it has released a contended mutex.
-pub(crate) fn futex_wake() -> Rule {
-    Rule::always(libc::SYS_futex)
-        .only_if(Condition::equal(1, libc::FUTEX_WAKE).ignoring(libc::FUTEX_PRIVATE_FLAG))
 }
 
 /// Chooses the calls that one fault stalls.

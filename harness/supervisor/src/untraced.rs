@@ -80,12 +80,20 @@ pub(crate) fn read_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result
     Ok(Errno::result(result)? as usize)
 }
 
-/// Duplicates a descriptor of another process into this one; see `pidfd_getfd(2)`.
-pub(crate) fn copy_descriptor(process: i32, descriptor: RawFd) -> io::Result<OwnedFd> {
-    // SAFETY: both calls take only integers, and return a new descriptor that nothing else owns.
+/// Returns a descriptor for a process; see `pidfd_open(2)`.
+pub(crate) fn open_process(process: i32) -> io::Result<OwnedFd> {
+    // SAFETY: the call takes only integers, and returns a new descriptor that nothing else owns.
     unsafe {
         let handle = Errno::result(libc::syscall(libc::SYS_pidfd_open, marked(process), 0))?;
-        let handle = OwnedFd::from_raw_fd(handle as RawFd);
+        Ok(OwnedFd::from_raw_fd(handle as RawFd))
+    }
+}
+
+/// Duplicates a descriptor of another process into this one; see `pidfd_getfd(2)`.
+pub(crate) fn copy_descriptor(process: i32, descriptor: RawFd) -> io::Result<OwnedFd> {
+    let handle = open_process(process)?;
+    // SAFETY: the call takes only integers, and returns a new descriptor that nothing else owns.
+    unsafe {
         let copy = libc::syscall(libc::SYS_pidfd_getfd, marked(handle.as_raw_fd()), descriptor, 0);
         Ok(OwnedFd::from_raw_fd(Errno::result(copy)? as RawFd))
     }

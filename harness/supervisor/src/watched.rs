@@ -10,10 +10,15 @@ pub struct InterceptOptions {
     pub files: bool,
     /// Whether to also track directory entries. This keeps one descriptor open per file.
     pub directories: bool,
-    /// Whether to intercept wall-clock reads, wall-clock deadlines and file timestamps.
+    /// Whether the node has a wall clock of its own, which faults can skew.
     pub clock: bool,
     /// Whether to track the order of file operations and sends, for crash points.
     pub steps: bool,
     /// Whether to intercept the calls at which a thread may stall.
     pub stalls: bool,
+}
+
+impl InterceptOptions {
+    pub(crate) const ALL: Self =
+        Self { files: true, directories: true, clock: true, steps: true, stalls: true };
 }

@@ -82,9 +82,12 @@ impl Tracer {
 
     /// Resumes a thread, and waits until it stops again or ends.
     fn run_thread(&mut self, tid: i32, signal: i32) -> Result<(), Failure> {
-        self.page.set_time(self.now_ns);
+        let pid = self.threads.get(&tid).map_or(0, |thread| thread.pid);
+        self.page.set_time(self.now_ns, self.skew_ns(pid, self.now_ns));
         let spinning_since_ns = self.threads.get_mut(&tid).and_then(|thread| thread.spinning_since_ns.take());
-        let (stopped, status) = match self.run_past_breakpoints(tid, signal, spinning_since_ns.is_some())? {
+        let halt = self.run_past_breakpoints(tid, signal, spinning_since_ns.is_some())?;
+        self.note_wall_readings(pid, self.page.wall_readings());
+        let (stopped, status) = match halt {
             Halt::Event(stopped, status) => (stopped, status),
             Halt::Spinning => return self.park_spinner(tid, spinning_since_ns.unwrap_or(self.now_ns)),
         };

@@ -1,95 +1,202 @@
-//! A node's wall clock.
+//! One clock for unmodified programs, which runs faster than real time while they are idle. A clock fault is an offset and a
+//! rate on top of it, for one node's wall clock. The machine's own clock is never changed.
 //!
-//! Programs read the time through the vDSO, without a system call. Each new program therefore receives a
-//! [`Patch`] that forces a system call, which the supervisor handles. The machine's clock is never changed,
-//! and neither is the node's monotonic clock, because the kernel compares deadlines with its own.
+//! Every process gets a small *stub*, and a read-only timeline of the clock's rate. The vDSO's functions lead to the stub, so
+//! reading the clock needs no system call. A seccomp filter stops the calls that have a timeout, and a tracer redirects them to
+//! the stub. Nothing depends on a C library, so this also works for static programs and for Go.
 //!
-//! A program also observes the wall clock when it waits for a [`deadline`] or reads [`file_times`]. Both
-//! follow the skewed clock; otherwise the node would see two inconsistent clocks, which cannot happen on a
-//! real machine.
+//! | module | purpose |
+//! |---|---|
+//! | `layout`, `shared`, `timeline` | the memory that all processes share |
+//! | `stub` | the code that runs inside them: clock readings, timed waits and socket timeouts |
+//! | `entrance`, `rules`, `tracer`, `vdso` | putting a process on the clock, and intercepting its calls |
+//! | `timers`, `expiry` | the timers that the kernel would keep in real time |
+//! | `past` | file timestamps, start times and uptimes |
+//! | `pace`, `load` | adapting the rate to how busy the processes are |
+//! | `node` | a node's wall clock |
+//! | `escape`, `outside` | the processes that cannot follow |
+//!
+//! TCP's timers and the processor's time stamp counter stay in real time.
 
-mod deadline;
-mod file_times;
-mod skew;
-mod stat;
-mod true_time;
+mod entrance;
+mod escape;
+mod expiry;
+mod layout;
+mod load;
+mod node;
+mod outside;
+mod pace;
+mod past;
+mod rules;
+mod shared;
+// The build script compiles the stub. Here, it is only formatted and linted.
+#[cfg(all(clippy, target_arch = "x86_64"))]
+#[allow(dead_code, reason = "its callers are in other processes")]
+mod stub;
+mod timeline;
+mod timers;
+mod tracer;
 mod vdso;
 
+use std::collections::BTreeSet;
 use std::io;
+use std::path::PathBuf;
+use std::process::Command;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Condvar, Mutex};
+use std::thread;
+use std::time::Duration;
 
-pub(crate) use deadline::{Progress, Timer, Wait};
-pub(crate) use file_times::FileTimes;
-use nix::libc;
-pub use skew::Skew;
-pub(crate) use stat::Stat;
-use true_time::BILLION;
-pub(crate) use true_time::true_time_ns;
-pub(crate) use vdso::Patch;
-pub use vdso::{auxiliary_value, vdso_function};
+use nix::errno::Errno;
+use nix::libc::{self, sock_filter};
 
-use crate::call::Call;
+pub(crate) use self::entrance::is_inherited;
+pub use self::entrance::{follow, hold_real_time, wait};
+pub use self::escape::Escape;
+use self::layout::{RATE_UNIT, Timeline};
+pub use self::layout::{REQUEST, Request, WallClock};
+use self::load::Load;
+pub use self::node::Skew;
+pub(crate) use self::node::{NodeClock, NodeEntrance};
+use self::outside::Listeners;
+use self::pace::Pace;
+pub use self::shared::Shared;
+use self::shared::StubAndTimeline;
+use self::timers::Timers;
+use self::vdso::Vdso;
+pub use self::vdso::{auxiliary_value, vdso_function};
 use crate::caller::Caller;
-use crate::seccomp::{Condition, Rule};
+use crate::{SupervisorError, lock};
 
-/// The numbers of system calls on x86-64, the only processor with a [`Patch`].
-const GETTIMEOFDAY: i64 = 96;
-const ARCH_PRCTL: i64 = 158;
-const TIME: i64 = 201;
-const CLOCK_GETTIME: i64 = 228;
-const UTIMENSAT: i64 = 280;
+/// A flag that means nothing when a file is opened for reading, but keeps the call from being intercepted. Such a call still
+/// works after the clock's process has died.
+pub const UNTRACED_OPEN: i32 = libc::O_DSYNC;
 
-/// Every C library and the runtime of Go ask `arch_prctl` for this before they run any other code.
-const ARCH_SET_FS: i32 = 0x1002;
-
-/// A call that reads the wall clock, with the address for its result.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Reading {
-    Timespec(u64),
-    Timeval(u64),
-    /// The address may be null, because the seconds are returned too.
-    Seconds(u64),
+/// A clock for a group of processes. Once it is dropped, the rate is 1 and their timers no longer expire.
+#[derive(Debug)]
+pub struct Clock {
+    inner: Arc<Inner>,
+    filter: Arc<[sock_filter]>,
+    loader_filter: Arc<[sock_filter]>,
 }
 
-impl Reading {
-    /// Gives the caller a time that is so far ahead. Returns that time in nanoseconds since 1970, and the result of the call.
-    pub(crate) fn respond(self, caller: Caller, ahead_ns: i64) -> io::Result<(i64, i64)> {
-        let time_ns = true_time_ns().saturating_add(ahead_ns).max(0);
-        let seconds = time_ns / BILLION;
-        let nanos = time_ns % BILLION;
-        let result = match self {
-            Self::Timespec(address) => caller.write_words(address, &[seconds, nanos]).map(|()| 0),
-            Self::Timeval(address) => caller.write_words(address, &[seconds, nanos / 1_000]).map(|()| 0),
-            Self::Seconds(0) => Ok(seconds),
-            Self::Seconds(address) => caller.write_words(address, &[seconds]).map(|()| seconds),
-        };
-        Ok((time_ns, result?))
+/// What the tracers and the clock's own thread share.
+#[derive(Debug)]
+struct Inner {
+    shared: Shared<StubAndTimeline>,
+    vdso: Vdso,
+    /// How far the machine's wall clock, and its time since boot, are ahead of its monotonic clock.
+    wall_offset_ns: i64,
+    boot_offset_ns: i64,
+    pace: Mutex<Pace>,
+    load: Mutex<Load>,
+    listeners: Mutex<Listeners>,
+    timers: Mutex<Timers>,
+    /// Wakes the clock's thread, which waits with the lock of the timers.
+    wake: Condvar,
+    /// The times that processes have given to files themselves, as seconds and nanoseconds.
+    given_times: Mutex<BTreeSet<[u64; 2]>>,
+    /// The first program that has escaped.
+    escape: Mutex<Option<(PathBuf, Escape)>>,
+    is_over: AtomicBool,
+}
+
+impl Inner {
+    fn timeline(&self) -> &Timeline {
+        &self.shared.timeline
+    }
+
+    fn is_compressed(&self) -> bool {
+        self.timeline().max_rate.load(Relaxed) > RATE_UNIT
     }
 }
 
-pub(crate) fn rules() -> Vec<Rule> {
-    let mut rules = vec![
-        Rule::always(CLOCK_GETTIME).only_if(Condition::equal(0, libc::CLOCK_REALTIME)),
-        Rule::always(CLOCK_GETTIME).only_if(Condition::equal(0, libc::CLOCK_REALTIME_COARSE)),
-        Rule::always(GETTIMEOFDAY),
-        Rule::always(TIME),
-        Rule::always(ARCH_PRCTL).only_if(Condition::equal(0, ARCH_SET_FS)),
-    ];
-    rules.extend(deadline::rules());
-    rules.extend(stat::rules());
-    rules.push(Rule::always(UTIMENSAT).only_if(Condition::not_zero(2)));
-    rules
+impl Clock {
+    /// Starts a clock that never runs more than `max_rate` times as fast as real time. It keeps to real time until it is
+    /// [accelerated](Self::accelerate).
+    ///
+    /// # Errors
+    /// Fails if this machine cannot have such a clock.
+    pub fn start(max_rate: u64) -> Result<Self, SupervisorError> {
+        if !cfg!(target_arch = "x86_64") {
+            return Err(SupervisorError::Processor { needed: "an x86-64 processor" });
+        }
+        if max_rate > 1 {
+            check_compression()?;
+        }
+        let shared = Shared::<StubAndTimeline>::new().map_err(needs("System V shared memory"))?;
+        shared.timeline.max_rate.store(max_rate.clamp(1, 1_000) as i64 * RATE_UNIT, Relaxed);
+        shared.timeline.set_rate(RATE_UNIT);
+        let [wall_offset_ns, boot_offset_ns] = past::offsets_ns();
+        let inner = Arc::new(Inner {
+            shared,
+            vdso: Vdso::new().map_err(needs("a vDSO that can be patched"))?,
+            wall_offset_ns,
+            boot_offset_ns,
+            pace: Mutex::new(Pace::new()),
+            load: Mutex::default(),
+            listeners: Mutex::default(),
+            timers: Mutex::default(),
+            wake: Condvar::new(),
+            given_times: Mutex::default(),
+            escape: Mutex::default(),
+            is_over: AtomicBool::new(false),
+        });
+        let clock =
+            Self { inner, filter: rules::filter(max_rate > 1)?, loader_filter: rules::loader_filter()? };
+        let inner = Arc::clone(&clock.inner);
+        thread::Builder::new().name("clock".to_owned()).spawn(move || inner.keep_pace())?;
+        Ok(clock)
+    }
+
+    /// Configures a command so that it and all its descendants are on this clock. It can be started once, and fails with
+    /// `EPERM` if it cannot be traced.
+    ///
+    /// If the command is a direct child, only [`wait`] may wait for it.
+    pub fn admit(&self, command: &mut Command) {
+        entrance::admit(command, &self.inner, Arc::clone(&self.filter));
+    }
+
+    /// Like [`admit`](Self::admit), for a program that calls [`follow`] itself.
+    pub fn admit_runner(&self, command: &mut Command) {
+        entrance::admit(command, &self.inner, Arc::clone(&self.loader_filter));
+    }
+
+    /// Lets the clock run faster than real time from now on.
+    pub fn accelerate(&self) {
+        lock(&self.inner.pace).is_released = true;
+    }
+
+    /// Returns how far the clock is ahead of real time.
+    pub fn ahead(&self) -> Duration {
+        Duration::from_nanos(self.inner.timeline().ahead_at(timeline::real_ns()).unsigned_abs())
+    }
+
+    /// Returns the first program that has not followed the clock, and why. The clock has kept to real time since.
+    pub fn escape(&self) -> Option<(PathBuf, Escape)> {
+        lock(&self.inner.escape).clone()
+    }
 }
 
-/// What a call of the [`rules`] asks for.
-pub(crate) fn call(number: i64, arguments: [u64; 6]) -> Call {
-    match number {
-        CLOCK_GETTIME => Call::ReadClock(Reading::Timespec(arguments[1])),
-        GETTIMEOFDAY => Call::ReadClock(Reading::Timeval(arguments[0])),
-        TIME => Call::ReadClock(Reading::Seconds(arguments[0])),
-        ARCH_PRCTL => Call::Start,
-        UTIMENSAT => Call::SetFileTimes { address: arguments[2] },
-        _ => deadline::call(number, arguments)
-            .or_else(|| stat::call(number, arguments).map(Call::Stat))
-            .unwrap_or(Call::Other),
+impl Drop for Clock {
+    fn drop(&mut self) {
+        self.inner.is_over.store(true, Relaxed);
     }
+}
+
+fn needs(needed: &'static str) -> impl Fn(io::Error) -> SupervisorError {
+    move |source| SupervisorError::Clock { needed, source }
+}
+
+/// Checks what a compressed clock needs in addition.
+fn check_compression() -> Result<(), SupervisorError> {
+    let own = Caller(std::process::id() as i32);
+    if own.related("TracerPid:").is_some_and(|tracer| tracer.0 != 0) {
+        return Err(needs("that no debugger is attached")(Errno::EPERM.into()));
+    }
+    std::fs::read(own.entry("schedstat")).map_err(needs("the kernel's scheduler statistics"))?;
+    expiry::check()
+        .map_err(needs("permission to call pidfd_getfd, which a container has only with CAP_SYS_PTRACE"))?;
+    expiry::check_precise_epoll().map_err(needs("Linux 5.11 or later"))
 }

@@ -1,7 +1,8 @@
-//! Makes the clock functions in the vDSO of a process use system calls; see `vdso(7)`.
+//! Redirects the clock functions in a process's vDSO to the stub; see `vdso(7)`.
 //!
-//! All processes have the same vDSO, so the patch is made from our own. Writing it gives a process a private copy of these
-//! pages, which its children inherit until they execute another program.
+//! All processes have the same vDSO, so the patch is made from our own. Only the symbol table changes, before the program has
+//! read it, so the stub can still call the kernel's functions. Writing gives a process a private copy of these pages, which its
+//! children inherit until they execute another program.
 
 use std::fs::{self, File};
 use std::io;
@@ -9,63 +10,75 @@ use std::os::unix::fs::FileExt;
 
 use nix::libc;
 
-use super::{CLOCK_GETTIME, GETTIMEOFDAY, TIME};
-use crate::SupervisorError;
+use super::layout::{ENTRY_CLOCK_GETTIME, ENTRY_GETTIMEOFDAY, ENTRY_TIME, REQUEST, Request, number};
 use crate::caller::Caller;
+use crate::tracee::Tracee;
 
-const FUNCTIONS: [(&[u8], i64); 3] = [
-    (b"__vdso_clock_gettime", CLOCK_GETTIME),
-    (b"__vdso_gettimeofday", GETTIMEOFDAY),
-    (b"__vdso_time", TIME),
-];
+/// Each function also has this name with the prefix `__vdso_`.
+const FUNCTIONS: [(&str, u64); 3] =
+    [("clock_gettime", ENTRY_CLOCK_GETTIME), ("gettimeofday", ENTRY_GETTIMEOFDAY), ("time", ENTRY_TIME)];
 
 /// The sizes and constants of 64-bit ELF.
 const SECTION_BYTES: usize = 64;
 const SYMBOL_BYTES: usize = 24;
 const DYNAMIC_SYMBOLS: usize = 11;
 
-/// Bytes to write, each with their offset in the vDSO.
+/// The offsets in the vDSO that are needed to put a process on a clock.
 #[derive(Debug)]
-pub(crate) struct Patch(Vec<(usize, Vec<u8>)>);
+pub(super) struct Vdso {
+    /// The section headers. Only debuggers read them, so code can replace them.
+    spare: u64,
+    pub clock_gettime: u64,
+    /// The value of each symbol that is redirected, with its new address.
+    symbols: Vec<(u64, u64)>,
+}
 
-impl Patch {
-    pub(crate) fn new() -> Result<Self, SupervisorError> {
-        if !cfg!(target_arch = "x86_64") {
-            return Err(SupervisorError::Processor { needed: "an x86-64 processor" });
-        }
-        let image = own_image().map_err(|error| SupervisorError::Clock(error.to_string()))?;
-        Self::from_image(&image)
-            .ok_or_else(|| SupervisorError::Clock("its layout is not recognized".to_owned()))
+impl Vdso {
+    pub fn new() -> io::Result<Self> {
+        Self::from_image(&own_image()?).ok_or_else(|| io::Error::other("its layout is not recognized"))
     }
 
-    /// A function may be only five bytes long. So it becomes a jump to new code, which replaces the headers of the sections.
-    /// Only debuggers read those.
     fn from_image(image: &[u8]) -> Option<Self> {
-        let mut code = Vec::new();
-        let start = number(image, 0x28, 8)?;
-        let mut jumps = Vec::new();
-        for (name, call) in FUNCTIONS {
-            let function = symbol(image, name)?;
-            let distance = i32::try_from((start + code.len()).checked_sub(function + 5)?).ok()?;
-            jumps.push((function, [&[0xE9][..], &distance.to_le_bytes()].concat()));
-            // mov eax, call; syscall; cmp eax, -EINTR; je to the start; ret. No caller expects that a signal interrupts it.
-            code.push(0xB8);
-            code.extend((call as u32).to_le_bytes());
-            code.extend([0x0F, 0x05, 0x83, 0xF8, -libc::EINTR as u8, 0x74, 0xF4, 0xC3]);
+        let mut symbols = Vec::new();
+        for (name, entry) in FUNCTIONS {
+            symbols.push((symbol(image, &format!("__vdso_{name}"))? as u64, entry));
+            symbols.extend(symbol(image, name).map(|offset| (offset as u64, entry)));
         }
-        Some(Self([(start, code)].into_iter().chain(jumps).collect()))
+        let clock_gettime = number(image, symbols[0].0 as usize, 8)? as u64;
+        Some(Self { spare: number(image, 0x28, 8)?.next_multiple_of(8) as u64, clock_gettime, symbols })
     }
 
-    /// Patches a process. That does no harm if it is patched already.
-    pub(crate) fn apply(&self, process: Caller) -> io::Result<()> {
-        let Some(start) = address(process)? else { return Ok(()) };
-        let memory = File::options().write(true).open(process.entry("mem"))?;
-        self.0.iter().try_for_each(|(offset, bytes)| memory.write_all_at(bytes, start + *offset as u64))
+    /// Writes the code that maps and starts the stub, and returns its address. It expects the arguments of `shmat`, followed by
+    /// those of the stub, and ends with [`Request::Started`].
+    pub fn write_loader(&self, tracee: Tracee, start: u64) -> io::Result<u64> {
+        let move_to =
+            |register: u8, value: i64| [&[0xB8 + register][..], &(value as u32).to_le_bytes()].concat();
+        let [eax, esi, edi] = [0, 6, 7];
+        let mut code = move_to(eax, number::SHMAT);
+        // syscall; cmp rax, rsi; jne over the call; call rax; mov rdx, rax
+        code.extend([0x0F, 0x05, 0x48, 0x39, 0xF0, 0x75, 0x02, 0xFF, 0xD0, 0x48, 0x89, 0xC2]);
+        code.extend(move_to(edi, REQUEST.into()));
+        code.extend(move_to(esi, Request::Started as i64));
+        code.extend(move_to(eax, number::GETPRIORITY));
+        // syscall
+        code.extend([0x0F, 0x05]);
+        code.resize(code.len().next_multiple_of(8), 0);
+        for (word, address) in code.as_chunks().0.iter().zip((start + self.spare..).step_by(8)) {
+            tracee.poke(address, u64::from_le_bytes(*word))?;
+        }
+        Ok(start + self.spare)
+    }
+
+    /// Points the symbols of the vDSO at `start` to the stub.
+    pub fn redirect(&self, tracee: Tracee, start: u64) -> io::Result<()> {
+        self.symbols
+            .iter()
+            .try_for_each(|(offset, entry)| tracee.poke(start + offset, entry.wrapping_sub(start)))
     }
 }
 
 /// The address of the vDSO of a process; `None` if it has none.
-fn address(process: Caller) -> io::Result<Option<u64>> {
+pub(super) fn address(process: Caller) -> io::Result<Option<u64>> {
     auxiliary_value(process.0, libc::AT_SYSINFO_EHDR)
 }
 
@@ -84,7 +97,8 @@ pub fn auxiliary_value(pid: i32, key: u64) -> io::Result<Option<u64>> {
 /// # Errors
 /// Fails if this kernel has no vDSO.
 pub fn vdso_function(name: &str) -> io::Result<Option<u64>> {
-    Ok(symbol(&own_image()?, name.as_bytes()).map(|offset| offset as u64))
+    let image = own_image()?;
+    Ok(symbol(&image, name).and_then(|value| number(&image, value, 8)).map(|offset| offset as u64))
 }
 
 /// Our own vDSO, which ends with the headers of its sections.
@@ -102,14 +116,17 @@ fn own_image() -> io::Result<Vec<u8>> {
     Ok(image)
 }
 
-/// The offset of an exported function.
-fn symbol(image: &[u8], name: &[u8]) -> Option<usize> {
+/// The offset of the value of an exported symbol.
+fn symbol(image: &[u8], name: &str) -> Option<usize> {
     let mut sections = image.get(number(image, 0x28, 8)?..)?.chunks(SECTION_BYTES);
     let symbols = sections.clone().find(|section| number(section, 4, 4) == Some(DYNAMIC_SYMBOLS))?;
     let contents = |section| image.get(number(section, 0x18, 8)?..)?.get(..number(section, 0x20, 8)?);
     let names = contents(sections.nth(number(symbols, 0x28, 4)?)?)?;
     let name_of = |symbol| names.get(number(symbol, 0, 4)?..)?.split(|byte| *byte == 0).next();
-    number(contents(symbols)?.chunks(SYMBOL_BYTES).find(|symbol| name_of(symbol) == Some(name))?, 8, 8)
+    let index = contents(symbols)?
+        .chunks(SYMBOL_BYTES)
+        .position(|symbol| name_of(symbol) == Some(name.as_bytes()))?;
+    Some(number(symbols, 0x18, 8)? + index * SYMBOL_BYTES + 8)
 }
 
 /// A little-endian number of so many bytes.

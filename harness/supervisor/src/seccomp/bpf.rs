@@ -8,6 +8,9 @@ pub const NUMBER: u32 = 0;
 /// The offset of the architecture in `seccomp_data`.
 pub const ARCH: u32 = 4;
 
+/// The offset of the lower half of the instruction's address in `seccomp_data`.
+pub const INSTRUCTION: u32 = 8;
+
 /// A hint in the data of a notifying action: the call matters only if its first argument is a regular file. The kernel ignores it,
 /// but the deterministic engine skips the other notifications.
 pub const ONLY_FILES: u32 = 2;

@@ -16,6 +16,7 @@ use nix::libc::{self, c_ulong, sock_filter};
 use nix::sys::prctl;
 
 use super::filter;
+use crate::clock::NodeEntrance;
 use crate::{InterceptOptions, SupervisorError, call};
 
 /// A handle for starting processes under a [`Supervisor`](crate::Supervisor).
@@ -23,23 +24,28 @@ use crate::{InterceptOptions, SupervisorError, call};
 pub struct AttachHandle {
     socket: Arc<UnixDatagram>,
     filter: Arc<[sock_filter]>,
+    clock: Option<NodeEntrance>,
 }
 
 impl AttachHandle {
-    pub(crate) fn new(socket: UnixDatagram, intercept: InterceptOptions) -> Result<Self, SupervisorError> {
-        let needed = "an x86-64 or ARM64 processor";
-        let architecture = filter::ARCHITECTURE.ok_or(SupervisorError::Processor { needed })?;
-        Ok(Self {
-            socket: Arc::new(socket),
-            filter: filter::compile(architecture, &call::rules(intercept)).into(),
-        })
+    pub(crate) fn new(
+        socket: UnixDatagram,
+        intercept: InterceptOptions,
+        clock: Option<NodeEntrance>,
+    ) -> Result<Self, SupervisorError> {
+        let filter = filter::compile(&call::rules(intercept), filter::notify)?;
+        Ok(Self { socket: Arc::new(socket), filter, clock })
     }
 
     /// Configures a command so that it and all its descendants run under the supervisor. Pre-`exec` hooks
     /// that were added earlier are not supervised.
     ///
-    /// If the command fails to start, [`AttachHandle::refusal`] reports whether supervision was the cause.
+    /// If the command fails to start, [`AttachHandle::refusal`] reports whether supervision was the cause. If the node has a
+    /// clock, the restriction of [`Clock::admit`](crate::Clock::admit) applies.
     pub fn admit(self, command: &mut Command) {
+        if let Some(clock) = &self.clock {
+            clock.admit(command);
+        }
         // SAFETY: the closure runs between fork and exec. It makes async-signal-safe system calls, and does not allocate.
         unsafe {
             command.pre_exec(move || self.send(&self.install()?));
@@ -60,29 +66,14 @@ impl AttachHandle {
     }
 
     fn install(&self) -> io::Result<OwnedFd> {
-        // Without the second flag, some kernels switch on slow protections against speculative execution.
-        let flags = libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
+        let flags = libc::SECCOMP_FILTER_FLAG_NEW_LISTENER;
         // Since Linux 5.19, a signal need not interrupt a call that is being decided.
-        let install = || match self.install_with(flags | libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV) {
-            Err(Errno::EINVAL) => self.install_with(flags),
+        let listener = match install(&self.filter, flags | libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV) {
+            Err(Errno::EINVAL) => install(&self.filter, flags),
             outcome => outcome,
-        };
-        match install() {
-            // An ordinary user must give up setuid programs first.
-            Err(Errno::EACCES) => Ok(prctl::set_no_new_privs().and_then(|()| install())?),
-            outcome => Ok(outcome?),
-        }
-    }
-
-    fn install_with(&self, flags: c_ulong) -> nix::Result<OwnedFd> {
-        let program =
-            libc::sock_fprog { len: self.filter.len() as u16, filter: self.filter.as_ptr().cast_mut() };
-        // SAFETY: the kernel only reads the program, and returns a new descriptor that nothing else owns.
-        unsafe {
-            let listener =
-                libc::syscall(libc::SYS_seccomp, libc::SECCOMP_SET_MODE_FILTER, flags, &raw const program);
-            Ok(OwnedFd::from_raw_fd(Errno::result(listener)? as RawFd))
-        }
+        }?;
+        // SAFETY: the kernel has returned a new descriptor that nothing else owns.
+        Ok(unsafe { OwnedFd::from_raw_fd(listener as RawFd) })
     }
 
     /// The `sendmsg` of nix allocates.
@@ -104,6 +95,22 @@ impl AttachHandle {
             libc::sendmsg(self.socket.as_raw_fd(), &raw const message, call::HANDOVER_FLAG)
         };
         Ok(Errno::result(sent).map(drop)?)
+    }
+}
+
+/// Adds a filter to this thread and its future descendants, and returns the kernel's result. It does not allocate.
+pub(crate) fn install(filter: &[sock_filter], flags: c_ulong) -> nix::Result<i64> {
+    // Without this flag, some kernels switch on slow protections against speculative execution.
+    let flags = flags | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
+    let program = libc::sock_fprog { len: filter.len() as u16, filter: filter.as_ptr().cast_mut() };
+    // SAFETY: the kernel only reads the program.
+    let install = || unsafe {
+        libc::syscall(libc::SYS_seccomp, libc::SECCOMP_SET_MODE_FILTER, flags, &raw const program)
+    };
+    match Errno::result(install()) {
+        // An ordinary user must give up setuid programs first.
+        Err(Errno::EACCES) => prctl::set_no_new_privs().and_then(|()| Errno::result(install())),
+        outcome => outcome,
     }
 }
 

@@ -1,29 +1,40 @@
 //! The classic BPF program that selects which system calls the supervisor intercepts.
 
+use std::sync::Arc;
+
 use nix::libc::{self, BPF_ALU, BPF_AND, BPF_RET, sock_filter};
 
 use super::bpf::{ARCH, NUMBER, ONLY_FILES, argument, load, skip_if, skip_unless, statement};
 use super::rule::{Condition, Rule};
+use crate::SupervisorError;
 
 /// The value of `seccomp_data::arch` for the calls whose numbers we know (`AUDIT_ARCH_*`).
-pub(super) const ARCHITECTURE: Option<u32> = match () {
+const ARCHITECTURE: Option<u32> = match () {
     () if cfg!(target_arch = "x86_64") => Some(0xC000_003E),
     () if cfg!(all(target_arch = "aarch64", target_endian = "little")) => Some(0xC000_00B7),
     () => None,
 };
 
-/// The first rule that applies to a call decides, and all other calls are allowed.
-pub(super) fn compile(architecture: u32, rules: &[Rule]) -> Vec<sock_filter> {
+/// The instructions that send a call to the listener.
+pub(super) fn notify(rule: &Rule) -> Vec<sock_filter> {
+    let hint = if rule.is_only_for_files { ONLY_FILES } else { 0 };
+    vec![statement(BPF_RET, libc::SECCOMP_RET_USER_NOTIF | hint)]
+}
+
+/// The first rule that applies to a call decides, and all other calls are allowed. `intercept` returns the instructions for
+/// a call that is not refused.
+pub(crate) fn compile(
+    rules: &[Rule],
+    intercept: fn(&Rule) -> Vec<sock_filter>,
+) -> Result<Arc<[sock_filter]>, SupervisorError> {
+    let needed = "an x86-64 or ARM64 processor";
+    let architecture = ARCHITECTURE.ok_or(SupervisorError::Processor { needed })?;
     let allow = statement(BPF_RET, libc::SECCOMP_RET_ALLOW);
+    let refuse = statement(BPF_RET, libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32);
     let mut program = vec![load(ARCH), skip_if(architecture, 1), allow];
     for rule in rules {
-        let action = match rule.is_refused {
-            true => libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32,
-            false if rule.is_only_for_files => libc::SECCOMP_RET_USER_NOTIF | ONLY_FILES,
-            false => libc::SECCOMP_RET_USER_NOTIF,
-        };
         // The body is built from its end, because a condition that fails skips all that follows it.
-        let mut body = vec![statement(BPF_RET, action)];
+        let mut body = if rule.is_refused { vec![refuse] } else { intercept(rule) };
         for condition in rule.conditions.iter().rev() {
             body.splice(..0, check(*condition, body.len() as u8));
         }
@@ -31,7 +42,7 @@ pub(super) fn compile(architecture: u32, rules: &[Rule]) -> Vec<sock_filter> {
         program.extend(body);
     }
     program.push(allow);
-    program
+    Ok(program.into())
 }
 
 /// Skips so many instructions unless a condition holds.

@@ -7,6 +7,7 @@ mod listener;
 mod rule;
 
 pub use entrance::AttachHandle;
-pub(crate) use entrance::protects_received_calls;
+pub(crate) use entrance::{install, protects_received_calls};
+pub(crate) use filter::compile;
 pub(crate) use listener::{Listener, Notification, SyscallResponse};
 pub(crate) use rule::{Condition, Rule};

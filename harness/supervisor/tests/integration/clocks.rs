@@ -27,7 +27,7 @@ fn follows_its_clock(machine: &Machine, mut node: Dialogue) {
 #[needs("python3")]
 #[test]
 fn each_function_of_the_c_library_and_each_child_read_the_wrong_time() {
-    let machine = Machine::new();
+    let machine = Machine::with_clock();
     let script = "c, pair = ctypes.CDLL(None), (ctypes.c_long * 2)()
 for _ in sys.stdin:
     c.gettimeofday(pair, None)
@@ -38,7 +38,7 @@ for _ in sys.stdin:
 #[needs("python3")]
 #[test]
 fn the_monotonic_clock_stays_right() {
-    let machine = Machine::new();
+    let machine = Machine::with_clock();
     let mut node = machine.talk_to_python("for _ in sys.stdin: print(int(time.monotonic()))");
     let before: i64 = node.ask("").parse().unwrap();
     machine.supervisor.begin(0, SyscallFault::Clock(Skew { offset_ms: DAY_S * 1000, ..Skew::default() }));
@@ -48,7 +48,7 @@ fn the_monotonic_clock_stays_right() {
 #[needs("go")]
 #[test]
 fn a_static_program_in_go_reads_the_wrong_time() {
-    let machine = Machine::new();
+    let machine = Machine::with_clock();
     let program = machine.compile_go(
         r#"package main
 import ("os"; "strconv"; "time")

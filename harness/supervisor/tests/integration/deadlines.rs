@@ -6,7 +6,7 @@ use crate::machine::{Dialogue, Machine};
 
 const HOUR_S: i64 = 3600;
 
-/// `begin` starts a wait in a thread, and returns when that thread is in its system call. The thread prints the result.
+/// `begin` starts a wait in a thread, and returns when that thread is in a system call of the clock's stub. The thread prints the result.
 const PRELUDE: &str = "import signal
 c = ctypes.CDLL(None, use_errno=True)
 semaphore = ctypes.create_string_buffer(64); c.sem_init(semaphore, 0, 0)
@@ -18,7 +18,7 @@ def begin(call, deadline):
     while thread.is_alive():
         try: words = read(open(f'/proc/self/task/{thread.native_id}/syscall', O_RDONLY), 999).split()
         except OSError: break
-        if hex(ctypes.addressof(deadline)).encode() in words: break
+        if words[0] in (b'202', b'230') and int(words[-1], 16) >> 16 == 0x7000: break
         time.sleep(0.001)
     return thread
 ";
@@ -31,7 +31,7 @@ fn start(machine: &Machine, script: &str) -> Dialogue {
 #[test]
 fn a_jump_beyond_its_deadline_ends_a_wait() {
     for (call, expected) in [("take", "ETIMEDOUT"), ("sleep", "ok")] {
-        let machine = Machine::new();
+        let machine = Machine::with_clock();
         let mut node = start(&machine, &format!("begin({call}, later({HOUR_S})); print('waits')"));
         assert_eq!(node.hear(), "waits");
         machine.set_clock_ahead(2 * HOUR_S);
@@ -42,7 +42,7 @@ fn a_jump_beyond_its_deadline_ends_a_wait() {
 #[needs("python3")]
 #[test]
 fn a_wait_on_a_clock_that_is_behind_lasts_until_it_is_woken() {
-    let machine = Machine::new();
+    let machine = Machine::with_clock();
     machine.set_clock_ahead(-2 * HOUR_S);
     let mut node = start(&machine, &format!("begin(take, later({HOUR_S})); c.sem_post(semaphore)"));
     assert_eq!(node.hear(), "ok");
@@ -51,7 +51,7 @@ fn a_wait_on_a_clock_that_is_behind_lasts_until_it_is_woken() {
 #[needs("python3")]
 #[test]
 fn a_wait_on_a_clock_that_is_ahead_ends_at_its_deadline() {
-    let machine = Machine::new();
+    let machine = Machine::with_clock();
     machine.set_clock_ahead(HOUR_S);
     let script = "deadline = later(0.01); sleep(deadline); print(tuple(later(0)) >= tuple(deadline))";
     assert_eq!(start(&machine, script).hear(), "True");
@@ -64,13 +64,13 @@ fn a_signal_interrupts_a_wait() {
         "signal.signal(signal.SIGUSR1, lambda *_: None)
 signal.pthread_kill(begin(sleep, later({HOUR_S})).ident, signal.SIGUSR1)"
     );
-    assert_eq!(start(&Machine::new(), &script).hear(), "EINTR");
+    assert_eq!(start(&Machine::with_clock(), &script).hear(), "EINTR");
 }
 
 #[needs("python3")]
 #[test]
 fn a_wait_can_be_paused_and_goes_on_afterwards() {
-    let machine = Machine::new();
+    let machine = Machine::with_clock();
     let script = format!(
         "if child := fork():
     waitpid(child, WUNTRACED); kill(child, signal.SIGCONT); print('continued')
@@ -83,22 +83,26 @@ else:
     assert_eq!(node.hear(), "ok");
 }
 
-/// Whether a timer of the kernel on this clock counts against a fault.
-fn is_reported(clock: &str) -> bool {
-    let machine = Machine::new();
-    machine.set_clock_ahead(HOUR_S);
-    machine.python(&format!(
-        "c = ctypes.CDLL(None); setting = (ctypes.c_long * 4)(0, 0, int(time.clock_gettime({clock})) + 9, 0)
-assert c.timerfd_settime(c.timerfd_create({clock}, 0), 1, setting, None) == 0"
-    ));
-    let has_failed = machine.supervisor.end(0).is_err();
-    assert_eq!(machine.supervisor.interference().is_some(), has_failed);
-    has_failed
-}
-
 #[needs("python3")]
 #[test]
-fn a_timer_that_cannot_follow_the_wall_clock_is_reported() {
-    assert!(is_reported("time.CLOCK_REALTIME"));
-    assert!(!is_reported("time.CLOCK_MONOTONIC"));
+fn a_jump_beyond_its_deadline_expires_a_timer() {
+    let machine = Machine::with_clock();
+    let script = format!(
+        "timer = c.timerfd_create(time.CLOCK_REALTIME, 0)
+c.timerfd_settime(timer, 1, (ctypes.c_long * 4)(0, 0, *later({HOUR_S})), None)
+print('armed'); print(read(timer, 8)[0])"
+    );
+    let mut node = start(&machine, &script);
+    assert_eq!(node.hear(), "armed");
+    machine.set_clock_ahead(2 * HOUR_S);
+    assert_eq!(node.hear(), "1");
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn a_process_that_cannot_follow_the_wall_clock_is_reported() {
+    let machine = Machine::with_clock();
+    machine.set_clock_ahead(HOUR_S);
+    machine.python("system('unshare -Uri true')");
+    assert!(machine.supervisor.end(0).is_err() && machine.supervisor.interference().is_some());
 }

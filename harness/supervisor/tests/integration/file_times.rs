@@ -19,7 +19,7 @@ fn days_ahead(output: &str) -> Vec<i64> {
 #[needs("python3")]
 #[test]
 fn each_way_to_ask_shows_the_wrong_time_of_a_new_file() {
-    let machine = Machine::new();
+    let machine = Machine::with_clock();
     machine.set_clock_ahead(DAY_S);
     let output = machine.python(
         "f = open('f', O_CREAT | O_WRONLY); symlink('f', 'link')
@@ -32,7 +32,7 @@ print(stat('data/f', dir_fd=open('..', O_RDONLY)).st_mtime, flush=True); system(
 #[needs("python3")]
 #[test]
 fn a_file_keeps_its_wrong_time_after_the_fault() {
-    let machine = Machine::new();
+    let machine = Machine::with_clock();
     machine.set_clock_ahead(-DAY_S);
     fs::write(machine.path("f"), "").unwrap();
     machine.supervisor.end(0).unwrap();
@@ -42,7 +42,7 @@ fn a_file_keeps_its_wrong_time_after_the_fault() {
 #[needs("python3")]
 #[test]
 fn a_time_from_before_the_fault_stays_right() {
-    let machine = Machine::new();
+    let machine = Machine::with_clock();
     let earlier = SystemTime::now() - Duration::from_secs(60);
     File::create(machine.path("f")).unwrap().set_modified(earlier).unwrap();
     machine.set_clock_ahead(DAY_S);
@@ -52,7 +52,7 @@ fn a_time_from_before_the_fault_stays_right() {
 #[needs("python3")]
 #[test]
 fn a_time_that_the_node_has_set_is_not_shifted_again() {
-    let machine = Machine::new();
+    let machine = Machine::with_clock();
     machine.set_clock_ahead(DAY_S);
     let script = format!(
         "open('f', O_CREAT); yesterday = time.time() - {DAY_S}; utime('f', (yesterday, yesterday)); print(stat('f').st_mtime)"
@@ -63,11 +63,11 @@ fn a_time_that_the_node_has_set_is_not_shifted_again() {
 #[needs("python3")]
 #[test]
 fn all_other_fields_are_those_of_the_kernel() {
-    let machine = Machine::new();
+    let machine = Machine::with_clock();
     let script = "s = stat('f'); print(s[:7], s.st_blksize, s.st_blocks, s.st_rdev, flush=True)
 system('stat -c \"%d %i %f %h %u %g %s %b %o %t\" f')";
     machine.set_clock_ahead(DAY_S);
     fs::write(machine.path("f"), "text").unwrap();
-    let unchanged = Machine::new().python(&format!("chdir({:?}); {script}", machine.path("")));
+    let unchanged = Machine::with_clock().python(&format!("chdir({:?}); {script}", machine.path("")));
     assert_eq!(machine.python(script), unchanged);
 }

@@ -3,11 +3,13 @@
 use std::fs;
 use std::io::{BufRead, BufReader, Lines, Write};
 use std::path::PathBuf;
-use std::process::{Child, ChildStdout, Command, Stdio};
+use std::process::{Child, ChildStdout, Command, Output, Stdio};
 use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
-use ordalia_supervisor::{DataLossMode, InterceptOptions, PowerLossReport, Skew, Supervisor, SyscallFault};
+use ordalia_supervisor::{
+    DataLossMode, InterceptOptions, PowerLossReport, Skew, Supervisor, SyscallFault, clock,
+};
 use rustix::fs::{IFlags, ioctl_getflags, ioctl_setflags};
 use tempfile::TempDir;
 
@@ -36,8 +38,16 @@ pub struct Machine {
 
 impl Machine {
     pub fn new() -> Self {
+        Self::start(false)
+    }
+
+    /// A machine whose wall clock can be skewed. All its processes are traced.
+    pub fn with_clock() -> Self {
+        Self::start(true)
+    }
+
+    fn start(clock: bool) -> Self {
         let top = tempfile::tempdir().unwrap();
-        let clock = cfg!(target_arch = "x86_64");
         let watched = InterceptOptions { files: true, directories: true, clock, steps: true, stalls: true };
         Self { supervisor: Supervisor::start(&top.path().join("data"), watched).unwrap(), top }
     }
@@ -57,7 +67,7 @@ impl Machine {
     /// Runs a program to its end, and returns its output.
     #[track_caller]
     pub fn run(&self, words: &[&str]) -> String {
-        let output = self.command(words).output().unwrap();
+        let output = output_of(&mut self.command(words));
         assert!(output.status.success(), "{words:?}: {}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8(output.stdout).unwrap()
     }
@@ -120,6 +130,12 @@ impl Machine {
     }
 }
 
+/// Runs a command that may be on a clock, and that prints little.
+pub fn output_of(command: &mut Command) -> Output {
+    clock::wait(command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap())
+        .unwrap()
+}
+
 /// A running program. It is killed when this is dropped.
 pub struct Dialogue {
     child: Child,
@@ -142,7 +158,8 @@ impl Dialogue {
 
     pub fn kill(&mut self) {
         let _ = self.child.kill();
-        self.child.wait().unwrap();
+        // The tracer of a clock may have collected the process.
+        let _ = self.child.wait();
     }
 }
 

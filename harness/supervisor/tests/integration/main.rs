@@ -4,6 +4,8 @@
 
 #[cfg(target_arch = "x86_64")]
 mod clocks;
+#[cfg(target_arch = "x86_64")]
+mod compression;
 mod crash_points;
 #[cfg(target_arch = "x86_64")]
 mod deadlines;
@@ -21,4 +23,6 @@ mod space;
 mod sqlite;
 mod stalls;
 mod sync_errors;
+#[cfg(target_arch = "x86_64")]
+mod timed_waits;
 mod transient;

@@ -45,8 +45,11 @@ impl Tracer {
     pub(super) fn read_clock(&mut self, call: &Call) -> HandlerResult {
         let [first, second, ..] = call.arguments;
         // The guests may have read the clock a little beyond the time of the engine.
-        let monotonic_ns = self.page.set_time(self.now_ns);
-        let wall_ns = monotonic_ns + self.page.wall_offset_ns;
+        let monotonic_ns = self.page.set_time(self.now_ns, 0);
+        let wall_ns = self.wall_ns(call.pid, monotonic_ns);
+        if call.number != libc::SYS_clock_gettime || is_wall_clock(first as i32) {
+            self.note_wall_readings(call.pid, 1);
+        }
         match call.number {
             libc::SYS_time => {
                 call.memory.write_optional(first, &[wall_ns / SECOND])?;
@@ -74,14 +77,6 @@ impl Tracer {
         self.processes.get(&pid).map_or(0, |process| process.calls * CPU_NS_PER_CALL)
     }
 
-    /// How long it is until a clock shows a time.
-    pub(super) fn time_until(&self, clock: i32, time_ns: u64) -> u64 {
-        if time_ns == NEVER {
-            return NEVER;
-        }
-        time_ns.saturating_sub(self.now_ns + if is_wall_clock(clock) { self.page.wall_offset_ns } else { 0 })
-    }
-
     pub(super) fn sleep(
         &mut self,
         call: &mut Call,
@@ -98,16 +93,18 @@ impl Tracer {
             return Err(Errno::EFAULT.into());
         }
         let time_ns = call.memory.read_time(time_address, 1)?;
-        let timeout_ns = if is_absolute { self.time_until(clock, time_ns) } else { time_ns };
+        if is_absolute {
+            self.wait_until(call, clock, time_ns);
+        }
         self.stretch_sleep(call, time_ns);
-        if self.has_timed_out(call, timeout_ns) {
+        if self.has_timed_out(call, time_ns) {
             return Ok(Action::Return(0));
         }
         if !self.is_interrupted(call.tid) {
             return Ok(Action::Block);
         }
         if !is_absolute {
-            call.memory.write_time(rest_address, self.time_left_ns(call).min(timeout_ns), 1)?;
+            call.memory.write_time(rest_address, self.time_left_ns(call).min(time_ns), 1)?;
         }
         Err(Errno::EINTR.into())
     }

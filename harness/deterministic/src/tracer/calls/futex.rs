@@ -4,7 +4,6 @@ use nix::errno::Errno;
 use nix::libc;
 use ordalia_supervisor::Memory;
 
-use crate::time::NEVER;
 use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, CallError, HandlerResult, require};
 use crate::tracer::state::{Futex, Waiter};
@@ -65,23 +64,21 @@ impl Tracer {
     ) -> HandlerResult {
         let tid = call.tid;
         let [_, _, value, timeout_address, ..] = call.arguments;
+        let time_ns = call.memory.read_time(timeout_address, 1)?;
         if !std::mem::replace(&mut call.has_begun, true) {
-            let time_ns = call.memory.read_time(timeout_address, 1)?;
             if call.memory.read_u32(futex.address)? != value as u32 {
                 return Err(Errno::EAGAIN.into());
             }
-            let timeout_ns = match clock {
-                Some(clock) => self.time_until(clock, time_ns),
-                None => time_ns,
-            };
-            call.deadline_ns = Some(self.after(timeout_ns));
             self.waiters.push(Waiter { tid, futex, value: value as u32, bits });
         }
 
         let Some(position) = self.waiters.iter().position(|waiter| waiter.tid == tid) else {
             return Ok(Action::Return(0));
         };
-        let ending = if self.has_timed_out(call, NEVER) {
+        if let Some(clock) = clock {
+            self.wait_until(call, clock, time_ns);
+        }
+        let ending = if self.has_timed_out(call, time_ns) {
             Err(Errno::ETIMEDOUT.into())
         } else if !self.is_interrupted(tid) {
             return Ok(Action::Block);

@@ -25,10 +25,12 @@ mod stat;
 mod sysmon;
 mod timers;
 mod transfer;
+mod wall_clocks;
 mod write;
 
 use nix::errno::Errno;
 use nix::libc::{self, AT_FDCWD};
+use ordalia_supervisor::clock::REQUEST;
 
 use super::call::{Action, Call, CallError, HandlerResult, non_null, require};
 use super::names::call_name;
@@ -75,6 +77,7 @@ impl Tracer {
             }
             libc::SYS_sched_yield => self.yield_processor(call),
             libc::SYS_clock_gettime | libc::SYS_gettimeofday | libc::SYS_time => self.read_clock(call),
+            libc::SYS_getpriority if a as i32 == REQUEST => self.answer_clock_request(call.tid, b, c),
             libc::SYS_alarm => self.alarm(call),
             libc::SYS_setitimer => self.interval_timer(call, b, c),
             libc::SYS_getitimer => self.interval_timer(call, 0, non_null(b)?),

@@ -1,6 +1,6 @@
 //! Seccomp filters with a listener; see `seccomp_unotify(2)`.
 //!
-//! A guest can watch the calls of other guests in this way, and so inject faults into their disks and clocks. The kernel's own
+//! A guest can watch the calls of other guests in this way, and so inject faults into their disks. The kernel's own
 //! mechanism would hide these calls from the engine, and let the caller sleep. So the engine installs the guest's filter with
 //! another action, which stops the caller for the engine, and plays the listener itself.
 //!

@@ -48,7 +48,7 @@ impl Tracer {
                 let modified_ns =
                     (metadata.mtime() as u64).wrapping_mul(SECOND).wrapping_add(metadata.mtime_nsec() as u64);
                 if self.identities.is_own(&metadata) && self.identities.is_real(modified_ns) {
-                    stamp(changed, (metadata.dev(), metadata.ino()), self.now_ns + self.page.wall_offset_ns);
+                    stamp(changed, (metadata.dev(), metadata.ino()), self.wall_ns(call.pid, self.now_ns));
                 }
             }
         }
@@ -70,11 +70,14 @@ impl Tracer {
         let mut accessed_ns = time_at(&stat, ACCESSED);
         let mut modified_ns = time_at(&stat, MODIFIED);
 
+        let written_ns =
+            self.identities.written_ns.get(&identity).map(|time_ns| self.wall_ns(call.pid, *time_ns));
+        let now_ns = self.wall_ns(call.pid, self.now_ns);
         let identities = &mut self.identities;
         if identities.own_devices.contains(&stat[DEVICE]) {
-            let written_ns = identities.written_ns.remove(&identity);
+            identities.written_ns.remove(&identity);
             if identities.is_real(modified_ns) {
-                modified_ns = written_ns.unwrap_or(self.now_ns) + self.page.wall_offset_ns;
+                modified_ns = written_ns.unwrap_or(now_ns);
                 let path = if path_address == 0 {
                     Default::default()
                 } else {
@@ -92,8 +95,7 @@ impl Tracer {
                 modified_ns = START_NS + self.page.wall_offset_ns;
             } else if identities.is_real(modified_ns) {
                 // A guest has changed this file in its copy of the working directory.
-                modified_ns =
-                    identities.written_ns.get(&identity).unwrap_or(&START_NS) + self.page.wall_offset_ns;
+                modified_ns = written_ns.unwrap_or(START_NS + self.page.wall_offset_ns);
             }
             accessed_ns = modified_ns;
             if stat[DEVICE] == identities.proc_device {

@@ -164,7 +164,7 @@ impl Tracer {
             // An absolute time may be in the past, and then the timer has missed some intervals.
             let due_ns = match is_absolute {
                 _ if value_ns == 0 || is_cpu_clock(old.clock) => NEVER,
-                true if is_wall_clock(old.clock) => value_ns.saturating_sub(self.page.wall_offset_ns),
+                true if is_wall_clock(old.clock) => self.fix_wall_deadline(call.pid, value_ns),
                 true => value_ns,
                 false => self.now_ns.saturating_add(value_ns),
             };

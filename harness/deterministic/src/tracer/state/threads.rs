@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::os::fd::OwnedFd;
+use std::rc::Rc;
+
+use ordalia_supervisor::clock::{Shared, WallClock};
 
 use super::Key;
 use crate::tracer::call::Call;
@@ -66,6 +69,8 @@ pub(in crate::tracer) struct Process {
     pub calls: u64,
     /// The descriptor that is notified of calls watched by the process's own seccomp filter.
     pub listener: Option<Key>,
+    /// The wall clock of its node, if faults can skew that.
+    pub wall_clock: Option<Rc<Shared<WallClock>>>,
     pub signal_descriptors: Vec<Key>,
     /// The id that its next POSIX timer gets.
     pub next_timer: i32,
@@ -98,6 +103,7 @@ impl Process {
             may_have_signal: false,
             calls: 0,
             listener: parent.and_then(|parent| parent.listener),
+            wall_clock: parent.and_then(|parent| parent.wall_clock.clone()),
             signal_descriptors: Vec::new(),
             next_timer: 0,
             vfork_parent: None,

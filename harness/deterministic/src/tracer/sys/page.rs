@@ -3,7 +3,7 @@
 //! | offset | content |
 //! |---|---|
 //! | 0 | the functions to which the guests' vDSO jumps, so that reading the clock needs no system call |
-//! | 4096 | the time, the number of readings until the thread must yield, and the offset of the wall clock |
+//! | 4096 | the time, the number of readings until the thread must yield, and the offset and the readings of the wall clock |
 //! | 8192 | room for the arguments of calls that the engine lets a guest make |
 //!
 //! Only one thread runs at a time, and never beside the engine, so there is no lock.
@@ -24,6 +24,7 @@ const TOTAL_BYTES: usize = SCRATCH_OFFSET + SharedPage::SCRATCH_BYTES;
 const NOW: usize = 0;
 const READINGS_LEFT: usize = 1;
 const WALL_OFFSET: usize = 2;
+const WALL_READINGS: usize = 3;
 
 /// A thread that reads the clock so often without a system call is waiting for a time, and yields.
 const MAX_READINGS: u64 = 200;
@@ -49,6 +50,7 @@ global_asm!(
     "bt ecx, edi",
     "jnc .Lsplit",
     "add rax, qword ptr [rip + .Lstart + {wall_offset}]",
+    "inc qword ptr [rip + .Lstart + {wall_readings}]",
     ".Lsplit:",
     "xor edx, edx",
     "mov ecx, {second}",
@@ -115,6 +117,7 @@ global_asm!(
     ".Lread_wall:",
     "call .Lread",
     "add rax, qword ptr [rip + .Lstart + {wall_offset}]",
+    "inc qword ptr [rip + .Lstart + {wall_readings}]",
     "xor edx, edx",
     "mov ecx, {second}",
     "div rcx",
@@ -124,6 +127,7 @@ global_asm!(
     now = const DATA_OFFSET + 8 * NOW,
     readings_left = const DATA_OFFSET + 8 * READINGS_LEFT,
     wall_offset = const DATA_OFFSET + 8 * WALL_OFFSET,
+    wall_readings = const DATA_OFFSET + 8 * WALL_READINGS,
     second = const SECOND,
     clock_gettime = const libc::SYS_clock_gettime,
     sched_yield = const libc::SYS_sched_yield,
@@ -182,8 +186,8 @@ impl SharedPage {
     }
 
     /// Sets the clock for the thread that runs next. Readings may have moved it a little beyond `now_ns`, and it never goes back.
-    /// Returns the time that it shows.
-    pub fn set_time(&self, now_ns: u64) -> u64 {
+    /// Returns the time that it shows. `skew_ns` is how far the thread's wall clock is ahead.
+    pub fn set_time(&self, now_ns: u64, skew_ns: i64) -> u64 {
         // SAFETY: the words are aligned and inside of the segment, which stays mapped. Any value is valid for them.
         unsafe {
             let data: *mut u64 = self.start.add(DATA_OFFSET).cast();
@@ -191,8 +195,15 @@ impl SharedPage {
             let shown_ns = data.add(NOW).read_volatile().clamp(now_ns, now_ns + MILLISECOND);
             data.add(NOW).write_volatile(shown_ns);
             data.add(READINGS_LEFT).write_volatile(MAX_READINGS);
-            data.add(WALL_OFFSET).write_volatile(self.wall_offset_ns);
+            data.add(WALL_OFFSET).write_volatile(self.wall_offset_ns.saturating_add_signed(skew_ns));
+            data.add(WALL_READINGS).write_volatile(0);
             shown_ns
         }
+    }
+
+    /// How often the wall clock has been read since the time was set.
+    pub fn wall_readings(&self) -> i64 {
+        // SAFETY: as in `set_time`.
+        unsafe { self.start.add(DATA_OFFSET).cast::<i64>().add(WALL_READINGS).read_volatile() }
     }
 }

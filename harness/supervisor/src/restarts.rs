@@ -4,12 +4,11 @@
 //! write to a file. Adding that flag is not an option, because programs rely on signals to interrupt `read`
 //! or `accept`. Instead, a thread traces each process that has such a handler. The process stops when it
 //! receives a signal, but not at system calls, and the tracer tells the kernel to restart the call after the
-//! handler. To the program, the signal appears to have arrived just before the call.
+//! handler. To the program, the signal appears to have arrived just before the call. A process that is on a
+//! [clock](crate::clock) has a tracer already, which does the same.
 //!
 //! Tracing has one side effect: even a signal that the process ignores interrupts calls such as `epoll_wait`. A program with
 //! such a handler must already expect `EINTR` from them.
-
-mod tracee;
 
 use std::collections::BTreeSet;
 use std::os::fd::AsFd;
@@ -19,11 +18,11 @@ use std::{fs, io, thread};
 use nix::libc;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use rustix::fs::{OFlags, fcntl_getfl, fstat};
-use tracee::{Event, Tracee};
 
 use crate::call::{self, Call, FileName};
 use crate::caller::{Caller, is_shell};
 use crate::seccomp::Rule;
+use crate::tracee::{Event, Tracee};
 use crate::{InterceptOptions, untraced};
 
 /// Starts tracing the caller's process and its future children, if that is possible. A process is traced until
@@ -57,7 +56,7 @@ fn should_trace(caller: Caller) -> bool {
 
 /// Attaches to all threads of the caller's process.
 fn attach(caller: Caller) -> io::Result<()> {
-    Tracee(caller.0).seize()?;
+    Tracee(caller.0).seize(0)?;
     let mut seen = BTreeSet::from([caller.0]);
     // A thread that is not traced yet may start another one, so this repeats until it finds none.
     loop {
@@ -65,7 +64,7 @@ fn attach(caller: Caller) -> io::Result<()> {
         for task in fs::read_dir(caller.entry("task"))? {
             let Ok(id) = task?.file_name().to_string_lossy().parse() else { continue };
             // Seizing fails if the thread has exited, or has inherited its tracer.
-            if seen.insert(id) && Tracee(id).seize().is_ok() {
+            if seen.insert(id) && Tracee(id).seize(0).is_ok() {
                 is_complete = false;
             }
         }
@@ -87,19 +86,20 @@ fn trace(rules: &[Rule]) {
             Event::GroupStop => tracee.listen(),
             // The new program starts without signal handlers.
             Event::Exec => tracee.detach(),
-            Event::OtherStop => tracee.resume(0),
             Event::Exit => Ok(()),
+            _ => tracee.resume(0),
         };
     }
 }
 
 /// Restarts the tracee's call if it would not have been interrupted without the supervisor.
-fn restart_if_spurious(tracee: Tracee, rules: &[Rule]) -> io::Result<()> {
-    let Some((number, arguments)) = tracee.interrupted_call()? else { return Ok(()) };
+pub(crate) fn restart_if_spurious(tracee: Tracee, rules: &[Rule]) -> io::Result<()> {
+    let Some(registers) = tracee.interrupted_call()? else { return Ok(()) };
+    let (number, arguments) = (registers.number, registers.arguments());
     let is_intercepted = rules.iter().any(|rule| rule.matches(number, arguments));
     // A call with an invalid descriptor or a new path does not block.
     if is_intercepted && !would_block(Caller(tracee.0), number, arguments).unwrap_or(false) {
-        tracee.restart_call()?;
+        tracee.restart_call(&registers)?;
     }
     Ok(())
 }
@@ -118,8 +118,6 @@ fn would_block(caller: Caller, number: i64, arguments: [u64; 6]) -> io::Result<b
         Call::Resize { file: FileName::Path { directory, address }, .. } => {
             Ok(fstat(caller.open_at(directory, address, 0)?)?.st_mode & libc::S_IFMT == libc::S_IFIFO)
         }
-        Call::Wait(_) => Ok(true),
-        Call::SetTimer(_) => Ok(![libc::SYS_timer_settime, libc::SYS_timerfd_settime].contains(&number)),
         _ => Ok(false),
     }
 }

@@ -1,0 +1,240 @@
+//! Timers: `alarm`, `setitimer`, POSIX timers and timer descriptors.
+//!
+//! The kernel would count down in real time, and the rate is not known in advance. So a timer stays disarmed in the kernel, and
+//! the clock's own thread delivers each expiry.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::{fs, io};
+
+use nix::errno::Errno;
+use nix::libc;
+use nix::time::ClockId;
+
+use super::expiry::{self, Delivery};
+use super::layout::{BILLION, WallClock, is_time_clock, is_wall_clock, number};
+use super::timeline::offset_ns;
+use super::{Inner, Shared};
+use crate::caller::Caller;
+use crate::lock;
+
+/// The size of a `timespec` or a `timeval`. A timer's setting has two: the interval, and the time until the first expiry.
+const TIME_BYTES: u64 = 16;
+
+/// A timer of one process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Name {
+    Interval,
+    Posix(i32),
+    Descriptor(i32),
+}
+
+#[derive(Debug)]
+struct Timer {
+    /// The monotonic time of the next expiry, if the wall clock is not skewed then.
+    due_ns: i64,
+    interval_ns: i64,
+    /// Present if the expiry is at a time of this wall clock.
+    wall_clock: Option<Arc<Shared<WallClock>>>,
+    delivery: Delivery,
+}
+
+impl Timer {
+    fn left_ns(&self, now_ns: i64) -> i64 {
+        let skew_ns = self.wall_clock.as_ref().map_or(0, |clock| clock.ahead_ns(now_ns));
+        self.due_ns.saturating_sub(now_ns.saturating_add(skew_ns))
+    }
+}
+
+/// The armed timers of all processes on a clock.
+#[derive(Debug, Default)]
+pub(super) struct Timers {
+    armed: BTreeMap<(i32, Name), Timer>,
+    /// The real time at which the clock's thread will next look at the timers.
+    pub next_look_ns: i64,
+}
+
+impl Timers {
+    pub fn note_exit(&mut self, pid: i32) {
+        self.armed.retain(|(owner, _), _| *owner != pid);
+    }
+
+    pub fn note_exec(&mut self, pid: i32) {
+        self.armed.retain(|(owner, name), _| *owner != pid || !matches!(name, Name::Posix(_)));
+    }
+
+    /// An earlier timer with the same descriptor has been closed.
+    pub fn note_new_descriptor(&mut self, pid: i32, descriptor: i32) {
+        self.armed.remove(&(pid, Name::Descriptor(descriptor)));
+    }
+
+    /// Delivers the expiries that are due, and returns the time until the next one.
+    pub fn expire(&mut self, now_ns: i64) -> Option<i64> {
+        self.armed.retain(|(pid, _), timer| {
+            let left_ns = timer.left_ns(now_ns);
+            if left_ns > 0 {
+                return true;
+            }
+            let count = 1 + left_ns.saturating_neg().checked_div(timer.interval_ns).unwrap_or(0);
+            timer.due_ns = timer.due_ns.saturating_add(count.saturating_mul(timer.interval_ns));
+            // A delivery fails if the timer's descriptor or thread is gone.
+            timer.delivery.deliver(*pid, count, timer.interval_ns > 0).is_ok() && timer.interval_ns > 0
+        });
+        self.armed.values().map(|timer| timer.left_ns(now_ns)).min()
+    }
+}
+
+/// A system call that sets or reads a timer.
+pub(super) struct TimerCall {
+    pub caller: Caller,
+    pub pid: i32,
+    pub wall_clock: Option<Arc<Shared<WallClock>>>,
+    pub number: i64,
+    pub arguments: [u64; 6],
+}
+
+/// A new setting for a timer.
+#[derive(Clone, Copy)]
+struct Setting {
+    /// 0 disarms the timer.
+    value_ns: i64,
+    interval_ns: i64,
+    is_absolute: bool,
+}
+
+impl TimerCall {
+    #[rustfmt::skip]
+    pub const NUMBERS: [i64; 8] = {
+        use number::*;
+        [ALARM, SETITIMER, GETITIMER, TIMER_SETTIME, TIMER_GETTIME, TIMER_DELETE, TIMERFD_SETTIME, TIMERFD_GETTIME]
+    };
+
+    /// Returns the call's result, or `None` if the kernel should carry it out.
+    ///
+    /// # Errors
+    /// Fails if the process cannot be inspected.
+    pub fn perform(&self, clock: &Inner) -> io::Result<Option<i64>> {
+        match self.exchange(clock) {
+            // The kernel gives the same answer to a call with a wrong argument.
+            Err(error) if error.raw_os_error().is_some_and(is_callers_mistake) => Ok(None),
+            outcome => outcome,
+        }
+    }
+
+    fn exchange(&self, clock: &Inner) -> io::Result<Option<i64>> {
+        let [first, second, third, fourth, ..] = self.arguments;
+        let (name, unit_ns) = match self.number {
+            number::ALARM | number::SETITIMER | number::GETITIMER => (Name::Interval, 1_000),
+            number::TIMERFD_SETTIME | number::TIMERFD_GETTIME => (Name::Descriptor(first as i32), 1),
+            _ => (Name::Posix(first as i32), 1),
+        };
+        let relative = |value_ns| Setting { value_ns, interval_ns: 0, is_absolute: false };
+        let (setting, old_address) = match self.number {
+            number::ALARM => (Some(relative(i64::from(first as u32) * BILLION)), 0),
+            number::SETITIMER if second == 0 => (Some(relative(0)), third),
+            number::SETITIMER => (Some(self.read_setting(second, unit_ns, 0)?), third),
+            number::TIMER_SETTIME | number::TIMERFD_SETTIME => {
+                (Some(self.read_setting(third, 1, second)?), fourth)
+            }
+            number::TIMER_DELETE => (Some(relative(0)), 0),
+            _ => (None, second),
+        };
+
+        let mut timers = lock(&clock.timers);
+        let now_ns = clock.timeline().now_ns();
+        let old = timers
+            .armed
+            .get(&(self.pid, name))
+            .map(|old| (old.interval_ns, old.left_ns(now_ns).max(unit_ns)));
+        let is_emulated = match setting {
+            Some(setting) => {
+                timers.armed.remove(&(self.pid, name));
+                self.arm(clock, &mut timers, name, setting)?
+            }
+            None => old.is_some(),
+        };
+        if !is_emulated {
+            return Ok(None);
+        }
+        let (interval_ns, left_ns) = old.unwrap_or_default();
+        if old_address != 0 {
+            self.caller.memory().write_time(old_address, interval_ns as u64, unit_ns as u64)?;
+            self.caller.memory().write_time(old_address + TIME_BYTES, left_ns as u64, unit_ns as u64)?;
+        }
+        // `alarm` rounds to the nearest second, but never to 0.
+        let seconds = (left_ns.saturating_add(BILLION / 2) / BILLION).max(left_ns.signum());
+        Ok(Some(if self.number == number::ALARM { seconds } else { 0 }))
+    }
+
+    fn read_setting(&self, address: u64, unit_ns: i64, flags: u64) -> io::Result<Setting> {
+        if address == 0 {
+            return Err(Errno::EFAULT.into());
+        }
+        let read = |address| self.caller.memory().read_time(address, unit_ns as u64);
+        let [interval_ns, value_ns] = [read(address)?, read(address + TIME_BYTES)?]
+            .map(|time_ns| time_ns.min(i64::MAX as u64 / 2) as i64);
+        Ok(Setting { value_ns, interval_ns, is_absolute: flags as i32 & libc::TIMER_ABSTIME != 0 })
+    }
+
+    /// Applies a setting. Returns false if the timer is one that the kernel keeps correctly.
+    fn arm(&self, clock: &Inner, timers: &mut Timers, name: Name, setting: Setting) -> io::Result<bool> {
+        if self.number == number::TIMER_DELETE || !(clock.is_compressed() || setting.is_absolute) {
+            return Ok(false);
+        }
+        let (clock_id, delivery) = match name {
+            Name::Interval => (libc::CLOCK_MONOTONIC, Delivery::Alarm),
+            Name::Posix(id) => self.describe_posix_timer(id)?,
+            Name::Descriptor(descriptor) if setting.is_absolute => (
+                expiry::descriptor_field(self.pid, descriptor, "clockid:")? as i32,
+                Delivery::Descriptor(descriptor),
+            ),
+            Name::Descriptor(descriptor) => (libc::CLOCK_MONOTONIC, Delivery::Descriptor(descriptor)),
+        };
+        if !is_time_clock(clock_id) || !(clock.is_compressed() || is_wall_clock(clock_id)) {
+            return Ok(false);
+        }
+        delivery.reset(self.pid)?;
+        if setting.value_ns == 0 {
+            return Ok(true);
+        }
+
+        let (real_ns, segment) = clock.timeline().moment();
+        let now_ns = real_ns + segment.ahead_at(real_ns);
+        let origin_ns = if setting.is_absolute { -offset_ns(ClockId::from_raw(clock_id)) } else { now_ns };
+        let wall_clock = self.wall_clock.clone().filter(|_| setting.is_absolute && is_wall_clock(clock_id));
+        let timer = Timer {
+            due_ns: origin_ns + setting.value_ns,
+            interval_ns: setting.interval_ns,
+            wall_clock,
+            delivery,
+        };
+        let look_ns = real_ns + segment.real_span(real_ns, timer.left_ns(now_ns));
+        timers.armed.insert((self.pid, name), timer);
+        if look_ns < timers.next_look_ns {
+            timers.next_look_ns = look_ns;
+            clock.wake.notify_one();
+        }
+        Ok(true)
+    }
+
+    /// Returns the clock of a POSIX timer, and how it notifies its process; see `proc_pid_timers(5)`.
+    fn describe_posix_timer(&self, id: i32) -> io::Result<(i32, Delivery)> {
+        let text = fs::read_to_string(Caller(self.pid).entry("timers")).map_err(io::Error::other)?;
+        let words = Vec::from_iter(text.split_whitespace());
+        let entries = words.as_chunks::<8>().0;
+        let [_, _, _, signal, _, notify, _, clock] =
+            entries.iter().find(|entry| entry[1] == id.to_string()).ok_or(Errno::EINVAL)?;
+        let parse = || {
+            let (signal, value) = signal.split_once('/')?;
+            let thread = notify.split_once("/tid.").and_then(|(_, thread)| thread.parse().ok());
+            let signal = if notify.starts_with("none") { 0 } else { signal.parse().ok()? };
+            let value = u64::from_str_radix(value, 16).ok()?;
+            Some((clock.parse().ok()?, Delivery::Signal { id, signal, value, thread }))
+        };
+        parse().ok_or_else(|| io::Error::other("unknown format of /proc/PID/timers"))
+    }
+}
+
+fn is_callers_mistake(errno: i32) -> bool {
+    [libc::EFAULT, libc::EINVAL, libc::EBADF, libc::ENOENT].contains(&errno)
+}

@@ -1,0 +1,114 @@
+//! What a program sees of a compressed clock, and the programs that cannot follow one.
+
+use std::net::TcpListener;
+use std::process::Command;
+
+use ordalia_supervisor::{Clock, Escape};
+use ordalia_tiers::needs;
+
+use crate::machine::{IMPORTS, PYTHON, output_of};
+
+/// Runs a Python script on a fast clock, after that has got a minute ahead of real time. Returns its output.
+fn run(script: &str) -> (String, Clock) {
+    let clock = Clock::start(200).unwrap();
+    clock.accelerate();
+    let directory = tempfile::tempdir().unwrap();
+    let mut command = Command::new(PYTHON.as_str());
+    command.args(["-ISc", &format!("{IMPORTS}time.sleep(100)\n{script}")]).current_dir(&directory);
+    clock.admit(&mut command);
+    let output = output_of(&mut command);
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    assert!(clock.ahead().as_secs() >= 60);
+    (String::from_utf8(output.stdout).unwrap(), clock)
+}
+
+/// Each expression is a time in seconds that must lie between two readings of a clock, give or take some coarse ticks.
+fn agree(clock: &str, expressions: &[&str]) {
+    let mut script = "import builtins\ndef text(path): return builtins.open(path).read()\n".to_owned();
+    for expression in expressions {
+        script += &format!(
+            "before = time.clock_gettime({clock}); seen = {expression}; after = time.clock_gettime({clock})
+assert before - 5 < seen < after + 5, ({expression:?}, before, seen, after)\n"
+        );
+    }
+    assert_eq!(run(&script).1.escape(), None);
+}
+
+#[needs("python3")]
+#[test]
+fn all_wall_clock_times_agree() {
+    let through_statx = "int(subprocess.check_output('touch g; stat -c %Y g', shell=True))";
+    let raw_call = "ctypes.CDLL(None).syscall(201, 0)";
+    let child = "int(subprocess.check_output(['date', '+%s']))";
+    agree("time.CLOCK_REALTIME", &["fstat(open('f', O_CREAT)).st_mtime", through_statx, raw_call, child]);
+}
+
+#[needs("python3")]
+#[test]
+fn uptimes_and_start_times_agree() {
+    let own_start = "int(subprocess.check_output(['cat', '/proc/self/stat']).split()[21]) / 100";
+    let child_start = "int(text(f'/proc/{subprocess.Popen([\"true\"]).pid}/stat').split()[21]) / 100";
+    let sysinfo = "(info := (ctypes.c_long * 16)(), ctypes.CDLL(None).sysinfo(info), info[0])[2]";
+    agree(
+        "time.CLOCK_BOOTTIME",
+        &["float(text('/proc/uptime').split()[0])", own_start, child_start, sysinfo],
+    );
+}
+
+#[needs("python3")]
+#[test]
+fn a_start_time_stays_the_same() {
+    let script = "def start(): return read(open('/proc/self/stat', O_RDONLY), 999).split()[21]
+first = start(); time.sleep(10); print(first == start())";
+    assert_eq!(run(script).0, "True\n");
+}
+
+#[needs("python3")]
+#[test]
+fn a_busy_process_gets_real_time() {
+    // At the full rate, the work would seem to take 200 s.
+    let script = "start, used = time.monotonic(), time.process_time()
+while time.process_time() < used + 1: pass
+print(int(time.monotonic() - start))";
+    let seconds: u64 = run(script).0.trim().parse().unwrap();
+    assert!(seconds < 60, "{seconds}");
+}
+
+#[needs("python3")]
+#[test]
+fn a_server_outside_the_clock_is_an_escape_but_one_on_it_is_not() {
+    let connect = |address: &str| {
+        run(&format!(
+            "import socket\nown = socket.create_server(('127.0.0.1', 0))\nsocket.create_connection({address})"
+        ))
+        .1
+    };
+    assert_eq!(connect("own.getsockname()").escape(), None);
+    let outside = TcpListener::bind("127.0.0.1:0").unwrap();
+    let clock = connect(&format!("('127.0.0.1', {})", outside.local_addr().unwrap().port()));
+    assert_eq!(clock.escape().unwrap().1, Escape::OutsideServer);
+}
+
+#[needs("python3")]
+#[test]
+fn a_debugger_is_an_escape_after_which_the_clock_keeps_to_real_time() {
+    let script = "ctypes.CDLL(None).ptrace(0, 0, 0, 0)";
+    let (_, clock) = run(script);
+    assert_eq!(clock.escape().unwrap().1, Escape::Debugger);
+
+    // The last fast segment has lapsed after the first sleep.
+    let ahead = [0, 1].map(|_| {
+        let mut sleep = Command::new("sleep");
+        clock.admit(sleep.arg("0.1"));
+        assert!(output_of(&mut sleep).status.success());
+        clock.ahead()
+    });
+    assert_eq!(ahead[0], ahead[1]);
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn a_program_in_another_ipc_namespace_runs_but_is_an_escape() {
+    let (output, clock) = run("system('unshare -Uri echo ran')");
+    assert_eq!((output.as_str(), clock.escape().unwrap().1), ("ran\n", Escape::Unmapped));
+}
