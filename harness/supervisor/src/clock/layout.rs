@@ -55,6 +55,9 @@ pub const TICK_NS: i64 = 20_000_000;
 /// A rate lapses after this much real time, so the clock does not race ahead while the thread that adapts it cannot run.
 const LAPSE_NS: i64 = 2 * TICK_NS;
 
+/// No wait is compressed to less than this, or threads that poll would use up the processors.
+const SHORTEST_WAIT_NS: i64 = 1_000_000;
+
 /// How far the clock has been ahead of the machine's monotonic clock at each moment. Segments are only ever appended.
 #[repr(C)]
 pub struct Timeline {
@@ -108,9 +111,10 @@ impl Segment {
         self.ahead_ns + (real_ns - self.start_ns).clamp(0, LAPSE_NS) * (self.rate - RATE_UNIT) / RATE_UNIT
     }
 
-    /// The real time in which the clock advances by `span_ns`, if it keeps the rate that it has at `real_ns`.
+    /// The real time for a wait of `span_ns`, if the clock keeps the rate that it has at `real_ns`.
     pub fn real_span(self, real_ns: i64, span_ns: i64) -> i64 {
-        at_rate(span_ns, if real_ns - self.start_ns < LAPSE_NS { self.rate } else { RATE_UNIT })
+        let rate = if real_ns - self.start_ns < LAPSE_NS { self.rate } else { RATE_UNIT };
+        at_rate(span_ns, rate).max(span_ns.min(SHORTEST_WAIT_NS))
     }
 }
 
