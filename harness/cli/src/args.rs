@@ -129,8 +129,8 @@ pub enum Command {
     /// Start the deterministic engine (used internally by `run --engine deterministic`)
     #[command(hide = true, name = ordalia::deterministic::ENGINE_COMMAND)]
     Engine,
-    /// Run a test inside the deterministic engine (used internally by the engine)
-    #[command(hide = true, name = ordalia::deterministic::GUEST_COMMAND)]
+    /// Run a test in the deterministic engine or on a compressed clock (used internally by `run`)
+    #[command(hide = true, name = ordalia::guest::GUEST_COMMAND)]
     Guest,
 }
 

@@ -65,6 +65,7 @@ pub fn main_with_systems(catalog: Catalog, systems: fn() -> Vec<SystemEntry>) ->
         Some(name) => catalog.named(name.to_string_lossy().into_owned()),
         None => catalog,
     };
+    let catalog = catalog.with_commands();
     if let Some(parsed) = args::parse_without_targets(&catalog, &words) {
         return execute(&catalog, parsed);
     }

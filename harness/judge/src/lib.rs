@@ -17,8 +17,9 @@
 //! | responses were well-formed, and no client assertion failed | invalid | `run/responses.rs`, `run/clients.rs` |
 //! | the terms and states that the nodes report are consistent | invalid | `run/status.rs` |
 //!
-//! Two more rules guard against false positives: `run/blame/` withdraws findings that are explained by an overloaded
-//! machine or a broken client, and `run/interference.rs` downgrades violations that the harness itself may have caused.
+//! Three more rules guard against false positives: `run/blame/` withdraws findings that are explained by an overloaded
+//! machine or a broken client, `run/interference.rs` downgrades violations that the harness itself may have caused, and
+//! `run/compression.rs` withholds the timing violations of a compressed clock.
 //!
 //! [`judge`] applies all the rules to both real and simulated runs, and a [`CoveragePool`] applies them to a batch.
 //! Each workload includes [`Stats`] among its checkers, because only the workload knows which results show that a write
@@ -44,8 +45,8 @@ pub use evidence::{
 pub use run::{
     ASSERTIONS, CLIENTS, CONTROLLER_STALLED, ClientExceptions, FailingOperationTypes, FaultEvidence,
     FaultLimitations, JUDGEMENTS, LIVENESS, NO_PRELOAD, PowerLoss, REQUIRED_AVAILABILITY, RESPONSES,
-    RecordedRun, STATUS, STORE_FULL, StatusCheckCaveats, Suspect, SuspectFaults, find_outage, find_shortfall,
-    judge, judge_captured, judge_claim, judge_directory, withdraw_unconverged,
+    RecordedRun, STATUS, STORE_FULL, StatusCheckCaveats, Suspect, SuspectFaults, UNCONFIRMED, find_outage,
+    find_shortfall, judge, judge_captured, judge_claim, judge_directory, withdraw_unconverged,
 };
 pub use trail::{
     FollowedWrite, Needle, StoredTrails, Trail, TrailEvent, TrailSource, TrailStep, Visibility,

@@ -55,6 +55,8 @@ pub struct Catalog {
     workloads: Vec<Arc<WorkloadDescriptor>>,
     sections: Vec<Section>,
     program: Option<String>,
+    /// Whether the running executable has the command line's hidden commands.
+    has_commands: bool,
     /// The targets that this build lacks, each with the cargo feature that adds it.
     not_built: Vec<(&'static str, &'static str)>,
 }
@@ -213,6 +215,18 @@ impl Catalog {
     #[must_use]
     pub fn named(self, program: String) -> Self {
         Self { program: Some(program), ..self }
+    }
+
+    /// Records that the running executable has the command line's hidden commands, so that it can start itself.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn with_commands(self) -> Self {
+        Self { has_commands: true, ..self }
+    }
+
+    #[doc(hidden)]
+    pub fn has_commands(&self) -> bool {
+        self.has_commands
     }
 
     /// Returns the program name used in reproduction commands.

@@ -1,24 +1,40 @@
-//! The first guest, which runs the test and forwards [`Observer`] events to the controller.
+//! Runs a test in a process of its own, and forwards its [`Observer`] events to the controller. This guest runs either in the
+//! deterministic engine or on a compressed clock.
 
 use std::fs;
+use std::io::{BufRead, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use anyhow::Context;
-use ordalia_campaign::batch::catch_panic;
+use ordalia_campaign::batch::{CaughtPanic, catch_panic};
 use ordalia_deterministic::{Control, GUEST_DIRECTORY};
 use ordalia_nemesis::Schedule;
-use ordalia_runner::{Observer, Progress, TestSettings, lock, run_test};
+use ordalia_runner::{Observer, Progress, RecordedTest, TestSettings, compressed, lock, run_test};
+use ordalia_store::record::ConfinedPath;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use super::job::TEST_FILE;
 use crate::run::{as_usage, runtime};
 use crate::{Catalog, Error};
 
+/// The hidden command that starts a guest. It must call [`serve_guest`].
+pub const GUEST_COMMAND: &str = "guest";
+
+/// The file in the engine's directory for guests that has the settings of the test.
+pub(crate) const TEST_FILE: &str = "test.json";
+
+/// The line that a guest on a compressed clock receives first. Any further byte interrupts its test.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct CompressedJob {
+    pub settings: TestSettings,
+    /// A private directory for the capture, which may contain secrets.
+    pub scratch: PathBuf,
+}
+
 /// A message from the guest to the controller.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum GuestMessage {
+pub(crate) enum GuestMessage {
     /// The directory of the run, as the guest sees it.
     Directory(PathBuf),
     Secrets(Vec<String>),
@@ -35,51 +51,109 @@ pub(super) enum GuestMessage {
     Panicked(String),
 }
 
-struct Relay {
-    control: Mutex<Control>,
-    interrupt: watch::Sender<bool>,
+impl GuestMessage {
+    /// Passes an event on to an observer, or returns the error that the guest reports. `shown` adapts texts for the user.
+    pub fn deliver(self, observer: &dyn Observer, shown: impl Fn(String) -> String) -> Option<Error> {
+        match self {
+            Self::Directory(root) => observer.directory(&root),
+            Self::Secrets(secrets) => observer.secrets(secrets),
+            Self::Phase(name) => observer.phase(&name),
+            Self::Progress(progress) => observer.progress(&progress),
+            Self::Note(text) => observer.note(&shown(text)),
+            Self::Schedule(schedule) => observer.schedule(&schedule),
+            Self::Failed { text, is_usage: true } => return Some(Error::usage(shown(text))),
+            Self::Failed { text, .. } => return Some(anyhow::Error::msg(shown(text)).into()),
+            Self::Panicked(message) => return Some(Error::harness(CaughtPanic { message })),
+        }
+        None
+    }
 }
 
-/// Runs the test that the controller placed in the guest directory.
+/// Sends each message as one text. One that is lost only leaves a gap in the progress that the user sees.
+struct Relay<'a>(&'a (dyn Fn(String) + Sync));
+
+/// Runs the test that the controller has provided.
 ///
 /// # Errors
-/// Fails if called outside the engine. Test failures are reported to the controller instead.
+/// Fails if no controller has started this process. Test failures are reported to the controller instead.
 pub fn serve_guest(catalog: &Catalog) -> Result<(), Error> {
-    let control = Control::open().context("this command runs only inside the deterministic engine")?;
-    let relay = Relay { control: Mutex::new(control), interrupt: watch::Sender::new(false) };
-    match catch_panic(|| run(catalog, &relay)) {
-        Ok(Ok(())) => {}
-        Ok(Err(failure)) => relay.tell(&GuestMessage::Failed {
-            text: failure.to_string(),
-            is_usage: matches!(failure, Error::Usage(_)),
-        }),
-        Err(panic) => relay.tell(&GuestMessage::Panicked(panic.message)),
-    }
+    let interrupt = watch::Sender::new(false);
+    let Ok(control) = Control::open() else { return serve_compressed(catalog, interrupt) };
+    let control = Mutex::new(control);
+    let relay = Relay(&|text| {
+        if lock(&control).tell(text).unwrap_or(false) {
+            interrupt.send_replace(true);
+        }
+    });
+    relay.report(|| {
+        let settings = serde_json::from_slice(&fs::read(Path::new(GUEST_DIRECTORY).join(TEST_FILE))?)?;
+        run(catalog, &settings, &relay, &interrupt, || Ok(())).map(drop)
+    });
     Ok(())
 }
 
-fn run(catalog: &Catalog, relay: &Relay) -> Result<(), Error> {
-    let settings: TestSettings =
-        serde_json::from_slice(&fs::read(Path::new(GUEST_DIRECTORY).join(TEST_FILE))?)?;
+fn serve_compressed(catalog: &Catalog, interrupt: watch::Sender<bool>) -> Result<(), Error> {
+    let socket = compressed::connect()?;
+    socket.peer_addr().context("this command is only for Ordalia's own use")?;
+    let mut input = BufReader::new(socket.try_clone()?);
+    let mut line = String::new();
+    input.read_line(&mut line)?;
+    let CompressedJob { settings, scratch } = serde_json::from_str(&line)?;
+
+    let socket = Mutex::new(socket);
+    let relay = Relay(&|text| _ = lock(&socket).write_all((text + "\n").as_bytes()));
+    let sender = interrupt.clone();
+    let start_threads = || {
+        compressed::follow_clock().map_err(Error::harness)?;
+        let listen = move || input.read(&mut [0]).map(|_| sender.send_replace(true));
+        std::thread::Builder::new().name("interrupt".to_owned()).spawn(listen)?;
+        Ok(())
+    };
+    relay.report(|| {
+        let capture = run(catalog, &settings, &relay, &interrupt, start_threads)?.capture;
+        Ok(capture.map_or(Ok(()), |capture| capture.leave_in(&ConfinedPath::new(&scratch)))?)
+    });
+    Ok(())
+}
+
+/// Runs a test. No thread may be started before `start_threads`, because the target may have to enter a user namespace.
+fn run(
+    catalog: &Catalog,
+    settings: &TestSettings,
+    relay: &Relay<'_>,
+    interrupt: &watch::Sender<bool>,
+    start_threads: impl FnOnce() -> Result<(), Error>,
+) -> Result<RecordedTest, Error> {
     let plan = &settings.plan;
     let target = catalog.startable_with(&plan.target, &plan.options)?.make(plan)?;
     let entry = catalog.find_workload(plan.workload.as_deref().unwrap_or_default())?;
     let workload = entry.with_programs(&target.info().programs, &settings.workload());
-    let test = run_test(target.as_ref(), workload.as_ref(), &settings, relay, relay.interrupt.subscribe());
-    runtime()?.block_on(Box::pin(test)).map(drop).map_err(as_usage)
+    start_threads()?;
+    let test = run_test(target.as_ref(), workload.as_ref(), settings, relay, interrupt.subscribe());
+    runtime()?.block_on(Box::pin(test)).map_err(as_usage)
 }
 
-impl Relay {
+impl Relay<'_> {
     fn tell(&self, message: &GuestMessage) {
-        // A message that is lost only leaves a gap in the progress that the user sees.
-        let Ok(text) = serde_json::to_string(message) else { return };
-        if lock(&self.control).tell(text).unwrap_or(false) {
-            self.interrupt.send_replace(true);
+        if let Ok(text) = serde_json::to_string(message) {
+            self.0(text);
+        }
+    }
+
+    /// Tells the controller if `work` fails or panics.
+    fn report(&self, work: impl FnOnce() -> Result<(), Error>) {
+        match catch_panic(work) {
+            Ok(Ok(())) => {}
+            Ok(Err(failure)) => self.tell(&GuestMessage::Failed {
+                text: failure.to_string(),
+                is_usage: matches!(failure, Error::Usage(_)),
+            }),
+            Err(panic) => self.tell(&GuestMessage::Panicked(panic.message)),
         }
     }
 }
 
-impl Observer for Relay {
+impl Observer for Relay<'_> {
     fn directory(&self, root: &Path) {
         self.tell(&GuestMessage::Directory(root.to_owned()));
     }

@@ -64,7 +64,13 @@ pub mod claims;
 pub mod comparison;
 #[doc(hidden)]
 #[cfg(feature = "real")]
+pub mod compression;
+#[doc(hidden)]
+#[cfg(feature = "real")]
 pub mod deterministic;
+#[doc(hidden)]
+#[cfg(feature = "real")]
+pub mod guest;
 #[doc(hidden)]
 pub mod requests;
 #[doc(hidden)]

@@ -17,6 +17,7 @@ use ordalia_store::record::{DiskFull, ReproductionCounts, RunDirectory, read_jso
 use serde::Serialize;
 use tokio::sync::watch;
 
+use crate::compression::Compression;
 use crate::run::RealTest;
 use crate::{Catalog, Error};
 
@@ -173,6 +174,8 @@ pub(crate) struct Reruns<'a> {
     /// Whether an interrupted run counts if it has a violation or seems to hang. That biases a failure rate, but a pass must hide
     /// neither.
     pub judges_stopped_runs: bool,
+    /// Chooses the clock of the tests whose plan does not.
+    pub compression: Option<Compression>,
 }
 
 /// A stored run with its verdict, or `None` if it was stopped and removed.
@@ -206,10 +209,13 @@ impl Reruns<'_> {
     }
 
     fn run(&self, plan: &TestPlan, stopped: &watch::Receiver<bool>) -> Rerun {
-        let mut test = RealTest::new(self.catalog, plan, Path::new(RESULTS))?.stored_in(&self.directory);
+        let mut test = RealTest::new(self.catalog, plan, Path::new(RESULTS))?
+            .stored_in(&self.directory)
+            .compressed_by(self.compression.clone());
         if self.allows_hazards {
             test.allow_hazards();
         }
+        let test = test.with_chosen_clock(self.catalog)?;
         let ran = test.run_without_cross_check(&NoopObserver, stopped);
         let is_invalid = ran.as_ref().is_ok_and(|(_, verdict)| verdict.valid == Verdict::Invalid);
         if !*stopped.borrow() || (is_invalid && self.judges_stopped_runs) {

@@ -35,6 +35,8 @@ pub(crate) fn text(loaded: &LoadedRun, reporter: &crate::Reporter<'_>, report: &
         lines.push(format!("engine      {}", one_line(&determinism.to_string())));
         lines.push(format!("            the engine does not model {}", DeterministicRunInfo::LIMITS));
     }
+    let compressed_time = loaded.info.as_ref().and_then(|info| info.compressed_time);
+    lines.extend(compressed_time.map(|time| format!("clock       {time}")));
     lines.extend(loaded.info.as_ref().and_then(groups));
     // What a workload measures says more than its operations, of which it may have only a few.
     for (at, metric) in loaded.verdict.iter().flat_map(|verdict| &verdict.metrics).enumerate() {

@@ -18,11 +18,13 @@
 //! | `recording/` | the history, the fault log, the controller's log and the node logs |
 //! | `live_check/` | checking the history while the test runs |
 //! | `blame/` | evidence for attributing failures to the clients, the controller or the nodes |
+//! | [`compressed`] | the process in which a test runs on a compressed clock |
 //! | [`target`] | the interface to a system under test |
 //! | [`placement`] | where the nodes run: locally, on remote hosts, in containers or in an existing cluster |
 //! | [`network`] | the links between the nodes |
 
 mod blame;
+pub mod compressed;
 pub mod doctor;
 mod dry_run;
 mod error;

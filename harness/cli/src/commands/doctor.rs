@@ -42,6 +42,11 @@ pub fn doctor(catalog: &Catalog) -> Outcome {
         ("--network userns", of(Injector::PacketFilter), runtime()?.block_on(doctor::namespaces())),
         ("userns packet queue", of(Injector::PacketQueue), runtime()?.block_on(doctor::packet_queue())),
         (
+            "--compress-time",
+            "all faults for local nodes".to_owned(),
+            ordalia::compression::probe().map_err(|failure| failure.to_string().into()),
+        ),
+        (
             "--engine deterministic",
             "all faults for local nodes".to_owned(),
             ordalia::deterministic::probe().map_err(|failure| failure.to_string().into()),

@@ -106,7 +106,7 @@ pub fn execute(catalog: &Catalog, mut command: Command) -> Outcome {
         Command::Agent { directory } => Ok(serve_agent(&directory, raw_stdout()?).map(|()| None)?),
         Command::Filter => Ok(filter::serve(raw_stdout()?).map(|()| None)?),
         Command::Engine => Ok(ordalia::deterministic::serve_engine().map(|()| None)?),
-        Command::Guest => ordalia::deterministic::serve_guest(catalog).map(|()| None),
+        Command::Guest => ordalia::guest::serve_guest(catalog).map(|()| None),
     }
 }
 

@@ -1,8 +1,8 @@
 //! Downgrades findings that the harness or the machine may have caused.
 //!
 //! The supervisor and the deterministic engine can expose a node to behaviour that no real machine has. For example, a
-//! signal can interrupt a system call with `EINTR` before the supervisor receives the call, and some timers ignore the
-//! skewed clock. The runner records this as `interference`, and every violation then becomes unknown. Unlike `blame`,
+//! signal can interrupt a system call with `EINTR` before the supervisor receives the call, and some processes cannot
+//! follow a skewed clock. The runner records this as `interference`, and every violation then becomes unknown. Unlike `blame`,
 //! this includes safety violations, because a spuriously failed write can lead to data loss.
 //!
 //! The same applies if something outside the test, such as the kernel's out-of-memory killer, has killed a node. The

@@ -8,6 +8,7 @@ mod blame;
 mod capacity;
 mod clients;
 mod completion;
+mod compression;
 mod directory;
 mod early_end;
 mod faults;
@@ -33,6 +34,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use blame::{CONTROLLER_STALLED, withdraw_unconverged};
 pub use capacity::STORE_FULL;
 pub use clients::ClientExceptions;
+pub use compression::UNCONFIRMED;
 pub use directory::{find_outage, find_shortfall, judge_captured, judge_directory};
 pub use faults::FaultLimitations;
 use final_phase::FinalPhase;
@@ -216,6 +218,7 @@ fn judge_properties(
     }
     early_end::account_for_early_end(run.info, checkers, &mut verdict);
     interference::downgrade_violations(run.info, &mut verdict);
+    compression::withhold_timing_violations(run.info, checkers, &mut verdict);
     mark_expected(run.info, &mut verdict);
     verdict
 }

@@ -428,6 +428,7 @@ impl RealTest {
             client_timeout: given.client_timeout,
             preload: given.preload.or(takes_preload.then_some(PRELOAD)),
             direct: given.direct,
+            compress_time: given.compress_time,
             beyond_assumptions: given.beyond_assumptions,
             ..TestPlan::default()
         })

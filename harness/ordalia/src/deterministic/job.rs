@@ -9,11 +9,9 @@ use ordalia_runner::TestSettings;
 use ordalia_store::record::{ConfinedPath, RunDirectory, read_text};
 use serde::{Deserialize, Serialize};
 
-use super::{GUEST_COMMAND, environment};
+use super::environment;
 use crate::Error;
-
-/// The file in the directory of the guests that has the settings of the test.
-pub(super) const TEST_FILE: &str = "test.json";
+use crate::guest::{GUEST_COMMAND, TEST_FILE};
 
 /// The environment variable that stops the allocator from returning memory. It reads the clock when it plans to do that, and each
 /// call takes virtual time. So the times of a run would depend on the layout of the heap, which a longer schedule changes.

@@ -5,7 +5,6 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 use std::{env, fs};
 
-use ordalia_campaign::batch::CaughtPanic;
 use ordalia_deterministic::{
     self as engine, Engine, Event, GUEST_DIRECTORY, GUEST_OUTPUT, Settings, Summary, TerminationReason,
     copy_new_lines,
@@ -16,9 +15,9 @@ use ordalia_store::record::Redactor;
 use tokio::sync::watch;
 
 use super::ENGINE_COMMAND;
-use super::guest::GuestMessage;
 use super::job::NO_PURGE;
 use crate::Error;
+use crate::guest::GuestMessage;
 
 /// The real time between two looks at the user's interruption.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -91,19 +90,7 @@ impl Session {
                     match serde_json::from_str(&text)? {
                         GuestMessage::Directory(root) => guest_run = Some(root),
                         GuestMessage::Secrets(secrets) => redactor = Redactor::new(secrets),
-                        GuestMessage::Phase(name) => observer.phase(&name),
-                        GuestMessage::Progress(progress) => observer.progress(&progress),
-                        GuestMessage::Note(text) => observer.note(&shown(text)),
-                        GuestMessage::Schedule(schedule) => observer.schedule(&schedule),
-                        GuestMessage::Failed { text, is_usage: true } => {
-                            failure = Some(Error::usage(shown(text)))
-                        }
-                        GuestMessage::Panicked(message) => {
-                            failure = Some(Error::harness(CaughtPanic { message }))
-                        }
-                        GuestMessage::Failed { text, .. } => {
-                            failure = Some(anyhow::Error::msg(shown(text)).into())
-                        }
+                        other => failure = other.deliver(observer, shown).or(failure),
                     }
                 }
             }

@@ -309,6 +309,9 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
         if let Some(sustained) = plan.sustained_rate {
             rate = rate.min((sustained as f64 / 2.0).max(MIN_RATE));
         }
+        // A compressed clock averages about half of its highest rate. The load then keeps its rate in real time.
+        let speed_up = (plan.compress_time.unwrap_or(1) as f64 / 2.0).max(1.0);
+        rate = rate.min((rate / speed_up).max(MIN_RATE));
         plan.rate = Some(Rate(Some(rate.floor().max(1.0))));
     }
 

@@ -8,6 +8,8 @@ mod claim;
 #[cfg(feature = "real")]
 mod cluster;
 #[cfg(feature = "real")]
+mod compressed;
+#[cfg(feature = "real")]
 mod convergence;
 #[cfg(feature = "real")]
 mod cross_check;

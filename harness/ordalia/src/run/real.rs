@@ -29,6 +29,7 @@ use super::{ResolvedPlan, check_value_size, claim, resolve, without_unused};
 use crate::Catalog;
 use crate::Error;
 use crate::catalog::{RunnableTarget, WorkloadDescriptor};
+use crate::compression::Compression;
 use crate::deterministic::{self, OriginalRun};
 use crate::rerun::FindingKind;
 use crate::verify::record_program;
@@ -52,6 +53,10 @@ pub struct RealTest {
     original: Option<OriginalRun>,
     /// The names of environment variables that the deterministic engine passes in addition to the usual ones.
     pub(super) extra_variables: Vec<String>,
+    /// Chooses the clock, if the plan does not.
+    pub(crate) compression: Option<Compression>,
+    /// Whether the running executable can be started as a [guest](crate::guest).
+    has_commands: bool,
 }
 
 impl RealTest {
@@ -123,17 +128,19 @@ impl RealTest {
             is_in_catalog: true,
             original: None,
             extra_variables: Vec::new(),
+            compression: None,
+            has_commands: catalog.has_commands(),
         })
     }
 
-    /// Returns this test with a different plan, keeping its results directory and hazard consent.
+    /// Returns this test with a different plan, keeping its results directory, its hazard consent and the policy for its clock.
     ///
     /// # Errors
     /// Fails for the same reasons as [`RealTest::new`].
     pub fn with_plan(&self, catalog: &Catalog, plan: &TestPlan) -> Result<Self, Error> {
         let mut test = Self::new(catalog, plan, &self.results)?.stored_in(&self.settings.results);
         test.settings.allows_hazards = self.settings.allows_hazards;
-        Ok(test)
+        Ok(test.compressed_by(self.compression.clone()))
     }
 
     /// Returns this test with an explicit time limit. It is then never extended, so its faults depend only on its seed and
@@ -158,7 +165,14 @@ impl RealTest {
             is_in_catalog: true,
             original: None,
             extra_variables: Vec::new(),
+            compression: None,
+            has_commands: self.has_commands,
         })
+    }
+
+    /// Whether another process can make the same test from its settings.
+    pub(super) fn can_be_guest(&self) -> bool {
+        self.is_in_catalog && self.has_commands
     }
 
     /// Returns the plan that the test was created from.
@@ -187,6 +201,7 @@ impl RealTest {
     #[must_use]
     pub fn with_native_execution(mut self) -> Self {
         self.settings.plan.engine = Some(Engine::Native);
+        self.settings.plan.compress_time = None;
         self
     }
 
@@ -310,16 +325,15 @@ impl RealTest {
                 observer,
                 interrupted,
             );
-            // A panic inside the engine must end a batch, just like one in this process.
-            if let Err(Error::Harness(error)) = &recorded
-                && let Some(CaughtPanic { message }) = error.find_cause()
-            {
-                resume_unwind(Box::new(message.clone()));
-            }
-            return recorded.inspect(|recorded| ControllerLog::echo_stored(&recorded.directory));
+            return recorded
+                .inspect_err(resume_panic)
+                .inspect(|recorded| ControllerLog::echo_stored(&recorded.directory));
         }
         let test = async || run_test(target, workload, &self.settings, observer, interrupted.clone()).await;
-        let recorded = block_on(target, test)?.map_err(as_usage)?;
+        let recorded = match self.record_compressed(observer, interrupted).inspect_err(resume_panic)? {
+            Some(recorded) => recorded,
+            None => block_on(target, test)?.map_err(as_usage)?,
+        };
         let directory = &recorded.directory;
         DiskFull::check(directory.root())?;
         let info = super::info_of(directory)?;
@@ -427,7 +441,16 @@ impl RealTest {
         {
             verdict = self.judge(directory)?;
         }
-        Ok((recorded.directory, verdict))
+        self.confirm_in_real_time((recorded.directory, verdict), observer, interrupted)
+    }
+}
+
+/// A panic in a guest must end a batch, just like one in this process.
+fn resume_panic(error: &Error) {
+    if let Error::Harness(error) = error
+        && let Some(CaughtPanic { message }) = error.find_cause()
+    {
+        resume_unwind(Box::new(message.clone()));
     }
 }
 
@@ -510,7 +533,9 @@ fn command_to_repeat(
     results: &Path,
 ) -> String {
     let TestPlan { seeds, workload, time_limit, liveness, .. } = plan.clone();
-    let randomized = TestPlan { seeds, workload, time_limit, liveness, ..given.clone() };
+    // A compressed clock lowers the default rate, but the same test in real time must keep it.
+    let rate = if plan.is_compressed() { plan.rate } else { given.rate };
+    let randomized = TestPlan { seeds, workload, time_limit, liveness, rate, ..given.clone() };
     let mut command =
         without_unused(if given.randomize { &randomized } else { plan }, entry).command(program);
     if results != Path::new("results") {

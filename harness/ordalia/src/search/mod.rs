@@ -33,6 +33,7 @@ pub use tested::SearchTestResult;
 use tokio::sync::watch;
 
 use crate::calibration::with_timing;
+use crate::compression::Compression;
 use crate::resume::{NoteCallback, ResumeOptions};
 use crate::run::{RealTest, TestSpace};
 use crate::{Catalog, Error, InvalidCalibration};
@@ -102,6 +103,7 @@ impl<'a> Search<'a> {
                 Some(RANDOMIZED_TIME_LIMIT.max(election_timeout.saturating_mul(PRESET_ELECTION_TIMEOUTS)));
             first = RealTest::new(catalog, &plan.with_seed(seed), results)?;
         }
+        let first = first.compressed_by(Compression::for_search(catalog));
         Ok(Self {
             catalog,
             plan,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use ordalia_campaign::batch::{Batch, Earlier, Source, StopReason, TimeBudget};
@@ -10,7 +10,7 @@ use ordalia_campaign::{CheckerVerdict, Row, not_valid};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_judge::RunVerdict;
-use ordalia_runner::{ControllerLog, Observer};
+use ordalia_runner::{ControllerLog, Observer, lock};
 use ordalia_store::plan::span;
 use ordalia_store::record::{DiskFull, RunDirectory, RunInfo, has_room_for};
 use tokio::sync::watch;
@@ -20,6 +20,7 @@ use super::planner::{Attempt, Goal, Limits, Magnitude, Planner, TestChoice};
 use super::summary::SearchGoals;
 use super::{Search, SearchTestResult, SearchWatcher};
 use crate::Error;
+use crate::compression::Compression;
 use crate::resume::ResumeOptions;
 use crate::run::{RealTest, TestSpace, vary_cluster};
 
@@ -265,11 +266,14 @@ impl Source<SearchTestResult> for TestSource<'_> {
         let Some(seed) = self.take_seed() else { return Ok(None) };
         let (test, choice) = self.plan_test(seed)?;
         self.running.insert(seed, choice);
-        Ok(Some(Box::new(test.stored_in(self.directory))))
+        Ok(Some(Box::new(test.with_chosen_clock(self.search.catalog)?.stored_in(self.directory))))
     }
 
     fn finish(&mut self, test: Self::Test, ended: FinishedTest) -> Result<Vec<SearchTestResult>, Error> {
         let info = ended.run.as_deref().and_then(read_info);
+        for note in test.compression.iter().flat_map(Compression::take_notes) {
+            (self.watcher.note)(&note);
+        }
         if let Some(admission) = &mut self.admission {
             if !info.as_ref().is_some_and(was_overloaded) {
                 admission.note_calm();
@@ -301,7 +305,7 @@ impl Source<SearchTestResult> for TestSource<'_> {
 
         let settings = test.settings();
         let mut tested = SearchTestResult::new(settings.seed(), choice, span::in_ms(self.budget.elapsed()));
-        tested.preload_rate = info.and_then(|info| info.preload_rate);
+        tested.preload_rate = info.as_ref().and_then(|info| info.preload_rate);
         match ended.verdict {
             Ok(verdict) => {
                 tested.add_verdict(&verdict, &self.search.policy);
@@ -326,7 +330,7 @@ impl Source<SearchTestResult> for TestSource<'_> {
             }
         }
 
-        tested.row.reproduce.clone_from(&settings.command);
+        tested.row.reproduce = info.map_or_else(|| settings.command.clone(), |info| info.command);
         tested.row.wall_ms = span::in_ms(ended.time);
 
         let unknown_before = self.tests.iter().filter(|earlier| earlier.is_inconclusive()).count();
@@ -357,12 +361,13 @@ fn was_overloaded(info: &RunInfo) -> bool {
     info.phases.last().is_some_and(|phase| stalled_ns > phase.end_ns / 20)
 }
 
-/// Learns the directory of a run.
-struct DirectoryObserver(OnceLock<PathBuf>);
+/// Learns the directory of the latest run, in case the test fails.
+#[derive(Default)]
+struct DirectoryObserver(Mutex<Option<PathBuf>>);
 
 impl Observer for DirectoryObserver {
     fn directory(&self, root: &Path) {
-        self.0.get_or_init(|| root.to_owned());
+        *lock(&self.0) = Some(root.to_owned());
     }
 }
 
@@ -372,10 +377,12 @@ fn run_test(
     cancelled: &watch::Receiver<bool>,
 ) -> FinishedTest {
     let started = Instant::now();
-    let observer = DirectoryObserver(OnceLock::new());
+    let observer = DirectoryObserver::default();
     let directory = test.record(&observer, stopped);
     let was_stopped = *stopped.borrow();
     let concluded = directory.and_then(|directory| test.conclude(directory, &observer, cancelled));
+    let run =
+        concluded.as_ref().map_or_else(|_| lock(&observer.0).take(), |(run, _)| Some(run.root().to_owned()));
     let verdict = concluded.map(|(_, verdict)| verdict);
-    FinishedTest { run: observer.0.into_inner(), verdict, was_stopped, time: started.elapsed() }
+    FinishedTest { run, verdict, was_stopped, time: started.elapsed() }
 }

@@ -84,6 +84,7 @@ impl<'a> RealTrials<'a> {
             budget: TimeBudget::new(None),
             interrupted,
             judges_stopped_runs: false,
+            compression: crate::compression::Compression::for_reruns(shrink.catalog),
         };
         Ok(Self {
             shrink,

@@ -235,6 +235,7 @@ impl<'a> Verifier<'a> {
             budget,
             interrupted: interrupted.clone(),
             judges_stopped_runs: true,
+            compression: crate::compression::Compression::for_reruns(self.catalog),
         };
         if !self.evidence.options.is_empty() && !self.has_changed_program() {
             self.measure_rate(

@@ -47,6 +47,12 @@ pub(super) fn banner(loaded: &LoadedRun, finding: Option<crate::FindingSummary>)
                 (tested(loaded))
                 dl.metrics { (metrics(loaded)) }
             }
+            @if let Some(time) = loaded.info.as_ref().and_then(|info| info.compressed_time) {
+                p.because #clock {
+                    strong { "Compressed time: " (time) "." }
+                    " All other times are on the test's clock, so latencies are longer than in real time."
+                }
+            }
             @if let Some(determinism) = loaded.info.as_ref().and_then(|info| info.determinism.as_ref()) {
                 p.because #engine {
                     strong { "Deterministic engine, " (determinism) "." }

@@ -2,6 +2,9 @@
 //!
 //! Clients, proxies and probes share one runtime. While it is suspended or overloaded, requests time out and links go
 //! silent, through no fault of the system under test.
+//!
+//! A compressed clock multiplies every delay, so the meter's times are multiplied by its highest rate. A finding that a shorter
+//! stall has caused does not recur in real time.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -27,6 +30,8 @@ pub(crate) struct StallMeter {
 
 #[derive(Debug, Default)]
 struct WakeLog {
+    /// The highest rate of the test's clock.
+    rate: u64,
     /// When the task should run next, in nanoseconds since the start of the load.
     due_ns: u64,
     wakes: u64,
@@ -36,8 +41,8 @@ struct WakeLog {
 }
 
 impl StallMeter {
-    pub(crate) fn start(recorder: &Arc<Recorder>) -> Self {
-        let log = Arc::new(Mutex::new(WakeLog { due_ns: recorder.now_ns(), ..WakeLog::default() }));
+    pub(crate) fn start(recorder: &Arc<Recorder>, rate: u64) -> Self {
+        let log = Arc::new(Mutex::new(WakeLog { rate, due_ns: recorder.now_ns(), ..WakeLog::default() }));
         let shared = Arc::clone(&log);
         let clock = Arc::clone(recorder);
         let mut task = JoinSet::new();
@@ -45,7 +50,7 @@ impl StallMeter {
         task.spawn(async move {
             loop {
                 lock(&shared).wake(clock.now_ns());
-                sleep(Duration::from_nanos(PERIOD_NS)).await;
+                sleep(Duration::from_nanos(PERIOD_NS * rate)).await;
             }
         });
         Self { log, recorder: Arc::clone(recorder), _task: task }
@@ -62,20 +67,21 @@ impl StallMeter {
 
 impl WakeLog {
     fn wake(&mut self, now_ns: u64) {
-        let due_ns = std::mem::replace(&mut self.due_ns, now_ns + PERIOD_NS);
+        let period_ns = PERIOD_NS * self.rate;
+        let due_ns = std::mem::replace(&mut self.due_ns, now_ns + period_ns);
         self.wakes += 1;
         self.delay_ns += now_ns.saturating_sub(due_ns);
-        if now_ns < due_ns + MIN_STALL_NS {
+        if now_ns < due_ns + MIN_STALL_NS * self.rate {
             return;
         }
         match self.stalls.last_mut() {
-            Some(last) if last.end_ns + PERIOD_NS >= due_ns => last.end_ns = now_ns,
+            Some(last) if last.end_ns + period_ns >= due_ns => last.end_ns = now_ns,
             _ => self.stalls.push(Interval { start_ns: due_ns, end_ns: now_ns }),
         }
     }
 
     fn mean_delay_us(&self) -> Option<u64> {
-        let mean_ns = self.delay_ns.checked_div(self.wakes)?;
+        let mean_ns = self.delay_ns.checked_div(self.wakes * self.rate)?;
         Some(mean_ns / 1_000)
     }
 }
@@ -88,7 +94,7 @@ mod tests {
 
     #[test]
     fn mean_delay_includes_short_delays() {
-        let mut log = WakeLog::default();
+        let mut log = WakeLog { rate: 1, ..WakeLog::default() };
         for ms in [0, 21, 46] {
             log.wake(ms * MS);
         }
@@ -96,8 +102,17 @@ mod tests {
     }
 
     #[test]
+    fn a_compressed_clock_does_not_turn_jitter_into_stalls() {
+        let mut log = WakeLog { rate: 10, ..WakeLog::default() };
+        for ms in [0, 500] {
+            log.wake(ms * MS);
+        }
+        assert_eq!((log.stalls.len(), log.mean_delay_us()), (0, Some(15_000)));
+    }
+
+    #[test]
     fn ignores_short_delays_and_merges_consecutive_stalls() {
-        let mut log = WakeLog::default();
+        let mut log = WakeLog { rate: 1, ..WakeLog::default() };
         for ms in [0, 21, 80, 400, 700, 720, 5_000] {
             log.wake(ms * MS);
         }

@@ -26,6 +26,7 @@ use nix::sys::signal::{SigSet, Signal, kill};
 use nix::sys::stat::Mode;
 use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid, waitpid};
 use nix::unistd::{self, ForkResult, Pid};
+use ordalia_supervisor::clock::UNTRACED_OPEN;
 
 use crate::placement::pid_namespace::PidNamespace;
 
@@ -180,7 +181,8 @@ fn kill_and_reap(child: Pid) -> bool {
 /// Calls `test` on every child except the node, without short-circuiting. Returns whether any call returned true.
 fn any_orphan(node: Pid, mut test: impl FnMut(Pid) -> bool) -> bool {
     let mut buffer = [0; 4096];
-    let file = open(c"/proc/thread-self/children", OFlag::O_RDONLY, Mode::empty());
+    // This must work after the controller has died, and with it the tracer of a compressed clock.
+    let file = open(c"/proc/thread-self/children", OFlag::from_bits_retain(UNTRACED_OPEN), Mode::empty());
     let length = file.and_then(|file| unistd::read(file, &mut buffer)).unwrap_or(0);
     let text = str::from_utf8(&buffer[..length]).unwrap_or_default();
     // Every PID is followed by a space, so ignore a trailing fragment that was truncated by the buffer.

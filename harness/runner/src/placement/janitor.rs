@@ -10,7 +10,8 @@ use std::io::{self, PipeWriter, Read, Seek, Write};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
-use std::sync::Mutex;
+use std::sync::mpsc::{self, Sender};
+use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
 use crate::lock;
@@ -19,6 +20,28 @@ use crate::lock;
 const SHELL: &str = r#"trap '' HUP INT TERM
 while IFS= read -r line; do last=$line; done
 eval "$(printf %b "$last")""#;
+
+/// The thread that starts janitors, if [`start_from_here`] has created one.
+static STARTER: OnceLock<Sender<(Command, Sender<io::Result<Child>>)>> = OnceLock::new();
+
+/// Makes all later janitors descend from this thread as it is now, so that they do not inherit a seccomp filter that it adds.
+pub(crate) fn start_from_here() -> io::Result<()> {
+    let (commands, inbox) = mpsc::channel::<(Command, Sender<_>)>();
+    std::thread::Builder::new().name("janitors".to_owned()).spawn(move || {
+        for (mut command, reply) in inbox {
+            let _ = reply.send(command.spawn());
+        }
+    })?;
+    STARTER.get_or_init(|| commands);
+    Ok(())
+}
+
+fn spawn(mut command: Command) -> io::Result<Child> {
+    let Some(starter) = STARTER.get() else { return command.spawn() };
+    let (reply, child) = mpsc::channel();
+    let _ = starter.send((command, reply));
+    child.recv().map_err(io::Error::other)?
+}
 
 /// A handle to the janitor process. Dropping it runs the cleanup script and waits for it to finish.
 #[derive(Debug)]
@@ -30,8 +53,8 @@ impl Janitor {
         let (scripts, pipe) = io::pipe()?;
         let mut command = Command::new("/bin/sh");
         command.args(["-c", SHELL, "ordalia-janitor"]).current_dir(directory).process_group(0);
-        let child = command.stdin(scripts).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
-        Ok(Self(Mutex::new(Some((child, pipe)))))
+        command.stdin(scripts).stdout(Stdio::null()).stderr(Stdio::null());
+        Ok(Self(Mutex::new(Some((spawn(command)?, pipe)))))
     }
 
     /// Replaces the cleanup script. The new script is in effect when this returns.

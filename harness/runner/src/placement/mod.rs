@@ -40,7 +40,7 @@ mod data_claim;
 mod error;
 mod guard;
 mod hosts;
-mod janitor;
+pub(crate) mod janitor;
 mod launch_spec;
 mod local;
 mod log;

@@ -33,6 +33,16 @@ impl Site {
         matches!(self, Self::Here)
     }
 
+    /// Returns why the nodes cannot share a compressed clock, if they cannot.
+    pub fn obstacle_to_compression(&self) -> Option<&'static str> {
+        match self {
+            Self::Here => None,
+            Self::Hosts(_) => Some("the nodes run on other hosts"),
+            Self::Containers(_) => Some("the nodes run in containers"),
+            Self::Running(_) => Some("the nodes are already running"),
+        }
+    }
+
     /// Returns one-line notes for the user about how the test uses this site.
     pub fn notes(&self) -> Vec<String> {
         match self {

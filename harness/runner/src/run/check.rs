@@ -30,6 +30,12 @@ pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), Ru
              already running system";
         return Err(RunError::Settings(why.to_owned()));
     }
+    let in_engine = settings.plan.is_deterministic().then_some("the deterministic engine has its own clock");
+    if let Some(why) =
+        info.site.obstacle_to_compression().or(in_engine).filter(|_| settings.plan.is_compressed())
+    {
+        return Err(RunError::Settings(format!("--compress-time: {why}")));
+    }
     let stores_values = ["write", "read"].iter().all(|request| NodeInfo::includes(&info.supports, request));
     if settings.plan.preload.is_some_and(|preload| preload.0 > 0) && !stores_values {
         let why = format!(

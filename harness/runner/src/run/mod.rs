@@ -28,9 +28,9 @@ use ordalia_nemesis::Schedule;
 use ordalia_node::BoxError;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{
-    Capture, DeterministicRunInfo, DiskFull, Finding, NodeEventsInfo, NodeLog, PlacementKind, Redactor,
-    RunDirectory, RunInfo, binary_checksum, is_optimised, merge_node_events, read_assertions, time_stamp,
-    time_text, write_json,
+    Capture, ConfinedPath, DeterministicRunInfo, DiskFull, Finding, NodeEventsInfo, NodeLog, PlacementKind,
+    Redactor, RunDirectory, RunInfo, binary_checksum, is_optimised, merge_node_events, read_assertions,
+    time_stamp, time_text, write_json,
 };
 use tokio::sync::watch;
 
@@ -295,8 +295,9 @@ impl Test<'_> {
         let recorder =
             Arc::new(Recorder::create(&path).map_err(recording(&path))?.redacting(&world.redactor));
         // A deterministic run has no stalls, because virtual time does not advance while the controller is descheduled.
+        let plan = &self.settings.plan;
         let stalls =
-            if self.settings.plan.is_deterministic() { None } else { Some(StallMeter::start(&recorder)) };
+            (!plan.is_deterministic()).then(|| StallMeter::start(&recorder, plan.compress_time.unwrap_or(1)));
         self.node_events.load_start_ns = ordalia_host::monotonic_ns().saturating_sub(recorder.now_ns());
         write_json(&self.directory.node_events_json(), &self.node_events)?;
         if self.settings.plan.is_deterministic() {
@@ -448,7 +449,7 @@ impl Test<'_> {
         write_json(&self.directory.links(), &world.network.totals())?;
         let mut capture = world.take_capture(self.node_events.load_start_ns).await;
         if self.settings.plan.is_deterministic() {
-            capture.leave_in(&self.directory)?;
+            capture.leave_in(&ConfinedPath::new(self.directory.root()))?;
         } else {
             capture.finish(&self.directory, &world.redactor, self.settings.plan.capture)?;
             self.capture = Some(capture);

@@ -214,6 +214,10 @@ settings! {
     randomize: bool = values::switch,
         SettingSpec::switch("randomize", HelpSection::Test).only(Engine::REAL);
 
+    /// Run the test's clock up to this many times as fast as real time while its processes are idle. 1 means real time.
+    compress_time: Option<u64> = values::up_to::<{ TestPlan::MAX_CLOCK_RATE }>,
+        SettingSpec::value("compress-time", "RATE", HelpSection::Test).default("1, except in a search of a slow system").only(Engine::REAL);
+
     /// Also capture the clients' traffic and the nodes' file writes, and keep the capture even if the run is not invalid.
     capture: bool = values::switch,
         SettingSpec::switch("capture", HelpSection::Test).only(Engine::REAL);

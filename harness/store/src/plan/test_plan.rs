@@ -27,6 +27,14 @@ impl TestPlan {
         self.engine() == Engine::Deterministic
     }
 
+    /// The highest rate of a compressed clock.
+    pub const MAX_CLOCK_RATE: u64 = 20;
+
+    /// Returns true if the test's clock may run faster than real time.
+    pub fn is_compressed(&self) -> bool {
+        self.compress_time > Some(1)
+    }
+
     /// Returns the key count, value size and other workload parameters.
     pub fn load_shape(&self) -> LoadShape {
         let Self { keys, value_size, max_txn_length, max_writes_per_key, .. } = *self;

@@ -198,6 +198,9 @@ pub struct RunInfo {
     /// Present if the run was made in the deterministic engine.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub determinism: Option<crate::record::DeterministicRunInfo>,
+    /// Present if the run was made on a compressed clock.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub compressed_time: Option<crate::record::CompressedTime>,
     /// The time from the start of the first node until the cluster worked, in milliseconds. Absent in the simulator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start_ms: Option<u64>,

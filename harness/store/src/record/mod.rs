@@ -40,6 +40,7 @@ mod assertions;
 mod capture;
 mod commit;
 mod compress;
+mod compression;
 mod confined;
 mod determinism;
 mod directory;
@@ -74,6 +75,7 @@ pub use assertions::{ASSERTIONS, CLIENT_LOG, SHARED_ASSERTIONS_EXTENSION, read_a
 pub use capture::{Capture, CaptureLog, CapturedEvent, FileEvent, FileOperation, Framing, Transfer};
 pub use commit::Commit;
 pub use compress::{CompressionStats, append_line, plain_or_compressed};
+pub use compression::CompressedTime;
 pub use confined::ConfinedPath;
 pub use determinism::{CrossCheck, DeterministicRunInfo, ReplayOutcome};
 pub use directory::{

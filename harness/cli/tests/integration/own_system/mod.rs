@@ -5,6 +5,8 @@ mod bad_input;
 mod blame;
 mod calibration;
 mod claims;
+#[cfg(target_arch = "x86_64")]
+mod compressed_time;
 mod crash_points;
 mod credentials;
 mod default_workload;

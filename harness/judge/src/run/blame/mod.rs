@@ -35,6 +35,32 @@ enum Basis {
     Recovery,
 }
 
+impl Basis {
+    /// `None` if a finding of the judgement `name` is unrelated to timing.
+    fn of(info: &RunInfo, name: &str, checker: Option<&dyn Checker>, finding: &Finding) -> Option<Self> {
+        let load_end_ns = info.phases.first().map_or(0, |load| load.end_ns);
+        let has_not_recovered = info.heal.as_ref().is_some_and(|heal| !heal.problems.is_empty());
+        match (name, finding.kind.as_str()) {
+            (LIVENESS, NOT_SETTLED | SETTLED_LATE) | ("run", NETWORK_NOT_HEALED) => Some(Self::Heal),
+            (LIVENESS | "recovery", _) => Some(Self::Responses { from_ns: load_end_ns }),
+            (Stats::NAME | "availability" | REQUIRED_AVAILABILITY, _) => Some(Self::Responses { from_ns: 0 }),
+            _ if checker?.is_about_time(finding) => Some(Self::Deadline),
+            _ if has_not_recovered && checker?.relies_on_recovery(finding) => Some(Self::Recovery),
+            _ => None,
+        }
+    }
+}
+
+/// Whether a finding of the judgement `name` could disappear if the system had more time.
+pub(super) fn is_about_timing(
+    info: &RunInfo,
+    name: &str,
+    checker: Option<&dyn Checker>,
+    finding: &Finding,
+) -> bool {
+    Basis::of(info, name, checker, finding).is_some()
+}
+
 /// Replaces each timing finding that the run record explains. Simulated runs have no stalls, so they are skipped unless
 /// they retried requests that timed out, which happens only for async services.
 pub(super) fn withdraw_explained(
@@ -46,21 +72,9 @@ pub(super) fn withdraw_explained(
         return;
     }
     let evidence = CauseEvidence::new(run.info, run.schedule, run.history);
-    let load_end_ns = run.info.phases.first().map_or(0, |load| load.end_ns);
-    let has_not_recovered = run.info.heal.as_ref().is_some_and(|heal| !heal.problems.is_empty());
     for (name, judgement) in &mut verdict.checkers {
-        let checker = checkers.iter().find(|checker| checker.name() == name);
-        let basis = |finding: &Finding| match (name.as_str(), finding.kind.as_str()) {
-            (LIVENESS, NOT_SETTLED | SETTLED_LATE) | ("run", NETWORK_NOT_HEALED) => Some(Basis::Heal),
-            (LIVENESS | "recovery", _) => Some(Basis::Responses { from_ns: load_end_ns }),
-            (Stats::NAME | "availability" | REQUIRED_AVAILABILITY, _) => {
-                Some(Basis::Responses { from_ns: 0 })
-            }
-            _ if checker?.is_about_time(finding) => Some(Basis::Deadline),
-            _ if has_not_recovered && checker?.relies_on_recovery(finding) => Some(Basis::Recovery),
-            _ => None,
-        };
-        review(name, judgement, &evidence, basis);
+        let checker = checkers.iter().find(|checker| checker.name() == name).map(Box::as_ref);
+        review(name, judgement, &evidence, |finding| Basis::of(run.info, name, checker, finding));
     }
     let worst = verdict.checkers.values().map(|judgement| judgement.valid).max();
     verdict.valid = worst.expect("every run has built-in judgements");

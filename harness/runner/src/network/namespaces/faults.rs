@@ -5,9 +5,11 @@ use std::io;
 use std::sync::Mutex;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
 
 use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, Outcome};
 use ordalia_node::NodeId;
+use ordalia_supervisor::clock::hold_real_time;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
@@ -21,6 +23,10 @@ use crate::network::packets::{PacketFaults, PacketRules, client_paths, link, out
 use crate::network::{Network, Traffic, TrafficCapture};
 use crate::placement::LaunchSpec;
 use crate::target::BoxedFuture;
+
+/// TCP's timers stay in real time, and it repeats a dropped connection request after this long. A compressed clock waits for that
+/// when a link is restored.
+const TCP_RECOVERY: Duration = Duration::from_secs(1);
 
 /// A [`Network`] in which each node has its own network namespace and a [`Router`] filters the packets
 /// between them.
@@ -106,6 +112,9 @@ impl PacketRules for NamespaceNetwork {
             changes.retain(|(path, rule)| rule != lock(&self.rules).get(path).unwrap_or(&Rule::Pass));
             if changes.is_empty() {
                 return Ok(());
+            }
+            if changes.iter().any(|(_, rule)| *rule == Rule::Pass) {
+                hold_real_time(TCP_RECOVERY);
             }
             self.router.set(&changes).await?;
             lock(&self.rules).extend(changes);

@@ -236,18 +236,18 @@ impl Capture {
                 log.iter_mut().flat_map(|event| std::iter::repeat(event.inode).zip(event.payloads())),
             );
         }
-        self.leave_in(run)?;
+        self.leave_in(&ConfinedPath::new(run.root()))?;
         let path = run.file(FILE);
         compress(&path).map(drop).map_err(RecordError::at(&path))
     }
 
-    /// Writes the capture as it is. A guest of the deterministic engine leaves it in its private run directory, for
+    /// Writes the capture as it is. A test that runs in a process of its own leaves it in a private directory, for
     /// [`take_from`](Self::take_from).
     ///
     /// # Errors
     /// Fails if the file cannot be written.
-    pub fn leave_in(&self, run: &RunDirectory) -> Result<(), RecordError> {
-        let path = run.file(FILE);
+    pub fn leave_in(&self, directory: &ConfinedPath) -> Result<(), RecordError> {
+        let path = directory.join(FILE);
         let written = path
             .replace(|file| postcard::to_io(self, BufWriter::new(file)).map_err(io::Error::other)?.flush());
         written.map_err(RecordError::at(&path))
