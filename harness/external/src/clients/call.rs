@@ -41,6 +41,12 @@ pub(crate) trait Connection: Send {
     /// Sends a request and waits for its response. An error makes the outcome indeterminate, and may wrap a
     /// [`ProtocolError`](crate::error::ProtocolError).
     fn call<'a>(&'a mut self, call: Call<'a>) -> BoxedFuture<'a, io::Result<Outcome>>;
+
+    /// Whether the connection is worth keeping although its last call was cancelled. [`Self::is_open`] must then
+    /// return false unless it has discarded the late response.
+    fn awaits_late_response(&self) -> bool {
+        false
+    }
 }
 
 impl<'a> Call<'a> {

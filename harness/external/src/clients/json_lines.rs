@@ -47,6 +47,14 @@ pub(super) const EXEC: ProtocolSpec = ProtocolSpec {
 /// How long a client program may take to print its `ready` message.
 const START_TIMEOUT: Duration = Duration::from_secs(20);
 
+/// The request types whose timeout a client program survives. Others may leave it holding a lock, a session or a message that
+/// the workload does not know about.
+const STATELESS_REQUESTS: [&str; 9] =
+    ["add", "cas", "delete", "enqueue", "read", "scan", "send", "txn", "write"];
+
+/// How long to wait for a late response, which is just long enough to read one that has already been printed.
+const LATE_RESPONSE_TIMEOUT: Duration = Duration::from_millis(1);
+
 /// Request types, each with the field that its response must contain.
 const REQUIRED_FIELDS: [(&str, &str); 6] = [
     (Programs::REQUEST, "result"),
@@ -166,13 +174,15 @@ impl Connection for MaelstromConnection {
     }
 }
 
-/// A running client program. It is killed if a request times out, so that the late response cannot be mistaken for the
-/// response to the next request.
+/// A running client program. Responses carry no ID, so after a timeout it gets no further request until it has printed the
+/// late response.
 pub(super) struct ClientProgram {
     process: Process,
     input: Sender,
     output: BufReader<Receiver>,
     lines: u64,
+    /// The type of the stateless request that the program has received but not answered.
+    unanswered: Option<&'static str>,
 }
 
 impl ClientProgram {
@@ -180,7 +190,7 @@ impl ClientProgram {
         let spec = LaunchSpec { log_file: spec.log_file.with_file_name(CLIENT_LOG), ..spec };
         let (process, input, output) =
             Process::start(spec).await.map_err(|error| impossible(format!("the client: {error}")))?;
-        let mut exec = Self { process, input, output: BufReader::new(output), lines: 1 };
+        let mut exec = Self { process, input, output: BufReader::new(output), lines: 1, unanswered: None };
         let found = match timeout(START_TIMEOUT, output_line(&mut exec.output)).await {
             Ok(Ok(first)) => match serde_json::from_str::<Value>(&first).unwrap_or_default() {
                 ready if ready["type"] == "ready" => {
@@ -201,6 +211,12 @@ impl ClientProgram {
         )))
     }
 
+    /// Returns false if the program still owes a response, or has printed something else instead.
+    async fn discard_late_response(&mut self) -> bool {
+        let Some(kind) = self.unanswered.take() else { return true };
+        matches!(timeout(LATE_RESPONSE_TIMEOUT, self.response(kind)).await, Ok(Ok(_)))
+    }
+
     fn has_unread_output(&self) -> bool {
         !self.output.buffer().is_empty() || matches!(self.output.get_ref().try_read(&mut [0]), Ok(1..))
     }
@@ -208,7 +224,11 @@ impl ClientProgram {
 
 impl Connection for ClientProgram {
     fn is_open(&mut self) -> BoxedFuture<'_, bool> {
-        Box::pin(async { self.process.is_alive() })
+        Box::pin(async { self.discard_late_response().await && self.process.is_alive() })
+    }
+
+    fn awaits_late_response(&self) -> bool {
+        self.unanswered.is_some()
     }
 
     fn call<'a>(&'a mut self, call: Call<'a>) -> BoxedFuture<'a, io::Result<Outcome>> {
@@ -228,12 +248,19 @@ impl ClientProgram {
         }
         let line = format!("{request}\n");
         self.input.write_all(line.as_bytes()).await.map_err(|_| ProtocolError::ClientEnded)?;
+        self.unanswered = STATELESS_REQUESTS.into_iter().find(|kind| *kind == request.kind());
+        let reply = self.response(request.kind()).await;
+        self.unanswered = None;
+        reply
+    }
+
+    /// Reads the response to a request of this type.
+    async fn response(&mut self, kind: &str) -> io::Result<Reply> {
         let text = output_line(&mut self.output).await.map_err(|error| match error.kind() {
             ErrorKind::UnexpectedEof => ProtocolError::ClientEnded.into(),
             _ => error,
         })?;
-        let reply =
-            parse_client_reply(request.kind(), &serde_json::from_str(&wrap(&text)).unwrap_or_default());
+        let reply = parse_client_reply(kind, &serde_json::from_str(&wrap(&text)).unwrap_or_default());
         reply.map_err(|why| {
             malformed(format!("line {} of the client's output: {why}, found {}", self.lines, excerpt(&text)))
         })
@@ -242,7 +269,78 @@ impl ClientProgram {
 
 #[cfg(test)]
 mod tests {
+    use ordalia_runner::target::Client;
+    use tokio::io::AsyncBufReadExt;
+    use tokio::net::unix::pipe::OpenOptions;
+
     use super::*;
+    use crate::clients::NodeClient;
+    use crate::clients::testing::{NODE, TIMEOUT, deployment, summary};
+
+    /// Responds with the number of requests that it has received. For the key `slow`, it first waits for a line from the
+    /// `gate`, prints that instead, and reports this to `done`.
+    const PROGRAM: &str = r#"echo '{"type": "ready"}'
+        while read -r request; do
+            count=$((count + 1))
+            case $request in
+                *slow*) read -r late < gate; echo "$late"; echo > done ;;
+                *) echo '{"type": "read_ok", "value": '$count'}' ;;
+            esac
+        done"#;
+
+    /// Lets a request time out, and the program print `late` if that is given. Returns the response to the next request.
+    async fn response_after_timeout(kind: &str, late: Option<&str>, is_stopped: bool) -> String {
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name| directory.path().join(name);
+        std::fs::write(path("program"), format!("cd {:?}\n{PROGRAM}", directory.path())).unwrap();
+        assert!(
+            std::process::Command::new("mkfifo")
+                .args([path("gate"), path("done")])
+                .status()
+                .unwrap()
+                .success()
+        );
+        let mut gate = OpenOptions::new().read_write(true).open_sender(path("gate")).unwrap();
+        let mut done =
+            BufReader::new(OpenOptions::new().read_write(true).open_receiver(path("done")).unwrap());
+        let file = "protocol = 'exec'\ncommand = 'sh {directory}/program'";
+        let mut client =
+            NodeClient::new(&deployment(file, ([127, 0, 0, 1], 0).into(), directory.path()), NODE, "c1");
+
+        let read = Body::new(&json!({"type": "read", "key": "k"}));
+        assert_eq!(summary(&client.call(&read, TIMEOUT).await), "1");
+        let slow = Body::new(&json!({"type": kind, "key": "slow"}));
+        assert!(matches!(client.call(&slow, Duration::from_millis(1)).await, Reply::Lost(_)));
+        if is_stopped {
+            client.stop_if_stuck().await;
+        }
+        if let Some(late) = late {
+            gate.write_all(format!("{late}\n").as_bytes()).await.unwrap();
+            if !is_stopped && STATELESS_REQUESTS.contains(&kind) {
+                done.read_line(&mut String::new()).await.unwrap();
+            }
+        }
+        summary(&client.call(&read, TIMEOUT).await)
+    }
+
+    const LATE_READ: &str = r#"{"type": "read_ok", "value": "late"}"#;
+
+    #[tokio::test]
+    async fn a_program_that_responds_late_is_kept_and_its_response_is_discarded() {
+        assert_eq!(response_after_timeout("read", Some(LATE_READ), false).await, "3");
+    }
+
+    #[tokio::test]
+    async fn a_program_that_still_owes_a_response_is_replaced() {
+        assert_eq!(response_after_timeout("read", None, false).await, "1");
+        assert_eq!(response_after_timeout("read", Some("a stray line"), false).await, "1");
+        assert_eq!(response_after_timeout("read", Some(LATE_READ), true).await, "1");
+    }
+
+    #[tokio::test]
+    async fn a_program_that_may_get_a_lock_after_the_timeout_is_replaced() {
+        assert_eq!(response_after_timeout("acquire", Some(r#"{"type": "acquire_ok"}"#), false).await, "1");
+    }
 
     #[test]
     fn only_maelstroms_own_error_codes_are_definite() {

@@ -49,6 +49,17 @@ impl Client for NodeClient {
         })
     }
 
+    fn stop_if_stuck(&mut self) -> BoxedFuture<'_, ()> {
+        Box::pin(async move {
+            if let Some(connection) = self.connections.get_mut(&self.node)
+                && connection.awaits_late_response()
+                && !connection.is_open().await
+            {
+                self.connections.remove(&self.node);
+            }
+        })
+    }
+
     fn redirected_to(&self) -> Option<NodeId> {
         Some(self.last).filter(|last| *last != self.node)
     }
@@ -134,7 +145,12 @@ impl NodeClient {
                 return outcome;
             }
             Ok(Err(error)) => failed("connection-lost", error),
-            Err(_) => OpError::with_text("timeout", format!("no reply within {time_limit:?}")),
+            Err(_) => {
+                if connection.awaits_late_response() {
+                    self.connections.insert(node, connection);
+                }
+                OpError::with_text("timeout", format!("no reply within {time_limit:?}"))
+            }
         };
         Outcome::Reply(Reply::Lost(error))
     }

@@ -75,6 +75,10 @@ impl Client for NormalizingClient {
         self.client.start()
     }
 
+    fn stop_if_stuck(&mut self) -> BoxedFuture<'_, ()> {
+        self.client.stop_if_stuck()
+    }
+
     fn redirected_to(&self) -> Option<NodeId> {
         self.client.redirected_to()
     }

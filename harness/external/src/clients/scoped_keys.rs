@@ -287,6 +287,10 @@ impl Client for ScopedKeysClient {
         self.client.start()
     }
 
+    fn stop_if_stuck(&mut self) -> BoxedFuture<'_, ()> {
+        self.client.stop_if_stuck()
+    }
+
     fn redirected_to(&self) -> Option<NodeId> {
         self.client.redirected_to()
     }

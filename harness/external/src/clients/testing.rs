@@ -24,7 +24,7 @@ use crate::template::Values;
 pub(super) const NODE: NodeId = NodeId::new(1);
 
 /// No request is expected to time out.
-const TIMEOUT: Duration = Duration::from_secs(60);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Deploys a target file, given from its `[client]` table on, with one node at `address` and its files in `directory`.
 pub(super) fn deployment(client: &str, address: SocketAddr, directory: &Path) -> Arc<Deployment> {

@@ -173,6 +173,10 @@ impl Client for FilteredClient {
         self.client.start()
     }
 
+    fn stop_if_stuck(&mut self) -> BoxedFuture<'_, ()> {
+        self.client.stop_if_stuck()
+    }
+
     fn redirected_to(&self) -> Option<NodeId> {
         self.client.redirected_to()
     }

@@ -26,7 +26,7 @@ class Node(NamedTuple):
 class Client(ABC):
     """Performs operations against a single node, one at a time.
 
-    Each client runs in its own process, which is killed if an operation times out.
+    Each client runs in its own process, which may be killed if an operation times out.
     """
 
     def open(self, node: Node) -> None:

@@ -101,8 +101,8 @@ impl Clients {
         is_needed
     }
 
-    /// Records that a request received no reply. If the client is a program, it has been terminated so that a late
-    /// reply cannot be misattributed, and must be started again.
+    /// Records that a request received no reply. If the client is a program, it may have ended or be stuck, and
+    /// must then be started again.
     pub(crate) fn note_lost(&mut self, thread: Thread, node: NodeId) {
         if self.with_programs.contains(&node) {
             self.unstarted.insert((thread, node));
@@ -120,8 +120,8 @@ impl Clients {
     }
 
     /// Tells the threads that the load is ending. Requests with a longer timeout than the regular one are abandoned
-    /// once the regular timeout has elapsed from now.
-    pub(crate) fn cap_long_timeouts(&self) {
+    /// once the regular timeout has elapsed from now, and stuck programs are stopped.
+    pub(crate) fn end_load(&self) {
         self.is_ending.send_replace(true);
     }
 
@@ -148,7 +148,7 @@ struct Worker {
 
 impl Worker {
     async fn serve(mut self, mut tasks: mpsc::Receiver<Task>, report: mpsc::UnboundedSender<TaskResult>) {
-        while let Some(task) = tasks.recv().await {
+        while let Some(task) = self.next_task(&mut tasks).await {
             let result = match task {
                 Task::Start(node) => {
                     let Some(client) = self.clients.get_mut(&node) else { return };
@@ -164,6 +164,20 @@ impl Worker {
                 return;
             }
         }
+    }
+
+    /// Waits for a task. Once the load ends, stuck programs are stopped even if no further request needs them, because an open
+    /// transaction could block the final phase.
+    async fn next_task(&mut self, tasks: &mut mpsc::Receiver<Task>) -> Option<Task> {
+        tokio::select! {
+            biased;
+            _ = self.is_ending.wait_for(|is_ending| *is_ending) => {}
+            task = tasks.recv() => return task,
+        }
+        for client in self.clients.values_mut() {
+            client.stop_if_stuck().await;
+        }
+        tasks.recv().await
     }
 
     /// Runs a job. If its timeout is longer than the regular one, abandons it soon after the load ends, because the

@@ -95,12 +95,14 @@ impl Load<'_> {
             if ending || Instant::now() >= end {
                 ending = true;
                 self.interpreter.finish();
-                self.long_timeout = None;
-                self.clients.cap_long_timeouts();
+                self.end_load();
             }
             let is_paused = !ending && *pauses.borrow_and_update() > 0;
             let next = if is_paused { NextStep::Wait { until: None } } else { self.invoke_all()? };
-            let NextStep::Wait { until } = next else { return Ok(()) };
+            let NextStep::Wait { until } = next else {
+                self.end_load();
+                return Ok(());
+            };
 
             // Once the phase is ending, nothing more is invoked, so only completions are awaited.
             let wake_at = until.map_or(end, |until| until.min(end));
@@ -114,6 +116,12 @@ impl Load<'_> {
                 () = sleep_until(wake_at), if !ending => {}
             }
         }
+    }
+
+    /// Ends what applies only to the load phase.
+    fn end_load(&mut self) {
+        self.long_timeout = None;
+        self.clients.end_load();
     }
 
     /// Invokes all operations that are due. Flushes the history before returning, so that no recorded operation is lost

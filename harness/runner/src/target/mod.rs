@@ -256,9 +256,14 @@ pub trait Client: Send {
     /// Sends a request and waits for its reply.
     fn call<'a>(&'a mut self, request: &'a Body, timeout: Duration) -> BoxedFuture<'a, Reply>;
 
-    /// Starts the client's program, if it has one that is not running, so that startup time is not included
+    /// Starts the client's program, if it has one that is not running or is stuck, so that startup time is not included
     /// in the next operation. If startup fails, the next call reports the error.
     fn start(&mut self) -> BoxedFuture<'_, ()> {
+        Box::pin(async {})
+    }
+
+    /// Stops the client's program if it is still working on a request that has timed out.
+    fn stop_if_stuck(&mut self) -> BoxedFuture<'_, ()> {
         Box::pin(async {})
     }
 
