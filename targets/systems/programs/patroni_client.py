@@ -6,8 +6,9 @@ It reads one request from each line of its input, and prints one answer for each
 import json
 import sys
 
-import psycopg
-from psycopg.types.json import Jsonb
+# Version 3 takes several times as long to import.
+import psycopg2
+import psycopg2.errors
 
 # The codes of errors. The outcome is unknown only after CRASH.
 NOT_SUPPORTED = 10
@@ -30,31 +31,40 @@ class Client:
         self.host = host
         self.port = port
         self.connection = None
+        self.is_primary = False
 
-    def connect(self):
-        # A standby is refused, because its reads may be stale.
-        self.connection = psycopg.connect(
-            host=self.host, port=self.port, user="postgres", target_session_attrs="read-write", autocommit=True
-        )
-        self.connection.execute("CREATE TABLE IF NOT EXISTS kv (k text PRIMARY KEY, v jsonb)")
-        self.connection.isolation_level = psycopg.IsolationLevel.SERIALIZABLE
+    def execute(self, statement, *parameters):
+        """Runs a statement, and returns its first value if it has any."""
+        with self.connection.cursor() as cursor:
+            cursor.execute(statement, parameters)
+            row = cursor.description and cursor.fetchone()
+        return row[0] if row else None
+
+    def prepare(self):
+        """Connects, and finds out whether the node is a primary. It then remains one as long as the connection lasts."""
+        if self.connection is None:
+            self.connection = psycopg2.connect(host=self.host, port=self.port, user="postgres")
+            self.connection.autocommit = True
+        # The connection to a standby is kept, because each new one costs the server a process.
+        if not self.is_primary and not self.execute("SELECT pg_is_in_recovery()"):
+            self.execute("CREATE TABLE IF NOT EXISTS kv (k text PRIMARY KEY, v jsonb)")
+            self.connection.set_session(isolation_level="SERIALIZABLE", autocommit=False)
+            self.is_primary = True
 
     def disconnect(self):
         if self.connection is not None:
             self.connection.close()
         self.connection = None
+        self.is_primary = False
 
     def run_step(self, kind, key, value):
         """Runs one step of a transaction, and returns the step with its result."""
         if kind == "r":
-            row = self.connection.execute(READ, [str(key)]).fetchone()
-            return [kind, key, row[0] if row else None]
+            return [kind, key, self.execute(READ, str(key))]
         if kind == "append":
-            self.connection.execute(APPEND, [str(key), Jsonb([value])])
-        elif kind == "add":
-            self.connection.execute(ADD, [str(key), Jsonb(value)])
+            self.execute(APPEND, str(key), json.dumps([value]))
         else:
-            self.connection.execute(WRITE, [str(key), Jsonb(value)])
+            self.execute(ADD if kind == "add" else WRITE, str(key), json.dumps(value))
         return [kind, key, value]
 
     def call(self, request):
@@ -64,18 +74,20 @@ class Client:
 
         # The transaction has not been sent yet, so a failure here is definite.
         try:
-            if self.connection is None:
-                self.connect()
-        except psycopg.Error as cause:
+            self.prepare()
+        except psycopg2.Error as cause:
             self.disconnect()
             return error(UNAVAILABLE, cause)
+        # A standby is refused, because its reads may be stale.
+        if not self.is_primary:
+            return error(UNAVAILABLE, "the node is a standby")
 
         try:
-            with self.connection.transaction():
+            with self.connection:
                 steps = [self.run_step(*step) for step in request["txn"]]
-        except (psycopg.errors.SerializationFailure, psycopg.errors.DeadlockDetected) as cause:
+        except (psycopg2.errors.SerializationFailure, psycopg2.errors.DeadlockDetected) as cause:
             return error(CONFLICT, type(cause).__name__)
-        except psycopg.Error as cause:
+        except psycopg2.Error as cause:
             self.disconnect()
             return error(CRASH, cause)
         return {"type": "txn_ok", "txn": steps}
