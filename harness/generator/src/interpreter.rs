@@ -126,6 +126,8 @@ pub struct Interpreter<'g> {
     burst: Burst,
     /// The time that bursts have skipped on the generator's clock, in nanoseconds.
     skipped_ns: u64,
+    /// When the generator's clock was stopped, on the driver's clock.
+    stopped_ns: Option<u64>,
     /// The names of the operations so far. Events share them, instead of allocating a copy each.
     names: Vec<(&'static str, Name)>,
 }
@@ -147,6 +149,7 @@ impl<'g> Interpreter<'g> {
             phase_start: 0,
             burst: Burst::default(),
             skipped_ns: 0,
+            stopped_ns: None,
             names: Vec::new(),
         }
     }
@@ -208,6 +211,7 @@ impl<'g> Interpreter<'g> {
         self.phase_start = now_ns;
         self.burst = Burst::default();
         self.skipped_ns = 0;
+        self.stopped_ns = None;
         self.is_over = false;
         self.has_response = false;
         self.stale_read_probes = None;
@@ -218,6 +222,11 @@ impl<'g> Interpreter<'g> {
     /// generator's clock skips the time between them, so they come in addition to its usual rate.
     pub fn add_burst(&mut self, threads: Vec<Thread>, count: u64) {
         self.burst = Burst { threads, remaining: count };
+    }
+
+    /// Stops the generator's clock until the next [`Interpreter::poll`], so that no operations become overdue meanwhile.
+    pub fn stop_clock(&mut self, now_ns: u64) {
+        self.stopped_ns = Some(now_ns);
     }
 
     /// Adds targeted reads to the current phase.
@@ -269,6 +278,9 @@ impl<'g> Interpreter<'g> {
     /// Returns what the driver must do at `now_ns` on its clock. Call this again until it returns something other than
     /// [`InterpreterAction::Invoke`].
     pub fn poll(&mut self, now_ns: u64) -> InterpreterAction {
+        if let Some(stopped_ns) = self.stopped_ns.take() {
+            self.phase_start += now_ns.saturating_sub(stopped_ns);
+        }
         if self.is_over {
             return self.drain();
         }
@@ -332,7 +344,7 @@ impl<'g> Interpreter<'g> {
 
     /// Converts a time on the driver's clock to the generator's, which counts from the start of the phase.
     fn generator_time(&self, driver_ns: u64) -> u64 {
-        driver_ns.saturating_sub(self.phase_start).saturating_add(self.skipped_ns)
+        self.stopped_ns.unwrap_or(driver_ns).saturating_sub(self.phase_start).saturating_add(self.skipped_ns)
     }
 
     /// The inverse of [`Self::generator_time`].
@@ -560,6 +572,13 @@ mod tests {
         interpreter.add_burst(vec![2, 3], 1);
         assert_eq!(invoked(interpreter.poll(5)).0, 2);
         assert_eq!(interpreter.poll(5), InterpreterAction::Wait { until: Some(1_000_005) });
+    }
+
+    #[test]
+    fn no_operations_become_overdue_while_the_clock_is_stopped() {
+        let mut interpreter = paced();
+        interpreter.stop_clock(5);
+        assert_eq!(interpreter.poll(7_000_005), InterpreterAction::Wait { until: Some(8_000_000) });
     }
 
     #[test]

@@ -99,6 +99,12 @@ impl ClientRouting {
         }
     }
 
+    /// Sends a thread's next request to one of `nodes` instead, if there is any. Threads are spread over them.
+    pub fn divert(&mut self, thread: Thread, nodes: &[NodeId]) -> Option<NodeId> {
+        let node = nodes[thread.checked_rem(nodes.len())?];
+        Some(*self.threads[thread].last.insert(node))
+    }
+
     /// Records that the thread's request failed.
     pub fn failed(&mut self, thread: Thread, now_ns: u64) {
         let route = &mut self.threads[thread];
@@ -133,6 +139,14 @@ mod tests {
             routing.node(thread, 0).number()
         });
         assert_eq!(nodes, [1, 2]);
+    }
+
+    #[test]
+    fn a_diverted_thread_keeps_the_node_that_it_was_sent_to() {
+        let nodes = NodeId::all(3);
+        let mut routing = ClientRouting::new(nodes.clone(), 1);
+        assert_eq!([routing.divert(0, &[]), routing.divert(0, &nodes[2..])], [None, Some(nodes[2])]);
+        assert_eq!([routing.node_for(0, 0, true), routing.node_for(0, 0, false)], [nodes[2], nodes[0]]);
     }
 
     #[test]

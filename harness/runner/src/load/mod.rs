@@ -1,6 +1,7 @@
 //! Runs a workload's operations, one phase at a time.
 
 pub(crate) mod availability;
+pub(crate) mod backoff;
 pub(crate) mod clients;
 pub(crate) mod counts;
 pub(crate) mod preload;
@@ -16,7 +17,7 @@ use ordalia_generator::{
     ClientRouting, Interpreter, InterpreterAction, Invocation, Op, Reply, Thread, Workload,
 };
 use ordalia_history::verdict::only_reads;
-use ordalia_history::{Event, EventType};
+use ordalia_history::{Event, EventType, nanos};
 use ordalia_nemesis::TimedFault;
 use ordalia_node::{NodeId, Value};
 use tokio::sync::watch;
@@ -25,6 +26,7 @@ use tokio::time::{Instant, sleep_until};
 use crate::blame::audit::Audit;
 use crate::blame::timeouts::Timeouts;
 use crate::load::availability::{Availability, RequestStatus};
+use crate::load::backoff::{Backoff, OUTAGE_PAUSE_NS};
 use crate::load::clients::{Clients, Job, TaskResult};
 use crate::load::counts::Counts;
 use crate::world::World;
@@ -53,6 +55,10 @@ pub(crate) struct Load<'a> {
     pub(crate) long_timeout: Option<(Range<Thread>, Duration)>,
     /// Operations waiting for their thread's client program to start, each with its target node.
     pub(crate) waiting: BTreeMap<Thread, (Invocation, NodeId)>,
+    /// `None` after the load phase, and unless requests go through client programs. Other clients fail cheaply.
+    pub(crate) backoff: Option<Backoff>,
+    /// Operations that wait because every node is being backed off from, oldest first.
+    pub(crate) held: Vec<Invocation>,
     /// Operations invoked so far, excluding targeted reads.
     pub(crate) invoked: u64,
     /// The number of operations so far that named a specific node. During the load phase, these are the *targeted
@@ -121,21 +127,37 @@ impl Load<'_> {
     /// Ends what applies only to the load phase.
     fn end_load(&mut self) {
         self.long_timeout = None;
+        self.backoff = None;
         self.clients.end_load();
     }
 
     /// Invokes all operations that are due. Flushes the history before returning, so that no recorded operation is lost
     /// if the controller is killed while it waits.
     fn invoke_all(&mut self) -> io::Result<NextStep> {
+        if let Some(backoff) = &mut self.backoff {
+            backoff.note_leader(lock(&self.view.electing).roles().leader, self.recorder.now_ns());
+        }
+        for invocation in std::mem::take(&mut self.held) {
+            self.invoke(invocation)?;
+        }
         loop {
             let now_ns = self.recorder.now_ns();
             match self.interpreter.poll(now_ns) {
-                InterpreterAction::Invoke(invocation) => self.invoke(*invocation)?,
+                InterpreterAction::Invoke(invocation) => {
+                    self.targeted += u64::from(invocation.node.is_some());
+                    self.invoked += u64::from(invocation.node.is_none());
+                    self.invoke(*invocation)?;
+                }
                 InterpreterAction::Wait { until } => {
                     self.recorder.flush()?;
                     if let Some(explanation) = self.interpreter.take_explanation(now_ns) {
                         self.observer.phase(&format!("final phase: {explanation}"));
                     }
+                    // Otherwise the operations that were saved would all be invoked as soon as a node serves again.
+                    if until.is_none() && !self.held.is_empty() {
+                        self.interpreter.stop_clock(now_ns);
+                    }
+                    let until = until.into_iter().chain(self.next_release_ns(now_ns)).min();
                     return Ok(NextStep::Wait { until: until.map(|ns| self.instant(ns)) });
                 }
                 InterpreterAction::Finished => {
@@ -146,26 +168,56 @@ impl Load<'_> {
         }
     }
 
-    /// Chooses an operation's node, and sends the operation as soon as its client is ready.
+    /// Returns when to look at the held operations again. That is soon even if no node is due, because one may become the leader.
+    fn next_release_ns(&self, now_ns: u64) -> Option<u64> {
+        let nodes = || self.world.for_clients.iter().filter(|node| !self.world.holds.is_paused(**node));
+        let due = self.held.iter().flat_map(|held| nodes().map(|node| self.due_ns(held.thread, *node)));
+        let latest_ns = (!self.held.is_empty()).then_some(now_ns + OUTAGE_PAUSE_NS);
+        due.chain(latest_ns).min()
+    }
+
+    /// Returns the earliest time at which a thread may send a request to a node.
+    fn due_ns(&self, thread: Thread, node: NodeId) -> u64 {
+        // The threads with a long timeout are meant to wait at a node that hangs.
+        let patience_ns = if self.timeout_of(thread) > self.timeout { 0 } else { nanos(self.timeout) };
+        self.backoff.as_ref().map_or(0, |backoff| backoff.due_ns(node, patience_ns))
+    }
+
+    fn timeout_of(&self, thread: Thread) -> Duration {
+        match &self.long_timeout {
+            Some((threads, timeout)) if threads.contains(&thread) => *timeout,
+            _ => self.timeout,
+        }
+    }
+
+    /// Chooses the node for an operation. Returns `None` if no node is due for a request.
+    fn route(&mut self, thread: Thread, op: &Op) -> Option<NodeId> {
+        let keeps_program = self.clients.has_programs() && self.workload.keeps_client_program(op);
+        let keeps_node = keeps_program || self.workload.keeps_node(op);
+        let now_ns = self.recorder.now_ns();
+        let is_paused = |node| self.world.holds.is_paused(node);
+        self.routing.avoid(thread, now_ns, is_paused);
+        let chosen = self.routing.node_for(thread, now_ns, keeps_node);
+        if keeps_node || self.due_ns(thread, chosen) <= now_ns {
+            return Some(chosen);
+        }
+        let nodes = self.world.for_clients.iter().copied();
+        let due =
+            Vec::from_iter(nodes.filter(|node| !is_paused(*node) && self.due_ns(thread, *node) <= now_ns));
+        self.routing.divert(thread, &due)
+    }
+
+    /// Sends an operation as soon as a node is due for it and its client is ready.
     fn invoke(&mut self, invocation: Invocation) -> io::Result<()> {
         let thread = invocation.thread;
-        // Targeted reads and final reads specify their node. Routing chooses the node for all other
-        // operations.
-        let node = match invocation.node {
-            Some(node) => {
-                self.targeted += 1;
-                node
-            }
-            None => {
-                self.invoked += 1;
-                let op = &invocation.op;
-                let keeps_program = self.clients.has_programs() && self.workload.keeps_client_program(op);
-                let keeps_node = keeps_program || self.workload.keeps_node(op);
-                let now_ns = self.recorder.now_ns();
-                self.routing.avoid(thread, now_ns, |node| self.world.holds.is_paused(node));
-                self.routing.node_for(thread, now_ns, keeps_node)
-            }
+        // Targeted reads and final reads specify their node, and never wait for it.
+        let Some(node) = invocation.node.or_else(|| self.route(thread, &invocation.op)) else {
+            self.held.push(invocation);
+            return Ok(());
         };
+        if let Some(backoff) = &mut self.backoff {
+            backoff.note_request(node, self.recorder.now_ns());
+        }
 
         // Start the client program first, so that its startup time is not part of the operation.
         if self.clients.start_program(thread, node) {
@@ -186,10 +238,7 @@ impl Load<'_> {
         if let Some(reads) = self.interpreter.targeted_reads() {
             reads.note_request(thread, node);
         }
-        let timeout = match &self.long_timeout {
-            Some((threads, timeout)) if threads.contains(&thread) => *timeout,
-            _ => self.timeout,
-        };
+        let timeout = self.timeout_of(thread);
         let request = self.workload.request(&op, process);
         self.clients.send(thread, Job { node, op, request, invoked_ns, timeout });
         Ok(())
@@ -220,6 +269,9 @@ impl Load<'_> {
         let now = self.recorder.now_ns();
         if !is_handled {
             self.routing.failed(thread, now);
+        }
+        if let Some(backoff) = &mut self.backoff {
+            backoff.note_end(job.node, job.invoked_ns, now, is_handled);
         }
 
         let mut completion = self.workload.complete(&job.op, &job.request, reply);
@@ -273,7 +325,11 @@ impl Load<'_> {
                 }
             }
             LoadSignal::Burst { node, count } => {
-                let threads = self.routing.threads_at(node, self.recorder.now_ns());
+                let now_ns = self.recorder.now_ns();
+                if let Some((backoff, node)) = self.backoff.as_mut().zip(node) {
+                    backoff.forgive(node, now_ns);
+                }
+                let threads = self.routing.threads_at(node, now_ns);
                 self.interpreter.add_burst(threads, count);
             }
         }

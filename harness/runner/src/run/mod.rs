@@ -39,6 +39,7 @@ use crate::blame::stalls::StallMeter;
 use crate::blame::timeouts::Timeouts;
 use crate::faults::first_start::{self, FirstStartReport};
 use crate::load::Load;
+use crate::load::backoff::Backoff;
 use crate::load::clients::Clients;
 use crate::placement::{MIN_BYTES_IN_JSON, redact_logs};
 use crate::recording::journal::Journal;
@@ -517,6 +518,8 @@ impl Test<'_> {
             counts: &counts,
             interpreter: Interpreter::new(threads),
             availability: &availability,
+            backoff: clients.has_programs().then(Backoff::default),
+            held: Vec::new(),
             clients,
             timeout,
             // Threads are assigned to nodes round-robin, so the last third of the threads is spread across the nodes.
