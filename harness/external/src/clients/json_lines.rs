@@ -279,11 +279,12 @@ mod tests {
 
     /// Responds with the number of requests that it has received. For the key `slow`, it first waits for a line from the
     /// `gate`, prints that instead, and reports this to `done`.
-    const PROGRAM: &str = r#"echo '{"type": "ready"}'
+    const PROGRAM: &str = r#"exec 3> done
+        echo '{"type": "ready"}'
         while read -r request; do
             count=$((count + 1))
             case $request in
-                *slow*) read -r late < gate; echo "$late"; echo > done ;;
+                *slow*) read -r late < gate; echo "$late"; echo >&3 ;;
                 *) echo '{"type": "read_ok", "value": '$count'}' ;;
             esac
         done"#;
@@ -301,8 +302,7 @@ mod tests {
                 .success()
         );
         let mut gate = OpenOptions::new().read_write(true).open_sender(path("gate")).unwrap();
-        let mut done =
-            BufReader::new(OpenOptions::new().read_write(true).open_receiver(path("done")).unwrap());
+        let mut done = BufReader::new(OpenOptions::new().open_receiver(path("done")).unwrap());
         let file = "protocol = 'exec'\ncommand = 'sh {directory}/program'";
         let mut client =
             NodeClient::new(&deployment(file, ([127, 0, 0, 1], 0).into(), directory.path()), NODE, "c1");
@@ -316,9 +316,8 @@ mod tests {
         }
         if let Some(late) = late {
             gate.write_all(format!("{late}\n").as_bytes()).await.unwrap();
-            if !is_stopped && STATELESS_REQUESTS.contains(&kind) {
-                done.read_line(&mut String::new()).await.unwrap();
-            }
+            // This also returns if the program has been killed.
+            done.read_line(&mut String::new()).await.unwrap();
         }
         summary(&client.call(&read, TIMEOUT).await)
     }
