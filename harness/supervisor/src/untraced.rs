@@ -2,8 +2,8 @@
 //! lets them through.
 //!
 //! Inside the engine the supervisor is a guest, and intercepting these calls would cost more than running the
-//! node. None of them blocks, and their results are identical across runs, except for [`Stat::device`]. The
-//! mark has no effect outside the engine.
+//! node. None of them blocks, and their results are identical across runs, except for [`Stat::device`]. A
+//! compressed clock lets them through too, because they return no times.
 
 #![expect(unsafe_code, reason = "the wrappers of the C library drop the mark: see the SAFETY comments")]
 

@@ -76,9 +76,9 @@ fn is_shell(pid: i32) -> bool {
         .is_ok_and(|program| SHELLS.iter().any(|name| program.ends_with(name)))
 }
 
-/// Returns whether any thread in a process or its descendants is runnable or waiting for disk I/O.
+/// Returns whether any thread in a process or its descendants is runnable, or waiting for disk I/O or its tracer.
 pub(crate) fn is_busy(pid: i32) -> bool {
-    let is_itself_busy = thread_states(pid).iter().any(|state| matches!(state, 'R' | 'D'));
+    let is_itself_busy = thread_states(pid).iter().any(|state| matches!(state, 'R' | 'D' | 't'));
     is_itself_busy || children(pid).into_iter().any(is_busy)
 }
 

@@ -85,21 +85,27 @@ pub fn wait(child: Child) -> io::Result<Output> {
 pub(super) fn join(command: &mut Command, id: i32) {
     // SAFETY: the closure runs between fork and exec, and makes one system call.
     unsafe {
-        command.pre_exec(move || Ok(request(Request::Join, id.into())?));
+        command.pre_exec(move || Ok(request(Request::Join, id.into()).map(drop)?));
     }
 }
 
 /// Fails with `EINVAL` if this thread is not on a clock.
-fn request(request: Request, value: i64) -> nix::Result<()> {
+fn request(request: Request, value: i64) -> nix::Result<i64> {
     // SAFETY: the call takes only integers.
     let result = unsafe { libc::syscall(libc::SYS_getpriority, i64::from(REQUEST), request as i64, value) };
-    Errno::result(result).map(drop)
+    Errno::result(result)
 }
 
-/// Whether this process is on a clock, or in the deterministic engine, which answers the same requests.
+/// The highest rate of this process's clock, if it is on one. The deterministic engine answers the same requests.
+static INHERITED_RATE: LazyLock<Option<i64>> = LazyLock::new(|| request(Request::Probe, 0).ok());
+
 pub(crate) fn is_inherited() -> bool {
-    static IS_INHERITED: LazyLock<bool> = LazyLock::new(|| request(Request::Probe, 0).is_ok());
-    *IS_INHERITED
+    INHERITED_RATE.is_some()
+}
+
+/// Returns the highest rate of this process's clock, which is 1 in real time.
+pub fn max_rate() -> u32 {
+    INHERITED_RATE.map_or(1, |rate| rate.max(1) as u32)
 }
 
 /// Makes the waits of this thread, and of its future threads and processes, follow the clock that it was

@@ -15,9 +15,11 @@ pub const STUB_BYTES: usize = 1 << 16;
 pub const TIMELINE: u64 = STUB + STUB_BYTES as u64;
 /// The [`WallClock`] of the process's node, if it has one.
 pub const WALL_CLOCK: u64 = 0x7200_0000;
-/// Memory that is private to the process: one page for the stub's variables, and then its spare stacks.
-pub const PRIVATE: u64 = STUB - (1 + SPARE_STACKS as u64) * STACK_BYTES;
-pub const SPARE_STACKS: usize = 255;
+/// Memory that is private to the process: a page for the stub's variables, a page of [`TimerSlot`]s, and its spare stacks.
+pub const PRIVATE: u64 = TIMER_SLOTS - 4096;
+pub const TIMER_SLOTS: u64 = STUB - SPARE_STACKS as u64 * STACK_BYTES - 4096;
+pub const TIMER_SLOT_COUNT: usize = 4096 / size_of::<TimerSlot>();
+pub const SPARE_STACKS: usize = 254;
 /// The stub needs about a quarter of this.
 pub const STACK_BYTES: u64 = 4096;
 
@@ -26,6 +28,26 @@ pub const ENTRY_CALL: u64 = STUB + 8;
 pub const ENTRY_CLOCK_GETTIME: u64 = STUB + 16;
 pub const ENTRY_GETTIMEOFDAY: u64 = STUB + 24;
 pub const ENTRY_TIME: u64 = STUB + 32;
+pub const ENTRY_SHORTCUT: u64 = STUB + 40;
+
+/// The memory that the stub reserves next to a program's libraries, for the code of its shortcuts.
+pub const TRAMPOLINE_BYTES: usize = 16_384;
+
+/// Lets the stub postpone a timer descriptor's expiry without stopping. Event loops do that each time they sleep.
+///
+/// The stub writes `due_ns` and then reads `look_ns`, whereas the tracer clears `look_ns` and then reads `due_ns`. So either the
+/// tracer sees the new time, or the stub sees that it must stop.
+#[repr(C)]
+pub struct TimerSlot {
+    /// When the tracer will next look at the timer, or [`DISARMED`](Self::DISARMED). 0 makes the stub stop for every change.
+    pub look_ns: AtomicI64,
+    /// The time that the stub has set since, or 0.
+    pub due_ns: AtomicI64,
+}
+
+impl TimerSlot {
+    pub const DISARMED: i64 = i64::MAX;
+}
 
 /// A process makes a [`Request`] of its tracer by calling `getpriority` with this first argument, which the kernel rejects.
 /// Containers forbid calls with unassigned numbers.
@@ -34,11 +56,11 @@ pub const REQUEST: i32 = 0x0DA1;
 /// The second argument of a [`REQUEST`]. The third is a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// Does nothing, and so shows whether there is a tracer.
+    /// Returns the clock's highest rate, and so shows that there is a tracer.
     Probe,
     /// Gives the process and its descendants the [`WallClock`] with this ID.
     Join,
-    /// The stub has been set up in a new program, unless the value is an error.
+    /// The stub has been set up in a new program. The value is the address for its shortcuts, or an error.
     Started,
     /// The stub cannot intercept the calls on a socket that has a timeout.
     Unwatched,
@@ -56,7 +78,7 @@ pub const TICK_NS: i64 = 20_000_000;
 const LAPSE_NS: i64 = 2 * TICK_NS;
 
 /// No wait is compressed to less than this, or threads that poll would use up the processors.
-const SHORTEST_WAIT_NS: i64 = 1_000_000;
+const SHORTEST_WAIT_NS: i64 = 2_000_000;
 
 /// How far the clock has been ahead of the machine's monotonic clock at each moment. Segments are only ever appended.
 #[repr(C)]
@@ -203,6 +225,13 @@ pub fn is_time_clock(id: i32) -> bool {
     matches!(id, 0 | 1 | 4..=9 | 11)
 }
 
+/// The calls that obey a socket's timeouts, except for `connect`.
+#[rustfmt::skip]
+pub const TRANSFERS: [i64; 12] = {
+    use number::*;
+    [READ, READV, RECVFROM, RECVMSG, RECVMMSG, ACCEPT, ACCEPT4, WRITE, WRITEV, SENDTO, SENDMSG, SENDMMSG]
+};
+
 /// The numbers of system calls on x86-64, the only processor that the stub supports.
 #[rustfmt::skip]
 pub mod number {
@@ -211,7 +240,7 @@ pub mod number {
     }
     numbers! {
         READ = 0, WRITE = 1, OPEN = 2, STAT = 4, FSTAT = 5, LSTAT = 6, POLL = 7, MMAP = 9, MUNMAP = 11, READV = 19, WRITEV = 20,
-        SELECT = 23, SCHED_YIELD = 24, SHMAT = 30, NANOSLEEP = 35, GETITIMER = 36, ALARM = 37, SETITIMER = 38, CONNECT = 42,
+        SELECT = 23, SCHED_YIELD = 24, MADVISE = 28, SHMAT = 30, NANOSLEEP = 35, GETITIMER = 36, ALARM = 37, SETITIMER = 38, CONNECT = 42,
         ACCEPT = 43, SENDTO = 44, RECVFROM = 45, SENDMSG = 46, RECVMSG = 47, LISTEN = 50, SETSOCKOPT = 54, GETSOCKOPT = 55, FCNTL = 72,
         GETTIMEOFDAY = 96, SYSINFO = 99, TIMES = 100, PTRACE = 101, RT_SIGTIMEDWAIT = 128, GETPRIORITY = 140, PRCTL = 157,
         TIME = 201, FUTEX = 202, IO_GETEVENTS = 208, SEMTIMEDOP = 220, TIMER_SETTIME = 223, TIMER_GETTIME = 224,

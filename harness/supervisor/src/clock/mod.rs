@@ -10,6 +10,7 @@
 //! | `layout`, `shared`, `timeline` | the memory that all processes share |
 //! | `stub` | the code that runs inside them: clock readings, timed waits and socket timeouts |
 //! | `entrance`, `rules`, `tracer`, `vdso` | putting a process on the clock, and intercepting its calls |
+//! | `shortcuts` | a faster way from the C library to the stub |
 //! | `timers`, `expiry` | the timers that the kernel would keep in real time |
 //! | `past` | file timestamps, start times and uptimes |
 //! | `pace`, `load` | adapting the rate to how busy the processes are |
@@ -29,6 +30,7 @@ mod pace;
 mod past;
 mod rules;
 mod shared;
+mod shortcuts;
 // The build script compiles the stub. Here, it is only formatted and linted.
 #[cfg(all(clippy, target_arch = "x86_64"))]
 #[allow(dead_code, reason = "its callers are in other processes")]
@@ -52,7 +54,7 @@ use nix::errno::Errno;
 use nix::libc::{self, sock_filter};
 
 pub(crate) use self::entrance::is_inherited;
-pub use self::entrance::{follow, hold_real_time, wait};
+pub use self::entrance::{follow, hold_real_time, max_rate, wait};
 pub use self::escape::Escape;
 use self::layout::{RATE_UNIT, Timeline};
 pub use self::layout::{REQUEST, Request, WallClock};
@@ -99,6 +101,7 @@ struct Inner {
     given_times: Mutex<BTreeSet<[u64; 2]>>,
     /// The first program that has escaped.
     escape: Mutex<Option<(PathBuf, Escape)>>,
+    has_refused_ring: AtomicBool,
     is_over: AtomicBool,
 }
 
@@ -141,6 +144,7 @@ impl Clock {
             wake: Condvar::new(),
             given_times: Mutex::default(),
             escape: Mutex::default(),
+            has_refused_ring: AtomicBool::new(false),
             is_over: AtomicBool::new(false),
         });
         let clock =
@@ -171,6 +175,11 @@ impl Clock {
     /// Returns how far the clock is ahead of real time.
     pub fn ahead(&self) -> Duration {
         Duration::from_nanos(self.inner.timeline().ahead_at(timeline::real_ns()).unsigned_abs())
+    }
+
+    /// Returns whether a process has been told that the kernel has no `io_uring`.
+    pub fn has_refused_ring(&self) -> bool {
+        self.inner.has_refused_ring.load(Relaxed)
     }
 
     /// Returns the first program that has not followed the clock, and why. The clock has kept to real time since.

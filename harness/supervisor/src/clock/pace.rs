@@ -12,17 +12,23 @@ use crate::lock;
 /// The share of its time for which the busiest node may be busy.
 const TARGET_SHARE: f64 = 0.75;
 /// Above this share, a node may have a backlog of any length.
-const SATURATED_SHARE: f64 = 0.95;
+const SATURATED_SHARE: f64 = 0.9;
 
-/// The most that the rate changes in one tick. Halving means that a burst of work of any length seems longer by at most three
+/// The rate is halved for each saturated tick after the first. A burst of work of any length then seems longer by at most four
 /// ticks at the earlier rate.
 const FALL: f64 = 0.5;
-const RISE: f64 = 1.3;
+/// The most that the rate otherwise changes in one tick.
+const STEP: f64 = 1.3;
+/// The weight of the last tick in the average demand. Single ticks vary too much to follow them.
+const SMOOTHING: f64 = 0.25;
 
 /// The current rate, and what limits it.
 #[derive(Debug)]
 pub(super) struct Pace {
     rate: f64,
+    /// The average share for which the busiest node would be busy at the rate 1.
+    demand: f64,
+    was_saturated: bool,
     /// Whether the rate may exceed 1.
     pub is_released: bool,
     /// The real time before which the rate is 1.
@@ -31,7 +37,7 @@ pub(super) struct Pace {
 
 impl Pace {
     pub fn new() -> Self {
-        Self { rate: 1.0, is_released: false, held_until_ns: 0 }
+        Self { rate: 1.0, demand: 0.0, was_saturated: false, is_released: false, held_until_ns: 0 }
     }
 
     fn hold(&mut self, span_ns: i64) {
@@ -46,8 +52,13 @@ impl Pace {
 
     /// Returns the next rate in [`RATE_UNIT`]s, given the share of the last tick for which the busiest node was busy.
     fn adapt(&mut self, share: f64, ceiling: f64) -> i64 {
-        let factor = if share >= SATURATED_SHARE { FALL } else { (TARGET_SHARE / share).clamp(FALL, RISE) };
-        self.rate = (self.rate * factor).clamp(1.0, ceiling);
+        self.demand += SMOOTHING * (share.min(1.0) / self.rate - self.demand);
+        let is_saturated = share >= SATURATED_SHARE;
+        let wanted = match std::mem::replace(&mut self.was_saturated, is_saturated) && is_saturated {
+            true => self.rate * FALL,
+            false => (TARGET_SHARE / self.demand).clamp(self.rate / STEP, self.rate * STEP),
+        };
+        self.rate = wanted.clamp(1.0, ceiling);
         (self.rate * RATE_UNIT as f64) as i64
     }
 }
@@ -56,7 +67,7 @@ impl Inner {
     /// Keeps the rate at 1 for this much real time, starting at once.
     pub(super) fn hold(&self, span_ns: i64) {
         lock(&self.pace).hold(span_ns);
-        self.set_rate(TARGET_SHARE);
+        self.set_rate(0.0);
     }
 
     fn set_rate(&self, share: f64) {
@@ -72,10 +83,12 @@ impl Inner {
         let mut last_tick_ns = real_ns();
         while !self.is_over.load(Relaxed) {
             let elapsed_ns = real_ns() - last_tick_ns;
-            if elapsed_ns >= TICK_NS {
+            // Until the clock is released, measuring only forgets the threads that have exited.
+            let tick_ns =
+                if lock(&self.pace).is_released || !self.is_compressed() { TICK_NS } else { 10 * TICK_NS };
+            if elapsed_ns >= tick_ns {
                 last_tick_ns += elapsed_ns;
-                let may_be_fast = lock(&self.pace).is_released;
-                let share = if may_be_fast { lock(&self.load).measure(elapsed_ns) } else { 1.0 };
+                let share = lock(&self.load).measure(elapsed_ns);
                 self.set_rate(share);
             }
 
@@ -83,7 +96,7 @@ impl Inner {
             let (now_ns, segment) = self.timeline().moment();
             let next_ns = timers.expire(now_ns + segment.ahead_at(now_ns));
             let look_ns = next_ns.map_or(i64::MAX, |left_ns| now_ns + segment.real_span(now_ns, left_ns));
-            timers.next_look_ns = look_ns.min(last_tick_ns + TICK_NS);
+            timers.next_look_ns = look_ns.min(last_tick_ns + tick_ns);
             let pause = Duration::from_nanos((timers.next_look_ns - real_ns()).max(0) as u64);
             drop(self.wake.wait_timeout(timers, pause).unwrap_or_else(PoisonError::into_inner));
         }
@@ -106,8 +119,8 @@ mod tests {
     fn the_rate_follows_the_load() {
         let mut pace = Pace::new();
         assert_eq!(settle(&mut pace, 12, 0.0), 20.0);
-        assert_eq!(settle(&mut pace, 5, 1.0), 1.0);
-        assert_eq!(settle(&mut pace, 12, 0.125), 6.0);
+        assert_eq!(settle(&mut pace, 6, 1.0), 1.0);
+        assert_eq!(settle(&mut pace, 50, 0.125).round(), 6.0);
     }
 
     #[test]

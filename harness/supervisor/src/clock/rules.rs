@@ -8,7 +8,7 @@ use super::UNTRACED_OPEN;
 use super::layout::number::*;
 use super::layout::{REQUEST, Request, STUB, STUB_BYTES};
 use crate::SupervisorError;
-use crate::seccomp::bpf::{INSTRUCTION, load, skip_unless, statement};
+use crate::seccomp::bpf::{INSTRUCTION, UNTRACED, argument, load, skip_if, skip_unless, statement};
 use crate::seccomp::{self, Condition, Rule};
 
 /// The filter for a compressed clock, or the smaller one for a clock on which only the wall clocks deviate.
@@ -82,7 +82,10 @@ fn for_compression() -> Vec<Rule> {
         (IO_PGETEVENTS, 4),
     ];
     rules.extend(with_pointer.map(|(number, index)| timed(number, index)));
-    rules.extend([NANOSLEEP, CLOCK_NANOSLEEP, ALARM, SYSINFO, TIMES, LISTEN, CONNECT].map(Rule::always));
+    rules.extend(
+        [NANOSLEEP, CLOCK_NANOSLEEP, ALARM, SYSINFO, TIMES, LISTEN, CONNECT, IO_URING_SETUP]
+            .map(Rule::always),
+    );
     rules.extend(
         [SETITIMER, GETITIMER]
             .map(|number| Rule::always(number).only_if(Condition::equal(0, libc::ITIMER_REAL))),
@@ -95,8 +98,6 @@ fn for_compression() -> Vec<Rule> {
     for (number, index) in [(OPENAT, 2), (OPEN, 1)] {
         rules.push(Rule::always(number).only_if(Condition::equal(index, 0).ignoring(!other_flags)));
     }
-    // A ring has timeouts without system calls. Programs that use one can do without on older kernels.
-    rules.push(Rule { is_refused: true, ..Rule::always(IO_URING_SETUP) });
     rules
 }
 
@@ -108,13 +109,15 @@ fn not(condition: Condition) -> Condition {
     Condition { is_negated: true, ..condition }
 }
 
-/// The instructions that stop a call for the tracer, unless the stub is carrying it out.
+/// The instructions that stop a call for the tracer, unless the stub is carrying it out, or a supervisor has marked it.
 fn stop(rule: &Rule) -> Vec<sock_filter> {
     let stop = statement(BPF_RET, libc::SECCOMP_RET_TRACE);
     if rule.number == GETPRIORITY {
         return vec![stop];
     }
     vec![
+        load(argument(0) + 4),
+        skip_if(UNTRACED, 5),
         load(INSTRUCTION + 4),
         skip_unless(0, 4),
         load(INSTRUCTION),

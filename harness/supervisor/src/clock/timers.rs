@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::SeqCst;
+use std::sync::atomic::fence;
 use std::{fs, io};
 
 use nix::errno::Errno;
@@ -12,11 +14,13 @@ use nix::libc;
 use nix::time::ClockId;
 
 use super::expiry::{self, Delivery};
-use super::layout::{BILLION, WallClock, is_time_clock, is_wall_clock, number};
+use super::layout::{
+    BILLION, TIMER_SLOT_COUNT, TIMER_SLOTS, TimerSlot, WallClock, is_time_clock, is_wall_clock, number,
+};
 use super::timeline::offset_ns;
 use super::{Inner, Shared};
 use crate::caller::Caller;
-use crate::lock;
+use crate::{Memory, lock};
 
 /// The size of a `timespec` or a `timeval`. A timer's setting has two: the interval, and the time until the first expiry.
 const TIME_BYTES: u64 = 16;
@@ -37,12 +41,60 @@ struct Timer {
     /// Present if the expiry is at a time of this wall clock.
     wall_clock: Option<Arc<Shared<WallClock>>>,
     delivery: Delivery,
+    /// Present if the stub may postpone the expiry.
+    slot: Option<Slot>,
+    /// How long before the expiry the slot is read. An event loop sets the same time again and again, give or take a little.
+    margin_ns: i64,
+}
+
+/// A [`TimerSlot`] in another process. If it cannot be accessed, the stub makes no use of it.
+#[derive(Clone, Copy, Debug)]
+struct Slot(Memory, u64);
+
+impl Slot {
+    fn new(pid: i32, name: Name) -> Option<Self> {
+        let Name::Descriptor(descriptor) = name else { return None };
+        let index = usize::try_from(descriptor).ok().filter(|index| *index < TIMER_SLOT_COUNT)?;
+        Some(Self(Memory(pid), TIMER_SLOTS + (index * size_of::<TimerSlot>()) as u64))
+    }
+
+    /// Lets the stub set any time from `look_ns` on, unless that is 0.
+    fn open(self, look_ns: i64) {
+        let _ = self.0.write_words(self.1, &[look_ns as u64]);
+    }
+
+    /// Discards the time that the stub has set. Returns false if that is impossible.
+    fn clear(self) -> bool {
+        self.0.write_words(self.1 + 8, &[0]).is_ok()
+    }
+
+    /// Makes the stub stop for its next change, and returns the time that it has set, if any.
+    fn close(self) -> Option<i64> {
+        self.0.write_words(self.1, &[0]).ok()?;
+        fence(SeqCst);
+        let [due_ns] = self.0.read_words(self.1 + 8).ok()?;
+        (due_ns != 0).then_some(due_ns as i64)
+    }
 }
 
 impl Timer {
+    /// Takes over any change that the stub has made. Returns false if it has disarmed the timer.
+    fn close_slot(&mut self) -> bool {
+        self.margin_ns = 0;
+        self.due_ns = self.slot.and_then(Slot::close).unwrap_or(self.due_ns);
+        self.due_ns != TimerSlot::DISARMED
+    }
+
+    fn open_slot(&self) {
+        if let Some(slot) = self.slot {
+            slot.open(self.due_ns - self.margin_ns);
+        }
+    }
+
+    /// The time until the timer is next looked at, which is its expiry once the slot is closed.
     fn left_ns(&self, now_ns: i64) -> i64 {
         let skew_ns = self.wall_clock.as_ref().map_or(0, |clock| clock.ahead_ns(now_ns));
-        self.due_ns.saturating_sub(now_ns.saturating_add(skew_ns))
+        (self.due_ns - self.margin_ns).saturating_sub(now_ns.saturating_add(skew_ns))
     }
 }
 
@@ -65,14 +117,37 @@ impl Timers {
 
     /// An earlier timer with the same descriptor has been closed.
     pub fn note_new_descriptor(&mut self, pid: i32, descriptor: i32) {
-        self.armed.remove(&(pid, Name::Descriptor(descriptor)));
+        if let Some(mut closed) = self.armed.remove(&(pid, Name::Descriptor(descriptor))) {
+            closed.close_slot();
+        }
+    }
+
+    /// Adds a timer, and wakes the clock's thread if it would look too late.
+    fn insert(&mut self, clock: &Inner, key: (i32, Name), timer: Timer) {
+        timer.open_slot();
+        let (real_ns, segment) = clock.timeline().moment();
+        let look_ns =
+            real_ns + segment.real_span(real_ns, timer.left_ns(real_ns + segment.ahead_at(real_ns)));
+        self.armed.insert(key, timer);
+        if look_ns < self.next_look_ns {
+            self.next_look_ns = look_ns;
+            clock.wake.notify_one();
+        }
     }
 
     /// Delivers the expiries that are due, and returns the time until the next one.
     pub fn expire(&mut self, now_ns: i64) -> Option<i64> {
         self.armed.retain(|(pid, _), timer| {
+            if timer.left_ns(now_ns) > 0 {
+                return true;
+            }
+            if !timer.close_slot() {
+                timer.open_slot();
+                return false;
+            }
             let left_ns = timer.left_ns(now_ns);
             if left_ns > 0 {
+                timer.open_slot();
                 return true;
             }
             let count = 1 + left_ns.saturating_neg().checked_div(timer.interval_ns).unwrap_or(0);
@@ -142,21 +217,21 @@ impl TimerCall {
 
         let mut timers = lock(&clock.timers);
         let now_ns = clock.timeline().now_ns();
-        let old = timers
-            .armed
-            .get(&(self.pid, name))
-            .map(|old| (old.interval_ns, old.left_ns(now_ns).max(unit_ns)));
-        let is_emulated = match setting {
-            Some(setting) => {
-                timers.armed.remove(&(self.pid, name));
-                self.arm(clock, &mut timers, name, setting)?
+        let key = (self.pid, name);
+        let old = timers.armed.remove(&key).and_then(|mut old| old.close_slot().then_some(old));
+        let old_setting = old.as_ref().map(|old| (old.interval_ns, old.left_ns(now_ns).max(unit_ns)));
+        let is_emulated = match (setting, old) {
+            (Some(setting), _) => self.arm(clock, &mut timers, name, setting)?,
+            (None, Some(old)) => {
+                timers.insert(clock, key, old);
+                true
             }
-            None => old.is_some(),
+            (None, None) => false,
         };
         if !is_emulated {
             return Ok(None);
         }
-        let (interval_ns, left_ns) = old.unwrap_or_default();
+        let (interval_ns, left_ns) = old_setting.unwrap_or_default();
         if old_address != 0 {
             self.caller.memory().write_time(old_address, interval_ns as u64, unit_ns as u64)?;
             self.caller.memory().write_time(old_address + TIME_BYTES, left_ns as u64, unit_ns as u64)?;
@@ -194,26 +269,28 @@ impl TimerCall {
             return Ok(false);
         }
         delivery.reset(self.pid)?;
+        let slot = Slot::new(self.pid, name);
+        if let Some(slot) = slot {
+            slot.open(if setting.value_ns == 0 { TimerSlot::DISARMED } else { 0 });
+        }
         if setting.value_ns == 0 {
             return Ok(true);
         }
 
-        let (real_ns, segment) = clock.timeline().moment();
-        let now_ns = real_ns + segment.ahead_at(real_ns);
-        let origin_ns = if setting.is_absolute { -offset_ns(ClockId::from_raw(clock_id)) } else { now_ns };
-        let wall_clock = self.wall_clock.clone().filter(|_| setting.is_absolute && is_wall_clock(clock_id));
-        let timer = Timer {
-            due_ns: origin_ns + setting.value_ns,
-            interval_ns: setting.interval_ns,
-            wall_clock,
-            delivery,
+        let origin_ns = if setting.is_absolute {
+            -offset_ns(ClockId::from_raw(clock_id))
+        } else {
+            clock.timeline().now_ns()
         };
-        let look_ns = real_ns + segment.real_span(real_ns, timer.left_ns(now_ns));
-        timers.armed.insert((self.pid, name), timer);
-        if look_ns < timers.next_look_ns {
-            timers.next_look_ns = look_ns;
-            clock.wake.notify_one();
-        }
+        let wall_clock = self.wall_clock.clone().filter(|_| setting.is_absolute && is_wall_clock(clock_id));
+        let slot = slot.filter(|slot| !setting.is_absolute && setting.interval_ns == 0 && slot.clear());
+        let margin_ns = if slot.is_some() { setting.value_ns / 4 } else { 0 };
+        let (due_ns, interval_ns) = (origin_ns + setting.value_ns, setting.interval_ns);
+        timers.insert(
+            clock,
+            (self.pid, name),
+            Timer { due_ns, interval_ns, wall_clock, delivery, slot, margin_ns },
+        );
         Ok(true)
     }
 

@@ -4,13 +4,17 @@
 use std::collections::HashMap;
 use std::os::unix::fs::MetadataExt;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::{fs, io};
 
 use nix::errno::Errno;
 use nix::libc;
 
-use super::layout::{ENTRY_CALL, REQUEST, Request, SPARE_STACKS, STACK_BYTES, STUB, WallClock, number};
+use super::layout::{
+    ENTRY_CALL, RATE_UNIT, REQUEST, Request, SPARE_STACKS, STACK_BYTES, STUB, WallClock, number,
+};
 use super::past::{self, Past};
+use super::shortcuts::Shortcuts;
 use super::timers::TimerCall;
 use super::{Escape, Inner, Shared, vdso};
 use crate::caller::Caller;
@@ -29,12 +33,18 @@ const LONG_MODE: u64 = 0x33;
 /// The bytes below the stack pointer that a function may use.
 const RED_ZONE: u64 = 128;
 
+/// A process with one thread gets shortcuts after this many stops. Most short commands end sooner.
+const STOPS_BEFORE_SHORTCUTS: u32 = 64;
+
 #[derive(Clone, Debug, Default)]
 struct Process {
     /// The process that the traced command has started, and from which this one descends. It stands for a node or a client.
     family: i32,
     wall_clock: Option<Arc<Shared<WallClock>>>,
     has_stub: bool,
+    /// The address for the code of its shortcuts, until they are installed.
+    trampolines: Option<u64>,
+    stops: u32,
     /// The address of the vDSO and the program's initial registers, while the stub is starting.
     starting: Option<(u64, Registers)>,
     /// The thread that each of the stub's spare stacks belongs to.
@@ -50,6 +60,7 @@ pub(super) struct Tracer {
     processes: HashMap<i32, Process>,
     /// The original registers of each thread whose `open` was replaced, with the contents for the file that it gets instead.
     replaced_opens: HashMap<i32, (Registers, Vec<u8>)>,
+    shortcuts: Shortcuts,
     /// The calls that a supervisor may intercept.
     supervised: Vec<Rule>,
 }
@@ -58,13 +69,16 @@ impl Tracer {
     pub fn new(clock: Arc<Inner>, root: Tracee) -> Self {
         // The processes wait for this thread, so they are busy if it is.
         let own = nix::unistd::gettid().as_raw();
-        lock(&clock.load).add(own, own, own);
+        if clock.is_compressed() {
+            lock(&clock.load).add_thread(std::process::id() as i32, own);
+        }
         let mut tracer = Self {
             clock,
             root: root.0,
             threads: HashMap::new(),
             processes: HashMap::new(),
             replaced_opens: HashMap::new(),
+            shortcuts: Shortcuts::default(),
             supervised: call::rules(InterceptOptions::ALL),
         };
         tracer.add(root.0);
@@ -117,26 +131,39 @@ impl Tracer {
         if !self.processes.contains_key(&pid.0) {
             let inherited = self.processes.get(&parent.0).cloned().unwrap_or_default();
             let family = if [pid.0, parent.0].contains(&self.root) { pid.0 } else { inherited.family };
+            if self.clock.is_compressed() {
+                lock(&self.clock.load).add_process(pid.0, family);
+            }
             self.processes
                 .insert(pid.0, Process { family, stack_owners: Vec::new(), threads: 0, ..inherited });
         }
+        self.install_shortcuts(pid.0);
         self.threads.insert(thread, pid.0);
         let process = self.processes.entry(pid.0).or_default();
         process.threads += 1;
         if self.clock.is_compressed() {
-            lock(&self.clock.load).add(pid.0, thread, process.family);
+            lock(&self.clock.load).add_thread(pid.0, thread);
+        }
+    }
+
+    /// Code can be changed safely only while no other thread can run it, so this is also tried just before a second one starts.
+    fn install_shortcuts(&mut self, pid: i32) {
+        let process = self.processes.entry(pid).or_default();
+        if let Some(address) = process.trampolines.take_if(|_| process.threads == 1) {
+            // Without them, the process is only slower.
+            let _ = self.shortcuts.install(Caller(pid), address);
         }
     }
 
     fn remove(&mut self, thread: i32) {
         let Some(pid) = self.threads.remove(&thread) else { return };
         self.replaced_opens.remove(&thread);
-        lock(&self.clock.load).remove(thread);
         let process = self.processes.entry(pid).or_default();
         process.threads = process.threads.saturating_sub(1);
         process.stack_owners.iter_mut().filter(|owner| **owner == thread).for_each(|owner| *owner = 0);
         if process.threads == 0 {
             self.processes.remove(&pid);
+            lock(&self.clock.load).note_exit(pid);
             lock(&self.clock.timers).note_exit(pid);
         }
     }
@@ -164,7 +191,7 @@ impl Tracer {
         }
         lock(&self.clock.timers).note_exec(tracee.0);
         let process = self.process(tracee).1;
-        process.has_stub = false;
+        (process.has_stub, process.trampolines, process.stops) = (false, None, 0);
         process.stack_owners.clear();
         if let Err(escape) = self.start_loader(tracee) {
             self.escape(tracee, escape);
@@ -200,8 +227,10 @@ impl Tracer {
     /// Lets a program start, now that the loader has ended with this result.
     fn finish_loader(&mut self, tracee: Tracee, result: i64) -> io::Result<()> {
         let (vdso, mut initial) = self.process(tracee).1.starting.take().ok_or(Errno::EINVAL)?;
-        let has_stub = result == 0 && self.clock.vdso.redirect(tracee, vdso).is_ok();
-        self.process(tracee).1.has_stub = has_stub;
+        let has_stub = result > 0 && self.clock.vdso.redirect(tracee, vdso).is_ok();
+        let trampolines = (has_stub && self.clock.is_compressed()).then_some(result as u64);
+        let process = self.process(tracee).1;
+        (process.has_stub, process.trampolines) = (has_stub, trampolines);
         if !has_stub && !tracee.is_dying() {
             self.escape(tracee, Escape::Unmapped);
         }
@@ -211,6 +240,11 @@ impl Tracer {
 
     /// Decides a call that the filter has stopped, and resumes the thread.
     fn call(&mut self, tracee: Tracee) -> io::Result<()> {
+        let (pid, process) = self.process(tracee);
+        process.stops = process.stops.saturating_add(1);
+        if process.stops == STOPS_BEFORE_SHORTCUTS {
+            self.install_shortcuts(pid);
+        }
         let mut registers = tracee.registers()?;
         let [first, second, third, ..] = registers.arguments();
         let result = match registers.number {
@@ -223,6 +257,11 @@ impl Tracer {
             number::PTRACE => {
                 self.escape(tracee, Escape::Debugger);
                 None
+            }
+            // A ring has timeouts without system calls. Most programs that use one can do without, as on an older kernel.
+            number::IO_URING_SETUP => {
+                self.clock.has_refused_ring.store(true, Relaxed);
+                Some(-i64::from(libc::ENOSYS))
             }
             number::LISTEN => {
                 lock(&self.clock.listeners).note_listen(Caller(tracee.0), first as i32);
@@ -265,7 +304,7 @@ impl Tracer {
             },
             _ if request == Request::Unwatched as u64 => self.escape(tracee, Escape::Exhausted),
             _ if request == Request::Hold as u64 => self.clock.hold(value),
-            _ => {}
+            _ => return self.clock.timeline().max_rate.load(Relaxed) / RATE_UNIT,
         }
         0
     }

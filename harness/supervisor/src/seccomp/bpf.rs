@@ -15,7 +15,7 @@ pub const INSTRUCTION: u32 = 8;
 /// but the deterministic engine skips the other notifications.
 pub const ONLY_FILES: u32 = 2;
 
-/// A mark in the upper half of a descriptor argument: the deterministic engine need not intercept the call.
+/// A mark in the upper half of a descriptor argument: the deterministic engine and a clock need not intercept the call.
 pub const UNTRACED: u32 = 0xA5C3_0DA1;
 
 /// Returns the offset in `seccomp_data` of the lower half of the argument at the given zero-based index.

@@ -68,6 +68,12 @@ fn in_static_c() {
     conforms_when_compiled(&["cc", "-static", "-pthread"], "waits.c");
 }
 
+#[needs("cc")]
+#[test]
+fn in_c_with_shortcuts_from_its_library() {
+    conforms_when_compiled(&["cc", "-pthread"], "waits.c");
+}
+
 #[needs("g++")]
 #[test]
 fn in_cpp() {

@@ -164,6 +164,16 @@ static void timers(void) {
          (timerfd_settime(descriptor, TFD_TIMER_ABSTIME, &(struct itimerspec){{0}, *deadline(CLOCK_REALTIME)}, 0),
           read(descriptor, &ticks, 8)));
 
+    /* An event loop postpones and disarms its timer all the time. */
+    struct itimerspec whole = {{0}, *span()}, half = {{0}, split(ms * 500000)}, hour = {{0}, {3600}}, never = {{0}};
+    timerfd_settime(descriptor, 0, &half, 0);
+    WAIT("timerfd_settime:postponed", 8, (timerfd_settime(descriptor, 0, &whole, 0), read(descriptor, &ticks, 8)));
+    timerfd_settime(descriptor, 0, &hour, 0);
+    WAIT("timerfd_settime:advanced", 8, (timerfd_settime(descriptor, 0, &whole, 0), read(descriptor, &ticks, 8)));
+    timerfd_settime(descriptor, 0, &half, 0);
+    timerfd_settime(descriptor, 0, &never, 0);
+    WAIT("timerfd_settime:disarmed", 0, poll(&(struct pollfd){descriptor, POLLIN}, 1, ms));
+
     /* Expiries that nobody reads add up. */
     struct timespec quarter = split(ms * 250000);
     timerfd_settime(descriptor, 0, &(struct itimerspec){quarter, quarter}, 0);
@@ -219,6 +229,8 @@ static void sockets(void) {
 int main(int count, char **arguments) {
     ms = atol(arguments[1]);
     setlinebuf(stdout);
+    /* A process gets shortcuts after some calls. */
+    for (int i = 0; i < 100; i++) close(open("/dev/null", O_RDONLY));
     puts("ready");
     /* The last function starts a thread, which must inherit the blocked signal. */
     sleeps(), polls(), queues(), timers(), sockets(), futexes();

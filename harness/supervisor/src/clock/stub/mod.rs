@@ -6,6 +6,7 @@
 
 #![expect(unsafe_code, reason = "all of this code handles raw system calls and their pointers")]
 
+mod shortcuts;
 mod sockets;
 mod sys;
 mod waits;
@@ -14,8 +15,8 @@ use core::sync::atomic::AtomicU64;
 
 use self::sys::{Arguments, syscall};
 use super::layout::{
-    BILLION, PRIVATE, STUB, Segment, TIMELINE, Timeline, WALL_CLOCK, WallClock, is_time_clock, is_wall_clock,
-    number,
+    BILLION, PRIVATE, STUB, Segment, TIMELINE, TIMER_SLOTS, TRAMPOLINE_BYTES, TRANSFERS, Timeline,
+    WALL_CLOCK, WallClock, is_time_clock, is_wall_clock, number,
 };
 
 const CLOCK_REALTIME: i32 = 0;
@@ -46,14 +47,16 @@ fn timeline() -> &'static Timeline {
     unsafe { &*(TIMELINE as *const Timeline) }
 }
 
-/// Sets up a new program, and returns 0 or an error. The first three arguments are left over from the `shmat` that has mapped
+/// Sets up a new program, and returns the address for its shortcuts, or an error. The first three arguments are left over from the `shmat` that has mapped
 /// the stub. `wall_clock` is the ID of a segment, or negative.
 pub unsafe extern "C" fn start(_: u64, _: u64, _: u64, _: u64, read_real: ReadReal, wall_clock: i64) -> i64 {
     // SAFETY: neither call replaces an existing mapping, and the results are checked before the memory is used.
     unsafe {
-        if sys::map(PRIVATE, (STUB - PRIVATE) as usize) != PRIVATE as i64 {
+        if sys::map(PRIVATE, (STUB - PRIVATE) as usize, sys::WRITABLE) != PRIVATE as i64 {
             return -sys::ENOMEM;
         }
+        // A child has no timers of its own.
+        syscall(number::MADVISE, &[TIMER_SLOTS, 4096, sys::MADV_WIPEONFORK, 0, 0, 0]);
         let private = &mut *(PRIVATE as *mut Private);
         private.read_real = read_real;
         if wall_clock >= 0 {
@@ -64,7 +67,7 @@ pub unsafe extern "C" fn start(_: u64, _: u64, _: u64, _: u64, read_real: ReadRe
             private.wall_clock = Some(&*(WALL_CLOCK as *const WallClock));
         }
     }
-    0
+    sys::map(0, TRAMPOLINE_BYTES, sys::EXECUTABLE)
 }
 
 /// Reads a clock of the machine.
@@ -153,8 +156,17 @@ pub unsafe extern "C" fn call(number: i64, arguments: &Arguments) -> i64 {
             number::TIME => time(first as *mut i64),
             number::SETSOCKOPT => sockets::set_timeout(arguments),
             number::CONNECT => sockets::connect(arguments),
-            _ if sockets::TRANSFERS.contains(&number) => sockets::transfer(number, arguments),
-            _ => waits::wait(number, arguments),
+            _ if TRANSFERS.contains(&number) => sockets::transfer(number, arguments),
+            _ => waits::wait(number, arguments).unwrap_or_else(|| syscall(number, arguments)),
         }
     }
+}
+
+/// Carries out a system call that has taken a shortcut, or else returns to its `syscall` instruction.
+pub unsafe extern "C" fn shortcut(number: i64, arguments: &Arguments, return_address: &mut u64) -> i64 {
+    // SAFETY: the program was about to make this call itself.
+    unsafe { shortcuts::call(number, arguments) }.unwrap_or_else(|| {
+        *return_address -= 2;
+        number
+    })
 }

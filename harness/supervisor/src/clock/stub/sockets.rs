@@ -6,7 +6,7 @@
 
 use core::sync::atomic::Ordering::Relaxed;
 
-use super::super::layout::{REQUEST, Request, STUB, STUB_BYTES, number};
+use super::super::layout::{REQUEST, Request, STUB, STUB_BYTES, TRANSFERS, number};
 use super::sys::{Arguments, EACCES, EAGAIN, EINPROGRESS, syscall};
 use super::waits::{Deadline, nanoseconds};
 use super::{Time, private};
@@ -22,12 +22,6 @@ const F_SETFL: u64 = 4;
 const O_NONBLOCK: i64 = 0x800;
 /// `MSG_OOB`, `MSG_DONTWAIT` and `MSG_ERRQUEUE`.
 const NOT_WAITING: u64 = 0x2041;
-
-#[rustfmt::skip]
-pub const TRANSFERS: [i64; 12] = {
-    use number::*;
-    [READ, READV, RECVFROM, RECVMSG, RECVMMSG, ACCEPT, ACCEPT4, WRITE, WRITEV, SENDTO, SENDMSG, SENDMMSG]
-};
 
 /// A `setsockopt` for one of the two timeouts.
 pub unsafe fn set_timeout(arguments: &Arguments) -> i64 {
@@ -121,15 +115,21 @@ fn poll(descriptor: u64, events: u64, timeout_ns: i64) -> i64 {
     Deadline::after(timeout_ns).wait(0, attempt)
 }
 
+/// Whether a descriptor has had a timeout.
+pub fn is_watched(descriptor: u32) -> bool {
+    private()
+        .watched
+        .get(descriptor as usize / 64)
+        .is_some_and(|word| word.load(Relaxed) >> (descriptor % 64) & 1 != 0)
+}
+
 /// Adds the filter for a descriptor to all threads of the process, unless it has one already.
 fn watch(descriptor: u32) {
     const SET_MODE_FILTER: u64 = 1;
     /// `SECCOMP_FILTER_FLAG_TSYNC` and `SECCOMP_FILTER_FLAG_SPEC_ALLOW`.
     const FLAGS: u64 = 5;
     const PR_SET_NO_NEW_PRIVS: u64 = 38;
-    let bit = 1 << (descriptor % 64);
-    let word = private().watched.get(descriptor as usize / 64);
-    if word.is_some_and(|word| word.load(Relaxed) & bit != 0) {
+    if is_watched(descriptor) {
         return;
     }
     let instructions = filter(descriptor);
@@ -143,8 +143,8 @@ fn watch(descriptor: u32) {
             syscall(number::PRCTL, &[PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0, 0]);
             result = install();
         }
-        match word {
-            Some(word) if result == 0 => _ = word.fetch_or(bit, Relaxed),
+        match private().watched.get(descriptor as usize / 64) {
+            Some(word) if result == 0 => _ = word.fetch_or(1 << (descriptor % 64), Relaxed),
             _ => _ = syscall(number::GETPRIORITY, &[REQUEST as u64, Request::Unwatched as u64, 0, 0, 0, 0]),
         }
     }

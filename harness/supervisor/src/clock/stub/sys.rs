@@ -11,6 +11,10 @@ pub const EACCES: i64 = 13;
 pub const ETIMEDOUT: i64 = 110;
 pub const EINPROGRESS: i64 = 115;
 
+pub const WRITABLE: u64 = 3;
+pub const EXECUTABLE: u64 = 5;
+pub const MADV_WIPEONFORK: u64 = 18;
+
 pub type Arguments = [u64; 6];
 
 /// Returns the call's result, or its negated error number.
@@ -30,11 +34,8 @@ pub unsafe fn syscall(number: i64, &[first, second, third, fourth, fifth, sixth]
 }
 
 /// Maps private memory, at `address` if that is free.
-pub fn map(address: u64, bytes: usize) -> i64 {
-    const READ_AND_WRITE: u64 = 3;
+pub fn map(address: u64, bytes: usize, protection: u64) -> i64 {
     const PRIVATE_AND_ANONYMOUS: u64 = 0x22;
     // SAFETY: without `MAP_FIXED`, the call replaces nothing.
-    unsafe {
-        syscall(number::MMAP, &[address, bytes as u64, READ_AND_WRITE, PRIVATE_AND_ANONYMOUS, u64::MAX, 0])
-    }
+    unsafe { syscall(number::MMAP, &[address, bytes as u64, protection, PRIVATE_AND_ANONYMOUS, u64::MAX, 0]) }
 }

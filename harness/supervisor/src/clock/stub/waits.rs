@@ -9,6 +9,8 @@ use super::{CLOCK_MONOTONIC, CLOCK_REALTIME, Time, moment, private, read, real_n
 const TIMER_ABSTIME: u64 = 1;
 const FUTEX_WAIT: u64 = 0;
 const FUTEX_LOCK_PI: u64 = 6;
+/// `FUTEX_LOCK_PI`, `FUTEX_WAIT_BITSET`, `FUTEX_WAIT_REQUEUE_PI` and `FUTEX_LOCK_PI2`.
+const FUTEX_ABSOLUTE_WAITS: [u64; 4] = [FUTEX_LOCK_PI, 9, 11, 13];
 const FUTEX_COMMAND: u64 = 127;
 const FUTEX_CLOCK_REALTIME: u64 = 256;
 
@@ -36,7 +38,7 @@ impl Deadline {
         let (now_ns, segment) = moment();
         let may_jump = is_wall_clock(self.clock) && private().wall_clock.is_some();
         let max_rate = timeline().max_rate.load(core::sync::atomic::Ordering::Relaxed);
-        let longest_ns = if may_jump { TICK_NS } else { at_rate(left_ns, max_rate).max(TICK_NS) };
+        let longest_ns = if may_jump { TICK_NS } else { at_rate(left_ns, max_rate).max(2 * TICK_NS) };
         let span_ns = segment.real_span(now_ns, left_ns).min(longest_ns);
         split(span_ns + if self.is_absolute { real_ns(self.clock) } else { 0 }, 1)
     }
@@ -95,7 +97,7 @@ impl Form {
             number::RT_SIGTIMEDWAIT => relative(2, -EAGAIN),
             number::SEMTIMEDOP => relative(3, -EAGAIN),
             number::FUTEX if second & FUTEX_COMMAND == FUTEX_WAIT => relative(3, -ETIMEDOUT),
-            number::FUTEX => {
+            number::FUTEX if FUTEX_ABSOLUTE_WAITS.contains(&(second & FUTEX_COMMAND)) => {
                 let is_wall = second & FUTEX_COMMAND == FUTEX_LOCK_PI || second & FUTEX_CLOCK_REALTIME != 0;
                 absolute(3, if is_wall { CLOCK_REALTIME } else { CLOCK_MONOTONIC }, -ETIMEDOUT)
             }
@@ -118,8 +120,8 @@ impl Form {
     }
 }
 
-/// Makes a call whose timeout follows the clock. A call without one is left to the kernel.
-pub unsafe fn wait(number: i64, arguments: &Arguments) -> i64 {
+/// Makes a call whose timeout follows the clock. Returns `None` if it has no valid timeout.
+pub unsafe fn wait(number: i64, arguments: &Arguments) -> Option<i64> {
     let [first, second, third, fourth, fifth, sixth] = *arguments;
     let in_ms = |timeout: u64| Deadline::after(i64::from(timeout as i32) * 1_000_000);
     // SAFETY: each call is the program's own, or its variant that takes a `timespec`, with another timeout.
@@ -127,21 +129,22 @@ pub unsafe fn wait(number: i64, arguments: &Arguments) -> i64 {
         // A slice may be shorter than a millisecond.
         match number {
             number::POLL if third as i32 > 0 => {
-                return in_ms(third)
-                    .wait(0, |slice| syscall(number::PPOLL, &[first, second, slice, 0, 0, 0]));
+                return Some(
+                    in_ms(third).wait(0, |slice| syscall(number::PPOLL, &[first, second, slice, 0, 0, 0])),
+                );
             }
             number::EPOLL_WAIT | number::EPOLL_PWAIT if fourth as i32 > 0 => {
                 let mask = if number == number::EPOLL_WAIT { 0 } else { fifth };
                 let attempt =
                     |slice| syscall(number::EPOLL_PWAIT2, &[first, second, third, slice, mask, sixth]);
-                return in_ms(fourth).wait(0, attempt);
+                return Some(in_ms(fourth).wait(0, attempt));
             }
             _ => {}
         }
 
-        let Some(form) = Form::of(number, arguments) else { return syscall(number, arguments) };
+        let form = Form::of(number, arguments)?;
         let unit_ns = if number == number::SELECT { 1_000 } else { 1 };
-        let Some(deadline) = form.deadline(arguments, unit_ns) else { return syscall(number, arguments) };
+        let deadline = form.deadline(arguments, unit_ns)?;
         let result = match number {
             number::SELECT => select(deadline, arguments, 0),
             number::PSELECT6 => select(deadline, arguments, sixth),
@@ -163,14 +166,14 @@ pub unsafe fn wait(number: i64, arguments: &Arguments) -> i64 {
         if let Some(rest) = (rest as *mut Time).as_mut().filter(|rest| result == -EINTR || **rest != [0, 0]) {
             *rest = split(deadline.left_ns(), unit_ns);
         }
-        result
+        Some(result)
     }
 }
 
 /// The kernel clears the sets when a slice times out, so each slice starts from a copy of them.
 unsafe fn select(deadline: Deadline, &[count, read, write, error, ..]: &Arguments, mask: u64) -> i64 {
     let bytes = ((count as i32).max(0) as usize).div_ceil(8);
-    let copies = if bytes == 0 { 0 } else { sys::map(0, 3 * bytes) };
+    let copies = if bytes == 0 { 0 } else { sys::map(0, 3 * bytes, sys::WRITABLE) };
     if copies < 0 {
         return copies;
     }
