@@ -9,8 +9,10 @@ use std::sync::Mutex;
 use anyhow::Context;
 use ordalia_campaign::batch::{CaughtPanic, catch_panic};
 use ordalia_deterministic::{Control, GUEST_DIRECTORY};
+use ordalia_generator::Workload;
 use ordalia_nemesis::Schedule;
-use ordalia_runner::{Observer, Progress, RecordedTest, TestSettings, compressed, lock, run_test};
+use ordalia_runner::target::Target;
+use ordalia_runner::{Observer, Progress, TestSettings, adopt_run, compressed, lock, run_created, run_test};
 use ordalia_store::record::ConfinedPath;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -28,6 +30,7 @@ pub(crate) const TEST_FILE: &str = "test.json";
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct CompressedJob {
     pub settings: TestSettings,
+    pub run: PathBuf,
     /// A private directory for the capture, which may contain secrets.
     pub scratch: PathBuf,
 }
@@ -69,6 +72,8 @@ impl GuestMessage {
     }
 }
 
+type Subjects = (Box<dyn Target>, Box<dyn Workload>);
+
 /// Sends each message as one text. One that is lost only leaves a gap in the progress that the user sees.
 struct Relay<'a>(&'a (dyn Fn(String) + Sync));
 
@@ -78,7 +83,7 @@ struct Relay<'a>(&'a (dyn Fn(String) + Sync));
 /// Fails if no controller has started this process. Test failures are reported to the controller instead.
 pub fn serve_guest(catalog: &Catalog) -> Result<(), Error> {
     let interrupt = watch::Sender::new(false);
-    let Ok(control) = Control::open() else { return serve_compressed(catalog, interrupt) };
+    let Ok(control) = Control::open() else { return serve_compressed(catalog, &interrupt) };
     let control = Mutex::new(control);
     let relay = Relay(&|text| {
         if lock(&control).tell(text).unwrap_or(false) {
@@ -87,50 +92,47 @@ pub fn serve_guest(catalog: &Catalog) -> Result<(), Error> {
     });
     relay.report(|| {
         let settings = serde_json::from_slice(&fs::read(Path::new(GUEST_DIRECTORY).join(TEST_FILE))?)?;
-        run(catalog, &settings, &relay, &interrupt, || Ok(())).map(drop)
+        let (target, workload) = make(catalog, &settings)?;
+        let test = run_test(target.as_ref(), workload.as_ref(), &settings, &relay, interrupt.subscribe());
+        runtime()?.block_on(Box::pin(test)).map(drop).map_err(as_usage)
     });
     Ok(())
 }
 
-fn serve_compressed(catalog: &Catalog, interrupt: watch::Sender<bool>) -> Result<(), Error> {
+fn serve_compressed(catalog: &Catalog, interrupt: &watch::Sender<bool>) -> Result<(), Error> {
     let socket = compressed::connect()?;
     socket.peer_addr().context("this command is only for Ordalia's own use")?;
     let mut input = BufReader::new(socket.try_clone()?);
     let mut line = String::new();
     input.read_line(&mut line)?;
-    let CompressedJob { settings, scratch } = serde_json::from_str(&line)?;
+    let CompressedJob { settings, run, scratch } = serde_json::from_str(&line)?;
 
     let socket = Mutex::new(socket);
     let relay = Relay(&|text| _ = lock(&socket).write_all((text + "\n").as_bytes()));
-    let sender = interrupt.clone();
-    let start_threads = || {
+    relay.report(|| {
+        // There may be no second thread yet, because the target may have to enter a user namespace.
+        let (target, workload) = make(catalog, &settings)?;
+        let (target, workload) = (target.as_ref(), workload.as_ref());
         compressed::follow_clock().map_err(Error::harness)?;
+        let interrupted = interrupt.subscribe();
+        let sender = interrupt.clone();
         let listen = move || input.read(&mut [0]).map(|_| sender.send_replace(true));
         std::thread::Builder::new().name("interrupt".to_owned()).spawn(listen)?;
-        Ok(())
-    };
-    relay.report(|| {
-        let capture = run(catalog, &settings, &relay, &interrupt, start_threads)?.capture;
+
+        let run = adopt_run(target, workload, &settings, &run).map_err(as_usage)?;
+        let test = run_created(target, workload, &settings, run, &relay, interrupted);
+        let capture = runtime()?.block_on(Box::pin(test)).map_err(as_usage)?.capture;
         Ok(capture.map_or(Ok(()), |capture| capture.leave_in(&ConfinedPath::new(&scratch)))?)
     });
     Ok(())
 }
 
-/// Runs a test. No thread may be started before `start_threads`, because the target may have to enter a user namespace.
-fn run(
-    catalog: &Catalog,
-    settings: &TestSettings,
-    relay: &Relay<'_>,
-    interrupt: &watch::Sender<bool>,
-    start_threads: impl FnOnce() -> Result<(), Error>,
-) -> Result<RecordedTest, Error> {
+fn make(catalog: &Catalog, settings: &TestSettings) -> Result<Subjects, Error> {
     let plan = &settings.plan;
     let target = catalog.startable_with(&plan.target, &plan.options)?.make(plan)?;
     let entry = catalog.find_workload(plan.workload.as_deref().unwrap_or_default())?;
     let workload = entry.with_programs(&target.info().programs, &settings.workload());
-    start_threads()?;
-    let test = run_test(target.as_ref(), workload.as_ref(), settings, relay, interrupt.subscribe());
-    runtime()?.block_on(Box::pin(test)).map_err(as_usage)
+    Ok((target, workload))
 }
 
 impl Relay<'_> {

@@ -9,13 +9,21 @@ use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command};
+use std::time::Duration;
 
 use nix::sys::prctl;
 use nix::sys::signal::Signal;
 use ordalia_supervisor::SupervisorError;
+use ordalia_supervisor::clock::max_rate;
 pub use ordalia_supervisor::clock::{Clock, wait};
 
 use crate::placement::{allow_many_files, janitor};
+
+/// Lengthens the interval of a chore that keeps up with real work, such as checking the size of a log. A compressed clock
+/// would make it needlessly frequent.
+pub(crate) fn chore_interval(interval: Duration) -> Duration {
+    interval * max_rate().div_ceil(2)
+}
 
 /// Starts a runner on a clock, and returns it with the controller's end of their socket. The runner is killed when the calling
 /// thread ends. Only [`wait`] may wait for it.

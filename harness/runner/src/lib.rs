@@ -57,7 +57,7 @@ pub use run::check::{check_rotate_leaders, check_test};
 pub use run::node_state::{Health, NodeState};
 pub use run::observer::{NoopObserver, Observer, Progress};
 pub use run::settings::TestSettings;
-pub use run::{RecordedTest, create_run, requirements, run_test};
+pub use run::{RecordedTest, adopt_run, create_run, requirements, run_created, run_test};
 pub use target::builtin::BuiltInTarget;
 pub use world::PANICKED;
 pub use world::live::LiveCluster;

@@ -2,21 +2,24 @@
 
 use std::io::{self, BufRead, BufReader, ErrorKind, Write};
 use std::os::unix::net::UnixStream;
-use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use ordalia_campaign::batch::CaughtPanic;
+use ordalia_generator::Workload;
+use ordalia_history::verdict::text::one_line;
 use ordalia_runner::compressed::{self, Clock};
 use ordalia_runner::placement::ScratchDirectory;
-use ordalia_runner::{Observer, Progress, RecordedTest, TestSettings};
+use ordalia_runner::target::Target;
+use ordalia_runner::{Observer, Progress, RecordedTest, TestSettings, create_run};
 use ordalia_store::plan::{TestPlan, span};
-use ordalia_store::record::{Capture, CompressedTime, ConfinedPath, RunDirectory};
+use ordalia_store::record::{Capture, CompressedTime, ConfinedPath};
 use tokio::sync::watch;
 
 use super::policy::SLOW_FAILOVER;
 use crate::Error;
 use crate::guest::{CompressedJob, GUEST_COMMAND, GuestMessage};
-use crate::run::info_of;
+use crate::run::{as_usage, info_of, runtime};
 
 /// The real time between two looks at the user's interruption, and at whether a process has escaped the clock.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -27,11 +30,14 @@ pub(crate) struct Pace {
     pub max_rate: u64,
     /// Whether the clock keeps to real time until a fault has lasted longer than a quick failover takes.
     pub waits_for_slowness: bool,
+    /// Whether the test can be repeated in real time if it cannot be completed.
+    pub is_optional: bool,
 }
 
 impl Pace {
     /// Later failovers are compared with those of the calibration, so it gets only half of the highest rate.
-    pub const CALIBRATION: Self = Self { max_rate: TestPlan::MAX_CLOCK_RATE / 2, waits_for_slowness: true };
+    pub const CALIBRATION: Self =
+        Self { max_rate: TestPlan::MAX_CLOCK_RATE / 2, waits_for_slowness: true, is_optional: true };
 }
 
 pub(crate) enum Outcome {
@@ -45,7 +51,6 @@ struct Session<'a> {
     clock: Clock,
     pace: Pace,
     observer: &'a dyn Observer,
-    run: Option<PathBuf>,
     failure: Option<Error>,
     /// The current faults, and the time of the load at which they were first seen.
     faults: (Vec<String>, Duration),
@@ -56,6 +61,8 @@ struct Session<'a> {
 /// # Errors
 /// Fails like [`run_test`](ordalia_runner::run_test).
 pub(crate) fn record(
+    target: &dyn Target,
+    workload: &dyn Workload,
     settings: &TestSettings,
     pace: Pace,
     observer: &dyn Observer,
@@ -65,65 +72,49 @@ pub(crate) fn record(
         Ok(clock) => clock,
         Err(why) => return Ok(Outcome::Impossible(why.to_string())),
     };
-    if !pace.waits_for_slowness {
-        clock.accelerate();
-    }
+    let compressed = with_rate(settings, pace.max_rate);
+    let (directory, _) = create_run(target, workload, &compressed).map_err(as_usage)?;
+    // A target is built once for all its tests, and its files must have real times.
+    let mut interrupt = interrupted.clone();
+    runtime()?.block_on(async {
+        tokio::select! {
+            built = target.setup().build(directory.root()) => built.map_err(Error::usage_from),
+            Ok(_) = interrupt.wait_for(|is_interrupted| *is_interrupted) => Ok(()),
+        }
+    })?;
+
     let scratch = ScratchDirectory::new()?;
-    let job =
-        CompressedJob { settings: with_rate(settings, pace.max_rate), scratch: scratch.path().to_owned() };
-    let mut command = Command::new(std::env::current_exe()?);
-    command.arg(GUEST_COMMAND);
+    let job = CompressedJob {
+        settings: compressed,
+        run: directory.root().to_owned(),
+        scratch: scratch.path().to_owned(),
+    };
+    let mut session = Session { clock, pace, observer, failure: None, faults: Default::default() };
     let begun = Instant::now();
-    let (mut guest, socket) = match compressed::spawn(command, &clock) {
-        Err(error) if error.kind() == ErrorKind::PermissionDenied => {
-            return Ok(Outcome::Impossible(format!("this machine does not allow ptrace ({error})")));
-        }
-        spawned => spawned?,
-    };
-    let mut session = Session { clock, pace, observer, run: None, failure: None, faults: Default::default() };
-    let followed = session.follow(&socket, &job, interrupted);
-    if followed.is_err() {
-        guest.kill()?;
+    if let Some(why) = session.run(&job, interrupted)? {
+        // The run holds its own lock.
+        drop(directory);
+        let name = job.run.strip_prefix(&settings.results).unwrap_or(&job.run).to_string_lossy();
+        crate::results::remove(&settings.results, &name, None, None, "its time could not be compressed")?;
+        return Ok(Outcome::Impossible(why));
     }
-    let status = compressed::wait(guest).map(|output| output.status);
-    let (real, ahead) = (begun.elapsed(), session.clock.ahead());
 
-    // A process can only have seen another time if the clock has been ahead.
-    if let Some((program, escape)) =
-        session.clock.escape().filter(|_| !(pace.waits_for_slowness && ahead.is_zero()))
-    {
-        if let Some(name) = session.run.as_ref().and_then(|run| run.strip_prefix(&settings.results).ok()) {
-            crate::results::remove(
-                &settings.results,
-                &name.to_string_lossy(),
-                None,
-                None,
-                "a process escaped its clock",
-            )?;
-        }
-        return Ok(Outcome::Impossible(format!(
-            "{} cannot follow the clock, because {escape}",
-            program.display()
-        )));
-    }
-    session.failure.map_or(followed, Err)?;
-    let Some(run) = session.run.filter(|_| status.as_ref().is_ok_and(|status| status.success())) else {
-        let how = status.map_or_else(|_| "killed".to_owned(), |status| status.to_string());
-        return Err(anyhow::anyhow!("the process that ran the test ended early ({how})").into());
-    };
-
-    let directory = RunDirectory::open(&run)?.locked()?;
     let mut info = info_of(&directory)?;
-    if ahead.is_zero() && pace.waits_for_slowness {
+    if session.has_kept_real_time() {
         info.plan.compress_time = settings.plan.compress_time;
         info.command.clone_from(&settings.command);
     } else {
-        let (clock_ms, real_ms) = (span::in_ms(real + ahead), span::in_ms(real));
+        let real = begun.elapsed();
+        let (clock_ms, real_ms) = (span::in_ms(real + session.clock.ahead()), span::in_ms(real));
         info.compressed_time = Some(CompressedTime { clock_ms, real_ms, max_rate: pace.max_rate });
     }
     directory.write_info(&info)?;
     let capture = Capture::take_from(&ConfinedPath::new(scratch.path()))?;
     Ok(Outcome::Recorded(RecordedTest { directory, capture }))
+}
+
+fn is_panic(error: &Error) -> bool {
+    matches!(error, Error::Harness(error) if error.find_cause::<CaughtPanic>().is_some())
 }
 
 /// The settings with a highest rate, which their command then has too.
@@ -136,6 +127,54 @@ fn with_rate(settings: &TestSettings, max_rate: u64) -> TestSettings {
 }
 
 impl Session<'_> {
+    /// Runs a guest to its end. Returns the reason if it could not be kept on the clock.
+    fn run(
+        &mut self,
+        job: &CompressedJob,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<Option<String>, Error> {
+        let mut command = Command::new(std::env::current_exe()?);
+        command.arg(GUEST_COMMAND);
+        let (mut guest, socket) = match compressed::spawn(command, &self.clock) {
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+                return Ok(Some(format!("this machine does not allow ptrace ({error})")));
+            }
+            spawned => spawned?,
+        };
+        if !self.pace.waits_for_slowness {
+            self.clock.accelerate();
+        }
+        let followed = self.follow(&socket, job, interrupted);
+        if followed.is_err() {
+            guest.kill()?;
+        }
+        let status = compressed::wait(guest).map(|output| output.status);
+
+        if let Some((program, escape)) = self.clock.escape() {
+            return Ok(Some(format!("{} cannot follow the clock, because {escape}", program.display())));
+        }
+        let may_be_cause = self.clock.has_refused_ring() || !self.has_kept_real_time();
+        match self.failure.take() {
+            Some(failure) if self.pace.is_optional && may_be_cause && !is_panic(&failure) => {
+                return Ok(Some(format!(
+                    "a test could not be completed that way ({})",
+                    one_line(&failure.to_string())
+                )));
+            }
+            failure => failure.map_or(followed, Err)?,
+        }
+        match status {
+            Ok(status) if status.success() => Ok(None),
+            Ok(status) => Err(anyhow::anyhow!("the process that ran the test ended early ({status})").into()),
+            Err(_) => Err(anyhow::anyhow!("the process that ran the test was killed").into()),
+        }
+    }
+
+    /// Whether this is a calibration that has never sped up.
+    fn has_kept_real_time(&self) -> bool {
+        self.pace.waits_for_slowness && self.clock.ahead().is_zero()
+    }
+
     /// Sends the job, and handles the guest's messages until it ends.
     fn follow(
         &mut self,
@@ -157,9 +196,8 @@ impl Session<'_> {
                 Err(error) if error.kind() != ErrorKind::ConnectionReset => return Err(error.into()),
                 _ => return Ok(()),
             }
-            let has_escape = self.clock.escape().is_some()
-                && !(self.pace.waits_for_slowness && self.clock.ahead().is_zero());
-            if (*interrupted.borrow() || has_escape) && !std::mem::replace(&mut is_stopping, true) {
+            let must_stop = *interrupted.borrow() || self.clock.escape().is_some();
+            if must_stop && !std::mem::replace(&mut is_stopping, true) {
                 // The guest may have ended already.
                 let _: io::Result<()> = socket.write_all(b"\n");
             }
@@ -167,14 +205,10 @@ impl Session<'_> {
     }
 
     fn handle(&mut self, message: GuestMessage) {
-        match &message {
-            GuestMessage::Directory(run) => self.run = Some(run.clone()),
-            GuestMessage::Progress(progress)
-                if self.pace.waits_for_slowness && self.shows_slowness(progress) =>
-            {
-                self.clock.accelerate();
-            }
-            _ => {}
+        if let GuestMessage::Progress(progress) = &message
+            && self.shows_slowness(progress)
+        {
+            self.clock.accelerate();
         }
         if let Some(failure) = message.deliver(self.observer, |text| text) {
             self.failure = Some(failure);

@@ -57,14 +57,18 @@ impl RealTest {
     ) -> Result<Option<RecordedTest>, Error> {
         let settings = self.settings();
         let pace = match (settings.plan.compress_time, &self.compression) {
-            (Some(max_rate @ 2..), _) => Pace { max_rate, waits_for_slowness: false },
+            (Some(max_rate @ 2..), policy) => {
+                Pace { max_rate, waits_for_slowness: false, is_optional: policy.is_some() }
+            }
             (None, Some(_)) if settings.is_calibration && self.target().info().site.is_here() => {
                 Pace::CALIBRATION
             }
             _ => return Ok(None),
         };
         let outcome = match self.can_be_guest() {
-            true => compression::record(settings, pace, observer, interrupted)?,
+            true => {
+                compression::record(self.target(), self.workload(), settings, pace, observer, interrupted)?
+            }
             false => Outcome::Impossible("only the command line can run such a test".to_owned()),
         };
         match (outcome, &self.compression) {
@@ -73,8 +77,6 @@ impl RealTest {
                 Ok(Some(recorded))
             }
             (Outcome::Impossible(why), None) => Err(Error::setting("compress-time", why)),
-            // The user is told only if the system turns out to be slow.
-            (Outcome::Impossible(_), Some(_)) if pace.waits_for_slowness => Ok(None),
             (Outcome::Impossible(why), Some(policy)) => {
                 policy.note_impossible(&why);
                 self.in_real_time()?.record(observer, interrupted).map(Some)

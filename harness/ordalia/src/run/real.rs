@@ -300,6 +300,10 @@ impl RealTest {
         self.target.as_ref()
     }
 
+    pub(super) fn workload(&self) -> &dyn Workload {
+        self.workload.as_ref()
+    }
+
     /// Runs the test without checking it.
     pub(crate) fn record(
         &self,

@@ -41,7 +41,8 @@ struct WakeLog {
 }
 
 impl StallMeter {
-    pub(crate) fn start(recorder: &Arc<Recorder>, rate: u64) -> Self {
+    pub(crate) fn start(recorder: &Arc<Recorder>) -> Self {
+        let rate = ordalia_supervisor::clock::max_rate().into();
         let log = Arc::new(Mutex::new(WakeLog { rate, due_ns: recorder.now_ns(), ..WakeLog::default() }));
         let shared = Arc::clone(&log);
         let clock = Arc::clone(recorder);

@@ -103,7 +103,8 @@ fn follow(
         let has_caught_up = feed(checkers, &mut tail, &mut pairing)?;
         let begun = Instant::now();
         checkers.iter_mut().for_each(LiveChecker::catch_up);
-        let pause = (begun.elapsed() * PAUSE_FACTOR).clamp(period, MAX_PERIOD);
+        let pause = (begun.elapsed() * PAUSE_FACTOR)
+            .clamp(crate::compressed::chore_interval(period).min(MAX_PERIOD), MAX_PERIOD);
         check.checked = u64::MAX;
         for checker in checkers.iter_mut() {
             checker.report(&mut check)?;

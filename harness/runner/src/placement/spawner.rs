@@ -14,6 +14,7 @@ use nix::sys::wait::waitpid;
 use ordalia_supervisor::AttachHandle;
 use tokio::sync::oneshot;
 
+use crate::compressed::chore_interval;
 use crate::placement::LaunchSpec;
 use crate::placement::guard::{self, SpawnedPids};
 use crate::placement::log_cap::LogCap;
@@ -79,7 +80,8 @@ fn serve(inbox: &mpsc::Receiver<Request>) {
     let mut caps = BTreeMap::<PathBuf, LogCap>::new();
     loop {
         let is_trimming = caps.values().any(LogCap::is_reached);
-        let request = inbox.recv_timeout(if is_trimming { TRIM_INTERVAL } else { IDLE_INTERVAL });
+        let request =
+            inbox.recv_timeout(if is_trimming { TRIM_INTERVAL } else { chore_interval(IDLE_INTERVAL) });
         // Capping is best effort.
         for (path, cap) in &mut caps {
             drop(cap.trim(path));

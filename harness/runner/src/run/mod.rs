@@ -110,8 +110,19 @@ pub async fn run_test(
     observer: &dyn Observer,
     interrupt: watch::Receiver<bool>,
 ) -> Result<RecordedTest, RunError> {
-    let (directory, info) = create_run(target, workload, settings)?;
+    let run = create_run(target, workload, settings)?;
+    Box::pin(run_created(target, workload, settings, run, observer, interrupt)).await
+}
 
+/// Like [`run_test`], for a run that exists already.
+pub async fn run_created(
+    target: &dyn Target,
+    workload: &dyn Workload,
+    settings: &TestSettings,
+    (directory, info): (RunDirectory, RunInfo),
+    observer: &dyn Observer,
+    interrupt: watch::Receiver<bool>,
+) -> Result<RecordedTest, RunError> {
     let log = ControllerLog::open(&directory, Redactor::new(target.inspector().secrets()));
     let log = log.map_err(recording(&directory.root().join(ControllerLog::FILE)))?;
     let observer = &LoggingObserver::new(observer);
@@ -209,6 +220,20 @@ pub fn create_run(
     Ok((directory, info))
 }
 
+/// Takes over a run that the controller has [created](create_run) for this process, and keeps locked.
+///
+/// # Errors
+/// Fails if a custom workload does not start.
+pub fn adopt_run(
+    target: &dyn Target,
+    workload: &dyn Workload,
+    settings: &TestSettings,
+    root: &Path,
+) -> Result<(RunDirectory, RunInfo), RunError> {
+    workload.prepare().map_err(|why| preparation_error(target, why))?;
+    Ok((RunDirectory::adopt(root), describe(target, settings)))
+}
+
 /// Converts a custom program's startup failure into a run error, redacting secrets from the output that it quotes.
 fn preparation_error(target: &dyn Target, why: BoxError) -> RunError {
     let original = why.to_string();
@@ -296,9 +321,7 @@ impl Test<'_> {
         let recorder =
             Arc::new(Recorder::create(&path).map_err(recording(&path))?.redacting(&world.redactor));
         // A deterministic run has no stalls, because virtual time does not advance while the controller is descheduled.
-        let plan = &self.settings.plan;
-        let stalls =
-            (!plan.is_deterministic()).then(|| StallMeter::start(&recorder, plan.compress_time.unwrap_or(1)));
+        let stalls = (!self.settings.plan.is_deterministic()).then(|| StallMeter::start(&recorder));
         self.node_events.load_start_ns = ordalia_host::monotonic_ns().saturating_sub(recorder.now_ns());
         write_json(&self.directory.node_events_json(), &self.node_events)?;
         if self.settings.plan.is_deterministic() {

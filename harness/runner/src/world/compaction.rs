@@ -64,7 +64,7 @@ impl World<'_> {
                 }
                 earlier.insert(node, (pid, listing));
             }
-            sleep(PERIOD.max(begun.elapsed() * PAUSE_FACTOR)).await;
+            sleep(crate::compressed::chore_interval(PERIOD).max(begun.elapsed() * PAUSE_FACTOR)).await;
         }
         std::future::pending().await
     }

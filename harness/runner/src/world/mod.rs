@@ -151,9 +151,9 @@ impl<'t> World<'t> {
     ) -> Result<Self, RunError> {
         let nodes = NodeId::all(settings.schedule.nodes);
         settings.check_consent(target, &[])?;
-        // In a deterministic run, the target was built before the engine started, because processes inside the engine
-        // cannot write outside the run directory.
-        if !settings.plan.is_deterministic() {
+        // The controller builds the target for a guest: the engine's processes cannot write outside the run directory, and
+        // a compressed clock would show wrong file times.
+        if !settings.plan.is_deterministic() && !settings.plan.is_compressed() {
             target.setup().build(directory.root()).await.map_err(RunError::Target)?;
         }
         // Read the info after the build, which determines the files that remote hosts need.

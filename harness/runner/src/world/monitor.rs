@@ -115,11 +115,13 @@ fn describe_role(status: Option<&Status>) -> String {
 
 /// Returns the polling interval for a test.
 ///
-/// In the deterministic engine, polling would account for most of a slow system's system calls, so the interval is
-/// scaled to about twenty polls per failover.
+/// In the deterministic engine and on a compressed clock, polling would account for most of a slow system's work, so the
+/// interval is scaled to about twenty polls per failover.
 fn period(plan: &TestPlan) -> Duration {
     match plan.failover_time.and_then(FailoverExpectation::time) {
-        Some(failover) if plan.is_deterministic() => (failover / 20).clamp(PERIOD, MAX_PAUSE),
+        Some(failover) if plan.is_deterministic() || plan.is_compressed() => {
+            (failover / 20).clamp(PERIOD, MAX_PAUSE)
+        }
         _ => PERIOD,
     }
 }

@@ -41,6 +41,15 @@ impl RunDirectory {
         Ok(Self { root, lock, version: RUN.current })
     }
 
+    /// Refers to a directory that another process has [created](Self::create) for this one, and keeps locked.
+    pub fn adopt(root: &Path) -> Self {
+        Self {
+            root: root.to_owned(),
+            lock: Some(Arc::new(DirectoryLock::HELD_BY_PARENT)),
+            version: RUN.current,
+        }
+    }
+
     /// Writes `run.json` for a run started by the current user. With the `seal` feature, also seals the file.
     ///
     /// # Errors

@@ -17,6 +17,9 @@ pub struct DirectoryLock {
 }
 
 impl DirectoryLock {
+    /// Stands for a lock that the process's parent holds on its behalf.
+    pub(super) const HELD_BY_PARENT: Self = Self { _files: Vec::new() };
+
     /// Locks a directory for the process that creates, changes or removes it.
     ///
     /// # Errors
