@@ -6,9 +6,10 @@
 use std::collections::HashMap;
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
+use std::sync::LazyLock;
 
 use nix::time::ClockId;
-use nix::unistd::Pid;
+use nix::unistd::{Pid, SysconfVar, sysconf};
 
 use super::layout::BILLION;
 
@@ -24,6 +25,8 @@ pub(super) struct Load {
     /// The CPU time that each family has used since the last measurement.
     families: HashMap<i32, i64>,
     measurements: u32,
+    /// The average number of the machine's other runnable threads for each processor.
+    crowding: f64,
 }
 
 #[derive(Debug)]
@@ -123,7 +126,9 @@ impl Load {
     pub fn measure(&mut self, elapsed_ns: i64) -> f64 {
         self.processes.retain(|_, process| process.advance(&mut self.families));
         let busiest_ns = self.families.drain().map(|(_, used_ns)| used_ns).max().unwrap_or(0);
-        let mut busiest = busiest_ns as f64 / elapsed_ns as f64;
+        self.crowding += (crowding().unwrap_or(0.0) - self.crowding) / f64::from(QUIET_PERIOD);
+        // On a crowded machine, a family that is never idle gets only a part of a processor.
+        let mut busiest = busiest_ns as f64 / elapsed_ns as f64 * self.crowding.max(1.0);
 
         self.measurements = self.measurements.wrapping_add(1);
         self.threads.retain(|id, thread| {
@@ -137,4 +142,13 @@ impl Load {
         });
         busiest
     }
+}
+
+/// The number of runnable threads for each processor, apart from this one; see `proc_loadavg(5)`.
+fn crowding() -> Option<f64> {
+    static PROCESSORS: LazyLock<Option<i64>> =
+        LazyLock::new(|| sysconf(SysconfVar::_NPROCESSORS_ONLN).ok()?);
+    let text = fs::read_to_string("/proc/loadavg").ok()?;
+    let runnable: f64 = text.split([' ', '/']).nth(3)?.parse().ok()?;
+    Some((runnable - 1.0) / (*PROCESSORS)? as f64)
 }

@@ -36,7 +36,7 @@ fn waits(words: &[&str], ms: u64, clock: &Clock) -> (Vec<(String, u64)>, u64) {
     (waits, real_ms)
 }
 
-/// No wait may end early. One that stays in real time would seem many times too long on a compressed clock.
+/// No wait may end early. One that stays in real time would seem 20 times too long on a compressed clock.
 fn conforms(words: &[&str]) {
     let clock = Clock::start(20).unwrap();
     for (name, ms) in waits(words, REAL_MS, &clock).0 {
@@ -47,7 +47,7 @@ fn conforms(words: &[&str]) {
     clock.accelerate();
     let (waits, real_ms) = waits(words, COMPRESSED_MS, &clock);
     for (name, ms) in &waits {
-        assert!((COMPRESSED_MS - ROUNDING_MS..3 * COMPRESSED_MS).contains(ms), "{name} took {ms} ms");
+        assert!((COMPRESSED_MS - ROUNDING_MS..8 * COMPRESSED_MS).contains(ms), "{name} took {ms} ms");
     }
     assert!(real_ms < waits.len() as u64 * COMPRESSED_MS, "{waits:?} took {real_ms} ms of real time");
 }
