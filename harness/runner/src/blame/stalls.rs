@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use ordalia_history::verdict::Interval;
 use ordalia_store::record::RunInfo;
+use ordalia_supervisor::clock::max_rate;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
@@ -30,8 +31,6 @@ pub(crate) struct StallMeter {
 
 #[derive(Debug, Default)]
 struct WakeLog {
-    /// The highest rate of the test's clock.
-    rate: u64,
     /// When the task should run next, in nanoseconds since the start of the load.
     due_ns: u64,
     wakes: u64,
@@ -42,15 +41,15 @@ struct WakeLog {
 
 impl StallMeter {
     pub(crate) fn start(recorder: &Arc<Recorder>) -> Self {
-        let rate = ordalia_supervisor::clock::max_rate().into();
-        let log = Arc::new(Mutex::new(WakeLog { rate, due_ns: recorder.now_ns(), ..WakeLog::default() }));
+        let log = Arc::new(Mutex::new(WakeLog { due_ns: recorder.now_ns(), ..WakeLog::default() }));
         let shared = Arc::clone(&log);
         let clock = Arc::clone(recorder);
         let mut task = JoinSet::new();
         // Measure in a spawned task, so that it sees the same scheduling delays as the client and proxy tasks.
         task.spawn(async move {
             loop {
-                lock(&shared).wake(clock.now_ns());
+                let rate = max_rate().into();
+                lock(&shared).wake(clock.now_ns(), rate);
                 sleep(Duration::from_nanos(PERIOD_NS * rate)).await;
             }
         });
@@ -60,19 +59,20 @@ impl StallMeter {
     /// Stores the stalls and the mean delay in `info`. Includes a stall that the task has not yet noticed.
     pub(crate) fn finish(self, info: &mut RunInfo) {
         let mut log = lock(&self.log);
-        log.wake(self.recorder.now_ns());
+        log.wake(self.recorder.now_ns(), max_rate().into());
         info.stalls = std::mem::take(&mut log.stalls);
         info.controller_delay_us = log.mean_delay_us();
     }
 }
 
 impl WakeLog {
-    fn wake(&mut self, now_ns: u64) {
-        let period_ns = PERIOD_NS * self.rate;
+    /// `rate` is the highest rate that the clock may have.
+    fn wake(&mut self, now_ns: u64, rate: u64) {
+        let period_ns = PERIOD_NS * rate;
         let due_ns = std::mem::replace(&mut self.due_ns, now_ns + period_ns);
         self.wakes += 1;
-        self.delay_ns += now_ns.saturating_sub(due_ns);
-        if now_ns < due_ns + MIN_STALL_NS * self.rate {
+        self.delay_ns += now_ns.saturating_sub(due_ns) / rate;
+        if now_ns < due_ns + MIN_STALL_NS * rate {
             return;
         }
         match self.stalls.last_mut() {
@@ -82,7 +82,7 @@ impl WakeLog {
     }
 
     fn mean_delay_us(&self) -> Option<u64> {
-        let mean_ns = self.delay_ns.checked_div(self.wakes * self.rate)?;
+        let mean_ns = self.delay_ns.checked_div(self.wakes)?;
         Some(mean_ns / 1_000)
     }
 }
@@ -95,27 +95,27 @@ mod tests {
 
     #[test]
     fn mean_delay_includes_short_delays() {
-        let mut log = WakeLog { rate: 1, ..WakeLog::default() };
+        let mut log = WakeLog::default();
         for ms in [0, 21, 46] {
-            log.wake(ms * MS);
+            log.wake(ms * MS, 1);
         }
         assert_eq!(log.mean_delay_us(), Some(2_000));
     }
 
     #[test]
     fn a_compressed_clock_does_not_turn_jitter_into_stalls() {
-        let mut log = WakeLog { rate: 10, ..WakeLog::default() };
+        let mut log = WakeLog::default();
         for ms in [0, 500] {
-            log.wake(ms * MS);
+            log.wake(ms * MS, 10);
         }
         assert_eq!((log.stalls.len(), log.mean_delay_us()), (0, Some(15_000)));
     }
 
     #[test]
     fn ignores_short_delays_and_merges_consecutive_stalls() {
-        let mut log = WakeLog { rate: 1, ..WakeLog::default() };
+        let mut log = WakeLog::default();
         for ms in [0, 21, 80, 400, 700, 720, 5_000] {
-            log.wake(ms * MS);
+            log.wake(ms * MS, 1);
         }
         let stalls: Vec<_> =
             log.stalls.iter().map(|stall| (stall.start_ns / MS, stall.end_ns / MS)).collect();

@@ -96,16 +96,15 @@ fn request(request: Request, value: i64) -> nix::Result<i64> {
     Errno::result(result)
 }
 
-/// The highest rate of this process's clock, if it is on one. The deterministic engine answers the same requests.
-static INHERITED_RATE: LazyLock<Option<i64>> = LazyLock::new(|| request(Request::Probe, 0).ok());
-
+/// Whether this process is on a clock, or in the deterministic engine, which answers the same requests.
 pub(crate) fn is_inherited() -> bool {
-    INHERITED_RATE.is_some()
+    static IS_INHERITED: LazyLock<bool> = LazyLock::new(|| request(Request::Probe, 0).is_ok());
+    *IS_INHERITED
 }
 
-/// Returns the highest rate of this process's clock, which is 1 in real time.
+/// Returns the highest rate that this process's clock may now have. It is 1 until the clock is accelerated.
 pub fn max_rate() -> u32 {
-    INHERITED_RATE.map_or(1, |rate| rate.max(1) as u32)
+    if is_inherited() { request(Request::Probe, 0).map_or(1, |rate| rate.max(1) as u32) } else { 1 }
 }
 
 /// Makes the waits of this thread, and of its future threads and processes, follow the clock that it was

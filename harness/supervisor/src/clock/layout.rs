@@ -56,7 +56,7 @@ pub const REQUEST: i32 = 0x0DA1;
 /// The second argument of a [`REQUEST`]. The third is a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// Returns the clock's highest rate, and so shows that there is a tracer.
+    /// Returns the highest rate that the clock may now have, and so shows that there is a tracer.
     Probe,
     /// Gives the process and its descendants the [`WallClock`] with this ID.
     Join,
