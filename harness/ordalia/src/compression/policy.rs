@@ -32,6 +32,7 @@ struct State {
     alternates: bool,
     tests: u64,
     max_rate: u64,
+    has_started: bool,
     is_impossible: bool,
     /// The real time that compressed tests have taken, and the planned length of the others.
     compressed_time: Duration,
@@ -80,6 +81,16 @@ impl Compression {
             return None;
         }
         Some(state.max_rate.min((failover.as_secs_f64() * RATE_PER_SECOND) as u64))
+    }
+
+    /// Records that a test is about to run with this highest rate.
+    pub fn note_start(&self, max_rate: u64) {
+        let mut state = lock(&self.0);
+        if !std::mem::replace(&mut state.has_started, true) {
+            state.notes.push(format!(
+                "idle time passes up to {max_rate}× as fast in the tests; --compress-time 1 keeps real time"
+            ));
+        }
     }
 
     /// Keeps all further tests in real time.

@@ -36,6 +36,7 @@ impl RealTest {
         }
         let mut test =
             self.with_plan(catalog, &TestPlan { compress_time: Some(max_rate), ..self.given().clone() })?;
+        policy.note_start(max_rate);
         test.compression = self.compression;
         Ok(test)
     }

@@ -229,6 +229,12 @@ impl<'a> TestSource<'a> {
         Ok((test, TestChoice { workload, faults, magnitude, is_replaced: true, ..wanted }))
     }
 
+    fn show_clock_notes(&self) {
+        for note in self.search.first.compression.iter().flat_map(Compression::take_notes) {
+            (self.watcher.note)(&note);
+        }
+    }
+
     /// Removes the run of a test. Without a verdict, the test was stopped early.
     fn discard(&self, test: &RealTest, run: Option<&Path>, verdict: Option<Verdict>) -> Result<(), Error> {
         let Some(name) = run.and_then(|run| run.strip_prefix(self.directory).ok()) else {
@@ -266,14 +272,14 @@ impl Source<SearchTestResult> for TestSource<'_> {
         let Some(seed) = self.take_seed() else { return Ok(None) };
         let (test, choice) = self.plan_test(seed)?;
         self.running.insert(seed, choice);
-        Ok(Some(Box::new(test.with_chosen_clock(self.search.catalog)?.stored_in(self.directory))))
+        let test = test.with_chosen_clock(self.search.catalog)?;
+        self.show_clock_notes();
+        Ok(Some(Box::new(test.stored_in(self.directory))))
     }
 
     fn finish(&mut self, test: Self::Test, ended: FinishedTest) -> Result<Vec<SearchTestResult>, Error> {
         let info = ended.run.as_deref().and_then(read_info);
-        for note in test.compression.iter().flat_map(Compression::take_notes) {
-            (self.watcher.note)(&note);
-        }
+        self.show_clock_notes();
         if let Some(admission) = &mut self.admission {
             if !info.as_ref().is_some_and(was_overloaded) {
                 admission.note_calm();

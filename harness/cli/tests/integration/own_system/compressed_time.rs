@@ -72,6 +72,7 @@ fn a_search_of_a_slow_system_finds_a_short_lease_and_prints_the_rate_in_its_comm
     let search =
         "search leases.toml --flaw short-lease --failover-time 10s --faults pause -t 75s --jobs 1 --seed 1";
     let said = expect_in(directory.path(), search, 1, "expiring");
+    assert!(said.contains("idle time passes up to 20×"), "{said}");
     assert!(
         said.lines().any(|line| line.starts_with("to reproduce") && line.contains("--compress-time 20")),
         "{said}"
