@@ -3,7 +3,7 @@
 //! | module | purpose |
 //! |---|---|
 //! | `session` | runs one test as a [guest](crate::guest) on such a clock |
-//! | `policy` | chooses the clock of each test in a search, a shrink or a verification |
+//! | `policy` | chooses the clock of each test in a search or a shrink |
 //!
 //! A run is checked in real time afterwards. The judge withholds its liveness and timing violations, and
 //! [`RealTest`](crate::run::RealTest) then repeats the test in real time.

@@ -235,7 +235,8 @@ impl<'a> Verifier<'a> {
             budget,
             interrupted: interrupted.clone(),
             judges_stopped_runs: true,
-            compression: crate::compression::Compression::for_reruns(self.catalog),
+            // A pass on another clock than the finding's would not show a fix, because races differ.
+            compression: None,
         };
         if !self.evidence.options.is_empty() && !self.has_changed_program() {
             self.measure_rate(
