@@ -22,7 +22,7 @@ pub enum Escape {
     #[error("it uses ptrace, as a debugger does")]
     Debugger,
     /// The server is in real time.
-    #[error("it connects to a local server that the test has not started")]
+    #[error("it connects to a server that the test has not started")]
     OutsideServer,
     /// The tracer was denied access to the process, or the deterministic engine has the timer.
     #[error("it has a timer that cannot be adjusted")]

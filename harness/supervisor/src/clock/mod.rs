@@ -62,6 +62,7 @@ use self::load::Load;
 pub use self::node::Skew;
 pub(crate) use self::node::{NodeClock, NodeEntrance};
 use self::outside::Listeners;
+pub use self::outside::TEST_NETWORK;
 use self::pace::Pace;
 pub use self::shared::Shared;
 use self::shared::StubAndTimeline;

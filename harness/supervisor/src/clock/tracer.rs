@@ -13,6 +13,7 @@ use nix::libc;
 use super::layout::{
     ENTRY_CALL, RATE_UNIT, REQUEST, Request, SPARE_STACKS, STACK_BYTES, STUB, WallClock, number,
 };
+use super::outside::Connect;
 use super::past::{self, Past};
 use super::shortcuts::Shortcuts;
 use super::timers::TimerCall;
@@ -264,11 +265,15 @@ impl Tracer {
                 Some(-i64::from(libc::ENOSYS))
             }
             number::LISTEN => {
-                lock(&self.clock.listeners).note_listen(Caller(tracee.0), first as i32);
+                lock(&self.clock.listeners).note_listen(Caller(tracee.0), pid, first as i32);
                 None
             }
             number::CONNECT => {
-                if lock(&self.clock.listeners).is_outside(Caller(tracee.0), second) {
+                let call = self.connect(tracee, &registers);
+                if call.is_to_unix_socket() {
+                    return tracee.finish_call();
+                }
+                if lock(&self.clock.listeners).is_outside(&call) {
                     self.escape(tracee, Escape::OutsideServer);
                 }
                 return self.redirect(tracee, registers);
@@ -294,6 +299,12 @@ impl Tracer {
             tracee.set_registers(&registers)?;
         }
         tracee.resume(0)
+    }
+
+    fn connect(&mut self, tracee: Tracee, registers: &Registers) -> Connect {
+        let [descriptor, address, ..] = registers.arguments();
+        let pid = self.process(tracee).0;
+        Connect { caller: Caller(tracee.0), pid, descriptor: descriptor as i32, address }
     }
 
     fn answer(&mut self, tracee: Tracee, request: u64, value: i64) -> i64 {
@@ -388,6 +399,11 @@ impl Tracer {
         if registers.number == number::TIMERFD_CREATE {
             let pid = self.process(tracee).0;
             lock(&self.clock.timers).note_new_descriptor(pid, result as i32);
+        } else if registers.number == number::CONNECT {
+            let call = self.connect(tracee, &registers);
+            if result == 0 && lock(&self.clock.listeners).has_outside_peer(&call) {
+                self.escape(tracee, Escape::OutsideServer);
+            }
         } else if result >= 0 {
             registers.rax = self.past(tracee).shift_report(registers.number, registers.arguments(), result);
             if registers.rax != result {

@@ -1,6 +1,8 @@
 //! What a program sees of a compressed clock, and the programs that cannot follow one.
 
 use std::net::TcpListener;
+use std::os::unix::net::UnixListener;
+use std::path::Path;
 use std::process::Command;
 
 use ordalia_supervisor::{Clock, Escape};
@@ -87,6 +89,38 @@ fn a_server_outside_the_clock_is_an_escape_but_one_on_it_is_not() {
     let outside = TcpListener::bind("127.0.0.1:0").unwrap();
     let clock = connect(&format!("('127.0.0.1', {})", outside.local_addr().unwrap().port()));
     assert_eq!(clock.escape().unwrap().1, Escape::OutsideServer);
+}
+
+#[needs("python3")]
+#[test]
+fn a_server_behind_a_unix_socket_is_an_escape_unless_it_is_on_the_clock_or_serves_names() {
+    let escape = |path: &Path| {
+        let script = format!(
+            "from socket import *\nown = socket(AF_UNIX); own.bind('own'); own.listen()
+socket(AF_UNIX).connect({path:?})"
+        );
+        run(&script).1.escape().map(|(_, escape)| escape)
+    };
+    let directory = tempfile::tempdir().unwrap();
+    let paths = ["store", "nscd"].map(|name| directory.path().join(name));
+    let _listeners = paths.each_ref().map(|path| UnixListener::bind(path).unwrap());
+    assert_eq!(
+        [Path::new("own"), &paths[0], &paths[1]].map(escape),
+        [None, Some(Escape::OutsideServer), None]
+    );
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn a_connection_to_another_machine_is_an_escape_but_a_datagram_is_not() {
+    // A new network namespace has no route, so nothing is sent.
+    let escape = |kind: &str| {
+        let connect = format!("from socket import *; socket(type={kind}).connect_ex(('192.0.2.1', 9))");
+        let script =
+            format!("subprocess.check_call(['unshare', '-Urn', sys.executable, '-ISc', {connect:?}])");
+        run(&script).1.escape().map(|(_, escape)| escape)
+    };
+    assert_eq!(["SOCK_DGRAM", "SOCK_STREAM"].map(escape), [None, Some(Escape::OutsideServer)]);
 }
 
 #[needs("python3")]

@@ -106,7 +106,7 @@ fn a_server_in_real_time_rejects_a_request_and_makes_a_search_say_so_once() {
     let directory = directory();
     let outside = TcpListener::bind("127.0.0.1:0").unwrap();
     let test = format!("leases.toml --other {} --faults none -t 1s", outside.local_addr().unwrap().port());
-    let why = "a local server that the test has not started";
+    let why = "a server that the test has not started";
     expect_in(directory.path(), &format!("run {test} --compress-time 5"), 254, why);
 
     let search = format!("search {test} --failover-time 10s --seeds 0..2 --jobs 1");

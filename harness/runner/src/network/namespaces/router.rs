@@ -11,6 +11,7 @@ use std::{io, thread};
 use nix::sched::{CloneFlags, setns, unshare};
 use nix::unistd::{Pid, gettid};
 use ordalia_node::NodeId;
+use ordalia_supervisor::clock::TEST_NETWORK;
 use tokio::task::spawn_blocking;
 
 use crate::network::namespaces::rules::{self, PacketCounters, Path, Rule};
@@ -21,11 +22,11 @@ const TEST_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Returns a node's IP address. Up to 255 nodes are supported.
 pub fn address(node: NodeId) -> Ipv4Addr {
-    Ipv4Addr::new(10, 77, node.number() as u8, 2)
+    Ipv4Addr::new(TEST_NETWORK[0], TEST_NETWORK[1], node.number() as u8, 2)
 }
 
 pub(in crate::network) fn router_address(node: NodeId) -> Ipv4Addr {
-    Ipv4Addr::new(10, 77, node.number() as u8, 1)
+    Ipv4Addr::new(TEST_NETWORK[0], TEST_NETWORK[1], node.number() as u8, 1)
 }
 
 /// The router that connects a cluster's network namespaces. Use it only on the thread that created it.

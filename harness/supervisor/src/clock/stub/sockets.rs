@@ -74,8 +74,6 @@ pub unsafe fn connect(arguments: &Arguments) -> i64 {
     let result = connect();
     control(descriptor, F_SETFL, flags);
     match result {
-        // A Unix socket whose listener is busy cannot be polled.
-        _ if result == -EAGAIN => connect(),
         _ if result == -EINPROGRESS => match poll(descriptor, POLLOUT, timeout_ns) {
             0 => -EINPROGRESS,
             error @ ..0 => error,
