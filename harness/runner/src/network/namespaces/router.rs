@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, UdpSocket};
-use std::os::fd::AsRawFd;
+use std::os::fd::{AsFd, AsRawFd};
 use std::path::PathBuf;
-use std::time::Duration;
 use std::{io, thread};
 
+use nix::poll::{PollFd, PollFlags, poll};
 use nix::sched::{CloneFlags, setns, unshare};
 use nix::unistd::{Pid, gettid};
 use ordalia_node::NodeId;
@@ -18,7 +18,7 @@ use crate::network::namespaces::rules::{self, PacketCounters, Path, Rule};
 use crate::network::namespaces::tools::run;
 
 /// How long to wait for a test packet to arrive.
-const TEST_TIMEOUT: Duration = Duration::from_millis(100);
+const TEST_TIMEOUT_MS: u8 = 100;
 
 /// Returns a node's IP address. Up to 255 nodes are supported.
 pub fn address(node: NodeId) -> Ipv4Addr {
@@ -108,7 +108,9 @@ impl Router {
     pub fn passes(&self, from: NodeId, to: NodeId) -> bool {
         let Some((from, to)) = self.hosts.get(&from).zip(self.hosts.get(&to)) else { return false };
         let sent = to.socket.local_addr().and_then(|to| from.socket.send_to(&[0], to));
-        sent.and_then(|_| to.socket.recv_from(&mut [0]))
+        let mut readable = [PollFd::new(to.socket.as_fd(), PollFlags::POLLIN)];
+        sent.and_then(|_| Ok(poll(&mut readable, TEST_TIMEOUT_MS)?))
+            .and_then(|_| to.socket.recv_from(&mut [0]))
             .is_ok_and(|(_, sender)| from.socket.local_addr().ok() == Some(sender))
     }
 }
@@ -126,7 +128,8 @@ impl Host {
         ];
         run("ip", &["-batch", "-"], &commands.join("\n"))?;
         let socket = UdpSocket::bind((address(node), 0))?;
-        socket.set_read_timeout(Some(TEST_TIMEOUT))?;
+        // On a compressed clock, a socket timeout would slow down this descriptor number in every node.
+        socket.set_nonblocking(true)?;
         Ok(Self { namespace: File::open("/proc/thread-self/ns/net")?, socket })
     }
 }

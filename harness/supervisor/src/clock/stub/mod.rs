@@ -156,7 +156,10 @@ pub unsafe extern "C" fn call(number: i64, arguments: &Arguments) -> i64 {
             number::TIME => time(first as *mut i64),
             number::SETSOCKOPT => sockets::set_timeout(arguments),
             number::CONNECT => sockets::connect(arguments),
-            _ if TRANSFERS.contains(&number) => sockets::transfer(number, arguments),
+            _ if TRANSFERS.contains(&number) => {
+                sockets::note_filter(first as u32);
+                sockets::transfer(number, arguments)
+            }
             _ => waits::wait(number, arguments).unwrap_or_else(|| syscall(number, arguments)),
         }
     }

@@ -113,6 +113,13 @@ fn poll(descriptor: u64, events: u64, timeout_ns: i64) -> i64 {
     Deadline::after(timeout_ns).wait(0, attempt)
 }
 
+/// Notes that a descriptor has a filter, which the process may also have inherited from another program. Returns false if
+/// its number is too high.
+pub fn note_filter(descriptor: u32) -> bool {
+    let word = private().watched.get(descriptor as usize / 64);
+    word.map(|word| word.fetch_or(1 << (descriptor % 64), Relaxed)).is_some()
+}
+
 /// Whether a descriptor has had a timeout.
 pub fn is_watched(descriptor: u32) -> bool {
     private()
@@ -141,9 +148,8 @@ fn watch(descriptor: u32) {
             syscall(number::PRCTL, &[PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0, 0]);
             result = install();
         }
-        match private().watched.get(descriptor as usize / 64) {
-            Some(word) if result == 0 => _ = word.fetch_or(1 << (descriptor % 64), Relaxed),
-            _ => _ = syscall(number::GETPRIORITY, &[REQUEST as u64, Request::Unwatched as u64, 0, 0, 0, 0]),
+        if result != 0 || !note_filter(descriptor) {
+            syscall(number::GETPRIORITY, &[REQUEST as u64, Request::Unwatched as u64, 0, 0, 0, 0]);
         }
     }
 }
