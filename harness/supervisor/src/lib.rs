@@ -82,6 +82,7 @@ pub use seccomp::{AttachHandle, bpf};
 use sync_errors::SyncErrors;
 pub use transient::{SinceError, TransientError};
 pub use unsynced::{DataLossMode, EntryChange, PowerLossReport};
+pub use untraced::file_length;
 pub use watched::InterceptOptions;
 
 /// Supervises all incarnations of one node. Once it is dropped, intercepted calls from any remaining

@@ -71,6 +71,14 @@ pub(crate) fn stat(path: &Path) -> io::Result<Stat> {
     })
 }
 
+/// Returns the length of a file, without the cost of an intercepted call.
+///
+/// # Errors
+/// Fails like [`std::fs::metadata`].
+pub fn file_length(path: &Path) -> io::Result<u64> {
+    stat(path).map(|stat| stat.length)
+}
+
 /// Like `pread(2)`.
 pub(crate) fn read_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
     // SAFETY: the kernel writes at most the length of the buffer.

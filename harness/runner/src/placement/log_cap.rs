@@ -5,7 +5,7 @@
 //! removes the holes.
 
 use std::collections::VecDeque;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::ops::Range;
 use std::path::Path;
@@ -51,7 +51,7 @@ impl LogCap {
     /// Frees the blocks that are no longer part of the log's tail. Fails on the few file systems that do not
     /// support holes.
     pub fn trim(&mut self, path: &Path) -> io::Result<()> {
-        let end = fs::metadata(path)?.len().saturating_sub(TAIL) / BLOCK * BLOCK;
+        let end = ordalia_supervisor::file_length(path)?.saturating_sub(TAIL) / BLOCK * BLOCK;
         self.is_reached |= self.decided < end;
         while self.decided < end {
             match self.kept.front() {

@@ -1,9 +1,12 @@
 //! Reads process state from `/proc`.
 
-use std::fs;
+use std::fs::{self, File};
+use std::io::Read;
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use nix::fcntl::OFlag;
+use ordalia_supervisor::clock::UNTRACED_OPEN;
 
 /// The file names of common shells.
 pub const SHELLS: [&str; 5] = ["sh", "bash", "dash", "ksh", "zsh"];
@@ -40,7 +43,11 @@ pub(crate) fn thread_states(pid: i32) -> Vec<char> {
 }
 
 fn state(stat_file: &str) -> Option<char> {
-    parse_state(&fs::read_to_string(stat_file).ok()?)
+    // A compressed clock would rewrite the file's times.
+    let mut file = File::options().read(true).custom_flags(UNTRACED_OPEN).open(stat_file).ok()?;
+    let mut start = [0; 64];
+    let length = file.read(&mut start).ok()?;
+    parse_state(&String::from_utf8_lossy(&start[..length]))
 }
 
 /// Extracts the state, the third field of a `stat` file. Searches from the right, because the second field is the

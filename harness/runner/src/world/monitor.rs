@@ -11,6 +11,7 @@ use ordalia_nemesis::ClusterView;
 use ordalia_node::{NodeId, Status};
 use ordalia_store::plan::{FailoverExpectation, TestPlan};
 use ordalia_store::record::{LogSizeSample, RunDirectory, StatusSample};
+use ordalia_supervisor::file_length;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 use crate::world::World;
@@ -138,8 +139,7 @@ pub(crate) async fn sample_log_sizes(
     let mut lengths = BTreeMap::new();
     loop {
         for &(node, ref log) in &logs {
-            // Use the metadata, because opening the log would take many more system calls.
-            let bytes = log.symlink_metadata().map_or(0, |metadata| metadata.len());
+            let bytes = file_length(log).unwrap_or(0);
             if lengths.insert(node, bytes) != Some(bytes) {
                 file.write_all(
                     (serde_json::to_string(&LogSizeSample { time: recorder.now_ns(), node, bytes })? + "\n")
