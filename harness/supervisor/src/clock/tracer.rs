@@ -151,8 +151,10 @@ impl Tracer {
     fn install_shortcuts(&mut self, pid: i32) {
         let process = self.processes.entry(pid).or_default();
         if let Some(address) = process.trampolines.take_if(|_| process.threads == 1) {
-            // Without them, the process is only slower.
-            let _ = self.shortcuts.install(Caller(pid), address);
+            // Without them, the process is only slower. The dynamic linker may not have reached the C library yet.
+            let installed = self.shortcuts.install(Caller(pid), address);
+            let is_early = installed.is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
+            process.trampolines = is_early.then_some(address);
         }
     }
 
@@ -180,6 +182,7 @@ impl Tracer {
         }
         let program = Caller(thread.0).executable().unwrap_or_default();
         lock(&self.clock.escape).get_or_insert((program, escape));
+        self.clock.hold(0);
     }
 
     /// Makes a new program run the loader before its first instruction.
@@ -243,7 +246,7 @@ impl Tracer {
     fn call(&mut self, tracee: Tracee) -> io::Result<()> {
         let (pid, process) = self.process(tracee);
         process.stops = process.stops.saturating_add(1);
-        if process.stops == STOPS_BEFORE_SHORTCUTS {
+        if process.stops >= STOPS_BEFORE_SHORTCUTS && process.stops.is_power_of_two() {
             self.install_shortcuts(pid);
         }
         let mut registers = tracee.registers()?;

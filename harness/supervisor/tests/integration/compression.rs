@@ -125,12 +125,25 @@ fn a_connection_to_another_machine_is_an_escape_but_a_datagram_is_not() {
 
 #[needs("python3")]
 #[test]
+fn a_program_whose_c_library_is_found_late_gets_its_shortcuts() {
+    // The dynamic linker looks in each of these directories first. A shortcut makes a private copy of a page of code.
+    let script = "path = ':'.join(f'/missing/{number}' for number in range(200))
+child = 'import _thread; _thread.start_new_thread(int, ()); print(open(\"/proc/self/smaps\").read())'
+print(subprocess.check_output([sys.executable, '-ISc', child], env={**environ, 'LD_LIBRARY_PATH': path}, text=True))";
+    let (mappings, _) = run(script);
+    let mut lines =
+        mappings.lines().skip_while(|line| !(line.contains("r-xp") && line.ends_with("libc.so.6")));
+    let copied = lines.find(|line| line.starts_with("Anonymous:")).unwrap();
+    assert!(!copied.ends_with(" 0 kB"), "{copied}");
+}
+
+#[needs("python3")]
+#[test]
 fn a_debugger_is_an_escape_after_which_the_clock_keeps_to_real_time() {
     let script = "ctypes.CDLL(None).ptrace(0, 0, 0, 0)";
     let (_, clock) = run(script);
     assert_eq!(clock.escape().unwrap().1, Escape::Debugger);
 
-    // The last fast segment has lapsed after the first sleep.
     let ahead = [0, 1].map(|_| {
         let mut sleep = Command::new("sleep");
         clock.admit(sleep.arg("0.1"));
