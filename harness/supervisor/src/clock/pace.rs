@@ -18,9 +18,9 @@ const SATURATED_SHARE: f64 = 0.9;
 /// ticks at the earlier rate.
 const FALL: f64 = 0.5;
 /// The most that the rate otherwise changes in one tick.
-const STEP: f64 = 1.3;
+const STEP: f64 = 1.6;
 /// The weight of the last tick in the average demand. Single ticks vary too much to follow them.
-const SMOOTHING: f64 = 0.25;
+const SMOOTHING: f64 = 0.4;
 
 /// The current rate, and what limits it.
 #[derive(Debug)]
