@@ -70,7 +70,8 @@ impl Compression {
     pub fn choose(&self, plan: &TestPlan) -> Option<u64> {
         let mut state = lock(&self.0);
         let failover = failover_time(plan).filter(|time| *time > SLOW_FAILOVER && !state.is_impossible)?;
-        let length = plan.time_limit();
+        // Every test begins with an election.
+        let length = plan.time_limit().saturating_add(failover);
         state.tests += 1;
         let is_real = match state.alternates {
             true => state.tests.is_multiple_of(2),
@@ -168,7 +169,8 @@ mod tests {
     fn a_search_keeps_a_fifth_of_its_time_real() {
         let policy = policy(false);
         let is_real = [(); 10].map(|()| {
-            let rate = next_rate(&policy, 60).inspect(|rate| lock(&policy.0).note_test(*rate, MINUTE, false));
+            let rate =
+                next_rate(&policy, 60).inspect(|rate| lock(&policy.0).note_test(*rate, 2 * MINUTE, false));
             u8::from(rate.is_none())
         });
         assert_eq!(is_real, [0, 0, 0, 0, 1, 0, 0, 0, 0, 1]);
