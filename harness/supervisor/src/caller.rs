@@ -163,10 +163,19 @@ impl Caller {
 
     /// The signals for which the process has a handler. Bit 0 is for signal 1.
     pub(crate) fn caught_signals(self) -> io::Result<u64> {
+        self.signal_sets(["SigCgt:"]).map(|[caught]| caught)
+    }
+
+    /// The sets of signals in these fields of the `status` file.
+    pub(crate) fn signal_sets<const N: usize>(self, fields: [&str; N]) -> io::Result<[u64; N]> {
         let status = fs::read(self.entry("status"))?;
         let status = String::from_utf8_lossy(&status);
-        let mask = status.lines().find_map(|line| line.strip_prefix("SigCgt:")).unwrap_or_default();
-        u64::from_str_radix(mask.trim(), 16).map_err(io::Error::other)
+        let mut sets = [0; N];
+        for (set, field) in sets.iter_mut().zip(fields) {
+            let mask = status.lines().find_map(|line| line.strip_prefix(field)).unwrap_or_default();
+            *set = u64::from_str_radix(mask.trim(), 16).map_err(io::Error::other)?;
+        }
+        Ok(sets)
     }
 
     /// The first bytes of a write, as many as `limit` returns for its length. `None` if they are not in the thread's memory.

@@ -24,16 +24,22 @@ pub enum Escape {
     /// The server is in real time.
     #[error("it connects to a server that the test has not started")]
     OutsideServer,
-    /// The tracer was denied access to the process, or the deterministic engine has the timer.
+    /// The timer has moved to another descriptor, the tracer was denied access to it, or the deterministic engine has it.
     #[error("it has a timer that cannot be adjusted")]
     Timer,
     /// The stub could not add a filter, or had no stack.
     #[error("it has too many sockets with timeouts, or too many threads that wait")]
     Exhausted,
+    /// The kernel stamps packets with the machine's time.
+    #[error("it asks for the times of packets")]
+    PacketTimes,
+    /// The thread's destructors would not run.
+    #[error("it cancels a thread in a timed wait")]
+    Cancellation,
 }
 
 impl Escape {
-    const ALL: [Self; 7] = [
+    const ALL: [Self; 9] = [
         Self::Architecture,
         Self::Unmapped,
         Self::Privileged,
@@ -41,6 +47,8 @@ impl Escape {
         Self::OutsideServer,
         Self::Timer,
         Self::Exhausted,
+        Self::PacketTimes,
+        Self::Cancellation,
     ];
 }
 

@@ -11,7 +11,8 @@
 //! | `stub` | the code that runs inside them: clock readings, timed waits and socket timeouts |
 //! | `entrance`, `rules`, `tracer`, `vdso` | putting a process on the clock, and intercepting its calls |
 //! | `shortcuts` | a faster way from the C library to the stub |
-//! | `timers`, `expiry` | the timers that the kernel would keep in real time |
+//! | `timers`, `expiry`, `descriptors` | the timers that the kernel would keep in real time |
+//! | `signals` | ignored signals, and cancelled threads |
 //! | `past` | file timestamps, start times and uptimes |
 //! | `pace`, `load` | adapting the rate to how busy the processes are |
 //! | `node` | a node's wall clock |
@@ -19,6 +20,7 @@
 //!
 //! TCP's timers and the processor's time stamp counter stay in real time.
 
+mod descriptors;
 mod entrance;
 mod escape;
 mod expiry;
@@ -31,6 +33,7 @@ mod past;
 mod rules;
 mod shared;
 mod shortcuts;
+mod signals;
 // The build script compiles the stub. Here, it is only formatted and linted.
 #[cfg(all(clippy, target_arch = "x86_64"))]
 #[allow(dead_code, reason = "its callers are in other processes")]
@@ -109,6 +112,12 @@ struct Inner {
 impl Inner {
     fn timeline(&self) -> &Timeline {
         &self.shared.timeline
+    }
+
+    /// Keeps the clock to real time from now on.
+    fn note_escape(&self, program: PathBuf, escape: Escape) {
+        lock(&self.escape).get_or_insert((program, escape));
+        self.hold(0);
     }
 
     fn is_compressed(&self) -> bool {

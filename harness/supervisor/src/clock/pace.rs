@@ -4,9 +4,9 @@ use std::sync::PoisonError;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use super::Inner;
 use super::layout::{RATE_UNIT, TICK_NS};
 use super::timeline::real_ns;
+use super::{Escape, Inner};
 use crate::lock;
 
 /// The share of its time for which the busiest node may be busy.
@@ -90,6 +90,9 @@ impl Inner {
                 last_tick_ns += elapsed_ns;
                 let share = lock(&self.load).measure(elapsed_ns);
                 self.set_rate(share);
+                if lock(&self.timers).has_lost_timer() {
+                    self.note_escape("a process".into(), Escape::Timer);
+                }
             }
 
             let mut timers = lock(&self.timers);

@@ -17,7 +17,9 @@ use crate::caller::Caller;
 use crate::lock;
 
 /// The calls whose results have such times.
-pub(super) const REPORTS: [i64; 7] = [
+pub(super) const REPORTS: [i64; 9] = [
+    number::ADJTIMEX,
+    number::CLOCK_ADJTIME,
     number::STAT,
     number::FSTAT,
     number::LSTAT,
@@ -35,6 +37,9 @@ const START_TIME_FIELD: usize = 20;
 /// The offsets of the first timestamp in `struct stat` and in `struct statx`. Both have 16 bytes for each.
 const STAT_TIMES: u64 = 72;
 const STATX_TIMES: u64 = 64;
+/// The offsets of the status and of the current time in `struct timex`.
+const TIMEX_STATUS: u64 = 40;
+const TIMEX_TIME: u64 = 72;
 
 /// The past as one thread sees it.
 pub(super) struct Past<'a> {
@@ -73,11 +78,22 @@ impl Past<'_> {
             number::SYSINFO => self.caller.memory().read_words(first).and_then(|[uptime]| {
                 self.caller.memory().write_words(first, &[uptime + (self.ahead_now_ns() / BILLION) as u64])
             }),
+            number::ADJTIMEX => self.shift_ntp_time(first),
+            number::CLOCK_ADJTIME => self.shift_ntp_time(second),
             number::STATX => self.shift_file_times::<8>(fifth + STATX_TIMES),
             number::NEWFSTATAT => self.shift_file_times::<6>(third + STAT_TIMES),
             _ => self.shift_file_times::<6>(second + STAT_TIMES),
         };
         result
+    }
+
+    fn shift_ntp_time(&self, address: u64) -> nix::Result<()> {
+        let memory = self.caller.memory();
+        let is_precise = memory.read_u32(address + TIMEX_STATUS)? as i32 & libc::STA_NANO != 0;
+        let unit_ns = if is_precise { 1 } else { 1_000 };
+        let [seconds, fraction] = memory.read_words(address + TIMEX_TIME)?;
+        let [seconds, fraction_ns] = self.shift_file_time([seconds, fraction * unit_ns]);
+        memory.write_words(address + TIMEX_TIME, &[seconds, fraction_ns / unit_ns])
     }
 
     fn shift_file_times<const WORDS: usize>(&self, address: u64) -> nix::Result<()> {

@@ -11,6 +11,10 @@ use crate::SupervisorError;
 use crate::seccomp::bpf::{INSTRUCTION, UNTRACED, argument, load, skip_if, skip_unless, statement};
 use crate::seccomp::{self, Condition, Rule};
 
+/// The socket options with which the kernel attaches its own time to each packet.
+pub(super) const PACKET_TIME_OPTIONS: [i32; 3] =
+    [libc::SO_TIMESTAMP, libc::SO_TIMESTAMPNS, libc::SO_TIMESTAMPING];
+
 /// The filter for a compressed clock, or the smaller one for a clock on which only the wall clocks deviate.
 pub(super) fn filter(is_compressed: bool) -> Result<Arc<[sock_filter]>, SupervisorError> {
     let mut rules = for_wall_clocks();
@@ -59,7 +63,7 @@ fn for_wall_clocks() -> Vec<Rule> {
         request(),
     ]);
     rules.extend([GETTIMEOFDAY, TIME, STAT, FSTAT, LSTAT, NEWFSTATAT, STATX, PTRACE].map(Rule::always));
-    rules.extend([TIMER_SETTIME, TIMER_GETTIME, TIMER_DELETE].map(Rule::always));
+    rules.extend([ADJTIMEX, CLOCK_ADJTIME, TIMER_SETTIME, TIMER_GETTIME, TIMER_DELETE].map(Rule::always));
     rules.extend([TIMERFD_CREATE, TIMERFD_SETTIME, TIMERFD_GETTIME].map(Rule::always));
     rules
 }
@@ -92,7 +96,9 @@ fn for_compression() -> Vec<Rule> {
     );
     // The two options differ only in their last bit.
     let is_timeout = Condition::equal(2, libc::SO_RCVTIMEO).ignoring(1);
-    rules.push(Rule::always(SETSOCKOPT).only_if(Condition::equal(1, libc::SOL_SOCKET)).only_if(is_timeout));
+    let options = PACKET_TIME_OPTIONS.map(|option| Condition::equal(2, option));
+    let socket_option = || Rule::always(SETSOCKOPT).only_if(Condition::equal(1, libc::SOL_SOCKET));
+    rules.extend([is_timeout].into_iter().chain(options).map(|option| socket_option().only_if(option)));
     // Some files in /proc have times.
     let other_flags = libc::O_ACCMODE | libc::O_CREAT | libc::O_DIRECTORY | libc::O_PATH | UNTRACED_OPEN;
     for (number, index) in [(OPENAT, 2), (OPEN, 1)] {

@@ -13,17 +13,21 @@ use nix::errno::Errno;
 use nix::libc;
 use nix::time::ClockId;
 
+use super::descriptors::{WeakFile, is_same_file};
 use super::expiry::{self, Delivery};
 use super::layout::{
     BILLION, TIMER_SLOT_COUNT, TIMER_SLOTS, TimerSlot, WallClock, is_time_clock, is_wall_clock, number,
 };
-use super::timeline::offset_ns;
+use super::timeline::{offset_ns, real_ns};
 use super::{Inner, Shared};
 use crate::caller::Caller;
 use crate::{Memory, lock};
 
 /// The size of a `timespec` or a `timeval`. A timer's setting has two: the interval, and the time until the first expiry.
 const TIME_BYTES: u64 = 16;
+
+/// The real time that a killed process and its children get to close their descriptors.
+const CLOSING_TIME_NS: i64 = BILLION / 2;
 
 /// A timer of one process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,6 +49,8 @@ struct Timer {
     slot: Option<Slot>,
     /// How long before the expiry the slot is read. An event loop sets the same time again and again, give or take a little.
     margin_ns: i64,
+    /// Present for a descriptor.
+    file: Option<WeakFile>,
 }
 
 /// A [`TimerSlot`] in another process. If it cannot be accessed, the stub makes no use of it.
@@ -85,6 +91,12 @@ impl Timer {
         self.due_ns != TimerSlot::DISARMED
     }
 
+    /// Returns the file of a timer that is still armed, and the real time by which it must be closed.
+    fn abandon(&mut self) -> Option<(i64, WeakFile)> {
+        let is_armed = self.close_slot();
+        self.file.take().filter(|_| is_armed).map(|file| (real_ns() + CLOSING_TIME_NS, file))
+    }
+
     fn open_slot(&self) {
         if let Some(slot) = self.slot {
             slot.open(self.due_ns - self.margin_ns);
@@ -102,13 +114,16 @@ impl Timer {
 #[derive(Debug, Default)]
 pub(super) struct Timers {
     armed: BTreeMap<(i32, Name), Timer>,
+    /// The armed timers whose descriptor has been closed, each with the real time by which no copy of it may be left.
+    abandoned: Vec<(i64, WeakFile)>,
     /// The real time at which the clock's thread will next look at the timers.
     pub next_look_ns: i64,
 }
 
 impl Timers {
     pub fn note_exit(&mut self, pid: i32) {
-        self.armed.retain(|(owner, _), _| *owner != pid);
+        let timers = self.armed.extract_if(.., |(owner, _), _| *owner == pid);
+        self.abandoned.extend(timers.filter_map(|(_, mut timer)| timer.abandon()));
     }
 
     pub fn note_exec(&mut self, pid: i32) {
@@ -118,16 +133,37 @@ impl Timers {
     /// An earlier timer with the same descriptor has been closed.
     pub fn note_new_descriptor(&mut self, pid: i32, descriptor: i32) {
         if let Some(mut closed) = self.armed.remove(&(pid, Name::Descriptor(descriptor))) {
-            closed.close_slot();
+            self.abandoned.extend(closed.abandon());
+        }
+    }
+
+    /// Returns true if an armed timer has outlived its descriptor, so that its expiries cannot be delivered.
+    pub fn has_lost_timer(&mut self) -> bool {
+        let now_ns = real_ns();
+        let mut due = self.abandoned.extract_if(.., |(limit_ns, _)| *limit_ns <= now_ns);
+        due.any(|(_, file)| file.is_open())
+    }
+
+    /// Returns the key under which a timer is armed, which for a descriptor may be that of a copy.
+    fn find(&self, key: (i32, Name)) -> (i32, Name) {
+        let is_copy = |other: &(i32, Name)| match (key, *other) {
+            ((pid, Name::Descriptor(own)), (other_pid, Name::Descriptor(other))) => {
+                is_same_file((pid, own), (other_pid, other))
+            }
+            _ => false,
+        };
+        if self.armed.contains_key(&key) {
+            key
+        } else {
+            self.armed.keys().copied().find(is_copy).unwrap_or(key)
         }
     }
 
     /// Adds a timer, and wakes the clock's thread if it would look too late.
     fn insert(&mut self, clock: &Inner, key: (i32, Name), timer: Timer) {
         timer.open_slot();
-        let (real_ns, segment) = clock.timeline().moment();
-        let look_ns =
-            real_ns + segment.real_span(real_ns, timer.left_ns(real_ns + segment.ahead_at(real_ns)));
+        let (now_ns, segment) = clock.timeline().moment();
+        let look_ns = now_ns + segment.real_span(now_ns, timer.left_ns(now_ns + segment.ahead_at(now_ns)));
         self.armed.insert(key, timer);
         if look_ns < self.next_look_ns {
             self.next_look_ns = look_ns;
@@ -153,7 +189,11 @@ impl Timers {
             let count = 1 + left_ns.saturating_neg().checked_div(timer.interval_ns).unwrap_or(0);
             timer.due_ns = timer.due_ns.saturating_add(count.saturating_mul(timer.interval_ns));
             // A delivery fails if the timer's descriptor or thread is gone.
-            timer.delivery.deliver(*pid, count, timer.interval_ns > 0).is_ok() && timer.interval_ns > 0
+            if timer.delivery.deliver(*pid, count, timer.interval_ns > 0).is_err() {
+                self.abandoned.extend(timer.abandon());
+                return false;
+            }
+            timer.interval_ns > 0
         });
         self.armed.values().map(|timer| timer.left_ns(now_ns)).min()
     }
@@ -217,7 +257,7 @@ impl TimerCall {
 
         let mut timers = lock(&clock.timers);
         let now_ns = clock.timeline().now_ns();
-        let key = (self.pid, name);
+        let key = timers.find((self.pid, name));
         let old = timers.armed.remove(&key).and_then(|mut old| old.close_slot().then_some(old));
         let old_setting = old.as_ref().map(|old| (old.interval_ns, old.left_ns(now_ns).max(unit_ns)));
         let is_emulated = match (setting, old) {
@@ -285,11 +325,15 @@ impl TimerCall {
         let wall_clock = self.wall_clock.clone().filter(|_| setting.is_absolute && is_wall_clock(clock_id));
         let slot = slot.filter(|slot| !setting.is_absolute && setting.interval_ns == 0 && slot.clear());
         let margin_ns = if slot.is_some() { setting.value_ns / 4 } else { 0 };
+        let file = match name {
+            Name::Descriptor(descriptor) => Some(WeakFile::new(self.pid, descriptor)?),
+            _ => None,
+        };
         let (due_ns, interval_ns) = (origin_ns + setting.value_ns, setting.interval_ns);
         timers.insert(
             clock,
             (self.pid, name),
-            Timer { due_ns, interval_ns, wall_clock, delivery, slot, margin_ns },
+            Timer { due_ns, interval_ns, wall_clock, delivery, slot, margin_ns, file },
         );
         Ok(true)
     }

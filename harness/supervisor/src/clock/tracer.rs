@@ -17,7 +17,7 @@ use super::outside::Connect;
 use super::past::{self, Past};
 use super::shortcuts::Shortcuts;
 use super::timers::TimerCall;
-use super::{Escape, Inner, Shared, vdso};
+use super::{Escape, Inner, Shared, rules, signals, vdso};
 use crate::caller::Caller;
 use crate::seccomp::Rule;
 use crate::tracee::{Event, Registers, Tracee};
@@ -100,6 +100,11 @@ impl Tracer {
             Event::Return => self.finish_call(tracee)?,
             Event::Signal(signal) => {
                 let _ = restarts::restart_if_spurious(tracee, &self.supervised);
+                if signals::cancels_in_stub(tracee, signal) {
+                    self.escape(tracee, Escape::Cancellation);
+                } else if self.clock.is_compressed() {
+                    let _ = signals::continue_if_ignored(tracee, signal);
+                }
                 return tracee.resume(signal);
             }
             // Either of these may come first. The parent is still alive at the first, so the child can inherit from it.
@@ -180,9 +185,7 @@ impl Tracer {
         if let Some(wall_clock) = &self.process(thread).1.wall_clock {
             wall_clock.note_escape(escape);
         }
-        let program = Caller(thread.0).executable().unwrap_or_default();
-        lock(&self.clock.escape).get_or_insert((program, escape));
-        self.clock.hold(0);
+        self.clock.note_escape(Caller(thread.0).executable().unwrap_or_default(), escape);
     }
 
     /// Makes a new program run the loader before its first instruction.
@@ -266,6 +269,10 @@ impl Tracer {
             number::IO_URING_SETUP => {
                 self.clock.has_refused_ring.store(true, Relaxed);
                 Some(-i64::from(libc::ENOSYS))
+            }
+            number::SETSOCKOPT if rules::PACKET_TIME_OPTIONS.contains(&(third as i32)) => {
+                self.escape(tracee, Escape::PacketTimes);
+                None
             }
             number::LISTEN => {
                 lock(&self.clock.listeners).note_listen(Caller(tracee.0), pid, first as i32);

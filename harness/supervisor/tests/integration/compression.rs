@@ -40,9 +40,13 @@ assert before - 5 < seen < after + 5, ({expression:?}, before, seen, after)\n"
 #[test]
 fn all_wall_clock_times_agree() {
     let through_statx = "int(subprocess.check_output('touch g; stat -c %Y g', shell=True))";
+    let ntp = "(timex := (ctypes.c_long * 26)(), ctypes.CDLL(None).adjtimex(timex), timex[9])[2]";
     let raw_call = "ctypes.CDLL(None).syscall(201, 0)";
     let child = "int(subprocess.check_output(['date', '+%s']))";
-    agree("time.CLOCK_REALTIME", &["fstat(open('f', O_CREAT)).st_mtime", through_statx, raw_call, child]);
+    agree(
+        "time.CLOCK_REALTIME",
+        &["fstat(open('f', O_CREAT)).st_mtime", ntp, through_statx, raw_call, child],
+    );
 }
 
 #[needs("python3")]
@@ -135,6 +139,49 @@ print(subprocess.check_output([sys.executable, '-ISc', child], env={**environ, '
         mappings.lines().skip_while(|line| !(line.contains("r-xp") && line.ends_with("libc.so.6")));
     let copied = lines.find(|line| line.starts_with("Anonymous:")).unwrap();
     assert!(!copied.ends_with(" 0 kB"), "{copied}");
+}
+
+/// Arms the descriptor `timer` to expire in 5 s.
+const TIMER: &str = "import select
+c = ctypes.CDLL(None)
+def arm(timer, seconds): c.timerfd_settime(timer, 0, (ctypes.c_long * 4)(0, 0, seconds, 0), None)
+timer = c.timerfd_create(1, 0); arm(timer, 5)
+";
+
+#[needs("python3")]
+#[test]
+fn a_timer_that_outlives_its_descriptor_is_an_escape() {
+    // The clock allows half a second of real time for closing a descriptor, which is at most 100 s of its own.
+    let escape = |script: &str| run(&format!("{TIMER}{script}\ntime.sleep(150)")).1.escape();
+    assert_eq!(escape("close(timer)"), None);
+    let moved = "copy = dup(timer); close(timer)";
+    assert_eq!(escape(moved).unwrap().1, Escape::Timer);
+}
+
+#[needs("python3")]
+#[test]
+fn a_timer_can_be_disarmed_through_a_copy_of_its_descriptor() {
+    let script = format!("{TIMER}arm(dup(timer), 0); print(select.select([timer], [], [], 10)[0])");
+    assert_eq!(run(&script).0, "[]\n");
+}
+
+#[needs("python3")]
+#[test]
+fn an_ignored_signal_does_not_interrupt_a_wait() {
+    let script = "c = ctypes.CDLL(None); subprocess.Popen(['sleep', '5'])
+print(c.epoll_wait(c.epoll_create1(0), bytes(12), 1, 20_000))";
+    assert_eq!(run(script).0, "0\n");
+}
+
+#[needs("python3")]
+#[test]
+fn packet_times_and_cancelled_waits_are_escapes() {
+    let stamps = "import socket; socket.socket().setsockopt(socket.SOL_SOCKET, 29, 1)";
+    let cancel = "c = ctypes.CDLL(None); thread = ctypes.c_ulong()
+c.pthread_create(ctypes.byref(thread), None, c.sleep, 1000); time.sleep(20)
+c.pthread_cancel(thread); c.pthread_join(thread, None)";
+    let escapes = [stamps, cancel].map(|script| run(script).1.escape().unwrap().1);
+    assert_eq!(escapes, [Escape::PacketTimes, Escape::Cancellation]);
 }
 
 #[needs("python3")]

@@ -41,6 +41,8 @@ pub unsafe fn transfer(number: i64, arguments: &Arguments) -> i64 {
         number::RECVMSG => (SO_RCVTIMEO, POLLIN, third),
         number::SENDTO | number::SENDMMSG => (SO_SNDTIMEO, POLLOUT, fourth),
         number::SENDMSG => (SO_SNDTIMEO, POLLOUT, third),
+        // An empty transfer never waits.
+        number::READ | number::WRITE if third == 0 => (SO_RCVTIMEO, POLLIN, NOT_WAITING),
         number::WRITE | number::WRITEV => (SO_SNDTIMEO, POLLOUT, 0),
         _ => (SO_RCVTIMEO, POLLIN, 0),
     };
