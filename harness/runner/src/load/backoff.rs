@@ -19,6 +19,9 @@ pub(super) const OUTAGE_PAUSE_NS: u64 = 200_000_000;
 /// The longest pause while another node serves requests.
 const LONGEST_PAUSE_NS: u64 = 1_000_000_000;
 
+/// Built-in clients fail cheaply, so they back off only once no node has served for this long.
+const LONG_OUTAGE_NS: u64 = 2_000_000_000;
+
 /// The latest requests to a node. Times are in nanoseconds since the load started.
 #[derive(Clone, Copy, Debug, Default)]
 struct Requests {
@@ -39,9 +42,17 @@ pub(crate) struct Backoff {
     changed_ns: u64,
     /// When any node last served a request.
     served_ns: u64,
+    /// How long no node must have served before any is backed off from.
+    min_outage_ns: u64,
 }
 
 impl Backoff {
+    /// Returns the back-off of a test, if it has one. On a compressed clock, failing requests would keep the nodes busy.
+    pub(crate) fn for_test(has_programs: bool, is_compressed: bool) -> Option<Self> {
+        let min_outage_ns = if has_programs { 0 } else { LONG_OUTAGE_NS };
+        (has_programs || is_compressed).then(|| Self { min_outage_ns, ..Self::default() })
+    }
+
     pub(super) fn note_request(&mut self, node: NodeId, now_ns: u64) {
         self.nodes.entry(node).or_default().sent_ns = now_ns;
     }
@@ -80,6 +91,9 @@ impl Backoff {
         let Some(requests) = self.nodes.get(&node).filter(|requests| requests.failures >= FAILURES) else {
             return 0;
         };
+        if requests.sent_ns.saturating_sub(self.served_ns) < self.min_outage_ns {
+            return 0;
+        }
         let longest_ns = if self.served_ns > requests.sent_ns { LONGEST_PAUSE_NS } else { OUTAGE_PAUSE_NS };
         let pause_ns = (requests.sent_ns.saturating_sub(self.changed_ns) / PAUSE_DIVISOR).min(longest_ns);
         requests.sent_ns + pause_ns.max(requests.latency_ns.min(patience_ns))
@@ -140,6 +154,17 @@ mod tests {
             fail(&mut backoff, 900, 1_000);
         }
         assert_eq!(backoff.due_ns(NODE, u64::MAX), 0);
+    }
+
+    #[test]
+    fn built_in_clients_back_off_only_in_a_long_outage_on_a_compressed_clock() {
+        assert!(Backoff::for_test(false, false).is_none());
+        let mut backoff = Backoff::for_test(false, true).unwrap();
+        let due_ms = [0, 0, 1_000, 3_000].map(|sent_ms| {
+            fail(&mut backoff, sent_ms, 0);
+            backoff.due_ns(NODE, 0) / MS
+        });
+        assert_eq!(due_ms, [0, 0, 0, 3_100]);
     }
 
     #[test]

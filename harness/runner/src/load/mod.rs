@@ -55,7 +55,7 @@ pub(crate) struct Load<'a> {
     pub(crate) long_timeout: Option<(Range<Thread>, Duration)>,
     /// Operations waiting for their thread's client program to start, each with its target node.
     pub(crate) waiting: BTreeMap<Thread, (Invocation, NodeId)>,
-    /// `None` after the load phase, and unless requests go through client programs. Other clients fail cheaply.
+    /// `None` after the load phase, and in a test that has none.
     pub(crate) backoff: Option<Backoff>,
     /// Operations that wait because every node is being backed off from, oldest first.
     pub(crate) held: Vec<Invocation>,

@@ -541,7 +541,7 @@ impl Test<'_> {
             counts: &counts,
             interpreter: Interpreter::new(threads),
             availability: &availability,
-            backoff: clients.has_programs().then(Backoff::default),
+            backoff: Backoff::for_test(clients.has_programs(), self.settings.plan.is_compressed()),
             held: Vec::new(),
             clients,
             timeout,
