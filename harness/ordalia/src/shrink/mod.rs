@@ -245,7 +245,7 @@ impl<'a> RunShrinker<'a> {
         let mut strategy = Strategy::new(self.original.clone(), self.nodes);
         trials.reruns.budget = budget.with_limit(time.mul_f64(MINIMIZING));
         let mut stop = strategy.minimize(&mut trials).err();
-        let per_round = trials.overhead + Duration::from_millis(strategy.test.time_limit_ms);
+        let per_round = trials.last_round.predict(Duration::from_millis(strategy.test.time_limit_ms));
         // The last round is reserved for the regression test.
         let before_last_round = budget.with_limit(time.saturating_sub(per_round));
         if matches!(stop, None | Some(Stop::OutOfTime)) {

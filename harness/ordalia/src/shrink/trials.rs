@@ -41,6 +41,24 @@ struct Line {
     outcome: Outcome,
 }
 
+/// How long a round of trials has taken.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Round {
+    /// The longest load, on the test's clock.
+    load: Duration,
+    real_time: Duration,
+}
+
+impl Round {
+    /// Estimates the real time of a round with another load. A compressed round may take less time than its load.
+    pub fn predict(self, load: Duration) -> Duration {
+        match self.real_time.checked_sub(self.load) {
+            Some(overhead) => load + overhead,
+            None => self.real_time.mul_f64(load.div_duration_f64(self.load)),
+        }
+    }
+}
+
 /// The trials of one run. Their directory is a directory of results of its own.
 pub(super) struct RealTrials<'a> {
     shrink: &'a RunShrinker<'a>,
@@ -48,8 +66,7 @@ pub(super) struct RealTrials<'a> {
     pub reruns: Reruns<'a>,
     journal: Journal<Line>,
     known: BTreeMap<(String, u8), Outcome>,
-    /// How much longer than its load the last round of trials took.
-    pub overhead: Duration,
+    pub last_round: Round,
     /// Whether this call has run a trial.
     has_run: bool,
     /// Whether a deterministic run's trials now use native execution.
@@ -91,7 +108,7 @@ impl<'a> RealTrials<'a> {
             reruns,
             journal,
             known,
-            overhead: Duration::ZERO,
+            last_round: Round::default(),
             has_run: false,
             is_native: false,
             on_progress,
@@ -254,13 +271,14 @@ impl Trials for RealTrials<'_> {
         if !new.is_empty() && !*self.reruns.interrupted.borrow() {
             let load =
                 Duration::from_millis(new.iter().map(|(test, _)| test.time_limit_ms).max().unwrap_or(0));
-            let is_too_long = self.reruns.budget.remaining().is_some_and(|left| left < load + self.overhead);
+            let is_too_long =
+                self.reruns.budget.remaining().is_some_and(|left| left < self.last_round.predict(load));
             if std::mem::replace(&mut self.has_run, true) && is_too_long {
                 return Err(Stop::OutOfTime);
             }
             let started = Instant::now();
             self.run_new(&new).map_err(Stop::Broken)?;
-            self.overhead = started.elapsed().saturating_sub(load);
+            self.last_round = Round { load, real_time: started.elapsed() };
         }
         let known = |&(test, number): &Trial<'_>| match self.known.get(&(self.key(test), number)) {
             // With such a line, tests would not become smaller, and there would be no end.
@@ -366,4 +384,16 @@ pub(super) fn failing(
         points,
         finding,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_round_is_predicted_in_real_time() {
+        let seconds = Duration::from_secs;
+        let predict = |real_s| Round { load: seconds(40), real_time: seconds(real_s) }.predict(seconds(20));
+        assert_eq!([45, 10].map(predict), [25, 5].map(seconds));
+    }
 }
