@@ -79,8 +79,13 @@ pub fn dry_run(
             [timed.at_ms, timed.for_ms].map(|ms| span::text(std::time::Duration::from_millis(ms)));
         format!("at {at} for {lasting}: {}", timed.label(None))
     };
-    let faults =
-        Section { heading: "faults".to_owned(), lines: settings.schedule.faults.iter().map(fault).collect() };
+    let heading = match settings.plan.compress_time {
+        Some(max_rate @ 2..) => {
+            format!("faults, on a clock that runs up to {max_rate}× as fast as real time")
+        }
+        _ => "faults".to_owned(),
+    };
+    let faults = Section { heading, lines: settings.schedule.faults.iter().map(fault).collect() };
 
     // Assemble the sections, omitting those for notes and hazards if they would be empty.
     let mut sections = Vec::from_iter(environments.iter().map(node_section));

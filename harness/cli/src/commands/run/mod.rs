@@ -107,7 +107,7 @@ fn execute_calibrated(
 
 /// Returns the plan of the stored run that `--replay` names.
 ///
-/// Flags may change the target's options, the engine, the executable, the hosts and the checkers' limits, and may enable
+/// Flags may change the target's options, the engine, the clock, the executable, the hosts and the checkers' limits, and may enable
 /// `fail-fast`, `rotate-leaders`, `targeted-reads` or `capture`.
 fn replayed_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<TestPlan, Error> {
     let given = args.plan();
@@ -121,6 +121,7 @@ fn replayed_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<
         rotate_leaders: false,
         targeted_reads: false,
         capture: false,
+        compress_time: None,
         ..given.clone()
     })?;
 
