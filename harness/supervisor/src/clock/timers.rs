@@ -13,7 +13,7 @@ use nix::errno::Errno;
 use nix::libc;
 use nix::time::ClockId;
 
-use super::descriptors::{WeakFile, is_same_file};
+use super::descriptors::{Abandoned, WeakFile, is_same_file};
 use super::expiry::{self, Delivery};
 use super::layout::{
     BILLION, TIMER_SLOT_COUNT, TIMER_SLOTS, TimerSlot, WallClock, is_time_clock, is_wall_clock, number,
@@ -25,9 +25,6 @@ use crate::{Memory, lock};
 
 /// The size of a `timespec` or a `timeval`. A timer's setting has two: the interval, and the time until the first expiry.
 const TIME_BYTES: u64 = 16;
-
-/// The real time that a killed process and its children get to close their descriptors.
-const CLOSING_TIME_NS: i64 = BILLION / 2;
 
 /// A timer of one process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -91,10 +88,10 @@ impl Timer {
         self.due_ns != TimerSlot::DISARMED
     }
 
-    /// Returns the file of a timer that is still armed, and the real time by which it must be closed.
-    fn abandon(&mut self) -> Option<(i64, WeakFile)> {
+    /// Gives up a timer of the process `pid`. Returns its file if it is still armed.
+    fn abandon(&mut self, pid: i32, is_exiting: bool) -> Option<Abandoned> {
         let is_armed = self.close_slot();
-        self.file.take().filter(|_| is_armed).map(|file| (real_ns() + CLOSING_TIME_NS, file))
+        self.file.take().filter(|_| is_armed).map(|file| Abandoned::new(file, pid, is_exiting))
     }
 
     fn open_slot(&self) {
@@ -114,16 +111,19 @@ impl Timer {
 #[derive(Debug, Default)]
 pub(super) struct Timers {
     armed: BTreeMap<(i32, Name), Timer>,
-    /// The armed timers whose descriptor has been closed, each with the real time by which no copy of it may be left.
-    abandoned: Vec<(i64, WeakFile)>,
+    abandoned: Vec<Abandoned>,
     /// The real time at which the clock's thread will next look at the timers.
     pub next_look_ns: i64,
 }
 
 impl Timers {
     pub fn note_exit(&mut self, pid: i32) {
-        let timers = self.armed.extract_if(.., |(owner, _), _| *owner == pid);
-        self.abandoned.extend(timers.filter_map(|(_, mut timer)| timer.abandon()));
+        self.armed.retain(|(owner, _), timer| {
+            if *owner == pid {
+                self.abandoned.extend(timer.abandon(pid, true));
+            }
+            *owner != pid
+        });
     }
 
     pub fn note_exec(&mut self, pid: i32) {
@@ -133,15 +133,20 @@ impl Timers {
     /// An earlier timer with the same descriptor has been closed.
     pub fn note_new_descriptor(&mut self, pid: i32, descriptor: i32) {
         if let Some(mut closed) = self.armed.remove(&(pid, Name::Descriptor(descriptor))) {
-            self.abandoned.extend(closed.abandon());
+            self.abandoned.extend(closed.abandon(pid, false));
         }
     }
 
     /// Returns true if an armed timer has outlived its descriptor, so that its expiries cannot be delivered.
     pub fn has_lost_timer(&mut self) -> bool {
         let now_ns = real_ns();
-        let mut due = self.abandoned.extract_if(.., |(limit_ns, _)| *limit_ns <= now_ns);
-        due.any(|(_, file)| file.is_open())
+        let mut has_lost = false;
+        self.abandoned.retain_mut(|timer| {
+            let has_copy = if timer.limit_ns <= now_ns { timer.has_copy() } else { None };
+            has_lost |= has_copy == Some(true);
+            has_copy.is_none()
+        });
+        has_lost
     }
 
     /// Returns the key under which a timer is armed, which for a descriptor may be that of a copy.
@@ -190,7 +195,7 @@ impl Timers {
             timer.due_ns = timer.due_ns.saturating_add(count.saturating_mul(timer.interval_ns));
             // A delivery fails if the timer's descriptor or thread is gone.
             if timer.delivery.deliver(*pid, count, timer.interval_ns > 0).is_err() {
-                self.abandoned.extend(timer.abandon());
+                self.abandoned.extend(timer.abandon(*pid, false));
                 return false;
             }
             timer.interval_ns > 0

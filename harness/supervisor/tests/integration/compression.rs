@@ -151,9 +151,12 @@ timer = c.timerfd_create(1, 0); arm(timer, 5)
 #[needs("python3")]
 #[test]
 fn a_timer_that_outlives_its_descriptor_is_an_escape() {
-    // The clock allows half a second of real time for closing a descriptor, which is at most 100 s of its own.
-    let escape = |script: &str| run(&format!("{TIMER}{script}\ntime.sleep(150)")).1.escape();
+    // The timer is due during the sleep. The work then outlasts the real time that is allowed for closing a descriptor.
+    let wait = "time.sleep(6); end = time.process_time() + 1\nwhile time.process_time() < end: pass";
+    let escape = |script: &str| run(&format!("{TIMER}{script}\n{wait}")).1.escape();
     assert_eq!(escape("close(timer)"), None);
+    let in_child = "if fork() == 0: timer = c.timerfd_create(1, 0); arm(timer, 5); _exit(0)";
+    assert_eq!(escape(in_child), None);
     let moved = "copy = dup(timer); close(timer)";
     assert_eq!(escape(moved).unwrap().1, Escape::Timer);
 }
