@@ -20,11 +20,8 @@ pub(super) fn withhold_timing_violations(
     if !info.plan.is_compressed() {
         return;
     }
-    // A program that gives up after a timeout exits with a status, whereas a failed assertion usually raises a signal.
     let is_exit = |finding: &Finding| {
-        info.deaths
-            .iter()
-            .any(|death| matches!(death.how, ExitReason::Status(_)) && death.how.kind() == finding.kind)
+        info.deaths.iter().any(|death| may_be_timeout(&death.how) && death.how.kind() == finding.kind)
     };
     for (name, judgement) in &mut verdict.checkers {
         let checker = checkers.iter().find(|checker| checker.name() == name).map(Box::as_ref);
@@ -50,6 +47,11 @@ pub(super) fn withhold_timing_violations(
     verdict.valid = verdict.checkers.values().map(|judgement| judgement.valid).max().unwrap_or(verdict.valid);
 }
 
+/// Whether a program or its watchdog may end it in this way after a missed deadline.
+fn may_be_timeout(how: &ExitReason) -> bool {
+    !matches!(how, ExitReason::Signal(name) if ["SIGSEGV", "SIGBUS", "SIGFPE"].contains(&name.as_str()))
+}
+
 #[cfg(test)]
 mod tests {
     use ordalia_history::verdict::Judgement;
@@ -59,9 +61,9 @@ mod tests {
     use super::*;
 
     /// The verdict of a run with one violation, whose only node has ended in this way.
-    fn judged(compress_time: u64, checker: &str, how: ExitReason) -> Verdict {
+    fn judged(compress_time: u64, checker: &str, kind: &str, how: ExitReason) -> Verdict {
         let mut judgement = Judgement::new(Verdict::Valid);
-        judgement.broken(&how.kind(), "it went wrong");
+        judgement.broken(kind, "it went wrong");
         let plan = TestPlan { compress_time: Some(compress_time), ..TestPlan::default() };
         let info =
             RunInfo { plan, deaths: vec![NodeDeath { how, ..NodeDeath::default() }], ..RunInfo::default() };
@@ -72,11 +74,12 @@ mod tests {
 
     #[test]
     fn only_violations_that_a_slow_machine_could_cause_are_withheld() {
-        let abort = || ExitReason::Signal("SIGABRT".to_owned());
-        assert_eq!(judged(10, "liveness", abort()), Verdict::Unknown);
-        assert_eq!(judged(10, "run", ExitReason::Status(1)), Verdict::Unknown);
-        assert_eq!(judged(10, "run", abort()), Verdict::Invalid);
-        assert_eq!(judged(10, "set", abort()), Verdict::Invalid);
-        assert_eq!(judged(1, "liveness", abort()), Verdict::Invalid);
+        let signal = |name: &str| ExitReason::Signal(name.to_owned());
+        assert_eq!(judged(10, "liveness", "stuck", signal("SIGSEGV")), Verdict::Unknown);
+        assert_eq!(judged(10, "run", "exit-status-1", ExitReason::Status(1)), Verdict::Unknown);
+        assert_eq!(judged(10, "run", "signal-sigalrm", signal("SIGALRM")), Verdict::Unknown);
+        assert_eq!(judged(10, "run", "signal-sigsegv", signal("SIGSEGV")), Verdict::Invalid);
+        assert_eq!(judged(10, "set", "lost", signal("SIGABRT")), Verdict::Invalid);
+        assert_eq!(judged(1, "liveness", "stuck", signal("SIGABRT")), Verdict::Invalid);
     }
 }
