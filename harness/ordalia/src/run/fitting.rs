@@ -54,6 +54,8 @@ const MAX_GROWING_PERCENT: f64 = 75.0;
 const FEW_PAGES: Range<u64> = 4_096..32_768;
 /// A test has about this many write-once keys at most, because each of them is read from every node at the end.
 const WRITE_ONCE_KEYS: f64 = 800.0;
+/// A compressed clock does not reduce a short test to fewer operations than this, so that it still covers its workload.
+const MIN_COMPRESSED_OPERATIONS: f64 = 500.0;
 /// The load after the last fault, in addition to the recovery.
 const TAIL_MS: u64 = 2_000;
 /// How long a queue may take to redeliver the messages of a failed consumer. Visibility timeouts of up to two minutes are common.
@@ -311,7 +313,8 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
         }
         // A compressed clock averages about half of its highest rate. The load then keeps its rate in real time.
         let speed_up = (plan.compress_time.unwrap_or(1) as f64 / 2.0).max(1.0);
-        rate = rate.min((rate / speed_up).max(MIN_RATE));
+        let least = MIN_RATE.max(MIN_COMPRESSED_OPERATIONS / plan.time_limit().as_secs_f64());
+        rate = rate.min((rate / speed_up).max(least));
         plan.rate = Some(Rate(Some(rate.floor().max(1.0))));
     }
 
@@ -422,6 +425,12 @@ mod tests {
     #[test]
     fn the_rate_is_half_of_what_the_system_sustains() {
         assert_eq!(fitted(&slow_system(&[])).rate, Some(Rate(Some(45.0))));
+    }
+
+    #[test]
+    fn a_compressed_clock_lowers_the_rate_only_of_a_long_test() {
+        let rate = |limit| fitted(&slow_system(&[("compress-time", "20"), ("time-limit", limit)])).rate;
+        assert_eq!(["4s", "4m"].map(rate), [45.0, MIN_RATE].map(|rate| Some(Rate(Some(rate)))));
     }
 
     #[test]
