@@ -35,8 +35,10 @@ pub(crate) fn text(loaded: &LoadedRun, reporter: &crate::Reporter<'_>, report: &
         lines.push(format!("engine      {}", one_line(&determinism.to_string())));
         lines.push(format!("            the engine does not model {}", DeterministicRunInfo::LIMITS));
     }
-    let compressed_time = loaded.info.as_ref().and_then(|info| info.compressed_time);
-    lines.extend(compressed_time.map(|time| format!("clock       {time}")));
+    if let Some(time) = loaded.info.as_ref().and_then(|info| info.compressed_time) {
+        lines.push(format!("clock       {time}"));
+        lines.push(format!("{:12}other times are on the test's clock, which stretches latencies; --compress-time 1 keeps real time", ""));
+    }
     lines.extend(loaded.info.as_ref().and_then(groups));
     // What a workload measures says more than its operations, of which it may have only a few.
     for (at, metric) in loaded.verdict.iter().flat_map(|verdict| &verdict.metrics).enumerate() {

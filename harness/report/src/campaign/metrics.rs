@@ -55,8 +55,8 @@ pub(super) fn section(
                 p.note {
                     "Each value is the median across a cell's runs, with its 95 % confidence interval below. With fewer than \
                      six runs, the interval spans all of them and has less confidence. Runs that stopped early are left out. \
-                     Simulated and deterministic runs use virtual time, so their metrics do not reflect this machine's \
-                     performance. In the plots, each dot is a run, the bar is the median, the band is its interval, and cells \
+                     Simulated, deterministic and compressed runs use virtual time, so their metrics do not reflect this \
+                     machine's performance. In the plots, each dot is a run, the bar is the median, the band is its interval, and cells \
                      with a violation are red."
                 }
                 (figures)

@@ -214,7 +214,7 @@ settings! {
     randomize: bool = values::switch,
         SettingSpec::switch("randomize", HelpSection::Test).only(Engine::REAL);
 
-    /// Run the test's clock up to this many times as fast as real time while its processes are idle. 1 means real time.
+    /// Run the test's clock up to this many times as fast as real time while its processes are idle: a whole number from 1 (real time) to 20.
     compress_time: Option<u64> = values::up_to::<{ TestPlan::MAX_CLOCK_RATE }>,
         SettingSpec::value("compress-time", "RATE", HelpSection::Test).default("1, except in a search of a slow system").only(Engine::REAL);
 

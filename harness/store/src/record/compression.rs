@@ -17,14 +17,14 @@ pub struct CompressedTime {
     pub max_rate: u64,
 }
 
-/// `84 s on the test's clock took 12 s of real time: 7.0× on average, at most 20×`
+/// `84 s on the test's clock took 12 s of real time: 7.0× on average, limited to 20×`
 impl fmt::Display for CompressedTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [clock, real] = [self.clock_ms, self.real_ms].map(|ms| duration(ms.saturating_mul(1_000_000)));
         let rate = self.clock_ms as f64 / self.real_ms.max(1) as f64;
         write!(
             f,
-            "{clock} on the test's clock took {real} of real time: {rate:.1}× on average, at most {}×",
+            "{clock} on the test's clock took {real} of real time: {rate:.1}× on average, limited to {}×",
             self.max_rate
         )
     }
