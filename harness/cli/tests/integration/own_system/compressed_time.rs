@@ -19,7 +19,7 @@ concurrency = 3
 keys = 1
 
 [options.flaw]
-values = ["none", "short-lease", "hangs", "hangs-if-compressed"]
+values = ["none", "short-lease", "no-lease", "hangs", "hangs-if-compressed"]
 
 [options.other]
 default = ""
@@ -78,6 +78,12 @@ fn a_search_of_a_slow_system_finds_a_short_lease_and_prints_the_rate_in_its_comm
         "{said}"
     );
     assert_same_verdict_again(&directory.path().join("results/latest"));
+
+    let replay = "run --replay results/latest --dry-run";
+    expect_in(directory.path(), replay, 0, "up to 20× as fast");
+    assert!(
+        !expect_in(directory.path(), &format!("{replay} --compress-time 1"), 0, "faults").contains("as fast")
+    );
 }
 
 const SHORT_RUN: &str =
@@ -90,6 +96,19 @@ fn a_liveness_finding_is_reported_from_a_run_in_real_time() {
     expect_in(directory.path(), &format!("{SHORT_RUN} --flaw hangs"), 1, "repeated in real time");
     let info = latest_info(&directory);
     assert!(info["compressed_time"].is_null() && !info["command"].to_string().contains("compress"), "{info}");
+}
+
+#[needs("python3")]
+#[test]
+fn a_fix_is_verified_on_the_clock_of_its_finding() {
+    for (clock, is_compressed) in [("", false), ("--compress-time 5", true)] {
+        let directory = directory();
+        let run = format!("run leases.toml --flaw no-lease --failover-time 10s --faults none -t 1s {clock}");
+        expect_in(directory.path(), &run, 1, "INVALID");
+        expect_in(directory.path(), "verify -j 1 --budget 5s", 1, "STILL FAILS");
+        let rerun = json(&directory.path().join("results/latest/verify/latest/run.json"));
+        assert_eq!(rerun["compressed_time"].is_object(), is_compressed, "{rerun}");
+    }
 }
 
 #[needs("python3")]

@@ -239,6 +239,28 @@ fn ids_from_the_wall_clock_repeat_when_it_jumps_back() {
     keeper.run("", 2, "missing: a running node that read its skewed clock");
 }
 
+#[cfg(target_arch = "x86_64")]
+#[needs("python3")]
+#[nightly]
+#[test]
+fn a_clock_fault_works_in_the_deterministic_engine() {
+    let keeper = Keeper::under(r#""kind":"clock","jump_ms":-600"#);
+    keeper.run("--engine deterministic -w unique-ids --flaw trusts-clock", 1, "unique-ids");
+}
+
+#[cfg(target_arch = "x86_64")]
+#[needs("python3")]
+#[test]
+fn faults_of_disks_and_clocks_expose_their_bugs_on_a_compressed_clock() {
+    for (fault, flags) in [
+        (r#""kind":"power-loss""#, "--flaw rolls-over"),
+        (r#""kind":"disk","fault":"full""#, "--flaw ignores-errors"),
+        (r#""kind":"clock","jump_ms":-600"#, "-w unique-ids --flaw trusts-clock"),
+    ] {
+        Keeper::under(fault).run(&format!("{flags} --compress-time 5"), 1, "limited to 5×");
+    }
+}
+
 #[needs("python3")]
 #[test]
 fn data_that_could_be_more_than_the_data_of_the_node_is_refused() {

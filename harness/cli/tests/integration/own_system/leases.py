@@ -8,7 +8,7 @@ import threading
 import time
 
 listen, flaw, *other = sys.argv[1:]
-LEASE_S = 5 if flaw == "short-lease" else 20
+LEASE_S = {"short-lease": 5, "no-lease": 0}.get(flaw, 20)
 SESSION_S = 60
 leases = {}
 mutex = threading.Lock()
