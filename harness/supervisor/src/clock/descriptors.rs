@@ -48,7 +48,8 @@ pub(super) struct Abandoned {
 
 impl Abandoned {
     pub fn new(file: WeakFile, pid: i32, is_exiting: bool) -> Self {
-        let (handle, limit_ns) = (open_process(pid).ok(), real_ns() + CLOSING_TIME_NS);
+        let handle = open_process(pid).ok();
+        let limit_ns = real_ns() + CLOSING_TIME_NS;
         Self { file, owner: Caller(pid), handle, is_exiting, limit_ns }
     }
 

@@ -35,7 +35,7 @@ pub(super) fn continue_if_ignored(tracee: Tracee, signal: i32) -> io::Result<()>
     if !is_ignored || (own | shared) & caught != 0 {
         return Ok(());
     }
-    // The stub goes on with a new slice after one has timed out.
+    // The stub starts a new slice after one has timed out.
     registers.rax = match registers.number {
         _ if !is_in_stub(&registers) => ERESTARTNOHAND,
         number::EPOLL_PWAIT2 | number::IO_GETEVENTS => 0,

@@ -90,8 +90,10 @@ impl Timer {
 
     /// Gives up a timer of the process `pid`. Returns its file if it is still armed.
     fn abandon(&mut self, pid: i32, is_exiting: bool) -> Option<Abandoned> {
-        let is_armed = self.close_slot();
-        self.file.take().filter(|_| is_armed).map(|file| Abandoned::new(file, pid, is_exiting))
+        if !self.close_slot() {
+            return None;
+        }
+        Some(Abandoned::new(self.file.take()?, pid, is_exiting))
     }
 
     fn open_slot(&self) {
@@ -149,7 +151,7 @@ impl Timers {
         has_lost
     }
 
-    /// Returns the key under which a timer is armed, which for a descriptor may be that of a copy.
+    /// Returns the key under which a timer is armed, which may name a copy of its descriptor.
     fn find(&self, key: (i32, Name)) -> (i32, Name) {
         let is_copy = |other: &(i32, Name)| match (key, *other) {
             ((pid, Name::Descriptor(own)), (other_pid, Name::Descriptor(other))) => {
