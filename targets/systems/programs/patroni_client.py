@@ -16,6 +16,7 @@ UNAVAILABLE = 11
 CRASH = 13
 CONFLICT = 30
 
+REPLICATES = "SELECT NOT pg_is_in_recovery() OR EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming')"
 READ = "SELECT v FROM kv WHERE k = %s"
 WRITE = "INSERT INTO kv VALUES (%s, %s) ON CONFLICT (k) DO UPDATE SET v = excluded.v"
 APPEND = "INSERT INTO kv VALUES (%s, %s) ON CONFLICT (k) DO UPDATE SET v = kv.v || excluded.v"
@@ -40,11 +41,14 @@ class Client:
             row = cursor.description and cursor.fetchone()
         return row[0] if row else None
 
-    def prepare(self):
-        """Connects, and finds out whether the node is a primary. It then remains one as long as the connection lasts."""
+    def connect(self):
         if self.connection is None:
             self.connection = psycopg2.connect(host=self.host, port=self.port, user="postgres")
             self.connection.autocommit = True
+
+    def prepare(self):
+        """Connects, and finds out whether the node is a primary. It then remains one as long as the connection lasts."""
+        self.connect()
         # The connection to a standby is kept, because each new one costs the server a process.
         if not self.is_primary and not self.execute("SELECT pg_is_in_recovery()"):
             self.execute("CREATE TABLE IF NOT EXISTS kv (k text PRIMARY KEY, v jsonb)")
@@ -67,7 +71,18 @@ class Client:
             self.execute(ADD if kind == "add" else WRITE, str(key), json.dumps(value))
         return [kind, key, value]
 
+    def probe(self):
+        """Reports whether the node is a primary, or a standby that receives its log."""
+        try:
+            self.connect()
+            return {"type": "replicates_ok", "replicates": self.execute(REPLICATES)}
+        except psycopg2.Error as cause:
+            self.disconnect()
+            return error(UNAVAILABLE, cause)
+
     def call(self, request):
+        if request["type"] == "replicates":
+            return self.probe()
         for step in request["txn"]:
             if step[0] not in ("r", "w", "append", "add"):
                 return error(NOT_SUPPORTED, f"expected the step r, w, append or add, found {step[0]}")
