@@ -7,14 +7,12 @@
 //! All other checkers run before each further round, and a violation ends the wait. A later read therefore
 //! cannot hide a safety violation, even from a checker that examines only the last read.
 
+use ordalia_generator::{Settle, Settled};
 use ordalia_history::nanos;
 use ordalia_history::verdict::{Budget, Checker, CheckerScope, History, Verdict};
 use ordalia_store::record::EventualWait;
 
 use crate::{Driver, Engine};
-
-/// The shortest pause between two rounds. It grows to a quarter of the time waited so far.
-const MIN_PAUSE_NS: u64 = 250_000_000;
 
 /// The number of consecutive rounds in which a property that was late must hold. Otherwise, data that is only
 /// intermittently visible would pass after one lucky read.
@@ -22,12 +20,10 @@ const CONFIRMING_ROUNDS: u32 = 4;
 /// The number of confirming rounds for a property that has held and then failed again.
 const CONFIRMING_ROUNDS_AFTER_RELAPSE: u32 = 20;
 
-/// Tracks the checks of the eventual properties. Times are on the engine's clock.
+/// Tracks the checks of the eventual properties.
 struct Progress {
     /// The smallest number of pending findings so far.
     least_pending: usize,
-    /// When that number last decreased.
-    decreased_ns: u64,
     /// The number of consecutive rounds without pending findings.
     streak: u32,
     /// The streak that ends the wait.
@@ -35,15 +31,12 @@ struct Progress {
 }
 
 impl Progress {
-    fn new(now_ns: u64) -> Self {
-        Self { least_pending: usize::MAX, decreased_ns: now_ns, streak: 0, required_streak: 1 }
+    fn new() -> Self {
+        Self { least_pending: usize::MAX, streak: 0, required_streak: 1 }
     }
 
-    fn record(&mut self, pending: usize, now_ns: u64) {
-        if pending < self.least_pending {
-            self.least_pending = pending;
-            self.decreased_ns = now_ns;
-        }
+    fn record(&mut self, pending: usize) {
+        self.least_pending = self.least_pending.min(pending);
         if pending == 0 {
             self.streak += 1;
             return;
@@ -68,32 +61,32 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
     }
 
     async fn read_until_satisfied(&mut self, patience_ns: u64) -> Result<EventualWait, E::Error> {
-        let start_ns = self.engine.now_ns();
-        let cutoff_ns = start_ns.saturating_add(nanos(self.final_reads_limit()));
-        let mut progress = Progress::new(start_ns);
-        // The limit applies to the start of a round, so a slow checker cannot use up the system's time.
-        let mut round_ns = start_ns;
+        let mut round_ns = self.engine.now_ns();
+        let mut settle = Settle::new(round_ns, patience_ns).with_cap(nanos(self.final_reads_limit()));
+        let mut progress = Progress::new();
         loop {
             let Some(pending) = self.check_so_far(true).await else { return Ok(EventualWait::Abandoned) };
             let now_ns = self.engine.now_ns();
-            progress.record(pending, now_ns);
-            let deadline_ns = progress.decreased_ns.saturating_add(patience_ns);
-            if progress.streak >= progress.required_streak {
-                return Ok(EventualWait::Satisfied);
+            if pending < progress.least_pending {
+                settle.note_progress(now_ns);
             }
-            if pending > 0 && round_ns >= deadline_ns {
-                return Ok(EventualWait::Expired);
+            progress.record(pending);
+
+            // A round that only confirms the properties has no time limit.
+            match settle.outcome(round_ns, pending == 0) {
+                Some(Settled::Done) if progress.streak >= progress.required_streak => {
+                    return Ok(EventualWait::Satisfied);
+                }
+                Some(Settled::Stuck) => return Ok(EventualWait::Expired),
+                Some(Settled::StillMoving) => return Ok(EventualWait::CutOff),
+                Some(Settled::Done) | None => {}
             }
-            if pending > 0 && round_ns >= cutoff_ns {
-                return Ok(EventualWait::CutOff);
-            }
+
             if self.check_so_far(false).await.is_none() {
                 return Ok(EventualWait::Abandoned);
             }
-
             if pending > 0 {
-                let pause_ns = MIN_PAUSE_NS.max((now_ns - start_ns) / 4);
-                self.pause_until(deadline_ns.min(now_ns + pause_ns)).await?;
+                self.pause_until(settle.retry_ns(now_ns)).await?;
             }
             if self.must_stop_waiting() {
                 return Ok(EventualWait::Abandoned);

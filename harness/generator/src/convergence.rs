@@ -29,7 +29,7 @@ use ordalia_history::{Event, EventType, Process, Value, nanos};
 use ordalia_node::{NodeGroup, NodeId};
 
 use crate::probe::{MAX_NODES, is_from_node};
-use crate::{Context, FinalReadBacklog, Generator, NextOp, Op, ReplicaAgreement, Thread, Workload};
+use crate::{Context, FinalReadBacklog, Generator, NextOp, Op, ReplicaAgreement, Settle, Thread, Workload};
 
 /// Each read goes to all nodes, unless there are more nodes than this and more than `MAX_READS` reads in total.
 pub const MAX_COPIES: usize = 9;
@@ -90,7 +90,8 @@ impl Status {
 pub struct ConvergenceReads<'w> {
     workload: &'w dyn Workload,
     agreement: ReplicaAgreement,
-    patience_ns: u64,
+    /// A read makes progress when it is served for the first time, or shows data that had been missing.
+    settle: Settle,
     /// The patience with writes that were overtaken.
     overtaken_patience_ns: u64,
     /// Whether a read has returned the latest write at its first attempt.
@@ -108,8 +109,6 @@ pub struct ConvergenceReads<'w> {
     open: BTreeMap<Thread, usize>,
     /// The number of reads that no node has served.
     unserved: usize,
-    /// When a read was last served for the first time, or showed data that had been missing.
-    progress_ns: u64,
     is_finished: bool,
 }
 
@@ -146,7 +145,7 @@ impl<'w> ConvergenceReads<'w> {
         Some(Self {
             workload,
             agreement: ReplicaAgreement::Ignored,
-            patience_ns,
+            settle: Settle::new(0, patience_ns),
             overtaken_patience_ns: patience_ns,
             has_latest_write: false,
             has_late_data: false,
@@ -157,7 +156,6 @@ impl<'w> ConvergenceReads<'w> {
             slots,
             nodes,
             open: BTreeMap::new(),
-            progress_ns: 0,
             is_finished: false,
         })
     }
@@ -171,7 +169,7 @@ impl<'w> ConvergenceReads<'w> {
     /// Shortens the wait for writes that a later write has overtaken. By default they get the full patience.
     #[must_use]
     pub fn with_overtaken_patience(self, patience: Duration) -> Self {
-        Self { overtaken_patience_ns: self.patience_ns.min(nanos(patience)), ..self }
+        Self { overtaken_patience_ns: self.settle.patience_ns().min(nanos(patience)), ..self }
     }
 
     /// Sends each read only once to a node that is up to date. By default, a short list of reads is sent several times.
@@ -189,25 +187,21 @@ impl<'w> ConvergenceReads<'w> {
         Some((node.id, node.has_guest))
     }
 
-    /// The longest wait without progress, given what the reads have shown so far.
-    fn current_patience_ns(&self) -> u64 {
+    /// The wait, with the patience that suits what the reads have shown so far.
+    fn current_wait(&self) -> Settle {
         let is_overtaken = self.has_latest_write && !self.has_late_data && self.unserved == 0;
-        if is_overtaken { self.overtaken_patience_ns } else { self.patience_ns }
-    }
-
-    fn deadline_ns(&self) -> u64 {
-        self.progress_ns.saturating_add(self.current_patience_ns())
+        if is_overtaken { self.settle.with_patience(self.overtaken_patience_ns) } else { self.settle }
     }
 
     /// Says what the reads are waiting for. Returns that only once, and only if the wait is long enough to need a reason.
     pub(crate) fn take_explanation(&mut self, now_ns: u64) -> Option<String> {
-        let is_stalled = now_ns.saturating_sub(self.progress_ns) >= SILENT_STALL_NS;
+        let is_stalled = self.settle.stalled_ns(now_ns) >= SILENT_STALL_NS;
         if self.is_explained || !(is_stalled || now_ns >= SILENT_WAIT_NS) {
             return None;
         }
         self.is_explained = true;
 
-        let patience = duration(self.current_patience_ns());
+        let patience = duration(self.current_wait().patience_ns());
         let is_behind = |slot: &Slot| slot.status == Status::Behind && slot.least_missing > Some(0);
         let Some(first) = self.slots.iter().position(is_behind) else {
             return Some(format!("reading until all data is present or there is no progress for {patience}"));
@@ -256,8 +250,8 @@ impl<'w> ConvergenceReads<'w> {
         for slot in self.nodes[node].take_confirmations(now_ns) {
             self.enqueue(slot);
         }
-        let deadline_ns = self.deadline_ns();
-        self.nodes[node].advance(now_ns, self.progress_ns, deadline_ns)
+        let wait = self.current_wait();
+        self.nodes[node].advance(now_ns, wait)
     }
 
     /// Takes the next slot of a node's pass. A refused read is dropped if another node has served it since.
@@ -271,7 +265,7 @@ impl<'w> ConvergenceReads<'w> {
     }
 
     fn note_failure(&mut self, slot: usize, completion: &Event, now_ns: u64) {
-        let is_overdue = now_ns >= self.deadline_ns();
+        let is_overdue = now_ns >= self.current_wait().deadline_ns();
         let node = &mut self.nodes[self.slots[slot].node];
         let is_refusal = node.may_refuse && completion.error.as_ref().is_some_and(is_from_node);
         node.note_failure(completion, is_refusal, is_overdue);
@@ -301,7 +295,7 @@ impl<'w> ConvergenceReads<'w> {
         let is_first = self.slots[slot].least_missing.is_none();
         let has_progress = self.slots[slot].note_result(missing, state);
         if has_progress {
-            self.progress_ns = now_ns;
+            self.settle.note_progress(now_ns);
         }
         self.has_latest_write |= has_latest_write && is_first;
         self.has_late_data |= has_progress && !is_first;
@@ -333,7 +327,7 @@ impl<'w> ConvergenceReads<'w> {
     fn continue_with(&mut self, slot: usize, next: Op, now_ns: u64) {
         self.slots[slot].continued = Some(Box::new(next));
         self.set_status(slot, Status::Behind);
-        if now_ns.saturating_sub(self.progress_ns) >= self.patience_ns.max(MIN_DRAIN_NS) {
+        if self.settle.stalled_ns(now_ns) >= self.settle.patience_ns().max(MIN_DRAIN_NS) {
             self.enqueue(slot);
             return;
         }
@@ -367,7 +361,7 @@ impl<'w> ConvergenceReads<'w> {
         let is_judged = self.agreement == ReplicaAgreement::Required && self.is_finished;
         let divergence = if is_judged { self.divergence() } else { None };
         let patience_ns =
-            Some(self.current_patience_ns()).filter(|patience_ns| *patience_ns < self.patience_ns);
+            Some(self.current_wait().patience_ns()).filter(|used_ns| *used_ns < self.settle.patience_ns());
         FinalReadResults { divergence, nodes, was_cut_off, patience_ns }
     }
 

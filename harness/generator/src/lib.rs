@@ -19,6 +19,7 @@ mod interpreter;
 mod probe;
 mod routing;
 mod sessions;
+mod settle;
 mod shape;
 mod targeted_reads;
 mod workload;
@@ -29,6 +30,7 @@ pub use generator::{Context, Generator, NextOp, Op, Thread};
 pub use interpreter::{Interpreter, InterpreterAction, Invocation, SuspendedLoad};
 pub use probe::LivenessProbe;
 pub use routing::ClientRouting;
+pub use settle::{Settle, Settled};
 pub use shape::{Bursts, LoadShape, LoadShapeError, MAX_KEYS, MAX_TXN_LENGTH, MAX_WRITES_PER_KEY};
 pub use targeted_reads::StaleReadProbes;
 pub use workload::{

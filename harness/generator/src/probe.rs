@@ -15,7 +15,7 @@ use ordalia_history::verdict::{
 use ordalia_history::{Event, EventType, OpError};
 use ordalia_node::{ErrorCode, NodeGroup, NodeId};
 
-use crate::{Context, Generator, NextOp, Op, SuspendedLoad, Thread, Workload};
+use crate::{Context, Generator, NextOp, Op, Settle, SuspendedLoad, Thread, Workload};
 
 /// The number of threads that take part. With many of them, operations would fail because they compete.
 const THREADS: usize = 3;
@@ -67,9 +67,9 @@ pub struct LivenessProbe<'w> {
     threads: Vec<Thread>,
     nodes: Vec<NodeId>,
     visits: BTreeMap<Thread, Visit>,
-    limit_ns: u64,
-    /// When a kind last succeeded at a node for the first time, and when the last operation was invoked.
-    progress_ns: u64,
+    /// The probe makes progress when a kind succeeds at a node for the first time.
+    settle: Settle,
+    /// When the last operation was invoked.
     invoked_ns: u64,
     results: LivenessProbeResults,
 }
@@ -110,8 +110,7 @@ impl<'w> LivenessProbe<'w> {
             threads: threads.into_iter().collect(),
             nodes,
             visits: BTreeMap::new(),
-            limit_ns: limit_ns.max(MIN_LIMIT_NS),
-            progress_ns: 0,
+            settle: Settle::new(0, limit_ns.max(MIN_LIMIT_NS)),
             invoked_ns: 0,
             results,
         })
@@ -139,7 +138,7 @@ impl<'w> LivenessProbe<'w> {
             node.total().always_failed() || self.results.kinds.iter().any(fails)
         };
         let factor = if self.unconfirmed().all(has_failed) { 1 } else { OVERTIME };
-        self.progress_ns.saturating_add(self.limit_ns.saturating_mul(factor))
+        self.settle.with_patience(self.settle.patience_ns().saturating_mul(factor)).deadline_ns()
     }
 
     /// The next operation of the load for one of these threads, without waiting for its time. If there is none, the result says
@@ -193,7 +192,9 @@ impl<'w> LivenessProbe<'w> {
             _ => attempts.unanswered += 1,
         }
         if completion.kind == EventType::Ok {
-            self.progress_ns = if attempts.ok == 1 { time_ns } else { self.progress_ns };
+            if attempts.ok == 1 {
+                self.settle.note_progress(time_ns);
+            }
             visit.succeeded.insert(kind);
         } else {
             attempts.last_error.clone_from(&completion.error);
@@ -221,7 +222,7 @@ impl Generator for LivenessProbe<'_> {
             // An operation in progress may still succeed.
             return if is_idle { NextOp::Done } else { NextOp::Pending { until: None } };
         }
-        let pause_ns = self.invoked_ns.saturating_sub(self.progress_ns) / PAUSE_DIVISOR;
+        let pause_ns = self.settle.stalled_ns(self.invoked_ns) / PAUSE_DIVISOR;
         let due_ns = self.invoked_ns.saturating_add(pause_ns.clamp(1_000, LONGEST_PAUSE_NS));
         if context.time < due_ns {
             return NextOp::Pending { until: Some(due_ns) };

@@ -6,10 +6,7 @@ use ordalia_history::verdict::NodeFinalReads;
 use ordalia_history::{Event, OpError};
 use ordalia_node::{NodeGroup, NodeId};
 
-use crate::{Context, Thread};
-
-/// The shortest pause between two passes. It grows to a quarter of the time without progress.
-const MIN_PAUSE_NS: u64 = 250_000_000;
+use crate::{Context, Settle, Thread};
 
 /// A pass ends after this many consecutive reads that show nothing new, so that lost data does not flood the history. The next
 /// pass resumes there. The last pass is complete.
@@ -144,8 +141,8 @@ impl NodeState {
         self.to_confirm.clone()
     }
 
-    /// Starts the next pass if it is due. `progress_ns` is the time of the last progress at any node.
-    pub fn advance(&mut self, now_ns: u64, progress_ns: u64, deadline_ns: u64) -> Readiness {
+    /// Starts the next pass if it is due. All nodes share the `wait`.
+    pub fn advance(&mut self, now_ns: u64, wait: Settle) -> Readiness {
         if self.pass.left > 0 {
             return Readiness::Ready;
         }
@@ -156,31 +153,25 @@ impl NodeState {
             return Readiness::Finished;
         }
         if let Some(begun_ns) = self.pass.begun_ns {
-            let is_dead = self.pass.ended_ns >= deadline_ns && self.failures >= MAX_OVERDUE_FAILURES;
-            if begun_ns >= deadline_ns || is_dead {
+            let is_dead = self.pass.ended_ns >= wait.deadline_ns() && self.failures >= MAX_OVERDUE_FAILURES;
+            if wait.outcome(begun_ns, false).is_some() || is_dead {
                 return Readiness::Finished;
             }
-            let until_ns = self.pass.ended_ns.saturating_add(self.pause_ns(progress_ns)).min(deadline_ns);
-            if now_ns < until_ns {
+            // A node that serves some reads and fails others is not expected to improve with time.
+            let needs_pause = !self.pass.has_first_results || self.was_late;
+            let until_ns = wait.retry_ns(self.pass.ended_ns);
+            if needs_pause && now_ns < until_ns {
                 return Readiness::Paused { until_ns };
             }
         }
         self.pass = Pass {
             left: self.queue.len(),
-            is_last: now_ns >= deadline_ns,
+            is_last: now_ns >= wait.deadline_ns(),
             begun_ns: Some(now_ns),
             ended_ns: now_ns,
             ..Pass::default()
         };
         Readiness::Ready
-    }
-
-    fn pause_ns(&self, progress_ns: u64) -> u64 {
-        // A node that serves some reads and fails others is not expected to improve with time.
-        if self.pass.has_first_results && !self.was_late {
-            return 0;
-        }
-        MIN_PAUSE_NS.max(self.pass.ended_ns.saturating_sub(progress_ns) / 4)
     }
 
     /// Takes the next slot of the current pass.

@@ -417,7 +417,7 @@ impl<'t> World<'t> {
 
     /// Waits until the cluster-wide probes pass. Fails if a node exits or the startup timeout expires.
     async fn wait_healthy(&self, begun: Instant) -> Result<(), RunError> {
-        let mut limit = start_limit::StartLimit::new(begun);
+        let mut limit = start_limit::StartLimit::new(self, begun);
         while let Err(why) = self.health().await {
             tracing::debug!("the cluster is not healthy: {why}");
             for node in &self.nodes {
@@ -508,7 +508,7 @@ impl<'t> World<'t> {
     /// Waits until the node's latest process is ready. Also returns if another fault kills the node, since that fault
     /// will restart it.
     pub(crate) async fn wait_ready(&self, node: NodeId) -> Result<(), RunError> {
-        let mut limit = start_limit::StartLimit::new(Instant::now());
+        let mut limit = start_limit::StartLimit::new(self, Instant::now());
         loop {
             self.check_target()?;
             let Err(last_seen) = self.is_ready(node).await else {

@@ -6,6 +6,8 @@
 
 use std::time::Duration;
 
+use ordalia_generator::Settle;
+use ordalia_history::nanos;
 use tokio::time::Instant;
 
 use super::World;
@@ -27,28 +29,26 @@ pub(super) struct StartLimit {
     log_bytes: u64,
     /// The number of consecutive checks that found a busy node.
     busy_checks: u32,
-    last_progress: Instant,
+    settle: Settle,
 }
 
 impl StartLimit {
-    pub(super) fn new(begun: impl Into<Instant>) -> Self {
+    pub(super) fn new(world: &World<'_>, begun: impl Into<Instant>) -> Self {
         let begun = begun.into();
-        Self { begun, last_check: begun, log_bytes: 0, busy_checks: 0, last_progress: begun }
+        let timeout = world.info.timing.start;
+        let settle = Settle::new(0, nanos(timeout)).with_cap(nanos(timeout.saturating_mul(MAX_EXTENSION)));
+        Self { begun, last_check: begun, log_bytes: 0, busy_checks: 0, settle }
     }
 
     /// Returns the limit that was reached, or `None` to keep waiting.
     pub(super) fn reached(&mut self, world: &World<'_>) -> Option<Duration> {
         let timing = world.info.timing;
-        let waited = self.begun.elapsed();
-        if !timing.is_start_flexible {
-            return (waited > timing.start).then_some(timing.start);
-        }
-
-        if self.last_check.elapsed() >= CHECK_INTERVAL {
+        if timing.is_start_flexible && self.last_check.elapsed() >= CHECK_INTERVAL {
             self.check_progress(world);
         }
-        let is_over = self.last_progress.elapsed() > timing.start || waited > timing.start * MAX_EXTENSION;
-        is_over.then_some(Duration::from_secs(waited.as_secs()))
+        let waited = self.begun.elapsed();
+        self.settle.outcome(nanos(waited), false)?;
+        Some(if timing.is_start_flexible { Duration::from_secs(waited.as_secs()) } else { timing.start })
     }
 
     /// Checks whether any node has made progress. All nodes are included, because one may be waiting idly for another.
@@ -64,7 +64,7 @@ impl StartLimit {
 
         if log_bytes != self.log_bytes || self.busy_checks >= BUSY_CHECKS {
             self.log_bytes = log_bytes;
-            self.last_progress = self.last_check;
+            self.settle.note_progress(nanos(self.begun.elapsed()));
         }
     }
 }

@@ -3,17 +3,18 @@
 //! If the consistency model under test allows replicas to lag, a missing key is reread until it appears or the cluster
 //! stops making progress. A key with an incorrect value is never reread, so that a later read cannot hide the error.
 
-use std::cell::Cell;
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use ordalia_generator::Reply;
+use ordalia_generator::{Reply, Settle};
+use ordalia_history::nanos;
 use ordalia_node::{ErrorCode, NodeId};
 use ordalia_store::record::{PreloadCheck, PreloadKeys, PreloadReads};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep_until};
 
-use super::{RETRY_DELAY, describe, key, read, value};
+use super::{describe, key, read, value};
 use crate::target::Client;
 
 /// The latest result of reading a key from a node.
@@ -63,22 +64,24 @@ impl ReadBack {
         for reader in &mut readers {
             reader.found = numbers.iter().map(|number| (*number, KeyStatus::Unread)).collect();
         }
-        let last_progress = Cell::new(Instant::now());
+        let start = Instant::now();
+        let now_ns = || nanos(start.elapsed());
+        let settle = RefCell::new(Settle::new(0, nanos(self.progress_timeout)));
+        let note_progress = || settle.borrow_mut().note_progress(now_ns());
         loop {
-            // Run one more round after the timeout, so that the replicas get the full time to catch up.
-            let is_last = last_progress.get().elapsed() >= self.progress_timeout;
-            let before = last_progress.get();
-            join_all(readers.iter_mut().map(|reader| reader.read_round(self, &last_progress))).await;
+            let begun_ns = now_ns();
+            join_all(readers.iter_mut().map(|reader| reader.read_round(self, &note_progress))).await;
 
             let is_unread =
                 |number: &&u64| readers.iter().all(|reader| reader.found[*number] == KeyStatus::Unread);
             let unread = numbers.iter().filter(is_unread).count() as u64;
             let is_done = unread == 0 && readers.iter().all(|reader| reader.is_done(self));
-            if is_done || (is_last && last_progress.get() == before) {
+            if settle.borrow().outcome(begun_ns, is_done).is_some() {
                 let nodes = readers.into_iter().map(Reader::into_record).collect();
                 return PreloadCheck { keys: numbers.len() as u64, allows_loss: false, unread, nodes };
             }
-            sleep(5 * RETRY_DELAY).await;
+            let retry_ns = settle.borrow().retry_ns(now_ns());
+            sleep_until(start + Duration::from_nanos(retry_ns)).await;
         }
     }
 
@@ -99,7 +102,7 @@ impl Reader {
 
     /// Reads each unresolved key once. Returns early once the total time spent on failed reads reaches the read
     /// timeout, in which case the next round resumes at the following key.
-    async fn read_round(&mut self, settings: ReadBack, last_progress: &Cell<Instant>) {
+    async fn read_round(&mut self, settings: ReadBack, note_progress: &impl Fn()) {
         let mut open = Vec::from_iter(
             self.found.keys().copied().filter(|number| !settings.is_final(self.found[number])),
         );
@@ -122,7 +125,7 @@ impl Reader {
             }
             let earlier = self.found.insert(number, found);
             if earlier == Some(KeyStatus::Unread) || settings.is_final(found) {
-                last_progress.set(Instant::now());
+                note_progress();
             }
         }
     }
