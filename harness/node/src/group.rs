@@ -103,6 +103,15 @@ impl NodeGroup {
         groups.iter().filter(is_other).collect()
     }
 
+    /// Returns true if another node could take over from the main leader or, if there is none, from a node that serves
+    /// clients.
+    pub fn is_replicated(groups: &[Self]) -> bool {
+        match Self::electing(groups).len() {
+            0 => Self::for_clients(groups).len() > 1,
+            electors => electors > 1,
+        }
+    }
+
     /// Returns true if the main leader's voters can still form a majority after losing one node.
     pub fn has_spare_elector(groups: &[Self]) -> bool {
         Self::electing(groups).len() > 2

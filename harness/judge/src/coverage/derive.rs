@@ -157,20 +157,16 @@ pub(super) fn is_transient_disk_error(timed: &TimedFault) -> bool {
     matches!(&timed.fault, Fault::Disk(disk) if disk.fault.is_transient())
 }
 
-/// Returns whether the cluster has another node to fail over to.
-fn is_replicated(info: &RunInfo) -> bool {
+/// Returns whether the cluster has a failover to test. The simulator always knows the leader, so a simulated target
+/// without one has none.
+fn can_fail_over(info: &RunInfo) -> bool {
     let groups = info.all_groups();
-    let main = NodeGroup::electing(&groups);
-    if !main.is_empty() {
-        return main.len() > 1;
-    }
-    // The simulator always knows the leader, so a simulated target without one has no failover to test.
-    !info.simulated && NodeGroup::for_clients(&groups).len() > 1
+    NodeGroup::is_replicated(&groups) && !(info.simulated && NodeGroup::electing(&groups).is_empty())
 }
 
 /// Returns the groups that are expected to fail over. `None` stands for the main leader.
 pub(super) fn failover_groups(info: &RunInfo) -> Vec<Option<String>> {
-    if !is_replicated(info) || declares_no_failover(info) {
+    if !can_fail_over(info) || declares_no_failover(info) {
         return Vec::new();
     }
     let mut names = vec![None];
@@ -182,7 +178,7 @@ pub(super) fn failover_groups(info: &RunInfo) -> Vec<Option<String>> {
 
 fn add_failovers(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEntry>) {
     let main_failover = Requirement::Failover { group: None, cause: None };
-    if is_replicated(info) && declares_no_failover(info) {
+    if can_fail_over(info) && declares_no_failover(info) {
         let advice = "the target declares that it does not fail over".to_owned();
         entries
             .push(CoverageEntry { advice, ..CoverageEntry::new(main_failover, RequirementScope::Optional) });
@@ -283,8 +279,8 @@ fn disturbs_successor(schedule: &Schedule, timed: &TimedFault) -> bool {
 /// Returns whether the schedule is handwritten and the cluster can fail over. If so, a long fault on a named node must
 /// cause a failover if that node turns out to be the leader.
 pub(super) fn may_name_leader(info: &RunInfo, schedule: &Schedule) -> bool {
-    let can_fail_over = !info.simulated || NodeGroup::has_spare_elector(&info.all_groups());
-    schedule.request.is_none() && schedule.seed.is_none() && can_fail_over && !declares_no_failover(info)
+    let keeps_majority = !info.simulated || NodeGroup::has_spare_elector(&info.all_groups());
+    schedule.request.is_none() && schedule.seed.is_none() && keeps_majority && !declares_no_failover(info)
 }
 
 fn declares_no_failover(info: &RunInfo) -> bool {

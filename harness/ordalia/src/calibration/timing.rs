@@ -172,7 +172,7 @@ fn from_faults(
     measured.lacks_failover = measured.missed_failover.is_some() && failover_ns.is_none();
     measured.timing.failover_time = Some(match failover_ns {
         Some(time_ns) => FailoverExpectation::After(rounded(time_ns)),
-        None if is_replicated(info) => FailoverExpectation::Unknown,
+        None if NodeGroup::is_replicated(&info.all_groups()) => FailoverExpectation::Unknown,
         None => FailoverExpectation::Never,
     });
     // If no node was restarted or cut off, the start of the cluster is the best estimate of a recovery.
@@ -192,16 +192,6 @@ pub(super) fn adopt_declared_failover(timing: &mut TestPlan, declared: &TestPlan
 /// The longest wait for the first write and for each recovery, as the plan of the calibration has it.
 fn recovery_limit(info: &RunInfo) -> Duration {
     info.plan.recovery_time.unwrap_or_default()
-}
-
-/// Whether another node could take over from one that serves clients or is a leader.
-fn is_replicated(info: &RunInfo) -> bool {
-    if info.groups.is_empty() {
-        return info.nodes > 1;
-    }
-    let has_electorate =
-        NodeGroup::replica_sets(&info.groups).iter().any(|set| set.elects && set.nodes.len() > 1);
-    has_electorate || NodeGroup::for_clients(&info.groups).len() > 1
 }
 
 fn describe_missed_failover(label: &str, length_ns: u64) -> String {

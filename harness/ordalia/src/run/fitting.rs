@@ -67,14 +67,8 @@ const LONG_TEST_MS: u64 = 360_000;
 
 /// Whether a cluster is expected to continue without any one node, unless its target declares otherwise. A built-in target says
 /// whether it has a leader, and elects it by majority. An external system may have a leader that its target file does not mention.
-pub(crate) fn is_replicated(groups: &[NodeGroup], is_external: bool) -> bool {
-    if !is_external {
-        return NodeGroup::has_spare_elector(groups);
-    }
-    match NodeGroup::electing(groups).len() {
-        0 => NodeGroup::for_clients(groups).len() > 1,
-        electors => electors > 1,
-    }
+pub(crate) fn expects_failover(groups: &[NodeGroup], is_external: bool) -> bool {
+    if is_external { NodeGroup::is_replicated(groups) } else { NodeGroup::has_spare_elector(groups) }
 }
 
 /// Gives a profile the times of a plan.

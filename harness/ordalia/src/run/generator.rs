@@ -147,7 +147,7 @@ impl Generator<'_> {
             && !selection.kinds.contains_key(&FaultKind::Partition);
         let has_leader = !NodeGroup::electing(&cluster.groups).is_empty();
         let needs_failover = plan.failover_time != Some(FailoverExpectation::Never)
-            && fitting::is_replicated(&cluster.groups, self.cluster.is_external)
+            && fitting::expects_failover(&cluster.groups, self.cluster.is_external)
             && (has_leader || !is_left_to_others);
         Ok(fitting::timed_selection(
             FaultSelection { is_sampled: self.is_sampled, needs_failover, ..selection },

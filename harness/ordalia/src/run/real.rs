@@ -482,8 +482,8 @@ fn unsent_requests(target: &dyn Target, workload: &WorkloadDescriptor, plan: &Te
 /// Whether the target declares that it has no failover, or its cluster cannot have one.
 fn lacks_failover(entry: &RunnableTarget, given: &TestPlan, target: &dyn Target, nodes: u16) -> bool {
     let declared = entry.with_defaults(TestPlan { failover_time: None, ..given.clone() });
-    let is_replicated = fitting::is_replicated(&target.layout().groups(nodes), target.probes().is_some());
-    declared.failover_time == Some(FailoverExpectation::Never) || (nodes > 1 && !is_replicated)
+    let is_expected = fitting::expects_failover(&target.layout().groups(nodes), target.probes().is_some());
+    declared.failover_time == Some(FailoverExpectation::Never) || (nodes > 1 && !is_expected)
 }
 
 /// Records the claim in the plan, even if it comes from a target file, so that the run can be rechecked

@@ -9,7 +9,7 @@ use ordalia_nemesis::{FaultKind, Preset};
 use ordalia_store::plan::FailoverExpectation;
 
 use super::allowed::ToleratedFaults;
-use crate::run::fitting::is_replicated;
+use crate::run::fitting::expects_failover;
 
 /// The faults that end a process. The first one that a target tolerates leads its scenario.
 const RESTARTS: [&str; 4] = ["kill", "power-loss", "restart-all", "crash"];
@@ -151,7 +151,7 @@ fn add_companions(scenarios: &mut [Scenario], companions: &[String]) {
 fn dense(allowed: &ToleratedFaults<'_>, slowest: Option<Duration>) -> Vec<Scenario> {
     let is_slow = slowest > Some(MAX_DENSE_TIME);
     let fails_over = allowed.plan.failover_time != Some(FailoverExpectation::Never)
-        && is_replicated(&allowed.cluster.under_test.groups, allowed.cluster.is_external);
+        && expects_failover(&allowed.cluster.under_test.groups, allowed.cluster.is_external);
     let is_quick = slowest <= Some(MAX_QUICK_TIME);
     let mut weight = if is_quick { 2 } else { 1 };
     // A cluster without failover has about half of the presets, so each gets twice the tests.
