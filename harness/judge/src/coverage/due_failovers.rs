@@ -25,9 +25,6 @@ const MIN_LIMIT_NS: u64 = 10_000_000_000;
 /// The failover limit is at least this multiple of both the expected and the slowest observed failover time.
 const LIMIT_FACTOR: u64 = 3;
 
-/// A miss is inconclusive if the controller was stalled for more than `1 / STALLED_ONE_IN` of its duration.
-const STALLED_ONE_IN: u64 = 10;
-
 impl FailoverEvidence<'_> {
     /// Returns every failover that was due, in chronological order.
     pub fn attempts(&self, disturbances: &Disturbances) -> Vec<FailoverAttempt> {
@@ -132,8 +129,7 @@ impl FailoverEvidence<'_> {
         removed_node: NodeId,
         span_ns: &Range<u64>,
     ) -> bool {
-        let stalled_ns = self.info.stalled_ns(Interval { start_ns: span_ns.start, end_ns: span_ns.end });
-        if self.info.was_overloaded() || stalled_ns > (span_ns.end - span_ns.start) / STALLED_ONE_IN {
+        if self.info.was_overloaded_during(Interval { start_ns: span_ns.start, end_ns: span_ns.end }) {
             return false;
         }
         // If the injector saw a failover, this is not a miss. The status monitor can overlook a new leader that the

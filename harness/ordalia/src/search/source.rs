@@ -281,7 +281,7 @@ impl Source<SearchTestResult> for TestSource<'_> {
         let info = ended.run.as_deref().and_then(read_info);
         self.show_clock_notes();
         if let Some(admission) = &mut self.admission {
-            if !info.as_ref().is_some_and(was_overloaded) {
+            if !info.as_ref().is_some_and(RunInfo::was_overloaded) {
                 admission.note_calm();
             } else if let Some(limit) = admission.note_overload(self.running.len()) {
                 let tests = many(limit, "test");
@@ -359,12 +359,6 @@ impl Source<SearchTestResult> for TestSource<'_> {
 /// Reads the description of a run. `None` if the run failed before it wrote one.
 fn read_info(run: &Path) -> Option<RunInfo> {
     crate::run::info_of(&RunDirectory::open(run).ok()?).ok()
-}
-
-/// True if the controller of a run could not run for more than a twentieth of its time.
-fn was_overloaded(info: &RunInfo) -> bool {
-    let stalled_ns: u64 = info.stalls.iter().map(|stall| stall.end_ns.saturating_sub(stall.start_ns)).sum();
-    info.phases.last().is_some_and(|phase| stalled_ns > phase.end_ns / 20)
 }
 
 /// Learns the directory of the latest run, in case the test fails.

@@ -312,9 +312,17 @@ impl RunInfo {
     /// The [controller delay](Self::controller_delay_us) above which a machine is overloaded. An idle machine has about 1 ms.
     pub const OVERLOAD_DELAY_US: u64 = 10_000;
 
-    /// Returns true if the machine was too busy for the run's timing to say anything about the system.
-    pub fn was_overloaded(&self) -> bool {
+    /// Returns true if the machine was too busy for the timing within a window to say anything about the system: the
+    /// controller was late throughout the run, or stalled for more than a tenth of the window.
+    pub fn was_overloaded_during(&self, window: Interval) -> bool {
         self.controller_delay_us > Some(Self::OVERLOAD_DELAY_US)
+            || self.stalled_ns(window) > window.end_ns.saturating_sub(window.start_ns) / 10
+    }
+
+    /// Applies [`Self::was_overloaded_during`] to all phases of the run.
+    pub fn was_overloaded(&self) -> bool {
+        let end_ns = self.phases.last().map_or(0, |phase| phase.end_ns);
+        self.was_overloaded_during(Interval { start_ns: 0, end_ns })
     }
 
     /// Returns how long the controller was stalled within a time window, in nanoseconds.
