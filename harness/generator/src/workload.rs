@@ -185,6 +185,12 @@ pub trait Workload: Send + Sync {
         Duration::ZERO
     }
 
+    /// Returns how long a real system may hide acknowledged data after a fault, as a queue does with the messages of a
+    /// failed consumer. The default liveness limit is at least this long.
+    fn redelivery_time(&self) -> Duration {
+        Duration::ZERO
+    }
+
     /// Returns the maximum rate, in operations per second, for tests that do not specify a numeric rate.
     /// Override this if responses grow with the history, so that long tests do not run out of memory.
     fn default_rate(&self) -> Option<f64> {

@@ -10,6 +10,7 @@ mod checker;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use checker::JobEffects;
 use ordalia_checker::{Checker, CheckerInfo, ClaimInfo};
@@ -23,7 +24,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::shared::claims::default_checkers;
-use crate::shared::settings::{has_elements, with_general};
+use crate::shared::settings::{REDELIVERY_TIME, has_elements, with_general};
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = &["submit", "effects"];
@@ -109,6 +110,10 @@ impl Jobs {
 }
 
 impl Workload for Jobs {
+    fn redelivery_time(&self) -> Duration {
+        REDELIVERY_TIME
+    }
+
     fn load_settings(&self) -> &'static [&'static str] {
         &[]
     }

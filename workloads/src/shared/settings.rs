@@ -8,6 +8,9 @@ use ordalia_history::{Event, Operation, Value};
 use ordalia_judge::Stats;
 use ordalia_node::{ErrorCode, Key};
 
+/// How long a queue may take to redeliver the messages of a failed consumer. Visibility timeouts of up to two minutes are common.
+pub(crate) const REDELIVERY_TIME: Duration = Duration::from_secs(150);
+
 /// The operation's key as text.
 pub(crate) fn key_text(op: &Op) -> String {
     match &op.key {

@@ -138,6 +138,10 @@ impl Workload for JudgedWorkload {
         self.workload.least_timeout()
     }
 
+    fn redelivery_time(&self) -> Duration {
+        self.workload.redelivery_time()
+    }
+
     fn default_rate(&self) -> Option<f64> {
         self.workload.default_rate()
     }

@@ -137,8 +137,8 @@ fn conclude(
         .checkers
         .iter()
         .all(|(name, judgement)| judgement.valid == Verdict::Valid || is_excused(name, judgement));
-    // A run with only one judgement is incomplete: the engine failed, or the nodes never started.
-    let is_complete = run.info.heal.is_some() && run.info.ended_early.is_none() && verdict.checkers.len() > 1;
+    let is_complete =
+        run.info.heal.is_some() && run.info.ended_early.is_none() && judge_unusable(run.info).is_none();
 
     // Drop the `stats` findings about too few operations, because the coverage judgement reports them together with all
     // other unmet requirements.
@@ -151,6 +151,12 @@ fn conclude(
     RunVerdict::new(verdict, coverage, may_be_thin, is_complete)
 }
 
+/// Returns the only judgement of a run whose history is of no use, because the engine failed or the load never started.
+fn judge_unusable(info: &RunInfo) -> Option<Judgement> {
+    let has_no_load = info.phases.is_empty() && !info.unresponsive.is_empty();
+    interference::judge_engine(info).or_else(|| has_no_load.then(|| completion::judge_start(info)))
+}
+
 /// Adds the run-level judgements to the checker judgements.
 fn judge_properties(
     run: &StreamedRun<'_>,
@@ -159,14 +165,10 @@ fn judge_properties(
     judgements: BTreeMap<String, Judgement>,
     coverage: &Coverage,
 ) -> TestVerdict {
-    if let Some(judgement) = interference::judge_engine(run.info) {
+    if let Some(judgement) = judge_unusable(run.info) {
         return TestVerdict::compose([("run".to_owned(), judgement.with_property("run"))].into());
     }
-    if run.info.phases.is_empty() && !run.info.unresponsive.is_empty() {
-        // The load phase never started, so there is nothing else to judge.
-        let judgement = completion::judge_start(run.info).with_property("run");
-        return TestVerdict::compose([("run".to_owned(), judgement)].into());
-    }
+
     let mut verdict = TestVerdict::compose(judgements);
 
     // Each pass rereads a long history from disk, so collect the data for three judgements in one pass.

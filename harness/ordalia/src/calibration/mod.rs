@@ -446,7 +446,8 @@ impl RealTest {
         let own = &self.settings().plan;
         let limit = self.recovery_limit();
         let timeout = plan.client_timeout.unwrap_or(Duration::from_secs(2));
-        let shortest_liveness = plan.liveness.is_none().then(|| min_liveness(own));
+        let least = min_liveness(own, self.workload());
+        let shortest_liveness = plan.liveness.is_none().then_some(least);
         let plan = TestPlan {
             faults: Some("none".to_owned()),
             // The script ends the load long before this.
@@ -454,7 +455,7 @@ impl RealTest {
             client_timeout: Some(timeout),
             long_timeout: Some(timeout.max(self.calibration_limit() / 3)),
             recovery_time: Some(limit),
-            liveness: plan.liveness.or(Some(limit.max(min_liveness(own)))),
+            liveness: plan.liveness.or(Some(limit.max(least))),
             fail_fast: own.fail_fast,
             capture: own.capture,
             check_time: own.check_time,

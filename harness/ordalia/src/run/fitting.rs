@@ -5,6 +5,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use ordalia_generator::Workload;
 use ordalia_history::verdict::text::many;
 use ordalia_nemesis::{
     ClusterUnderTest, FaultSelection, GuaranteedFaults, PossibleLeader, Schedule, needed_ms,
@@ -58,8 +59,6 @@ const WRITE_ONCE_KEYS: f64 = 800.0;
 const MIN_COMPRESSED_OPERATIONS: f64 = 500.0;
 /// The load after the last fault, in addition to the recovery.
 const TAIL_MS: u64 = 2_000;
-/// How long a queue may take to redeliver the messages of a failed consumer. Visibility timeouts of up to two minutes are common.
-const REDELIVERY_TIME: Duration = Duration::from_secs(150);
 /// The time for an agenda assumes the longest form of each fault. From this length on, that leaves room for random faults too.
 const SPACIOUS_AGENDA_MS: u64 = 25_000;
 /// A slower system gets shorter faults after its first failover, so that its default test takes about this time.
@@ -275,7 +274,7 @@ pub(crate) fn fixed_time_limit(plan: &TestPlan, schedule: &Schedule) -> Duration
 
 /// Fills in unspecified load settings. `given` is the plan before randomization and workload defaults.
 /// `has_own_judges` is true if a custom model or checker sees the values.
-pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bool) {
+pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, workload: &dyn Workload, has_own_judges: bool) {
     if plan.preload.is_some_and(|preload| preload.0 > 0) && !has_own_judges {
         plan.value_size.get_or_insert(VALUE_SIZE);
     }
@@ -292,7 +291,7 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
     }
     let has_declared_limit = plan.liveness.is_some() || plan.timeouts.is_some();
     plan.is_redelivery_guessed |=
-        plan.workload.as_deref() == Some("jobs") && !plan.is_simulated() && !has_declared_limit;
+        !workload.redelivery_time().is_zero() && !plan.is_simulated() && !has_declared_limit;
 
     let Some(timing) = plan.system_timing() else { return };
     let failover = Duration::from_millis(timing.failover_ms.unwrap_or(0));
@@ -334,7 +333,7 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
     // A short load may end before the first write, and then the final phase has to wait for it.
     let first_write = Duration::from_millis(timing.first_write_ms);
     let outage = failover.saturating_add(recovery).saturating_mul(3).max(first_write.saturating_mul(2));
-    let liveness = min_liveness(plan).max(outage);
+    let liveness = min_liveness(plan, workload).max(outage);
     if plan.liveness.is_none() {
         plan.set_default_liveness(whole_seconds(liveness));
     }
@@ -358,19 +357,14 @@ fn deterministic_rate_limit(plan: &TestPlan) -> f64 {
 }
 
 /// The shortest default liveness limit, however quickly the system recovers. Data may reappear only when a timer expires.
-pub(crate) fn min_liveness(plan: &TestPlan) -> Duration {
+pub(crate) fn min_liveness(plan: &TestPlan, workload: &dyn Workload) -> Duration {
     let longest_timeout = plan.timeouts.iter().flatten().copied().max().unwrap_or_default();
-    let limit = plan.liveness().max(longest_timeout.saturating_mul(2));
-    if matches!(plan.workload.as_deref(), Some("queue" | "jobs")) {
-        limit.max(REDELIVERY_TIME)
-    } else {
-        limit
-    }
+    plan.liveness().max(longest_timeout.saturating_mul(2)).max(workload.redelivery_time())
 }
 
 /// Adds write-once keys to the registers of a search, or of a system whose preload shows that it has room for many keys.
-pub(crate) fn add_write_once_keys(plan: &mut TestPlan, schedule: &Schedule) {
-    let has_registers = matches!(plan.workload.as_deref(), Some("register" | "plain-register"));
+pub(crate) fn add_write_once_keys(plan: &mut TestPlan, workload: &dyn Workload, schedule: &Schedule) {
+    let has_registers = workload.load_settings().contains(&"write-once");
     if has_registers && (plan.randomize || plan.preload.is_some_and(|preload| preload.0 > 0)) {
         let operations = plan.real_rate().0.unwrap_or(f64::MAX) * plan.time_limit().as_secs_f64();
         let is_growing = plan.randomize && plan.value_size.is_some_and(|size| FEW_PAGES.contains(&size.max));
@@ -395,6 +389,7 @@ mod tests {
     use ordalia_store::plan::Engine;
 
     use super::*;
+    use crate::catalog::WorkloadDescriptor;
 
     fn slow_system(settings: &[(&str, &str)]) -> TestPlan {
         let mut plan = TestPlan { nodes: Some(3), ..TestPlan::default() };
@@ -407,7 +402,9 @@ mod tests {
 
     fn fitted(given: &TestPlan) -> TestPlan {
         let mut plan = given.clone();
-        fit_load(&mut plan, given, false);
+        let name = given.workload.as_deref().unwrap_or("register");
+        let workload = WorkloadDescriptor::from(ordalia_workloads::find(name).unwrap());
+        fit_load(&mut plan, given, workload.example().as_ref(), false);
         plan
     }
 
@@ -494,7 +491,7 @@ mod tests {
     #[test]
     fn a_queue_gets_time_to_redeliver_messages() {
         let quick = [("failover-time", "none"), ("recovery-time", "1s"), ("workload", "queue")];
-        assert_eq!(fitted(&slow_system(&quick)).liveness(), REDELIVERY_TIME);
+        assert_eq!(fitted(&slow_system(&quick)).liveness(), Duration::from_secs(150));
     }
 
     #[test]

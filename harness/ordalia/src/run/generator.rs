@@ -59,11 +59,12 @@ impl Generator<'_> {
         };
 
         // Write the remaining defaults into the plan, so that the stored plan and the command name them explicitly.
-        fitting::fit_load(&mut plan, declared, self.cluster.has_programs);
+        let example = workload.example();
+        fitting::fit_load(&mut plan, declared, example.as_ref(), self.cluster.has_programs);
         plan.value_size.take_if(|_| !workload.supports_value_size());
         let mut plan = plan.with_real_defaults();
         if declared.keys.is_none() && !self.cluster.has_programs {
-            fitting::add_write_once_keys(&mut plan, &schedule);
+            fitting::add_write_once_keys(&mut plan, example.as_ref(), &schedule);
         }
         Ok((plan, schedule))
     }

@@ -300,7 +300,7 @@ impl RealTest {
         self.target.as_ref()
     }
 
-    pub(super) fn workload(&self) -> &dyn Workload {
+    pub(crate) fn workload(&self) -> &dyn Workload {
         self.workload.as_ref()
     }
 

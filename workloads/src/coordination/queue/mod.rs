@@ -6,6 +6,7 @@ mod tests;
 mod undelivered;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use ordalia_checker::{Checker, ClaimInfo};
 use ordalia_generator::generators::ClientGenerator;
@@ -18,7 +19,7 @@ use undelivered::UndeliveredValues;
 
 use crate::shared::claims;
 use crate::shared::keys::{Keys, OperationSampler, key, keyed};
-use crate::shared::settings::{request_key, with_general};
+use crate::shared::settings::{REDELIVERY_TIME, request_key, with_general};
 
 /// The percentage of enqueues. It is below 50, so that queues stay short and are sometimes empty.
 const ENQUEUES: u32 = 48;
@@ -65,6 +66,10 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Queue {
+    fn redelivery_time(&self) -> Duration {
+        REDELIVERY_TIME
+    }
+
     fn load_settings(&self) -> &'static [&'static str] {
         &["keys", "max-writes-per-key"]
     }
