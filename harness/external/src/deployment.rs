@@ -253,6 +253,7 @@ impl Deployment {
             // Assertion files stay in the run directory, even if the `log` setting moves the node's log elsewhere.
             assertion_directory: member.environment.log.parent().map(Path::to_owned),
             not_as_root: self.file.not_as_root,
+            stop_signal: member.role.stop_signal.unwrap_or_default(),
             ..in_directory(words, &directory)
         }
     }

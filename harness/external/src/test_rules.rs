@@ -43,7 +43,7 @@ fn effect(keys: &[&str], value: &Value) -> Effect {
         | ["requests", _, "value" | "version" | "base64"] => Effect::None,
 
         ["node", key, ..] | ["roles", _, key, ..] => match *key {
-            "command" | "reset" | "env" | "files" | "working_directory" | "log" | "ready" => Effect::None,
+            "command" | "reset" | "env" | "files" | "working_directory" | "log" | "ready" | "stop_signal" => Effect::None,
             "healthy" | "leader" => Effect::Demands,
             _ => Effect::Unknown,
         },

@@ -362,7 +362,7 @@ impl Validator<'_> {
                     | "not_as_root" | "upload",
                 ]
                 | ["power_loss", ..]
-                | ["node" | "roles", "command" | "files" | "data" | "log"]
+                | ["node" | "roles", "command" | "files" | "data" | "log" | "stop_signal"]
                 | ["client", "stdio"] => false,
                 ["node" | "roles", "reset" | "env" | "working_directory"] => running.is_some(),
                 ["port" | "watchdog"] | [.., "log"] => compose.is_some(),

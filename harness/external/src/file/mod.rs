@@ -17,6 +17,7 @@ use std::time::Duration;
 pub(crate) use client::{ClientSpec, Errors, Pattern, RequestSpec, Secret, TlsSpec};
 pub(crate) use faults::{CustomSpec, DiskSpec, Faults, MembershipSpec, PowerLossSpec, UpgradeSpec};
 use ordalia_node::{NodeGroup, NodeId};
+use ordalia_runner::placement::StopSignal;
 use ordalia_runner::target::StartupTimeout;
 use ordalia_store::plan::SettingsTable;
 use ordalia_store::record::{Programs, ReportedStatusField};
@@ -208,6 +209,9 @@ pub(crate) struct Role {
     pub files: BTreeMap<String, String>,
     /// The node's working directory. Defaults to the target file's directory.
     pub working_directory: Option<String>,
+    /// The signal that shuts a node down cleanly: SIGTERM (the default), SIGINT, SIGQUIT, SIGHUP, SIGUSR1 or SIGUSR2.
+    #[cfg_attr(test, schemars(with = "Option<String>"))]
+    pub stop_signal: Option<StopSignal>,
     /// Overrides the `{data}` path.
     pub data: Option<String>,
     /// Overrides the `{log}` path.
@@ -291,6 +295,7 @@ impl Role {
             env: common.env.into_iter().chain(self.env).collect(),
             files: common.files.into_iter().chain(self.files).collect(),
             working_directory: self.working_directory.or(common.working_directory),
+            stop_signal: self.stop_signal.or(common.stop_signal),
             data: self.data.or(common.data),
             log: self.log.or(common.log),
             ready: self.ready.or(common.ready),

@@ -100,8 +100,10 @@ async fn restart_cleanly(processes: &Processes<'_>, fault: u64, node: NodeId) ->
     let mut stopped = processes.stop(fault, node, GRACE).await;
     if matches!(stopped.evidence.items(), [EvidenceItem::Stop(stop)] if stop.forced) {
         stopped.effective = None;
-        stopped.error =
-            Some(format!("{node} did not exit within {GRACE:?} of SIGTERM, and was killed instead"));
+        stopped.error = Some(format!(
+            "{node} did not exit within {GRACE:?} of its stop signal, and was killed instead; if SIGTERM does not \
+             shut it down, set `stop_signal`"
+        ));
     }
     Outcome::gather(vec![stopped, processes.restart(fault, &[node]).await])
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use nix::sys::signal::Signal;
 use ordalia_node::NodeId;
 use ordalia_supervisor::InterceptOptions;
 use serde::{Deserialize, Serialize};
@@ -14,6 +15,33 @@ pub type Pipes = (Sender, Receiver);
 /// A hook that modifies a node's launch spec before every start, so that faults can be injected into the
 /// process later.
 pub type LaunchHook = Box<dyn Fn(NodeId, &mut LaunchSpec) + Send + Sync>;
+
+/// The signal that asks a program to shut down cleanly.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "UPPERCASE")]
+#[expect(missing_docs, reason = "each variant is the name of its signal")]
+pub enum StopSignal {
+    #[default]
+    Sigterm,
+    Sigint,
+    Sigquit,
+    Sighup,
+    Sigusr1,
+    Sigusr2,
+}
+
+impl From<StopSignal> for Signal {
+    fn from(signal: StopSignal) -> Self {
+        match signal {
+            StopSignal::Sigterm => Self::SIGTERM,
+            StopSignal::Sigint => Self::SIGINT,
+            StopSignal::Sigquit => Self::SIGQUIT,
+            StopSignal::Sighup => Self::SIGHUP,
+            StopSignal::Sigusr1 => Self::SIGUSR1,
+            StopSignal::Sigusr2 => Self::SIGUSR2,
+        }
+    }
+}
 
 /// Describes how to start a node, both initially and after every kill. It is plain data, so it can be sent to
 /// another machine.
@@ -47,6 +75,8 @@ pub struct LaunchSpec {
     pub pid_namespace: bool,
     /// Whether to run the program as `nobody` if it would otherwise run as root.
     pub not_as_root: bool,
+    /// The signal for a clean shutdown.
+    pub stop_signal: StopSignal,
     /// Which system calls the supervisor intercepts in order to inject faults, or `None` to run without a supervisor.
     /// Once a node has a supervisor, later launches keep it and ignore this field.
     pub intercept: Option<InterceptOptions>,

@@ -203,7 +203,7 @@ impl Placement for LocalPlacement {
             if let Some(claim) = lock(&self.claims).get(&node) {
                 claim.note_process(pid).map_err(PlacementError::Controller)?;
             }
-            let process = Arc::new(NodeProcess { node, handle });
+            let process = Arc::new(NodeProcess { node, handle, stop_signal: spec.stop_signal.into() });
             lock(&self.nodes).insert(node, Incarnation { number, process, _assertions: assertions });
             Ok((StartEvidence { node, pid, incarnation: number }, pipes))
         })

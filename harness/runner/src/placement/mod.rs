@@ -76,7 +76,7 @@ pub(crate) use data_claim::belongs_to_tests;
 pub use error::PlacementError;
 pub(crate) use hosts::split as split_host;
 pub use hosts::{HostDirectory, HostsPlan, LEASE, Upload, serve_agent};
-pub use launch_spec::{LaunchHook, LaunchSpec, Pipes};
+pub use launch_spec::{LaunchHook, LaunchSpec, Pipes, StopSignal};
 pub use local::LocalPlacement;
 pub use log::RESTART_MARK;
 pub(crate) use log::{SHOWN_LINES, tail as log_tail};
@@ -143,7 +143,7 @@ pub trait Placement: Send + Sync {
     /// Kills a node and all its descendants with SIGKILL, and waits for them to exit.
     fn kill(&self, node: NodeId) -> BoxedFuture<'_, Result<StopEvidence, PlacementError>>;
 
-    /// Sends SIGTERM to a node, followed by SIGKILL if it is still running after the grace period. Waits for
+    /// Sends a node its stop signal, followed by SIGKILL if it is still running after the grace period. Waits for
     /// all its processes to exit.
     fn stop(&self, node: NodeId, grace: Duration) -> BoxedFuture<'_, Result<StopEvidence, PlacementError>>;
 
@@ -153,7 +153,7 @@ pub trait Placement: Send + Sync {
     /// Resumes a node with SIGCONT, and waits until none of its threads is stopped. A running node is not affected.
     fn resume(&self, node: NodeId) -> BoxedFuture<'_, Result<PauseEvidence, PlacementError>>;
 
-    /// Sends SIGTERM to all running nodes, followed by SIGKILL to any that are still running after the grace
+    /// Sends all running nodes their stop signals, followed by SIGKILL to any that are still running after the grace
     /// period. All nodes are processed before the first error is returned.
     fn stop_all(&self, grace: Duration) -> BoxedFuture<'_, Result<Vec<StopEvidence>, PlacementError>>;
 

@@ -22,6 +22,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(1);
 pub(crate) struct NodeProcess {
     pub node: NodeId,
     pub handle: ProcessHandle,
+    pub stop_signal: Signal,
 }
 
 impl NodeProcess {
@@ -38,15 +39,15 @@ impl NodeProcess {
         self.wait_for_exit(started_at, true).await
     }
 
-    /// Sends SIGTERM, followed by SIGKILL after the grace period. Waits for the process and all its descendants to
+    /// Sends the stop signal, followed by SIGKILL after the grace period. Waits for the process and all its descendants to
     /// exit.
     pub async fn terminate(&self, grace: Duration) -> Result<StopEvidence, PlacementError> {
         let started_at = Instant::now();
         // Signal a wrapper script's children first. Otherwise, the script would exit immediately and its server would
         // be killed mid-shutdown.
-        let programs = self.handle.terminate_programs_of_shell();
+        let programs = self.handle.terminate_programs_of_shell(self.stop_signal);
         if programs.is_empty() {
-            self.signal(SignalTarget::Group, Signal::SIGTERM).await?;
+            self.signal(SignalTarget::Group, self.stop_signal).await?;
         }
         // A paused process must be resumed to handle the signal. It may already have exited, so ignore errors.
         let _ = self.handle.signal(SignalTarget::Group, Signal::SIGCONT);

@@ -26,7 +26,7 @@ use crate::placement::process_tree::{Pass, ProcessTree};
 struct ReaperState {
     /// Whether the process may have been reaped, in which case its PID may have been reused.
     reaped: bool,
-    /// Whether the controller has sent SIGKILL or SIGTERM, in which case the exit is expected.
+    /// Whether the controller has sent SIGKILL or a stop signal, in which case the exit is expected.
     asked: bool,
 }
 
@@ -108,7 +108,7 @@ impl ProcessHandle {
         if state.reaped || has_exited(self.pid) {
             return Err(Errno::ESRCH);
         }
-        state.asked |= matches!(signal, Signal::SIGKILL | Signal::SIGTERM);
+        state.asked |= !matches!(signal, Signal::SIGSTOP | Signal::SIGCONT);
         match target {
             // Resume the whole tree, because daemons and PostgreSQL backends have their own process groups.
             SignalTarget::Group if signal == Signal::SIGCONT => {
@@ -120,8 +120,8 @@ impl ProcessHandle {
         }
     }
 
-    /// If the process is a shell, sends SIGTERM to its programs but not to the shell itself. Returns their PIDs.
-    pub fn terminate_programs_of_shell(&self) -> Vec<i32> {
+    /// If the process is a shell, sends a stop signal to its programs but not to the shell itself. Returns their PIDs.
+    pub fn terminate_programs_of_shell(&self, signal: Signal) -> Vec<i32> {
         let mut state = lock(&self.shared);
         if state.reaped || has_exited(self.pid) {
             return Vec::new();
@@ -130,7 +130,7 @@ impl ProcessHandle {
         for &program in &programs {
             state.asked = true;
             // Ignore programs that have just exited.
-            let _ = kill(Pid::from_raw(program), Signal::SIGTERM);
+            let _ = kill(Pid::from_raw(program), signal);
         }
         programs
     }

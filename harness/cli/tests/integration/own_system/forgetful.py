@@ -53,6 +53,7 @@ def serve():
         for line in open(LOG):
             apply(json.loads(line))
     signal.signal(signal.SIGTERM, signal.SIG_IGN if FLAW == "no-shutdown" else shut_down)
+    signal.signal(signal.SIGUSR1, shut_down)
     socketserver.ThreadingTCPServer.allow_reuse_address = True
     socketserver.ThreadingTCPServer((HOST, int(PORT)), Handler).serve_forever()
 
