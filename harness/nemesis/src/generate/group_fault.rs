@@ -67,6 +67,9 @@ impl GroupFault {
         if UNTARGETABLE_KINDS.contains(&self.kind) {
             return reject("this fault kind cannot target a group");
         }
+        if self.lacks_clients(groups) {
+            return reject("this group serves no clients");
+        }
         match self.selection {
             Some(NodeSelection::Leader) if !has_own_leader => reject(
                 "this group has no leader of its own; in a target file, its role requires a `leader` \
@@ -77,6 +80,13 @@ impl GroupFault {
             }
             _ => Ok(()),
         }
+    }
+
+    /// Returns true if this is a fault on the clients of a group that has none.
+    pub(crate) fn lacks_clients(&self, groups: &[NodeGroup]) -> bool {
+        let serving = NodeGroup::for_clients(groups);
+        let mut nodes = groups.iter().filter(|group| group.name == self.group).flat_map(|group| &group.nodes);
+        self.kind == FaultKind::ClientCut && !nodes.any(|node| serving.contains(node))
     }
 
     /// Returns true if this kind can target whichever node is the leader at run time. Among link faults, only a
@@ -206,6 +216,21 @@ mod tests {
         for timed in schedule("delay:app:all").faults {
             assert_eq!(timed.fault.links(), both_ways(&nodes[..2], &nodes[2..]));
         }
+    }
+
+    #[test]
+    fn client_faults_pick_only_nodes_that_serve_clients() {
+        let cluster = ClusterUnderTest { groups: groups(), ..ClusterUnderTest::new(6) };
+        let serving = NodeId::all(2);
+        for list in ["client-cut", "client-cut:reset", "client-cut:leader"] {
+            let schedule = generate_for(1, &cluster, 120_000, &FaultSelection::parse(list).unwrap());
+            assert!(!schedule.faults.is_empty());
+            for mut timed in schedule.faults {
+                let Some(Targets::Nodes(nodes)) = timed.fault.targets_mut() else { panic!("{timed:?}") };
+                assert!(nodes.iter().all(|node| serving.contains(node)), "{nodes:?}");
+            }
+        }
+        assert!(GroupFault::parse("client-cut:cache", &groups()).unwrap().check(&groups()).is_err());
     }
 
     #[test]

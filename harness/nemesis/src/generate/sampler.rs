@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use ordalia_node::NodeId;
+use ordalia_node::{NodeGroup, NodeId};
 
 use crate::fault::links::{all_links, both_ways, one_way};
 use crate::fault::selection::NodeSelection;
@@ -23,6 +23,8 @@ pub(crate) struct FaultSampler {
     /// The nodes of each non-empty replica set.
     pub(crate) groups: Vec<Vec<NodeId>>,
     pub(crate) has_leader: bool,
+    /// The nodes that serve clients, and whether the leader is always one of them.
+    serving: (Vec<NodeId>, bool),
     /// Whether a partition may split just the first of several groups.
     within_first: bool,
     /// The number of Byzantine nodes, and their IDs once they have been chosen.
@@ -42,7 +44,10 @@ impl FaultSampler {
         let groups = cluster.members();
         let mut nodes = groups.concat();
         nodes.sort_unstable();
+        let serving = NodeGroup::for_clients(&cluster.groups);
+        let leader_serves = NodeGroup::electing(&cluster.groups).iter().all(|node| serving.contains(node));
         Self {
+            serving: (serving, cluster.has_leader() && leader_serves),
             rng,
             nodes,
             groups,
@@ -122,6 +127,14 @@ impl FaultSampler {
     pub(crate) fn targets(&mut self, selection: NodeSelection) -> Targets {
         let group = if self.groups.len() > 1 { self.rng.index(self.groups.len()) } else { 0 };
         self.targets_in(group, selection)
+    }
+
+    /// Samples nodes that serve clients. A random one stands in for a leader that does not.
+    pub(crate) fn serving_targets(&mut self, selection: NodeSelection) -> Targets {
+        match self.serving.clone() {
+            (_, true) if selection == NodeSelection::Leader => Targets::Role(Role::Leader),
+            (nodes, _) => Targets::Nodes(self.select(&nodes, selection, usize::MAX)),
+        }
     }
 
     /// Samples nodes from this group. In a leaderless cluster, a random node stands in for the leader.

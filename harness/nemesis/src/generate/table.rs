@@ -126,6 +126,9 @@ pub(crate) fn group_rows(group_fault: &GroupFault, groups: &[NodeGroup], nodes: 
     let Some(position) = groups.iter().position(|group| group.name == group_fault.group) else {
         return Vec::new();
     };
+    if group_fault.lacks_clients(groups) {
+        return Vec::new();
+    }
     let info = group_fault.kind.info();
     // Exclude permanent damage, because it is limited to a minority of the first group.
     let is_usable = |row: &&TableRow| {

@@ -67,7 +67,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
             LOST_RESPONSE => (NodeSelection::All, Some(ConnectionResets::BeforeResponse)),
             _ => (NodeSelection::named(variant), None),
         };
-        ClientCut { targets: sampler.targets(selection), resets }.into()
+        ClientCut { targets: sampler.serving_targets(selection), resets }.into()
     },
 };
 
