@@ -134,6 +134,9 @@ impl Injection {
             Injection::ResetClients { nodes, .. } => {
                 format!("client connections to {} were reset", context.with_group_names(nodes))
             }
+            Injection::DelayClients { nodes, .. } => {
+                format!("client connections to {} were slow", context.with_group_names(nodes))
+            }
             Injection::Crash { nodes, .. } => context.were(nodes, "killed in the middle of a step"),
             Injection::Byzantine { nodes, strategy } => {
                 format!(

@@ -138,6 +138,13 @@ pub enum Injection {
         /// When the connections are reset.
         resets: crate::ConnectionResets,
     },
+    /// Delay the traffic between all clients and these nodes, until the fault is healed.
+    DelayClients {
+        /// The nodes whose client connections are slow.
+        nodes: Vec<NodeId>,
+        /// The longest delay in each direction, in milliseconds.
+        delay_ms: u64,
+    },
     /// Kill each of these nodes while it is handling an input; see [`Crash`](crate::Crash). Healing restarts them.
     Crash {
         /// The nodes to kill.
@@ -270,6 +277,7 @@ impl Injection {
             | Injection::Stall { nodes, .. }
             | Injection::CutClients(nodes)
             | Injection::ResetClients { nodes, .. }
+            | Injection::DelayClients { nodes, .. }
             | Injection::Crash { nodes, .. }
             | Injection::PowerLoss { nodes, .. }
             | Injection::Byzantine { nodes, .. }
@@ -322,6 +330,7 @@ impl Injection {
             | Injection::Stall { nodes, .. }
             | Injection::CutClients(nodes)
             | Injection::ResetClients { nodes, .. }
+            | Injection::DelayClients { nodes, .. }
             | Injection::Crash { nodes, .. }
             | Injection::PowerLoss { nodes, .. }
             | Injection::Byzantine { nodes, .. }

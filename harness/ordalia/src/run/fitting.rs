@@ -215,9 +215,14 @@ pub(crate) fn check_complete(
     let missing = schedule.missing_faults();
     if let Some(fault) = missing.iter().find(|fault| !selection.is_possible(fault.kind, cluster)) {
         let nodes = many(schedule.nodes, "node");
+        let other = if fault.kind.is_of_links() {
+            "use client-cut for the clients' links"
+        } else {
+            "omit this fault"
+        };
         return Err(Error::setting(
             "faults",
-            format!("{fault} is not possible with {nodes}; increase --nodes, or omit this fault"),
+            format!("{fault} is not possible with {nodes}; increase --nodes, or {other}"),
         ));
     }
     if missing.is_empty() {

@@ -50,6 +50,7 @@ use tokio::sync::{broadcast, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 pub(crate) use watchdog::watchdog;
 
+use crate::network::ClientFault;
 use crate::network::NO_CLIENT_PROXIES;
 use crate::placement::allow_many_files;
 use crate::recording::journal::Journal;
@@ -543,6 +544,10 @@ impl<'a> FaultInjector<'a> {
     }
 
     async fn begin(&self, fault: u64, injection: &Injection) -> Outcome {
+        let in_proxies = |nodes: &[NodeId], what| match &self.world.client_proxies {
+            Some(proxies) => proxies.begin(fault, nodes, what),
+            None => Outcome::failed(NO_CLIENT_PROXIES),
+        };
         match injection {
             Injection::Leave { nodes, one_by_one } => self.membership.begin(fault, nodes, *one_by_one),
             Injection::Restart { .. } => Outcome::default(),
@@ -550,13 +555,13 @@ impl<'a> FaultInjector<'a> {
                 self.custom.begin(self.world, (fault, name, nodes), *repeats).await
             }
             Injection::CutClients(nodes) => match &self.world.client_proxies {
-                Some(proxies) => proxies.begin(fault, nodes, None),
+                Some(proxies) => proxies.begin(fault, nodes, ClientFault::Cut),
                 None => self.world.network.cut_clients(fault, nodes).await,
             },
-            Injection::ResetClients { nodes, resets } => match &self.world.client_proxies {
-                Some(proxies) => proxies.begin(fault, nodes, Some(*resets)),
-                None => Outcome::failed(NO_CLIENT_PROXIES),
-            },
+            Injection::ResetClients { nodes, resets } => in_proxies(nodes, ClientFault::Reset(*resets)),
+            Injection::DelayClients { nodes, delay_ms } => {
+                in_proxies(nodes, ClientFault::Delay(Duration::from_millis(*delay_ms)))
+            }
             Injection::Kill(nodes) => self.processes.kill(fault, nodes).await,
             Injection::Pause(nodes) => self.processes.pause(fault, nodes).await,
             Injection::Stall { nodes, stall_ms } => {
@@ -607,10 +612,12 @@ impl<'a> FaultInjector<'a> {
     async fn end(&self, fault: u64, injection: &Injection) -> Outcome {
         match injection {
             Injection::Links { .. } => self.world.network.end(fault).await,
-            Injection::CutClients(_) | Injection::ResetClients { .. } => match &self.world.client_proxies {
-                Some(proxies) => proxies.end(fault),
-                None => self.world.network.end(fault).await,
-            },
+            Injection::CutClients(_) | Injection::ResetClients { .. } | Injection::DelayClients { .. } => {
+                match &self.world.client_proxies {
+                    Some(proxies) => proxies.end(fault),
+                    None => self.world.network.end(fault).await,
+                }
+            }
             Injection::Kill(nodes) | Injection::PowerLoss { nodes, .. } => {
                 self.processes.restart_in_turn(fault, nodes).await
             }

@@ -23,8 +23,19 @@ const CLIENTS: NodeId = NodeId::new(u16::MAX);
 /// The interval between resets, which gives clients time to reconnect and retry.
 const RESET_PERIOD: Duration = Duration::from_millis(150);
 
-/// How long responses are held before a reset. This is well below any client timeout.
+/// How long responses are held or cut off in each period. This is well below any client timeout.
 const HOLD_TIME: Duration = Duration::from_millis(50);
+
+/// What a fault does to the connections of the clients.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum ClientFault {
+    /// Blocks all traffic.
+    Cut,
+    /// Delays the traffic in each direction by between half of this time and all of it.
+    Delay(Duration),
+    /// Resets the connections periodically.
+    Reset(ConnectionResets),
+}
 
 /// The proxies between the clients and the nodes.
 #[derive(Debug)]
@@ -39,7 +50,7 @@ pub(crate) struct ClientProxies {
 struct ActiveFault {
     /// Each link's counters when the fault started.
     before: BTreeMap<NodeId, LinkCounters>,
-    /// The task that resets connections, which is aborted on drop. `None` for a cut.
+    /// The task that resets connections, which is aborted on drop. `None` for other faults.
     resetter: Option<JoinSet<Result<(), ProxyError>>>,
 }
 
@@ -50,8 +61,11 @@ struct Links {
     blocks: Mutex<BTreeMap<(NodeId, u64), Block>>,
 }
 
+/// What a link obstructs, from the mildest to the strictest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Block {
+    Briefly(Duration),
+    EndsOfResponses,
     Responses,
     Everything,
 }
@@ -84,16 +98,19 @@ impl ClientProxies {
         self.links.proxies.refresh_upstream(node);
     }
 
-    /// Cuts clients off from `nodes`, or, if `resets` is set, starts resetting their connections periodically.
-    pub(crate) fn begin(&self, fault: u64, nodes: &[NodeId], resets: Option<ConnectionResets>) -> Outcome {
+    /// Starts a fault on the clients of `nodes`.
+    pub(crate) fn begin(&self, fault: u64, nodes: &[NodeId], what: ClientFault) -> Outcome {
         let before = nodes.iter().map(|&node| (node, self.links.counters(node))).collect();
-        let resetter = resets.map(|resets| {
-            let mut task = JoinSet::new();
-            task.spawn(Arc::clone(&self.links).reset_repeatedly(fault, nodes.to_vec(), resets));
-            task
-        });
+        let (block, resetter) = match what {
+            ClientFault::Cut => (Some(Block::Everything), None),
+            ClientFault::Delay(delay) => (Some(Block::Briefly(delay)), None),
+            ClientFault::Reset(resets) => {
+                let mut task = JoinSet::new();
+                task.spawn(Arc::clone(&self.links).reset_repeatedly(fault, nodes.to_vec(), resets));
+                (None, Some(task))
+            }
+        };
         lock(&self.active).insert(fault, ActiveFault { before, resetter });
-        let block = resets.is_none().then_some(Block::Everything);
         self.links
             .set_block(fault, nodes, block)
             .map_or_else(|why| Outcome::failed(&why), |()| Outcome::default())
@@ -105,7 +122,7 @@ impl ClientProxies {
             return Outcome::default();
         };
         let failure = resetter.as_mut().and_then(JoinSet::try_join_next);
-        let is_cut = resetter.take().is_none();
+        let needs_resets = resetter.take().is_some();
 
         let mut resets = 0;
         let mut sent_bytes = 0;
@@ -122,7 +139,7 @@ impl ClientProxies {
 
         // A client library that discovers the nodes' real addresses bypasses the proxies, so the fault counts as
         // effective only if clients have sent data through them since the previous fault.
-        let is_effective = sent_bytes > 0 && (is_cut || resets > 0);
+        let is_effective = sent_bytes > 0 && (!needs_resets || resets > 0);
         Outcome::observed(is_effective, EvidenceItem::ClientTraffic { sent_bytes, resets })
     }
 }
@@ -143,6 +160,11 @@ impl Links {
             let strictest = blocks.range((node, 0)..=(node, u64::MAX)).map(|(_, block)| *block).max();
             let (requests, responses) = match strictest {
                 None => (Rule::pass(), Rule::pass()),
+                Some(Block::Briefly(longest)) => {
+                    let slow = Rule { delay: longest / 2, jitter: longest / 2, ..Rule::pass() };
+                    (slow, slow)
+                }
+                Some(Block::EndsOfResponses) => (Rule::pass(), Rule { truncates: true, ..Rule::pass() }),
                 Some(Block::Responses) => (Rule::pass(), Rule::drop()),
                 Some(Block::Everything) => (Rule::drop(), Rule::drop()),
             };
@@ -159,11 +181,17 @@ impl Links {
         resets: ConnectionResets,
     ) -> Result<(), ProxyError> {
         loop {
-            if resets == ConnectionResets::BeforeResponse {
-                self.set_block(fault, &nodes, Some(Block::Responses))?;
+            let block = match resets {
+                ConnectionResets::Anytime => None,
+                ConnectionResets::BeforeResponse => Some(Block::Responses),
+                ConnectionResets::DuringResponse => Some(Block::EndsOfResponses),
+            };
+            if block.is_some() {
+                self.set_block(fault, &nodes, block)?;
                 sleep(HOLD_TIME).await;
             }
-            for &node in &nodes {
+            // A connection whose response was cut off has been reset already.
+            for &node in nodes.iter().filter(|_| resets != ConnectionResets::DuringResponse) {
                 self.proxies.reset_connections(CLIENTS, node)?;
             }
             self.set_block(fault, &nodes, None)?;
@@ -201,7 +229,7 @@ mod tests {
     async fn reset_before_response_discards_the_response() {
         let (proxies, mut client, mut server) = connected().await;
         send(&mut client, &mut server).await;
-        proxies.begin(1, &[NODE], Some(ConnectionResets::BeforeResponse));
+        proxies.begin(1, &[NODE], ClientFault::Reset(ConnectionResets::BeforeResponse));
         // Let the reset task run, so that it starts holding responses.
         tokio::task::yield_now().await;
         server.write_u8(2).await.unwrap();
@@ -211,11 +239,34 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn reset_during_response_delivers_its_beginning() {
+        let (proxies, mut client, mut server) = connected().await;
+        send(&mut client, &mut server).await;
+        proxies.links.set_block(1, &[NODE], Some(Block::EndsOfResponses)).unwrap();
+        let response = [b'x'; 10_000];
+        server.write_all(&response).await.unwrap();
+
+        let mut received = Vec::new();
+        assert_eq!(client.read_to_end(&mut received).await.unwrap_err().kind(), ErrorKind::ConnectionReset);
+        assert!((1..response.len()).contains(&received.len()), "{}", received.len());
+    }
+
+    #[tokio::test]
+    async fn slow_link_delays_a_request() {
+        let (proxies, mut client, mut server) = connected().await;
+        proxies.begin(1, &[NODE], ClientFault::Delay(Duration::from_millis(100)));
+        let begun = std::time::Instant::now();
+        send(&mut client, &mut server).await;
+        assert!(begun.elapsed() >= Duration::from_millis(50));
+        assert_eq!(proxies.end(1).effective, Some(true));
+    }
+
+    #[tokio::test]
     async fn cut_is_effective_only_with_new_client_traffic() {
         let (proxies, mut client, mut server) = connected().await;
         send(&mut client, &mut server).await;
         let effects = [1, 2].map(|fault| {
-            proxies.begin(fault, &[NODE], None);
+            proxies.begin(fault, &[NODE], ClientFault::Cut);
             proxies.end(fault).effective
         });
         assert_eq!(effects, [Some(true), None]);

@@ -22,7 +22,7 @@ pub mod proxy;
 use std::collections::BTreeMap;
 use std::io;
 
-pub(crate) use client_proxies::ClientProxies;
+pub(crate) use client_proxies::{ClientFault, ClientProxies};
 pub(crate) use emulated::EmulatedNetwork;
 pub use namespaces::faults::NamespaceNetwork;
 use ordalia_nemesis::{FaultKind, Link, LinkChange, Outcome};

@@ -99,7 +99,7 @@ impl ClusterNetwork {
     ) -> Result<Option<ClientProxies>, RunError> {
         let has_router = has_router(target, settings);
         let needs_proxies = |timed: &TimedFault| match &timed.fault {
-            Fault::ClientCut(cut) => cut.resets.is_some() || !has_router,
+            Fault::ClientCut(cut) => !cut.is_block() || !has_router,
             _ => false,
         };
         if !settings.plan.capture && !settings.schedule.faults.iter().any(needs_proxies) {

@@ -9,6 +9,7 @@ use ordalia_node::{Body, NodeId};
 use ordalia_store::record::{RunDirectory, StateHash};
 
 use crate::blame::stopped::GRACE;
+use crate::network::ClientFault;
 use crate::placement::Site;
 use crate::target::{Client, Target};
 use crate::world::World;
@@ -110,7 +111,8 @@ impl<'t> LiveCluster<'t> {
         self.pause(node).await?;
         let reset = async {
             tokio::time::sleep(wait).await;
-            proxies.map(|proxies| proxies.begin(FAULT, &[node], Some(ConnectionResets::Anytime)))
+            proxies
+                .map(|proxies| proxies.begin(FAULT, &[node], ClientFault::Reset(ConnectionResets::Anytime)))
         };
         let (reply, _) = tokio::join!(client.call(request, timeout), reset);
         if let Some(proxies) = proxies {

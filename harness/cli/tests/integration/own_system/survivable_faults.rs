@@ -29,6 +29,13 @@ fn a_lost_response_exposes_a_client_that_retries_blindly() {
 
 #[needs("python3")]
 #[test]
+fn a_partial_response_exposes_it_too_and_a_correct_client_passes() {
+    expect_run("blind-retry", "client-cut:partial-response", 1, "INVALID");
+    expect_run("none", "client-cut:partial-response,client-cut:slow", 0, "VALID");
+}
+
+#[needs("python3")]
+#[test]
 fn an_idle_restart_exposes_a_shutdown_that_discards_recovered_data() {
     expect_run("idle-shutdown", "upgrade:idle-restart", 1, "INVALID");
 }

@@ -22,7 +22,13 @@ pub(crate) const TRANSIENT_DISK_ERRORS: [&str; 4] =
 /// The clean restarts at the moments that a restart under load does not cover.
 pub(crate) const CLEAN_RESTARTS: [&str; 2] = ["upgrade:idle-restart", "upgrade:early-restart"];
 /// The faults on the sockets of the clients.
-const CLIENT_FAULTS: [&str; 3] = ["client-cut:lost-response", "client-cut:reset", "client-cut:one"];
+const CLIENT_FAULTS: [&str; 5] = [
+    "client-cut:lost-response",
+    "client-cut:partial-response",
+    "client-cut:reset",
+    "client-cut:slow",
+    "client-cut:one",
+];
 /// A cut of a link that carries traffic. In many topologies, most links carry none.
 const BUSY_LINK: &str = "partition:busy";
 

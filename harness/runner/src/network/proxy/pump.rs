@@ -8,6 +8,7 @@ use std::io;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
+use rand::RngExt;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 
@@ -192,6 +193,14 @@ impl Pump<'_> {
     /// bandwidth, and queues them otherwise.
     fn accept(&mut self, count: usize, rule: &Rule, now: Instant) -> Result<(), CloseReason> {
         let bytes = &self.buffer[..count];
+        if rule.truncates {
+            // All of the data may pass, because a response can span several reads.
+            let kept = self.direction.rng().random_range(1..=count);
+            let written = write_some(self.to, &bytes[..kept])?;
+            self.direction.note_delivery(&bytes[..written], self.ports, Duration::ZERO);
+            return Err(CloseReason::Rejected);
+        }
+
         let counters = &self.direction.counters;
         if rule.shapes_messages() {
             counters.held.add(count_messages(bytes), count);

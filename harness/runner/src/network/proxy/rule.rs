@@ -48,6 +48,8 @@ pub struct Rule {
     /// The probability that a copy of a message is saved, to be delivered when a later rule clears this
     /// field. Each connection saves only a few copies.
     pub replay: f64,
+    /// Whether a connection forwards only a random beginning of its next data, and is then reset.
+    pub truncates: bool,
 }
 
 impl Rule {

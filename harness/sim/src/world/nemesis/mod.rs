@@ -122,6 +122,7 @@ impl World<'_> {
             // Such schedules are refused before the start.
             Injection::CutClients(_)
             | Injection::ResetClients { .. }
+            | Injection::DelayClients { .. }
             | Injection::Custom { .. }
             | Injection::Stall { .. } => Outcome::default(),
             Injection::Restart { .. } => Outcome::default(),
@@ -145,6 +146,7 @@ impl World<'_> {
             Injection::Leave { nodes, .. } => self.end_leave(fault, nodes),
             Injection::CutClients(_)
             | Injection::ResetClients { .. }
+            | Injection::DelayClients { .. }
             | Injection::Custom { .. }
             | Injection::Stall { .. } => Outcome::default(),
             Injection::Restart { nodes, .. } => {
