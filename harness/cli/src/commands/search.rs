@@ -165,6 +165,9 @@ fn show(tests: &[SearchTestResult]) {
         format!("{}{why}", last.verdict)
     };
     note!("{} · test {} · seed {} · {} · {outcome}", after(last), tests.len(), last.seed, last.choice,);
+    if let (true, Some(run)) = (last.is_failure_to_start, &last.run) {
+        note!("a node could not start; see {}. The search goes on with the other guarantees", run.display());
+    }
 }
 
 /// `kill 3, pause 2`
@@ -220,7 +223,7 @@ fn coverage_matrix(exposure: &Exposure) -> String {
 }
 
 /// `finding     lost (lost-writes) in 3 tests: results/kv.set/20270101T000000Z-7`
-fn describe_group(heading: &str, FindingGroup { violation, seeds, run }: &FindingGroup) -> String {
+fn describe_group(heading: &str, FindingGroup { violation, seeds, run, .. }: &FindingGroup) -> String {
     let run = run.as_ref().map(|run| format!(": {}", run.display())).unwrap_or_default();
     format!("{heading:12}{} in {}{run}", one_line(&violation.title()), many(seeds.len(), "test"))
 }
@@ -242,7 +245,7 @@ fn text(searched: &SearchSummary) -> String {
         // The summary of the first run follows, and names all of its violations.
         if searched.findings.iter().any(|group| group.seeds != [*seed]) {
             lines[0] = format!(
-                "search      found {} in {tests}; the first after {}",
+                "search      found {} in {tests}; the one below after {}",
                 many(searched.findings.len(), "distinct violation"),
                 after(found)
             );

@@ -1,9 +1,10 @@
 //! The `run` judgement, which checks that the run itself went as planned.
 
 use ordalia_history::verdict::wording::{at, listed, node};
-use ordalia_history::verdict::{Judgement, Verdict, message};
-
+use ordalia_history::verdict::{Finding, Judgement, TestVerdict, Verdict, message};
 use ordalia_store::record::{NodeLog, RunInfo};
+
+use super::LIVENESS;
 
 /// The finding kind for network links that the harness failed to heal.
 pub(super) const NETWORK_NOT_HEALED: &str = "network-not-healed";
@@ -18,6 +19,23 @@ pub(super) fn judge_start(info: &RunInfo) -> Judgement {
         judgement.unknown("unresponsive", message!("{some}{}: {}", NodeLog::UNRESPONSIVE, nodes));
     }
     judgement
+}
+
+/// Returns whether a run is invalid only because a node could not start after a crash, or because the cluster was
+/// unavailable without that node.
+pub fn is_failure_to_start(info: &RunInfo, verdict: &TestVerdict) -> bool {
+    let follows_from_exit = |property: &str, finding: &Finding| {
+        let has_exits = !info.deaths.is_empty() && info.deaths.iter().all(|death| death.was_starting);
+        has_exits
+            && (property == LIVENESS || info.deaths.iter().any(|death| death.how.kind() == finding.kind))
+    };
+    verdict.valid == Verdict::Invalid
+        && verdict.checkers.iter().all(|(property, judgement)| {
+            let mut violations =
+                judgement.findings.iter().filter(|finding| finding.valid == Verdict::Invalid);
+            violations
+                .all(|finding| finding.kind == Finding::FIRST_START || follows_from_exit(property, finding))
+        })
 }
 
 /// Judges whether the run went as planned. `is_torn` is true if the last line of its history is truncated.
@@ -68,4 +86,34 @@ pub(super) fn judge_run(info: &RunInfo, is_torn: bool) -> Judgement {
         None => {}
     }
     judgement
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_store::record::{ExitReason, NodeDeath};
+
+    use super::*;
+
+    /// Classifies a run with these exits, given whether each process was starting, and with one further violation.
+    fn classify(exits: &[bool], property: &str, kind: &str) -> bool {
+        let death = |was_starting: &bool| NodeDeath {
+            how: ExitReason::Status(1),
+            was_starting: *was_starting,
+            ..NodeDeath::default()
+        };
+        let info = RunInfo { deaths: exits.iter().map(death).collect(), ..RunInfo::default() };
+        let mut other = Judgement::new(Verdict::Valid);
+        other.broken(kind, kind);
+        let judgements = [("run".to_owned(), judge_run(&info, false)), (property.to_owned(), other)];
+        is_failure_to_start(&info, &TestVerdict::compose(judgements.into()))
+    }
+
+    #[test]
+    fn a_failure_to_start_covers_the_outage_but_no_other_violation() {
+        assert!(classify(&[], LIVENESS, Finding::FIRST_START));
+        assert!(classify(&[true], LIVENESS, "not-settled"));
+        assert!(!classify(&[], LIVENESS, "not-settled"));
+        assert!(!classify(&[false, true], LIVENESS, "not-settled"));
+        assert!(!classify(&[true], "set", "lost"));
+    }
 }

@@ -3,7 +3,7 @@
 use ordalia_history::Operation;
 use ordalia_history::verdict::text::{many, one_line, shorten};
 use ordalia_history::verdict::wording::{describe, key_prefix, listed, span};
-use ordalia_history::verdict::{Judgement, Message, OperationSource, Verdict, message};
+use ordalia_history::verdict::{Finding, Judgement, Message, OperationSource, Verdict, message};
 use ordalia_node::ErrorCode;
 
 use super::final_phase::{FinalPhase, judge_convergence};
@@ -27,7 +27,11 @@ pub(super) fn judge_liveness(
     let limit_ms = info.liveness_ms();
     let mut judgement = Judgement::new(Verdict::Valid);
     judgement.detail("limit_ms", limit_ms);
-    if info.findings.iter().any(|finding| finding.property == LIVENESS) {
+    if info
+        .findings
+        .iter()
+        .any(|finding| finding.property == LIVENESS && finding.kind != Finding::FIRST_START)
+    {
         // The run stopped at this liveness violation, so there is no recovery to judge.
         return judgement;
     }

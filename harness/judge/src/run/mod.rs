@@ -34,6 +34,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use blame::{CONTROLLER_STALLED, withdraw_unconverged};
 pub use capacity::STORE_FULL;
 pub use clients::ClientExceptions;
+pub use completion::is_failure_to_start;
 pub use compression::UNCONFIRMED;
 pub use directory::{find_outage, find_shortfall, judge_captured, judge_directory};
 pub use faults::FaultLimitations;

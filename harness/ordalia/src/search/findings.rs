@@ -58,6 +58,8 @@ pub struct FindingGroup {
     pub violation: CheckerVerdict,
     /// The seeds of the tests.
     pub seeds: Vec<u64>,
+    /// The time from the start of the search to the end of the first of these tests, in milliseconds.
+    pub after_ms: u64,
     /// The first run that was kept.
     pub run: Option<PathBuf>,
 }
@@ -76,6 +78,7 @@ impl FindingGroup {
                     groups.push(Self {
                         violation: violation.clone(),
                         seeds: vec![tested.seed],
+                        after_ms: tested.after_ms,
                         run: tested.run.clone(),
                     });
                     continue;

@@ -55,7 +55,7 @@ pub struct Search<'a> {
     budget: TimeBudget,
     /// Whether the user has left the length of the tests and of their faults open.
     has_open_times: bool,
-    /// What the search does about violations. By default it stops at the first.
+    /// What the search does about violations. By default it stops at the first that is not a failure to start.
     pub policy: FindingPolicy,
     /// The only seeds to run. By default, the search continues from its first seed until time runs out.
     pub seeds: Option<Range<u64>>,
@@ -183,13 +183,13 @@ impl<'a> Search<'a> {
         let choice =
             TestChoice { scenario: TestChoice::CALIBRATION.to_owned(), workload, ..TestChoice::default() };
         let mut tested = SearchTestResult::new(seed, choice, span::in_ms(self.budget.elapsed()));
-        tested.add_verdict(&invalid.verdict, &self.policy);
+        tested.add_verdict(&invalid.verdict, source::read_info(&invalid.run).as_ref(), &self.policy);
         tested
     }
 
-    /// Whether further tests may start after this one.
+    /// Whether further tests may start after this one. A node that cannot start says nothing about the system's other guarantees.
     fn continues_after(&self, tested: &SearchTestResult) -> bool {
-        self.policy.keeps_going || tested.verdict != Verdict::Invalid
+        self.policy.keeps_going || tested.verdict != Verdict::Invalid || tested.is_failure_to_start
     }
 
     /// Describes what must be tested for a valid verdict, and what the search skips.

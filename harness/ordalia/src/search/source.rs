@@ -164,7 +164,7 @@ impl<'a> TestSource<'a> {
             self.tests.iter().flat_map(|earlier| &earlier.violations).map(CheckerVerdict::title),
         );
         let is_new = |violation: &CheckerVerdict| {
-            !self.search.policy.keeps_going || !known.contains(&violation.title())
+            !self.search.continues_after(tested) || !known.contains(&violation.title())
         };
         tested.violations.iter().any(is_new)
     }
@@ -314,7 +314,7 @@ impl Source<SearchTestResult> for TestSource<'_> {
         tested.preload_rate = info.as_ref().and_then(|info| info.preload_rate);
         match ended.verdict {
             Ok(verdict) => {
-                tested.add_verdict(&verdict, &self.search.policy);
+                tested.add_verdict(&verdict, info.as_ref(), &self.search.policy);
                 tested.add_triggers(&verdict, settings);
                 tested.note_limit(Some(&verdict));
                 self.first_failure = None;
@@ -357,7 +357,7 @@ impl Source<SearchTestResult> for TestSource<'_> {
 }
 
 /// Reads the description of a run. `None` if the run failed before it wrote one.
-fn read_info(run: &Path) -> Option<RunInfo> {
+pub(super) fn read_info(run: &Path) -> Option<RunInfo> {
     crate::run::info_of(&RunDirectory::open(run).ok()?).ok()
 }
 

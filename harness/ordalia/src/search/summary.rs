@@ -21,7 +21,7 @@ pub struct SearchSummary {
     pub verdict: Verdict,
     /// The number of tests.
     pub tests: usize,
-    /// The first invalid test.
+    /// The first invalid test. A failure to start comes after all others.
     pub finding: Option<SearchTestResult>,
     /// The violations of all tests, grouped by checker and kind.
     pub findings: Vec<FindingGroup>,
@@ -125,7 +125,8 @@ impl SearchSummary {
         }
 
         // A search that has a finding does not count as interrupted.
-        let finding = tests.iter().find(|tested| tested.verdict == Verdict::Invalid).cloned();
+        let invalid = tests.iter().filter(|tested| tested.verdict == Verdict::Invalid);
+        let finding = invalid.min_by_key(|tested| tested.is_failure_to_start).cloned();
         let is_interrupted = is_interrupted && finding.is_none();
         expected.require(tests, &mut pool);
         pool.require_completion(is_interrupted, gaps);

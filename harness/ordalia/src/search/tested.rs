@@ -9,10 +9,11 @@ use ordalia_campaign::{CheckerVerdict, Record, Row, not_valid};
 use ordalia_checker::Verdict;
 use ordalia_judge::{
     CONTROLLER_STALLED, COVERAGE, FaultLimitations, NO_PRELOAD, Requirement, RunVerdict, STORE_FULL,
-    is_shortage, may_hide_violation,
+    is_failure_to_start, is_shortage, may_hide_violation,
 };
 use ordalia_nemesis::{FaultKind, Preset};
 use ordalia_runner::TestSettings;
+use ordalia_store::record::RunInfo;
 use serde::{Deserialize, Serialize};
 
 use super::FindingPolicy;
@@ -44,6 +45,9 @@ pub struct SearchTestResult {
     /// True if the test's values or data were too large for the system, which says nothing about its guarantees.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub exceeds_limit: bool,
+    /// True if the test is invalid only because a node could not start. The search then continues.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_failure_to_start: bool,
     /// How fast the system accepted the test's preload, in bytes per second. Absent without a complete preload.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preload_rate: Option<u64>,
@@ -62,6 +66,7 @@ impl SearchTestResult {
             after_ms,
             triggers: BTreeMap::new(),
             exceeds_limit: false,
+            is_failure_to_start: false,
             preload_rate: None,
         }
     }
@@ -142,7 +147,12 @@ impl SearchTestResult {
     }
 
     /// Takes over the verdict on a run, and its evidence of what was tested.
-    pub(super) fn add_verdict(&mut self, verdict: &RunVerdict, policy: &FindingPolicy) {
+    pub(super) fn add_verdict(
+        &mut self,
+        verdict: &RunVerdict,
+        info: Option<&RunInfo>,
+        policy: &FindingPolicy,
+    ) {
         let is_accepted =
             |checked: &CheckerVerdict| checked.verdict == Verdict::Invalid && policy.accepts(checked);
         let (accepted, mut others): (Vec<_>, Vec<_>) = not_valid(verdict).into_iter().partition(is_accepted);
@@ -152,6 +162,8 @@ impl SearchTestResult {
         self.row.verdict = others.first().map_or(Verdict::Valid, |worst| worst.verdict);
         self.row.not_valid.clone_from(&others);
         self.why = self.row.why();
+        self.is_failure_to_start =
+            self.verdict == Verdict::Invalid && info.is_some_and(|info| is_failure_to_start(info, verdict));
 
         // An accepted violation may have ended the test before it had tested enough. Other tests can provide that evidence, but
         // cannot replace a check that was not completed.

@@ -30,6 +30,8 @@ pub(crate) struct Deaths {
     recorded: Mutex<Vec<(Instant, NodeDeath)>>,
     /// The nodes whose latest process has exited. The exit has been recorded, unless a fault explains it.
     dead: Mutex<BTreeSet<NodeId>>,
+    /// The nodes whose latest process has not been seen ready yet.
+    starting: Mutex<BTreeSet<NodeId>>,
     /// The nodes whose latest process survived a disk error. Such a process may still exit later.
     after_disk_error: Mutex<BTreeSet<NodeId>>,
 }
@@ -39,6 +41,12 @@ impl Deaths {
     pub(super) fn note_start(&self, node: NodeId) {
         lock(&self.dead).remove(&node);
         lock(&self.after_disk_error).remove(&node);
+        lock(&self.starting).insert(node);
+    }
+
+    /// Call this when a node passes its readiness check.
+    pub(super) fn note_ready(&self, node: NodeId) {
+        lock(&self.starting).remove(&node);
     }
 
     fn may_exit(&self, node: NodeId) -> bool {
@@ -114,7 +122,9 @@ impl World<'_> {
         tracing::warn!("{node} is down, but not because of a fault: it {exit}");
         let is_early = lock(&self.deaths.recorded).len() < MAX_LOG_TAILS;
         let log_tail = if is_early { self.log_tail(node).await } else { Vec::new() };
-        let death = NodeDeath { time: 0, node: node.to_string(), how: exit_reason(exit), log_tail };
+        let was_starting = lock(&self.deaths.starting).contains(&node);
+        let death =
+            NodeDeath { time: 0, node: node.to_string(), how: exit_reason(exit), log_tail, was_starting };
         lock(&self.deaths.recorded).push((Instant::now(), death));
     }
 

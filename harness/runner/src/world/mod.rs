@@ -573,6 +573,10 @@ impl<'t> World<'t> {
 
     /// Checks that the node's latest process is ready. The error explains why it is not.
     pub(crate) async fn is_ready(&self, node: NodeId) -> Result<(), TargetError> {
+        self.probe_readiness(node).await.inspect(|()| self.deaths.note_ready(node))
+    }
+
+    async fn probe_readiness(&self, node: NodeId) -> Result<(), TargetError> {
         let Some(pid) = self.placement.pid(node) else {
             return Err(TargetError::Unavailable("it is down".to_owned()));
         };

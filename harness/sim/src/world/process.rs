@@ -89,7 +89,7 @@ impl World<'_> {
         let time = self.load_ns();
         let node = id.to_string();
         let why = how.to_string();
-        self.deaths.push(NodeDeath { time, node, how, log_tail: Vec::new() });
+        self.deaths.push(NodeDeath { time, node, how, ..NodeDeath::default() });
         if !self.kill(id, &why) {
             self.note_down(id, why);
         }

@@ -120,6 +120,9 @@ pub struct NodeDeath {
     /// The last lines of the node's log.
     #[serde(default)]
     pub log_tail: Vec<String>,
+    /// Whether the process exited before it had become ready.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_starting: bool,
 }
 
 /// The content of `run.json`.

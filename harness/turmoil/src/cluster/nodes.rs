@@ -59,7 +59,7 @@ impl Cluster<'_> {
             }
             self.stop(node, false, &how.to_string());
             let death =
-                NodeDeath { time: self.log.load_ns(), node: node.to_string(), how, log_tail: Vec::new() };
+                NodeDeath { time: self.log.load_ns(), node: node.to_string(), how, ..NodeDeath::default() };
             self.log.run.info.deaths.push(death);
         }
         Ok(())

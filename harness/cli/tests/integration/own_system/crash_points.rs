@@ -8,7 +8,7 @@ use tempfile::TempDir;
 use crate::support::{expect_in, results};
 
 const FILE: &str = r#"
-options.update = { values = ["in-place", "hangs", "rename", "registered", "slow-restart"] }
+options.update = { values = ["in-place", "unsafe-setup", "hangs", "rename", "registered", "slow-restart"] }
 defaults = { rate = 50, workload = "plain-register" }
 node = { count = 1, command = "python3 rewriter.py {listen} {data} {update}" }
 client.protocol = "http"
@@ -71,6 +71,15 @@ const ANYWHERE: &str = "[[step]]\nafter = '1s'\nfault = 'crash'\nnodes = ['n1']\
 #[test]
 fn a_node_must_start_again_after_a_crash_during_its_first_start() {
     run(ANYWHERE, "--update in-place", 1, "n1 was killed during its first start");
+}
+
+#[needs("python3")]
+#[test]
+fn a_search_continues_after_a_failure_to_start() {
+    let directory = store_with(ANYWHERE);
+    let search = "search store.toml --schedule crash.toml --failover-time none --update unsafe-setup --seeds 0..2 --jobs 1";
+    let said = expect_in(directory.path(), search, 1, "first-start (liveness) in 2 tests");
+    assert_eq!(said.matches("The search goes on").count(), 1, "{said}");
 }
 
 #[needs("python3")]

@@ -1,4 +1,4 @@
-"""A store that rewrites its whole file for each write. Usage: LISTEN DATA in-place|hangs|rename|registered|slow-restart"""
+"""A store that rewrites its whole file for each write. Usage: LISTEN DATA in-place|unsafe-setup|hangs|rename|registered|slow-restart"""
 
 import http.server
 import json
@@ -19,7 +19,7 @@ if update == "registered" and not os.path.exists("manifest"):
 
 # The first start creates a manifest, which later starts parse.
 if not os.path.exists("manifest"):
-    with open("manifest" if update in ("in-place", "hangs") else "manifest.tmp", "w") as manifest:
+    with open("manifest" if update in ("in-place", "unsafe-setup", "hangs") else "manifest.tmp", "w") as manifest:
         manifest.write('{"format": ')
         manifest.flush()
         manifest.write("1}")

@@ -142,6 +142,7 @@ fn info() -> RunInfo {
             node: "n2".into(),
             how: ordalia_store::record::ExitReason::Status(101),
             log_tail: vec![format!("panicked: {HOSTILE}")],
+            was_starting: false,
         }],
         ..RunInfo::default()
     }
