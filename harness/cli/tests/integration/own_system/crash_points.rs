@@ -52,6 +52,14 @@ fn the_finding_names_the_point_at_which_a_file_was_empty() {
     run(AFTER_TRUNCATE, "--update in-place", 1, "n1 was killed after truncate(state), before write(state)");
 }
 
+#[cfg(target_arch = "x86_64")]
+#[needs("python3")]
+#[test]
+fn a_crash_point_is_hit_on_a_compressed_clock() {
+    let point = "n1 was killed after truncate(state), before write(state)";
+    run(AFTER_TRUNCATE, "--update in-place --compress-time 5", 1, point);
+}
+
 #[needs("python3")]
 #[test]
 fn an_atomic_update_survives_the_same_crash() {
