@@ -408,7 +408,7 @@ mod tests {
     fn fitted(given: &TestPlan) -> TestPlan {
         let mut plan = given.clone();
         let name = given.workload.as_deref().unwrap_or("register");
-        let workload = WorkloadDescriptor::from(ordalia_workloads::find(name).unwrap());
+        let workload = WorkloadDescriptor::from(ordalia_workloads::find(name).copied().unwrap());
         fit_load(&mut plan, given, workload.example().as_ref(), false);
         plan
     }

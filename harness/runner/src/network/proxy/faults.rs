@@ -272,6 +272,7 @@ fn rule(state: &LinkState) -> Rule {
             Some(_) => Mode::Drop,
         },
         accepts_connections: false,
+        truncates: false,
         delay: Duration::from_millis(state.delay_ms),
         jitter: Duration::from_millis(state.jitter_ms),
         loss: state.loss,
