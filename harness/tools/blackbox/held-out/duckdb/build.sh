@@ -1,6 +1,0 @@
-#!/bin/sh
-set -eu
-cd "$(dirname "$0")/.."
-
-./install pip build/duckdb/none duckdb==1.2.0
-./install pip build/duckdb/torn-wal-kept duckdb==1.1.3
