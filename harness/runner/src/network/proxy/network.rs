@@ -186,7 +186,7 @@ impl Proxies {
     }
 
     /// Like [`set_rule`](Proxies::set_rule), but with a separate rule for the responses that `to` sends on the
-    /// link's connections. Only the `mode`, `delay`, `jitter`, `bandwidth` and `jam` fields of `responses` apply,
+    /// link's connections. Only `mode`, `delay`, `jitter`, `bandwidth`, `jam` and `truncates` of `responses` apply,
     /// because they are safe for any protocol.
     ///
     /// # Errors
@@ -194,7 +194,7 @@ impl Proxies {
     /// the link's port cannot be reopened.
     pub fn set_rules(&self, from: NodeId, to: NodeId, rule: Rule, responses: Rule) -> Result<(), ProxyError> {
         let entry = self.entry(from, to)?;
-        let Rule { accepts_connections, delay, jitter, bandwidth, jam, .. } = responses;
+        let Rule { accepts_connections, delay, jitter, bandwidth, jam, truncates, .. } = responses;
         let mode = match (rule.mode, responses.mode) {
             (Mode::Reject, _) => Mode::Reject,
             // A firewall notifies only the sender of a rejected packet, which for a response is `to`. To `from`, the
@@ -202,7 +202,8 @@ impl Proxies {
             (_, Mode::Reject) => Mode::Drop,
             (_, mode) => mode,
         };
-        let responses = Rule { mode, accepts_connections, delay, jitter, bandwidth, jam, ..Rule::pass() };
+        let responses =
+            Rule { mode, accepts_connections, delay, jitter, bandwidth, jam, truncates, ..Rule::pass() };
         for checked in [rule, responses] {
             checked.check().map_err(|source| ProxyError::Rule { from, to, source })?;
         }
