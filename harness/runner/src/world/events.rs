@@ -31,7 +31,8 @@ impl World<'_> {
         for (&node, launch) in &self.launches {
             disks.add(node, &launch.data_directory);
         }
-        match self.network.watch_traffic().await? {
+        // A single node exchanges no messages.
+        match self.network.watch_traffic().await?.filter(|_| self.nodes.len() > 1) {
             Some(traffic) => self.fire_at_outputs(disks, traffic, recorder).await,
             None => self.fire_at_writes(disks, recorder).await,
         }
