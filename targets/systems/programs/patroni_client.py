@@ -3,6 +3,7 @@
 It reads one request from each line of its input, and prints one answer for each.
 """
 
+import contextlib
 import json
 import sys
 
@@ -71,12 +72,23 @@ class Client:
             self.execute(ADD if kind == "add" else WRITE, str(key), json.dumps(value))
         return [kind, key, value]
 
+    def has_successor(self):
+        """In synchronous mode, Patroni promotes a standby only once it has recorded it, seconds after PostgreSQL uses it."""
+        if not self.execute("SHOW synchronous_standby_names"):
+            return True
+        # Most clients never probe, and this import would slow down their start.
+        import http.client
+
+        with contextlib.closing(http.client.HTTPConnection(self.execute("SHOW patroni.api"))) as api:
+            api.request("GET", "/cluster")
+            return any(member["role"] == "sync_standby" for member in json.load(api.getresponse())["members"])
+
     def probe(self):
-        """Reports whether the node is a primary, or a standby that receives its log."""
+        """Reports whether the node is a primary or a standby that receives its log, in a cluster that can fail over."""
         try:
             self.connect()
-            return {"type": "replicates_ok", "replicates": self.execute(REPLICATES)}
-        except psycopg2.Error as cause:
+            return {"type": "replicates_ok", "replicates": self.execute(REPLICATES) and self.has_successor()}
+        except (psycopg2.Error, OSError, ValueError, KeyError) as cause:
             self.disconnect()
             return error(UNAVAILABLE, cause)
 
