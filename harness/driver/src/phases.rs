@@ -33,8 +33,8 @@ pub struct Driver<'a, 'e, E> {
     pub(crate) election_timeout: Option<Duration>,
     /// The number for the next fault that the driver makes itself.
     pub(crate) next_fault: u64,
-    /// Whether the schedule has rounds, which are followed by audits.
-    has_rounds: bool,
+    /// Whether the schedule waits for recoveries, which are followed by audits.
+    has_audits: bool,
     /// The number of operations of the load. The final operations may depend on it.
     invoked_in_load: u64,
     /// How long the load has lasted.
@@ -60,7 +60,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
             groups,
             election_timeout,
             next_fault,
-            has_rounds: schedule.has_rounds(),
+            has_audits: schedule.faults.iter().any(|timed| timed.wait.is_some() || timed.round.is_some()),
             invoked_in_load: 0,
             load_duration: Duration::ZERO,
             is_silent: false,
@@ -120,7 +120,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         if self.engine.info().plan.targeted_reads {
             let reads =
                 StaleReadProbes::new(NodeGroup::for_clients(&self.groups), self.engine.last_known_leader());
-            let reads = if self.has_rounds { reads.with_audits() } else { reads };
+            let reads = if self.has_audits { reads.with_audits() } else { reads };
             self.engine.interpreter().add_targeted_reads(reads);
         }
         self.engine.run_load().await?;

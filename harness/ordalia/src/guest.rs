@@ -4,7 +4,8 @@
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, Mutex};
 
 use anyhow::Context;
 use ordalia_campaign::batch::{CaughtPanic, catch_panic};
@@ -26,7 +27,10 @@ pub const GUEST_COMMAND: &str = "guest";
 /// The file in the engine's directory for guests that has the settings of the test.
 pub(crate) const TEST_FILE: &str = "test.json";
 
-/// The line that a guest on a compressed clock receives first. Any further byte interrupts its test.
+/// The byte that tells a guest on a compressed clock that it [is out of time](Observer::is_out_of_time).
+pub(crate) const OUT_OF_TIME: u8 = b't';
+
+/// The line that a guest on a compressed clock receives first. Any further byte but [`OUT_OF_TIME`] interrupts its test.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct CompressedJob {
     pub settings: TestSettings,
@@ -75,7 +79,10 @@ impl GuestMessage {
 type Subjects = (Box<dyn Target>, Box<dyn Workload>);
 
 /// Sends each message as one text. One that is lost only leaves a gap in the progress that the user sees.
-struct Relay<'a>(&'a (dyn Fn(String) + Sync));
+struct Relay<'a> {
+    send: &'a (dyn Fn(String) + Sync),
+    is_out_of_time: Arc<AtomicBool>,
+}
 
 /// Runs the test that the controller has provided.
 ///
@@ -85,11 +92,12 @@ pub fn serve_guest(catalog: &Catalog) -> Result<(), Error> {
     let interrupt = watch::Sender::new(false);
     let Ok(control) = Control::open() else { return serve_compressed(catalog, &interrupt) };
     let control = Mutex::new(control);
-    let relay = Relay(&|text| {
+    let send = &|text| {
         if lock(&control).tell(text).unwrap_or(false) {
             interrupt.send_replace(true);
         }
-    });
+    };
+    let relay = Relay { send, is_out_of_time: Arc::default() };
     relay.report(|| {
         let settings = serde_json::from_slice(&fs::read(Path::new(GUEST_DIRECTORY).join(TEST_FILE))?)?;
         let (target, workload) = make(catalog, &settings)?;
@@ -108,7 +116,8 @@ fn serve_compressed(catalog: &Catalog, interrupt: &watch::Sender<bool>) -> Resul
     let CompressedJob { settings, run, scratch } = serde_json::from_str(&line)?;
 
     let socket = Mutex::new(socket);
-    let relay = Relay(&|text| _ = lock(&socket).write_all((text + "\n").as_bytes()));
+    let send = &|text: String| _ = lock(&socket).write_all((text + "\n").as_bytes());
+    let relay = Relay { send, is_out_of_time: Arc::default() };
     relay.report(|| {
         // There may be no second thread yet, because the target may have to enter a user namespace.
         let (target, workload) = make(catalog, &settings)?;
@@ -116,7 +125,14 @@ fn serve_compressed(catalog: &Catalog, interrupt: &watch::Sender<bool>) -> Resul
         compressed::follow_clock().map_err(Error::harness)?;
         let interrupted = interrupt.subscribe();
         let sender = interrupt.clone();
-        let listen = move || input.read(&mut [0]).map(|_| sender.send_replace(true));
+        let is_out_of_time = Arc::clone(&relay.is_out_of_time);
+        let listen = move || {
+            let mut bytes = input.bytes();
+            while let Some(Ok(OUT_OF_TIME)) = bytes.next() {
+                is_out_of_time.store(true, Relaxed);
+            }
+            sender.send_replace(true);
+        };
         std::thread::Builder::new().name("interrupt".to_owned()).spawn(listen)?;
 
         let run = adopt_run(target, workload, &settings, &run).map_err(as_usage)?;
@@ -138,7 +154,7 @@ fn make(catalog: &Catalog, settings: &TestSettings) -> Result<Subjects, Error> {
 impl Relay<'_> {
     fn tell(&self, message: &GuestMessage) {
         if let Ok(text) = serde_json::to_string(message) {
-            self.0(text);
+            (self.send)(text);
         }
     }
 
@@ -170,6 +186,10 @@ impl Observer for Relay<'_> {
 
     fn progress(&self, progress: &Progress) {
         self.tell(&GuestMessage::Progress(Box::new(progress.clone())));
+    }
+
+    fn is_out_of_time(&self) -> bool {
+        self.is_out_of_time.load(Relaxed)
     }
 
     fn note(&self, text: &str) {

@@ -18,7 +18,7 @@ use tokio::sync::watch;
 
 use super::policy::SLOW_FAILOVER;
 use crate::Error;
-use crate::guest::{CompressedJob, GUEST_COMMAND, GuestMessage};
+use crate::guest::{CompressedJob, GUEST_COMMAND, GuestMessage, OUT_OF_TIME};
 use crate::run::{as_usage, info_of, runtime};
 
 /// The real time between two looks at the user's interruption, and at whether a process has escaped the clock.
@@ -187,6 +187,7 @@ impl Session<'_> {
         let mut input = BufReader::new(socket);
         let mut line = Vec::new();
         let mut is_stopping = false;
+        let mut is_out_of_time = false;
         loop {
             match input.read_until(b'\n', &mut line) {
                 Ok(_) if line.ends_with(b"\n") => {
@@ -195,6 +196,9 @@ impl Session<'_> {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {}
                 Err(error) if error.kind() != ErrorKind::ConnectionReset => return Err(error.into()),
                 _ => return Ok(()),
+            }
+            if self.observer.is_out_of_time() && !std::mem::replace(&mut is_out_of_time, true) {
+                let _: io::Result<()> = socket.write_all(&[OUT_OF_TIME]);
             }
             let must_stop = *interrupted.borrow() || self.clock.escape().is_some();
             if must_stop && !std::mem::replace(&mut is_stopping, true) {

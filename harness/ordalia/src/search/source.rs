@@ -138,7 +138,8 @@ impl<'a> TestSource<'a> {
         let is_interrupted = &|| *watcher.interrupted.borrow();
         let batch =
             Batch { jobs: search.jobs, budget, is_interrupted, on_stop: &on_stop, journal: Some(&journal) };
-        let ran = batch.run(&mut source, |test| run_test(test, &stop.subscribe(), &cancel.subscribe()));
+        let ran =
+            batch.run(&mut source, |test| run_test(test, budget, &stop.subscribe(), &cancel.subscribe()));
         crate::results::repair_links(resume.directory)?;
         ran?;
         if let Some(failure) = source.first_failure.take() {
@@ -361,28 +362,40 @@ pub(super) fn read_info(run: &Path) -> Option<RunInfo> {
     crate::run::info_of(&RunDirectory::open(run).ok()?).ok()
 }
 
-/// Learns the directory of the latest run, in case the test fails.
-#[derive(Default)]
-struct DirectoryObserver(Mutex<Option<PathBuf>>);
+/// Learns the directory of the latest run, in case the test fails, and ends its faults with the budget.
+struct TestObserver {
+    directory: Mutex<Option<PathBuf>>,
+    budget: Mutex<Option<TimeBudget>>,
+}
 
-impl Observer for DirectoryObserver {
+impl Observer for TestObserver {
     fn directory(&self, root: &Path) {
-        *lock(&self.0) = Some(root.to_owned());
+        *lock(&self.directory) = Some(root.to_owned());
+    }
+
+    fn is_out_of_time(&self) -> bool {
+        lock(&self.budget).is_some_and(|budget| budget.is_spent())
     }
 }
 
 fn run_test(
     test: &RealTest,
+    budget: TimeBudget,
     stopped: &watch::Receiver<bool>,
     cancelled: &watch::Receiver<bool>,
 ) -> FinishedTest {
     let started = Instant::now();
-    let observer = DirectoryObserver::default();
+    // A test that begins after the budget is the only one, so it runs to its end.
+    let budget = Mutex::new((!budget.is_spent()).then_some(budget));
+    let observer = TestObserver { directory: Mutex::default(), budget };
     let directory = test.record(&observer, stopped);
+    // So does one that confirms a finding.
+    lock(&observer.budget).take();
     let was_stopped = *stopped.borrow();
     let concluded = directory.and_then(|directory| test.conclude(directory, &observer, cancelled));
-    let run =
-        concluded.as_ref().map_or_else(|_| lock(&observer.0).take(), |(run, _)| Some(run.root().to_owned()));
+    let run = concluded
+        .as_ref()
+        .map_or_else(|_| lock(&observer.directory).take(), |(run, _)| Some(run.root().to_owned()));
     let verdict = concluded.map(|(_, verdict)| verdict);
     FinishedTest { run, verdict, was_stopped, time: started.elapsed() }
 }

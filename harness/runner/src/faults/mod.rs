@@ -148,6 +148,8 @@ pub(crate) struct FaultInjector<'a> {
     /// Whether the cluster failed the recovery check that precedes a series of rounds. If so, the verdict is already
     /// decided, and the remaining faults are skipped so that each does not wait for recovery again.
     pub has_failed_audit: Cell<bool>,
+    /// Whether the budget is spent, so that no further stage begins.
+    pub is_out_of_time: Cell<bool>,
     /// Present during a calibration.
     pub calibration: Option<Calibration>,
     /// Tracks which nodes are serving clients. `None` if there is no load.
@@ -189,6 +191,7 @@ impl<'a> FaultInjector<'a> {
             steady_time: Duration::ZERO,
             rejoin_time: Duration::ZERO,
             has_failed_audit: Cell::new(false),
+            is_out_of_time: Cell::new(false),
             calibration: None,
             availability,
             processes: Processes::new(world),
@@ -262,7 +265,8 @@ impl<'a> FaultInjector<'a> {
                 }
             }
             let has_timed_out = self.calibration.as_ref().is_some_and(Calibration::has_timed_out);
-            if *stop.borrow() || has_timed_out || self.has_failed_audit.get() {
+            let is_too_late = turn == FaultStartTime::AfterEarlier && self.is_out_of_time.get();
+            if *stop.borrow() || has_timed_out || is_too_late || self.has_failed_audit.get() {
                 break;
             }
             running.push(self.run_fault(fault, stop.clone()));
@@ -441,8 +445,9 @@ impl<'a> FaultInjector<'a> {
         works(self.world).await
     }
 
-    /// Returns whether the cluster has recovered. If it has, remaps the next stage (`fault` and the faults that follow
-    /// it up to the next wait) from the leader that the schedule assumed to the actual leader.
+    /// Returns whether the cluster has recovered. If it has, signals the clients to read back their earlier writes, and
+    /// remaps the next stage (`fault` and the faults that follow it up to the next wait) from the leader that the schedule
+    /// assumed to the actual leader.
     async fn prepare_stage(&self, fault: FaultHandle, since_ns: u64, rejoin_time: Duration) -> bool {
         if !self.has_recovered(since_ns, rejoin_time).await {
             return false;
@@ -451,6 +456,7 @@ impl<'a> FaultInjector<'a> {
         if assumes_leader && let Some(leader) = self.observe(None).await.roles().leader {
             self.nemesis.borrow_mut().follow_leader(fault, leader);
         }
+        self.world.load_signals.send_replace(LoadSignal::Audit);
         true
     }
 

@@ -7,20 +7,15 @@ use futures_util::future::join_all;
 use ordalia_nemesis::{FaultHandle, Injection, LinkChange, Outcome, UnsyncedDataLoss};
 
 use super::{FaultInjector, supervised};
-use crate::world::signals::LoadSignal;
 
 impl FaultInjector<'_> {
-    /// Returns whether the cluster has recovered and every node that accepted writes accepts them again. If so, signals
-    /// the clients to read back their earlier writes.
+    /// Returns whether the cluster has recovered and every node that accepted writes accepts them again.
     pub(super) async fn audit(&self, series: FaultHandle, since_ns: u64) -> bool {
         // If the target declares that followers may reject requests, not every node has to accept writes again.
         let may_refuse = !self.world.info.infers_follower_service
             && self.world.groups.iter().any(|group| group.followers_refuse);
         let rejoin_time = if may_refuse { self.rejoin_time } else { Duration::MAX };
         let has_recovered = self.prepare_stage(series, since_ns, rejoin_time).await;
-        if has_recovered {
-            self.world.load_signals.send_replace(LoadSignal::Audit);
-        }
         self.has_failed_audit.set(!has_recovered);
         has_recovered
     }

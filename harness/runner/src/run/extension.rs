@@ -69,7 +69,7 @@ impl Test<'_> {
         Ok(())
     }
 
-    /// Returns the evidence that is still missing. The result is empty after a violation or once the load has stopped.
+    /// Returns the evidence that is still missing. The result is empty if the test is to end anyway.
     async fn shortfall(
         &self,
         injector: &FaultInjector<'_>,
@@ -77,7 +77,7 @@ impl Test<'_> {
         stop: &watch::Receiver<bool>,
     ) -> io::Result<CoverageShortfall> {
         let has_violation = self.live_check.as_ref().is_some_and(|check| check.borrow().violation.is_some());
-        if *stop.borrow() || has_violation {
+        if *stop.borrow() || has_violation || injector.is_out_of_time.get() {
             return Ok(CoverageShortfall::default());
         }
         recorder.flush()?;

@@ -65,6 +65,12 @@ pub trait Observer: Send + Sync {
         false
     }
 
+    /// Returns whether the budget of the test's batch is spent. A test whose faults determine its length then skips those that
+    /// still wait for a recovery, and goes on to its final phase.
+    fn is_out_of_time(&self) -> bool {
+        false
+    }
+
     /// Called with a message for the user.
     fn note(&self, _text: &str) {}
 
@@ -126,6 +132,10 @@ impl Observer for LoggingObserver<'_> {
 
     fn shows_live_check(&self) -> bool {
         self.inner.shows_live_check()
+    }
+
+    fn is_out_of_time(&self) -> bool {
+        self.inner.is_out_of_time()
     }
 
     fn note(&self, text: &str) {

@@ -293,6 +293,7 @@ impl Test<'_> {
         let mut window = VecDeque::new();
         loop {
             ticks.tick().await;
+            injector.is_out_of_time.set(self.schedule.tail_ms.is_some() && self.observer.is_out_of_time());
 
             // The counts are cumulative, but the maximum latency resets with each report.
             let Counts { ok, fail, info, slowest_ns } =
