@@ -17,7 +17,7 @@ use crate::{
 
 /// The kinds that can force a failover by removing a node from its peers. Partitions come first, because only they
 /// leave the old leader receiving requests.
-const REMOVING_KINDS: [FaultKind; 4] =
+pub(super) const REMOVING_KINDS: [FaultKind; 4] =
     [FaultKind::Partition, FaultKind::Kill, FaultKind::Pause, FaultKind::PowerLoss];
 
 /// The faults that a schedule is guaranteed to contain.

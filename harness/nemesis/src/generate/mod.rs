@@ -7,11 +7,13 @@
 //! - [`preset_bursts`], once per preset. Its bursts are built from [moves](crate::moves).
 //! - [`rounds`], for the `rounds` preset.
 //!
-//! A [randomized](FaultSelection::is_randomized) test may also have continuous [`background`] faults.
+//! In a [randomized](FaultSelection::is_randomized) test, [`episodes`] follow the agenda, and continuous [`background`] faults
+//! may accompany them.
 
 mod agenda;
 mod background;
 mod budget;
+mod episodes;
 pub(crate) mod group_fault;
 pub(crate) mod interactive;
 mod pacing;
@@ -104,7 +106,7 @@ fn generate_foreground(
 
     // Use the first schedule that contains the required faults. Try purely random faults, then the agenda with normal
     // gaps, and finally the agenda packed closely together.
-    if selection.timing.is_none() {
+    if selection.timing.is_none() && !selection.has_episodes() {
         let random = Schedule { request: request.clone(), ..generate(sparse()) };
         if planned.is_met_by(&random) && planned.is_group_coverage_met_by(&random) {
             return with_failover(random);

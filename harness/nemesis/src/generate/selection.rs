@@ -101,6 +101,15 @@ impl FaultSelection {
         self.is_randomized && self.timing.as_ref().is_some_and(SystemTiming::is_quick)
     }
 
+    /// Returns true if the random faults are episodes, which start and end at events in a real cluster.
+    pub fn has_episodes(&self) -> bool {
+        self.is_randomized
+            && self.agenda == crate::GuaranteedFaults::Brief
+            && self.fixed_ms.is_none()
+            && self.presets.is_empty()
+            && !self.is_none()
+    }
+
     /// The default mean time between faults, in milliseconds.
     pub const DEFAULT_INTERVAL_MS: u64 = 1500;
 

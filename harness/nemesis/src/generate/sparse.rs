@@ -6,7 +6,8 @@
 //!
 //! 1. **Guaranteed faults.** Each item on the [agenda], such as a failover or a requested kind, becomes one burst.
 //!    The [`Budget`] shortens it if necessary, to leave time for the items after it.
-//! 2. **Random faults** from the weighted [table](super::table) fill the remaining time.
+//! 2. **Random faults** from the weighted [table](super::table) fill the remaining time. In a randomized test, they are
+//!    [episodes](super::episodes).
 //!
 //! [`Pacing`] scales the durations and gaps in both phases to the system under test.
 //!
@@ -27,6 +28,7 @@ use std::ops::Range;
 use super::RequiredLoadTime;
 use super::agenda::{self, Item, Purpose};
 use super::budget::Budget;
+use super::episodes::Episodes;
 use super::pacing::Pacing;
 use super::timeline::{BurstSource, Gap};
 use crate::fault::definition::TableRow;
@@ -34,7 +36,7 @@ use crate::generate::rng::Rng;
 use crate::moves::{SingleFaults, Span};
 use crate::system::timing::{Length, TABLE_LONGEST_MS};
 use crate::{
-    ClusterUnderTest, FaultKind, FaultRequest, FaultSelection, PartitionShape, Schedule, TimedFault,
+    ClusterUnderTest, FaultKind, FaultRequest, FaultSelection, PartitionShape, Role, Schedule, TimedFault,
 };
 
 /// The RNG stream for faults, durations and gaps.
@@ -60,6 +62,7 @@ pub(super) struct SparseBursts<'a> {
     budget: Budget,
     /// The guaranteed faults that are not yet scheduled, in order.
     agenda: Vec<Item>,
+    episodes: Option<Episodes<'a>>,
 }
 
 impl<'a> SparseBursts<'a> {
@@ -73,7 +76,10 @@ impl<'a> SparseBursts<'a> {
         let singles = SingleFaults::new(cluster, selection, Rng::new(seed, FAULT_STREAM));
         let pacing = Pacing::new(cluster, selection, singles.table());
         let budget = Budget::new(&pacing, selection.fixed_ms);
-        Self { seed, cluster, selection, load_ms, singles, pacing, budget, agenda: Vec::new() }
+        let episodes = selection
+            .has_episodes()
+            .then(|| Episodes::new(cluster, selection, pacing.agenda_timing(), load_ms));
+        Self { seed, cluster, selection, load_ms, singles, pacing, budget, agenda: Vec::new(), episodes }
     }
 
     /// Schedules the selection's guaranteed faults before the random ones.
@@ -122,7 +128,11 @@ impl<'a> SparseBursts<'a> {
         };
 
         // The whole agenda must fit at its maximum durations, and the required items at their minimum.
-        let agenda_ms = self.agenda.iter().map(|item| self.max_item_ms(item)).fold(lead_ms, add_fault);
+        let mut agenda_ms = self.agenda.iter().map(|item| self.max_item_ms(item)).fold(lead_ms, add_fault);
+        if let Some(episodes) = &self.episodes {
+            let episodes_ms = episodes.needed_ms(&self.pacing, self.singles.table());
+            agenda_ms = agenda_ms.saturating_add(episodes_ms);
+        }
         let required = self.agenda.iter().filter(|item| item.is_required());
         let required_ms = required.map(|item| self.budget.min_ms(item)).fold(lead_ms, add_fault);
 
@@ -138,10 +148,9 @@ impl<'a> SparseBursts<'a> {
     fn max_item_ms(&self, item: &Item) -> u64 {
         let max_ms = match item.row_and_length {
             Some((_, length)) => length.range_ms().1,
-            None if self.selection.is_hurried() => MIN_REQUESTED_MS,
             None => self.pacing.timing.stretched_ms(TABLE_LONGEST_MS),
         };
-        self.selection.fixed_ms.unwrap_or(self.shorten_item_if_hurried(item, max_ms))
+        self.selection.fixed_ms.unwrap_or(self.shorten_item(item, max_ms))
     }
 
     /// Takes the next item off the agenda, discarding optional items that do not fit.
@@ -158,12 +167,15 @@ impl<'a> SparseBursts<'a> {
     /// Generates the fault for an agenda item. Returns `None` if it does not fit or its kind is exhausted.
     fn item_fault(&mut self, window: &Range<u64>, item: &Item) -> Option<TimedFault> {
         let (row, sampled_ms) = self.sample_item(item)?;
-        let wanted_ms = self.shorten_item_if_hurried(item, sampled_ms);
+        let wanted_ms = self.shorten_item(item, sampled_ms);
         let for_ms = wanted_ms.min(self.budget.max_ms(item, window, &self.agenda));
 
         let mut timed = self.place(window, for_ms, item.kind, row)?;
         if let Some(targets) = &item.targets {
             self.singles.set_targets(&mut timed, targets);
+        }
+        if item.purpose == Purpose::Failover && timed.fault.role() == Some(Role::Leader) {
+            timed.until = self.episodes.as_ref().map(Episodes::failover_event);
         }
         Some(timed)
     }
@@ -183,11 +195,12 @@ impl<'a> SparseBursts<'a> {
         Some((row, self.pacing.sample_duration_ms(row, self.singles.rng()).max(MIN_REQUESTED_MS)))
     }
 
-    /// Like [`Pacing::shorten_if_hurried`], but never shortens an item so much that it no longer outlasts its timeout.
-    fn shorten_item_if_hurried(&self, item: &Item, for_ms: u64) -> u64 {
+    /// Before episodes, which vary the durations, an item lasts only as long as it needs to take effect.
+    fn shorten_item(&self, item: &Item, for_ms: u64) -> u64 {
         match item.row_and_length {
-            Some((_, length @ Length::Above(_))) if self.selection.is_hurried() => length.range_ms().0,
-            _ => self.pacing.shorten_if_hurried(item.kind, for_ms),
+            _ if self.episodes.is_none() => for_ms,
+            Some((_, length @ Length::Above(_))) if item.purpose == Purpose::Failover => length.range_ms().0,
+            _ => self.pacing.shorten_if_hurried(item.kind, for_ms.min(MIN_REQUESTED_MS)),
         }
     }
 
@@ -210,8 +223,7 @@ impl<'a> SparseBursts<'a> {
     /// Generates a fault with a random duration. Returns `None` if it does not fit.
     fn random_fault(&mut self, window: &Range<u64>, kind: FaultKind, row: TableRow) -> Option<TimedFault> {
         let sampled_ms = self.pacing.sample_duration_ms(row, self.singles.rng());
-        let clamped_ms = self.pacing.clamp_duration_ms(row, sampled_ms);
-        self.place(window, self.pacing.shorten_if_hurried(kind, clamped_ms), kind, row)
+        self.place(window, self.pacing.clamp_duration_ms(row, sampled_ms), kind, row)
     }
 
     /// Generates a fault at the start of `window`, truncated to fit. A fixed duration overrides `for_ms`, and is never
@@ -243,9 +255,10 @@ impl BurstSource for SparseBursts<'_> {
     }
 
     fn next_burst(&mut self, window: Range<u64>) -> Vec<TimedFault> {
-        match self.next_item(&window) {
-            Some(item) => Vec::from_iter(self.item_fault(&window, &item)),
-            None => self.random_burst(&window),
+        match (self.next_item(&window), &mut self.episodes) {
+            (Some(item), _) => Vec::from_iter(self.item_fault(&window, &item)),
+            (None, Some(episodes)) => episodes.next(&mut self.singles, &self.pacing, &window),
+            (None, None) => self.random_burst(&window),
         }
     }
 
@@ -255,7 +268,8 @@ impl BurstSource for SparseBursts<'_> {
         let is_next_random = self.agenda.is_empty();
 
         // Waiting for recovery needs a known timing, and would break up the bursts of a concurrent preset.
-        let can_wait = self.selection.timing.is_some() && self.selection.presets.is_empty();
+        let has_episodes = self.episodes.is_some();
+        let can_wait = has_episodes || (self.selection.timing.is_some() && self.selection.presets.is_empty());
         let wait = can_wait.then(|| self.pacing.timing.recovery_wait());
 
         // The gaps in a packed agenda are fixed. Up to half of each is set aside for recovery.
@@ -265,7 +279,7 @@ impl BurstSource for SparseBursts<'_> {
         }
 
         // One random burst in four hits a cluster that is still recovering, because many bugs are in recovery code.
-        if !can_wait || (is_next_random && self.singles.rng().one_in(4)) {
+        if !can_wait || (is_next_random && !has_episodes && self.singles.rng().one_in(4)) {
             return Gap { quiet_ms, wait: None, expected_wait_ms: 0 };
         }
         Gap { quiet_ms, wait, expected_wait_ms: recovery_ms }
@@ -274,6 +288,6 @@ impl BurstSource for SparseBursts<'_> {
 
 /// Returns true if two kinds may overlap. They must differ, and must not both stop nodes: a killed process cannot be
 /// paused, and does not write.
-fn may_overlap(a: FaultKind, b: FaultKind) -> bool {
+pub(super) fn may_overlap(a: FaultKind, b: FaultKind) -> bool {
     a != b && !(a.stops_nodes() && b.stops_nodes())
 }

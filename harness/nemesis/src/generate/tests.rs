@@ -553,7 +553,7 @@ fn searching(faults: &str, failover_ms: u64) -> FaultSelection {
 fn hurried_test_needs_only_a_short_load() {
     let selection = searching("kill,restart-all,power-loss", 300);
     let agenda_ms = needed_ms(&ClusterUnderTest::electing(3), &selection).agenda_ms;
-    assert!(agenda_ms < 8_000, "{agenda_ms}");
+    assert!(agenda_ms < 30_000, "{agenda_ms}");
 }
 
 #[test]

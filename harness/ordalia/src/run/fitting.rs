@@ -63,6 +63,8 @@ const TAIL_MS: u64 = 2_000;
 const SPACIOUS_AGENDA_MS: u64 = 25_000;
 /// A slower system gets shorter faults after its first failover, so that its default test takes about this time.
 const LONG_TEST_MS: u64 = 360_000;
+/// The same for episodes, most of which end well before their planned time.
+const LONG_EPISODES_MS: u64 = 720_000;
 
 /// Whether a cluster is expected to continue without any one node, unless its target declares otherwise. A built-in target says
 /// whether it has a leader, and elects it by majority. An external system may have a leader that its target file does not mention.
@@ -106,11 +108,12 @@ pub(crate) fn time_limit(
     let needed = needed_ms(cluster, selection);
     let mut needed_ms = needed.agenda_ms;
     if timing.timeouts_ms.is_empty() && selection.fixed_ms.is_none() {
-        let longest_ms = LONG_TEST_MS.max(needed.failover_ms.unwrap_or(u64::MAX).saturating_mul(4));
+        let long_ms = if selection.has_episodes() { LONG_EPISODES_MS } else { LONG_TEST_MS };
+        let longest_ms = long_ms.max(needed.failover_ms.unwrap_or(u64::MAX).saturating_mul(4));
         needed_ms = needed_ms.min(longest_ms.max(needed.required_ms.saturating_mul(5) / 4));
     }
-    let has_room =
-        selection.fixed_ms.is_none() && (selection.is_hurried() || needed_ms >= SPACIOUS_AGENDA_MS);
+    let has_room = selection.has_episodes()
+        || (selection.fixed_ms.is_none() && (selection.is_hurried() || needed_ms >= SPACIOUS_AGENDA_MS));
     if selection.agenda == GuaranteedFaults::Brief && !has_room {
         // A brief agenda may be empty, and it is followed by at least one random fault.
         needed_ms += selection.fixed_ms.unwrap_or(timing.long_fault_ms() / 2) + timing.planned_recovery_ms();
@@ -446,12 +449,10 @@ mod tests {
     }
 
     #[test]
-    fn a_long_agenda_gets_no_extra_time_for_random_faults() {
+    fn a_randomized_test_of_a_slow_system_has_time_for_many_failovers() {
         let plan = TestPlan { randomize: true, ..slow_system(&[]) };
         let selection = timed_selection(FaultSelection::parse("kill,partition").unwrap(), &plan);
-        let cluster = ClusterUnderTest::new(3);
-        let agenda = Duration::from_millis(needed_ms(&cluster, &selection).agenda_ms);
-        assert_eq!(time_limit(&plan, &cluster, &selection), whole_seconds(agenda));
+        assert!(time_limit(&plan, &ClusterUnderTest::new(3), &selection) > 20 * Duration::from_secs(20));
     }
 
     #[test]
