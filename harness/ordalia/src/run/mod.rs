@@ -53,8 +53,7 @@ pub(crate) use resolve::{ResolvedPlan, check_value_size, resolve_simulated};
 pub use runner::{as_usage, block_on, runtime};
 #[cfg(feature = "real")]
 pub(crate) use sampling::{
-    CLEAN_RESTARTS, CoveredWorkload, Focus, STALLS, Scenario, TRANSIENT_DISK_ERRORS, TestSpace, fault_list,
-    sample_schedule, vary_cluster,
+    CoveredWorkload, Focus, Scenario, TestSpace, fault_list, is_weak_variant, sample_schedule, vary_cluster,
 };
 #[cfg(feature = "real")]
 pub(crate) use scope::real as real_scope;

@@ -536,10 +536,10 @@ fn command_to_repeat(
     program: &str,
     results: &Path,
 ) -> String {
-    let TestPlan { seeds, workload, time_limit, liveness, .. } = plan.clone();
+    let TestPlan { seeds, workload, time_limit, liveness, fail_fast, .. } = plan.clone();
     // A compressed clock lowers the default rate, but the same test in real time must keep it.
     let rate = if plan.is_compressed() { plan.rate } else { given.rate };
-    let randomized = TestPlan { seeds, workload, time_limit, liveness, rate, ..given.clone() };
+    let randomized = TestPlan { seeds, workload, time_limit, liveness, rate, fail_fast, ..given.clone() };
     let mut command =
         without_unused(if given.randomize { &randomized } else { plan }, entry).command(program);
     if results != Path::new("results") {

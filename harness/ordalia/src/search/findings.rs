@@ -33,6 +33,11 @@ impl FindingPolicy {
         Ok(())
     }
 
+    /// Whether any violation of a guarantee ends the search. A test then need not continue after one.
+    pub(super) fn stops_at_any(&self) -> bool {
+        !self.keeps_going && self.accepted.is_empty()
+    }
+
     /// Whether the violation of a checker is accepted.
     pub(super) fn accepts(&self, violation: &CheckerVerdict) -> bool {
         self.accepted.iter().any(|known| known.covers(violation))

@@ -133,7 +133,9 @@ impl<'a> Search<'a> {
     ) -> Result<Self, Error> {
         // The user may have taken a while to consent.
         self.budget = TimeBudget::new(Some(self.time));
-        let first = self.first.with_plan(self.catalog, self.first.given())?;
+        let mut plan = self.first.given().clone();
+        plan.fail_fast |= self.policy.stops_at_any();
+        let first = self.first.with_plan(self.catalog, &plan)?;
         match first.calibrated(self.catalog, is_unchanged, observer, interrupted) {
             Err(Error::Calibration(invalid)) => {
                 // Only a search that continues needs the timing, so only then must it suit the user's settings.

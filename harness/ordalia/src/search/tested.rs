@@ -11,14 +11,14 @@ use ordalia_judge::{
     CONTROLLER_STALLED, COVERAGE, FaultLimitations, NO_PRELOAD, Requirement, RunVerdict, STORE_FULL,
     is_failure_to_start, is_shortage, may_hide_violation,
 };
-use ordalia_nemesis::{FaultKind, Preset};
+use ordalia_nemesis::{Preset, RequestedFault};
 use ordalia_runner::TestSettings;
 use ordalia_store::record::RunInfo;
 use serde::{Deserialize, Serialize};
 
 use super::FindingPolicy;
 use super::planner::{Magnitude, TestChoice};
-use crate::run::{CLEAN_RESTARTS, STALLS, TRANSIENT_DISK_ERRORS};
+use crate::run::is_weak_variant;
 
 /// The result of one test in a search.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -81,33 +81,26 @@ impl SearchTestResult {
         self.verdict == Verdict::Unknown && !self.is_thin() && !self.exceeds_limit
     }
 
-    /// Whether a fault took effect. `name` is a fault kind, a custom fault, a preset, or the only chosen variant of a kind.
+    /// Whether a fault took effect. `name` is a fault kind, a variant, a custom fault or a preset.
     pub(super) fn has_effective(&self, name: &str) -> bool {
         if let Some(preset) = Preset::named(name) {
             return preset.kinds().iter().any(|kind| self.has_effective(kind.name()));
         }
-        if let Some((kind, _)) = name.split_once(':') {
-            return self.choice.faults.iter().any(|fault| fault == name) && self.has_effective(kind);
-        }
-        // A stalled thread is no evidence for a paused node, nor a restart for an upgrade, nor one error for a broken disk.
-        let substitutes = [
-            (FaultKind::Pause, STALLS),
-            (FaultKind::Upgrade, CLEAN_RESTARTS[0]),
-            (FaultKind::Disk, TRANSIENT_DISK_ERRORS[0]),
-        ];
-        for (kind, variant) in substitutes {
-            if name == kind.name() && self.choice.faults.iter().any(|fault| fault == variant) {
-                return false;
-            }
-        }
         let mut entries = self.coverage.iter().flat_map(|coverage| &coverage.requirements);
-        entries.any(|entry| match &entry.requirement {
-            // If a kind stands for several variants, the test requires each of them.
-            Requirement::Fault(fault) => {
-                entry.is_met() && fault.custom.as_deref().unwrap_or(fault.kind.name()) == name
-            }
-            _ => false,
+        entries.any(|entry| {
+            let Requirement::Fault(fault) = &entry.requirement else { return false };
+            let own = self.name_of(fault);
+            entry.is_met() && (own == name || (fault.kind.name() == name && !is_weak_variant(&own)))
         })
+    }
+
+    /// Returns the most specific name of a required fault. A requirement names its variant only if the test has several.
+    fn name_of(&self, fault: &RequestedFault) -> String {
+        let name = fault.to_string();
+        let is_variant = |chosen: &&String| chosen.split_once(':').is_some_and(|(kind, _)| kind == name);
+        let variant =
+            self.choice.faults.iter().find(is_variant).filter(|_| !self.choice.faults.contains(&name));
+        variant.cloned().unwrap_or(name)
     }
 
     /// Whether the test had this requirement, and did not meet it.

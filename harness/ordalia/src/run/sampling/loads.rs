@@ -74,9 +74,10 @@ pub(super) fn load_for(
                 Some(Preset::Blackouts) => &[&BLACKOUT_LOAD],
                 Some(Preset::CrashPoints | Preset::Triggers) => &[&STORAGE_LOAD],
                 Some(_) => &[&HOT_LOAD],
-                // A hot load would overwrite lost data before anyone reads it.
-                None if profile.all_kinds().into_iter().any(ends_process) => &[&DEFAULT_LOAD],
-                None => &[&HOT_LOAD],
+                // A hot load finds stale reads, but overwrites lost data before anyone reads it.
+                None if !profile.all_kinds().into_iter().any(ends_process) => &[&HOT_LOAD],
+                None if profile.kinds.contains_key(&FaultKind::Partition) => &[&DEFAULT_LOAD, &HOT_LOAD],
+                None => &[&DEFAULT_LOAD],
             },
         };
     choices[draws.index("load", choices.len())]

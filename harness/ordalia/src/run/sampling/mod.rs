@@ -20,8 +20,8 @@ use ordalia_runner::placement::Site;
 use ordalia_runner::target::Target;
 use ordalia_store::plan::{LoadProfile, PreloadSize, Rate, TestPlan};
 use sampler::SettingSampler;
-pub(crate) use scenarios::{CLEAN_RESTARTS, Focus, STALLS, Scenario, TRANSIENT_DISK_ERRORS};
 use scenarios::{CORRUPTION, declares_corruption, scenarios};
+pub(crate) use scenarios::{Focus, Scenario, is_weak_variant};
 pub(crate) use workloads::CoveredWorkload;
 use workloads::{covered_workloads, unsent_requests, with_cluster};
 

@@ -1,7 +1,7 @@
 //! Derives the kinds of test from the faults that a target tolerates.
 //!
-//! Each tolerated fault belongs to a [`Scenario`], so a fault kind that is added to Ordalia or declared in a target file is
-//! tested without a change here.
+//! A [`Scenario`] is either a preset, or a set of faults that suit one load, from which the nemesis draws episodes. Each tolerated
+//! fault belongs to one, so a fault kind that is added to Ordalia or declared in a target file is tested without a change here.
 
 use std::time::Duration;
 
@@ -11,16 +11,17 @@ use ordalia_store::plan::FailoverExpectation;
 use super::allowed::ToleratedFaults;
 use crate::run::fitting::expects_failover;
 
-/// The faults that end a process. The first one that a target tolerates leads its scenario.
-const RESTARTS: [&str; 4] = ["kill", "power-loss", "restart-all", "crash"];
+/// The faults that end a process, in order of preference.
+const RESTARTS: [&str; 3] = ["kill", "power-loss", "restart-all"];
 /// Stalls of single threads, which widen the races of a steady load.
-pub(crate) const STALLS: &str = "pause:thread";
+pub(super) const STALLS: &str = "pause:thread";
 /// The disk errors after which a process may keep running.
-pub(crate) const TRANSIENT_DISK_ERRORS: [&str; 4] =
+const TRANSIENT_DISK_ERRORS: [&str; 4] =
     ["disk:failed-write", "disk:failed-sync", "disk:brief-full", "disk:short-write"];
-
+/// The damage of a disk error shows only after a restart.
+const POWER_LOSSES: [&str; 2] = ["power-loss:all", "power-loss:growth"];
 /// The clean restarts at the moments that a restart under load does not cover.
-pub(crate) const CLEAN_RESTARTS: [&str; 2] = ["upgrade:idle-restart", "upgrade:early-restart"];
+const CLEAN_RESTARTS: [&str; 2] = ["upgrade:idle-restart", "upgrade:early-restart"];
 /// The faults on the sockets of the clients.
 const CLIENT_FAULTS: [&str; 5] = [
     "client-cut:lost-response",
@@ -29,21 +30,16 @@ const CLIENT_FAULTS: [&str; 5] = [
     "client-cut:slow",
     "client-cut:one",
 ];
-/// A cut of a link that carries traffic. In many topologies, most links carry none.
-const BUSY_LINK: &str = "partition:busy";
 
 /// The damage to stored data that a target file declares with its `[disk]` table.
 pub(super) const CORRUPTION: &str = "disk:flip";
 
-/// A power loss that waits until a file grows, which takes large values.
-const FILE_GROWTH: &str = "power-loss:growth";
-
-/// The longest failover or recovery of a system that gets all dense presets, and gets them first.
+/// The longest failover or recovery of a system that can follow the dense faults of a preset.
 const MAX_DENSE_TIME: Duration = Duration::from_secs(4);
-/// The longest failover or recovery of a system on which dense presets are cheap, and need not wait for each recovery.
+/// The longest failover of a system that rounds fail over more often than episodes do.
+const MAX_ROUNDS_TIME: Duration = Duration::from_secs(2);
+/// The longest failover or recovery of a system that can follow background faults at the same time.
 const MAX_QUICK_TIME: Duration = Duration::from_secs(1);
-/// The number of tests with rounds that a quick system gets before a search can be valid.
-const FIRST_ROUNDS_TESTS: usize = 8;
 
 /// One kind of test. Faults are named as in `--faults`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,14 +53,10 @@ pub(crate) struct Scenario {
     pub adds: Vec<String>,
     /// The faults that may run in the background of its tests, because they take no node away.
     pub companions: Vec<String>,
-    /// Its share of the tests, relative to the other scenarios.
-    pub weight: u64,
-    /// The number of tests that it gets in the first round, before its magnitudes grow.
-    pub first_tests: usize,
     /// Whether a search must run it to be valid.
     pub is_required: bool,
-    /// Whether its first test comes after all tests that a valid verdict needs.
-    pub can_wait: bool,
+    /// Whether it is among the cheapest ways to find bugs in this cluster. Such scenarios get half of a search's time.
+    pub is_main: bool,
 }
 
 /// What the tests of a scenario exercise, which determines the magnitudes that grow from one test to the next.
@@ -74,9 +66,7 @@ pub(crate) enum Focus {
     Protocol,
     /// As many elections as possible. Nothing grows, because large values and volumes would leave time for few rounds.
     Elections,
-    /// Recovery, with many faults. The first test has small values, which allow a high rate.
-    DenseStorage,
-    /// Recovery, with large values and volumes from the first test on.
+    /// Recovery. The first test has small values, which allow a high rate.
     Storage,
     /// Recovery from faults that need many writes, each of several pages.
     MultiPage,
@@ -89,194 +79,149 @@ pub(crate) enum Focus {
 }
 
 impl Scenario {
-    /// Creates an optional scenario without further faults.
-    pub fn new(name: &str, focus: Focus, needs: &[&str]) -> Self {
+    /// Creates a required scenario without further faults.
+    pub fn new(name: &str, focus: Focus, needs: &[impl AsRef<str>]) -> Self {
         Self {
             name: name.to_owned(),
             focus,
-            needs: needs.iter().map(|name| (*name).to_owned()).collect(),
+            needs: needs.iter().map(|name| name.as_ref().to_owned()).collect(),
             adds: Vec::new(),
             companions: Vec::new(),
-            weight: 1,
-            first_tests: 1,
-            is_required: false,
-            can_wait: false,
+            is_required: true,
+            is_main: false,
         }
     }
 
     /// The only scenario of a test whose `faults` the user has chosen.
     pub fn given(faults: Option<&str>) -> Self {
         let has_rounds = faults.is_some_and(|list| list.split(',').any(|name| name == Preset::Rounds.name()));
-        Self::new("given", if has_rounds { Focus::Elections } else { Focus::DenseStorage }, &[])
+        Self::new("given", if has_rounds { Focus::Elections } else { Focus::Storage }, &[""; 0]).optional()
     }
 
-    fn required(self) -> Self {
-        Self { is_required: true, ..self }
-    }
-
-    /// Lets the tests add the `candidates` that are `tolerated`.
-    fn adding(self, candidates: &[&str], tolerated: &[String]) -> Self {
-        let adds = candidates.iter().map(|name| (*name).to_owned());
-        Self {
-            adds: adds.filter(|name| tolerated.contains(name) && !self.needs.contains(name)).collect(),
-            ..self
-        }
+    pub fn optional(self) -> Self {
+        Self { is_required: false, ..self }
     }
 }
 
-/// Returns the scenarios of a cluster, in the order in which a search first runs them.
+/// Whether a variant is too weak to be evidence for its kind: a stalled thread for a paused node, a restart for an upgrade, or
+/// one error for a broken disk.
+pub(crate) fn is_weak_variant(name: &str) -> bool {
+    name == STALLS || CLEAN_RESTARTS.contains(&name) || TRANSIENT_DISK_ERRORS.contains(&name)
+}
+
+/// Returns the scenarios of a cluster, in the order in which a search first runs them: the cheap ones first.
 pub(super) fn scenarios(allowed: &ToleratedFaults<'_>) -> Vec<Scenario> {
     let plan = allowed.plan;
     let slowest = plan.failover_time.and_then(FailoverExpectation::time).max(plan.recovery_time);
-    let tolerated = allowed.names();
-    let mut companions = allowed.custom_events();
-    companions.extend(tolerated.iter().filter(|name| *name == FaultKind::Clock.name()).cloned());
-
-    let mut dense = dense(allowed, slowest);
-    let mut sparse = sparse(allowed, &tolerated);
-    add_companions(&mut sparse, &companions);
-    // Only a quick system can follow a dense preset and its companions at once.
-    if slowest <= Some(MAX_QUICK_TIME) {
-        add_companions(&mut dense, &companions);
-    }
-
-    // Dense presets find the most bugs, but take minutes on a slow system.
-    if slowest > Some(MAX_DENSE_TIME) { [sparse, dense].concat() } else { [dense, sparse].concat() }
-}
-
-fn add_companions(scenarios: &mut [Scenario], companions: &[String]) {
-    for scenario in scenarios {
-        if !matches!(scenario.focus, Focus::Age | Focus::Outage) {
-            scenario.companions =
-                companions.iter().filter(|name| !scenario.needs.contains(name)).cloned().collect();
-        }
-    }
-}
-
-/// One scenario for each preset that suits the cluster. `slowest` is its failover or recovery time.
-fn dense(allowed: &ToleratedFaults<'_>, slowest: Option<Duration>) -> Vec<Scenario> {
     let is_slow = slowest > Some(MAX_DENSE_TIME);
-    let fails_over = allowed.plan.failover_time != Some(FailoverExpectation::Never)
+    let fails_over = plan.failover_time != Some(FailoverExpectation::Never)
         && expects_failover(&allowed.cluster.under_test.groups, allowed.cluster.is_external);
-    let is_quick = slowest <= Some(MAX_QUICK_TIME);
-    let mut weight = if is_quick { 2 } else { 1 };
-    // A cluster without failover has about half of the presets, so each gets twice the tests.
-    if !fails_over && allowed.nodes > 1 {
-        weight *= 2;
-    }
-    let has_rounds = fails_over && allowed.has(Preset::Rounds.name());
-    let begins_with_rounds = has_rounds && !is_slow;
-    let presets = [
-        (Preset::Rounds, Focus::Elections, has_rounds, if is_slow { 2 } else { 4 * weight }),
-        (Preset::Churn, Focus::Protocol, !begins_with_rounds, weight),
-        (Preset::Blackouts, Focus::DenseStorage, !is_slow, weight),
-        (Preset::CrashPoints, Focus::DenseStorage, true, weight),
-        // Rounds find most of the same bugs, so the disks come first.
-        (Preset::Churn, Focus::Protocol, begins_with_rounds, weight),
-        (Preset::SplitChange, Focus::Protocol, true, 1),
-        (Preset::Triggers, Focus::Protocol, true, 1),
-    ];
-
-    let mut scenarios = Vec::new();
-    for (preset, focus, is_suitable, weight) in presets {
-        if is_suitable && allowed.has(preset.name()) {
-            let first_tests = match preset {
-                Preset::Rounds if is_quick => FIRST_ROUNDS_TESTS,
-                // Elections and snapshot transfers have more crash points than one test can reach.
-                Preset::CrashPoints if is_quick && fails_over => 2,
-                // Without rounds, only these tests interrupt a request that spans several nodes.
-                Preset::Churn | Preset::Blackouts if is_quick && !fails_over && allowed.nodes > 1 => 3,
-                _ => 1,
-            };
-            // Each election of a slow system takes seconds, so its rounds get only the time that the required tests leave.
-            let is_required = preset != Preset::Rounds || !is_slow;
-            scenarios.push(Scenario {
-                weight,
-                first_tests,
-                is_required,
-                ..Scenario::new(preset.name(), focus, &[preset.name()])
-            });
-        }
-    }
-    scenarios
-}
-
-/// The scenarios with one or two faults at a time. Together they have all `tolerated` faults.
-fn sparse(allowed: &ToleratedFaults<'_>, tolerated: &[String]) -> Vec<Scenario> {
-    let mut scenarios = storage(allowed, tolerated);
-
-    // These tests have no restart, which could repair what a partition has broken.
-    let links =
-        Vec::from_iter(allowed.kinds.iter().filter(|kind| kind.is_of_links()).map(|kind| kind.name()));
-    if let Some(main) = first_allowed(allowed, &["partition"]).or_else(|| first_allowed(allowed, &links)) {
-        let scenario = Scenario::new("network", Focus::Protocol, &[main]).required();
-        scenarios.push(scenario.adding(&[&links[..], &["pause"]].concat(), tolerated));
+    let mut presets = presets(allowed, is_slow, fails_over);
+    let mut episodes = episodes(allowed, fails_over);
+    if let Some(outages) = episodes.iter_mut().find(|scenario| scenario.name == "outages") {
+        outages.is_main = presets.iter().all(|preset| !preset.is_main);
     }
 
-    scenarios.extend(events(allowed));
+    let events = allowed.custom_events();
+    let clock = allowed.names().into_iter().filter(|name| name == FaultKind::Clock.name());
+    let companions = Vec::from_iter(events.iter().cloned().chain(clock));
+    let quick_presets = presets.iter_mut().filter(|_| slowest <= Some(MAX_QUICK_TIME));
+    for scenario in episodes.iter_mut().chain(quick_presets) {
+        scenario.companions.clone_from(&companions);
+    }
 
-    let stalls = Vec::from_iter(allowed.has_optional(STALLS).then_some(STALLS));
+    // During an outage, a system rejects most administrative operations, so they also get a healthy cluster.
+    let mut scenarios =
+        Vec::from_iter((!events.is_empty()).then(|| Scenario::new("events", Focus::Protocol, &events)));
     // Without other nodes, races between threads are the only concurrency that there is.
-    let weight = if allowed.nodes == 1 { 4 } else { 1 };
-    scenarios.push(Scenario { weight, ..Scenario::new("steady", Focus::Age, &stalls).required() });
-    if allowed.has("kill") && CLEAN_RESTARTS.iter().all(|name| allowed.has_optional(name)) {
-        scenarios.push(Scenario::new("clean-restarts", Focus::DenseStorage, &CLEAN_RESTARTS).required());
-    }
-    scenarios.extend(client_faults(allowed));
-    if allowed.has(BUSY_LINK) {
-        scenarios.push(Scenario::new("busy-links", Focus::Protocol, &[BUSY_LINK]));
-    }
-
-    for name in tolerated.iter().map(String::as_str) {
-        if !RESTARTS.contains(&name) && !links.contains(&name) {
-            // It costs less to cover a fault in a test that is required anyway.
-            let can_wait = scenarios
-                .iter()
-                .any(|other| other.is_required && other.adds.iter().any(|added| added == name));
-            scenarios.push(Scenario { can_wait, ..led_by(name, tolerated) });
-        }
-    }
-    if let Some(main) = first_allowed(allowed, &[Preset::Blackouts.name(), "power-loss"]) {
-        scenarios
-            .push(Scenario { can_wait: true, ..Scenario::new("compaction", Focus::Compaction, &[main]) });
-    }
-
-    // Long outages are optional, so they come last. But roles depend on each other in ways that no other scenario tests, and
-    // the wait for a stuck one can take minutes.
-    if allowed.cluster.under_test.groups.len() > 1 {
-        scenarios.splice(..0, outages(allowed));
-    } else {
-        scenarios.extend(outages(allowed).map(|scenario| Scenario { can_wait: true, ..scenario }));
+    let steady = Scenario::new("steady", Focus::Age, &only_allowed(allowed, &[STALLS]));
+    scenarios.push(Scenario { is_main: allowed.nodes == 1, ..steady });
+    scenarios.extend(if is_slow { [episodes, presets] } else { [presets, episodes] }.concat());
+    // Roles depend on each other in ways that only a long outage shows, and the wait for a stuck one can take minutes.
+    let position = if allowed.cluster.under_test.groups.len() > 1 { 1 } else { scenarios.len() };
+    scenarios.splice(position..position, long_outage(allowed));
+    if let Some(main) = [Preset::Blackouts.name(), "power-loss"].into_iter().find(|name| allowed.has(name)) {
+        scenarios.push(Scenario::new("compaction", Focus::Compaction, &[main]).optional());
     }
     scenarios
 }
 
-fn first_allowed<'n>(allowed: &ToleratedFaults<'_>, names: &[&'n str]) -> Option<&'n str> {
-    names.iter().copied().find(|name| allowed.has(name))
+/// One scenario for each preset that suits the cluster. A slow system would take minutes to follow the dense ones.
+fn presets(allowed: &ToleratedFaults<'_>, is_slow: bool, fails_over: bool) -> Vec<Scenario> {
+    // Without rounds, only these presets interrupt many requests that span several nodes.
+    let is_sharded = !fails_over && allowed.nodes > 1;
+    let elects_quickly =
+        allowed.plan.failover_time.and_then(FailoverExpectation::time) <= Some(MAX_ROUNDS_TIME);
+    let presets = [
+        (Preset::Rounds, Focus::Elections, fails_over && !is_slow, elects_quickly),
+        (Preset::Blackouts, Focus::Storage, !is_slow, is_sharded),
+        (Preset::CrashPoints, Focus::Storage, true, false),
+        (Preset::Churn, Focus::Protocol, !is_slow, is_sharded),
+        (Preset::SplitChange, Focus::Protocol, true, false),
+        (Preset::Triggers, Focus::Protocol, true, false),
+    ];
+    let suitable =
+        presets.into_iter().filter(|(preset, _, is_suitable, _)| *is_suitable && allowed.has(preset.name()));
+    let scenario = |(preset, focus, _, is_main): (Preset, _, _, _)| Scenario {
+        is_main,
+        ..Scenario::new(preset.name(), focus, &[preset.name()])
+    };
+    suitable.map(scenario).collect()
 }
 
-/// The scenarios in which nodes recover from their files.
-fn storage(allowed: &ToleratedFaults<'_>, tolerated: &[String]) -> Vec<Scenario> {
-    let mut scenarios = Vec::new();
-    if let Some(main) = first_allowed(allowed, &RESTARTS) {
-        let scenario = Scenario::new("restarts", Focus::Storage, &[main]).required();
-        scenarios.push(scenario.adding(&[&RESTARTS[..], &["partition"]].concat(), tolerated));
+/// The scenarios whose faults form episodes.
+fn episodes(allowed: &ToleratedFaults<'_>, fails_over: bool) -> Vec<Scenario> {
+    let mut tolerated = allowed.names();
+    let disk = Vec::from_iter(tolerated.extract_if(.., |name| name == FaultKind::Disk.name()));
+    // A plain crash would test the first start again in every test.
+    let has_crash_points = allowed.has(Preset::CrashPoints.name());
+    tolerated.retain(|name| !(has_crash_points && name == FaultKind::Crash.name()));
+    let restart = RESTARTS.into_iter().find(|name| allowed.has(name));
+    let mut outages = Vec::from_iter(
+        tolerated.extract_if(.., |name| name == "partition" || Some(name.as_str()) == restart),
+    );
+    if outages.is_empty() && !tolerated.is_empty() {
+        outages.push(tolerated.remove(0));
     }
 
-    let mut needs =
-        Vec::from_iter(TRANSIENT_DISK_ERRORS.into_iter().filter(|name| allowed.has_optional(name)));
-    if !needs.is_empty() && allowed.has("power-loss") {
-        // The damage of a mishandled error shows only after a restart.
-        needs.push("power-loss");
-        scenarios.push(Scenario::new("disk-errors", Focus::MultiPage, &needs).required());
+    let mut scenarios = Vec::new();
+    if !outages.is_empty() {
+        if allowed.has("kill") {
+            tolerated.extend(only_allowed(allowed, &CLEAN_RESTARTS));
+        }
+        let focus = if fails_over { Focus::Protocol } else { Focus::Storage };
+        scenarios.push(Scenario { adds: tolerated, ..Scenario::new("outages", focus, &outages) });
+    }
+
+    // A proxy changes the address of a node, so it must be local. The built-in clients never retry, so without a client library
+    // only the nodes are tested.
+    let info = allowed.target.info();
+    if info.site.is_here() && CLIENT_FAULTS.iter().all(|name| allowed.has_optional(name)) {
+        let scenario = Scenario::new("client-faults", Focus::Protocol, &CLIENT_FAULTS);
+        let adds = if fails_over { outages } else { Vec::new() };
+        scenarios.push(Scenario { adds, is_required: info.has_client_programs, ..scenario });
+    }
+
+    let mut needs = only_allowed(allowed, &POWER_LOSSES);
+    if !needs.is_empty() {
+        needs.splice(..0, only_allowed(allowed, &TRANSIENT_DISK_ERRORS));
+    } else if !disk.is_empty() {
+        needs.extend(restart.map(str::to_owned));
+    }
+    if !needs.is_empty() || !disk.is_empty() {
+        scenarios.push(Scenario { adds: disk, ..Scenario::new("disk-errors", Focus::MultiPage, &needs) });
     }
     if declares_corruption(allowed) {
-        scenarios.push(Scenario::new("corruption", Focus::DenseStorage, &[CORRUPTION]).required());
-    }
-    if allowed.has(FILE_GROWTH) {
-        scenarios.push(Scenario::new("file-growth", Focus::MultiPage, &[FILE_GROWTH]));
+        scenarios.push(Scenario::new("corruption", Focus::Storage, &[CORRUPTION]));
     }
     scenarios
+}
+
+/// Returns the variants that the target tolerates, although `all` may not include them.
+fn only_allowed(allowed: &ToleratedFaults<'_>, names: &[&str]) -> Vec<String> {
+    let is_allowed =
+        |name: &&&str| if is_weak_variant(name) { allowed.has_optional(name) } else { allowed.has(name) };
+    names.iter().filter(is_allowed).map(|name| (*name).to_owned()).collect()
 }
 
 /// Whether the target claims to tolerate damage to its stored data.
@@ -284,34 +229,8 @@ pub(super) fn declares_corruption(allowed: &ToleratedFaults<'_>) -> bool {
     allowed.variants().get(FaultKind::Disk.name()).into_iter().flatten().any(|name| name == CORRUPTION)
 }
 
-/// The scenario of a fault that leads no other scenario. There it meets partitions and restarts.
-fn led_by(name: &str, tolerated: &[String]) -> Scenario {
-    if name == FaultKind::Disk.name() {
-        return Scenario::new(name, Focus::MultiPage, &[name]).adding(&["power-loss", "kill"], tolerated);
-    }
-    Scenario::new(name, Focus::Protocol, &[name]).adding(&["partition", "kill"], tolerated)
-}
-
-/// The scenario with the target's one-off events, such as shard moves, and no fault that takes a node away. During such a fault,
-/// a system rejects most administrative operations. `None` if the target has no events.
-fn events(allowed: &ToleratedFaults<'_>) -> Option<Scenario> {
-    let needs = allowed.custom_events();
-    // The second test gets the workload with the requests that the first one lacks.
-    let scenario = Scenario { needs, first_tests: 2, ..Scenario::new("events", Focus::Protocol, &[]) };
-    (!scenario.needs.is_empty()).then(|| scenario.required())
-}
-
-/// The scenario with faults on client connections. `None` unless the nodes are local, because a proxy changes their address.
-fn client_faults(allowed: &ToleratedFaults<'_>) -> Option<Scenario> {
-    let info = allowed.target.info();
-    let is_possible = info.site.is_here() && CLIENT_FAULTS.iter().all(|name| allowed.has_optional(name));
-    // The built-in clients never retry, so without a client library only the nodes are tested.
-    let scenario = Scenario::new("client-faults", Focus::Protocol, &CLIENT_FAULTS);
-    is_possible.then_some(Scenario { is_required: info.has_client_programs, ..scenario })
-}
-
 /// The scenario in which nodes stay away for long. `None` if nothing could notice that.
-fn outages(allowed: &ToleratedFaults<'_>) -> Option<Scenario> {
+fn long_outage(allowed: &ToleratedFaults<'_>) -> Option<Scenario> {
     if allowed.nodes < 2 && !allowed.target.info().has_client_programs {
         return None;
     }
@@ -326,5 +245,6 @@ fn outages(allowed: &ToleratedFaults<'_>) -> Option<Scenario> {
         ["partition:leader", "kill:one", "partition:one", "pause:one"].map(str::to_owned).into()
     };
     let adds = Vec::from_iter(names.into_iter().filter(|name| allowed.has(name)));
-    (!adds.is_empty()).then(|| Scenario { adds, ..Scenario::new("long-outage", Focus::Outage, &[]) })
+    (!adds.is_empty())
+        .then(|| Scenario { adds, ..Scenario::new("long-outage", Focus::Outage, &[""; 0]).optional() })
 }

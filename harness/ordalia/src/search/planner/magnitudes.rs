@@ -21,17 +21,18 @@ const TURNS: usize = 3;
 impl Planner<'_> {
     /// Returns the magnitude for the next test of a scenario.
     pub(super) fn magnitude(&self, scenario: &Scenario) -> Option<Magnitude> {
-        let count = self.attempts_of(scenario).count().saturating_sub(scenario.first_tests - 1);
+        let count = self.attempts_of(scenario).count();
         let level = count / TURNS;
         match (scenario.focus, count % TURNS) {
-            (Focus::Age, 0) if self.limits.may_choose_times => self.age(level).or_else(|| self.values(0)),
+            (Focus::Age, 0) if level > 0 && self.limits.may_choose_times => {
+                self.age(level).or_else(|| self.values(0))
+            }
             (Focus::Compaction, _) => self.volume(VOLUME_BYTES.len()),
             (Focus::Outage, _) => Some(Magnitude::Outage(self.affordable(&OUTAGE_SECONDS, count / 2))),
             (Focus::MultiPage, 0 | 1) | (Focus::Age, 1 | 2) => self.values(0),
-            (Focus::Storage, 0) | (Focus::DenseStorage, 1) | (Focus::MultiPage | Focus::Protocol, 2) => {
-                self.values(level + 1)
-            }
-            (Focus::Storage | Focus::DenseStorage, 2) => self.volume(level),
+            (Focus::Storage, 1) | (Focus::MultiPage | Focus::Protocol, 2) => self.values(level + 1),
+            (Focus::Storage, 2) => self.volume(level),
+            (Focus::Protocol, 1) if level > 0 => self.volume(level - 1),
             _ => None,
         }
     }

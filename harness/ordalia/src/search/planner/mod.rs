@@ -1,8 +1,8 @@
 //! Chooses each test of a search so that it covers what has been exercised least.
 //!
-//! The planner first runs everything once: each scenario, each tolerated fault and each workload. After that, the scenarios
-//! share the time by their weights. Each new test of a scenario gets a workload and further faults that the scenario has not
-//! met yet, and its [magnitudes](magnitudes) grow.
+//! The planner first runs everything once: each scenario, each tolerated fault and each workload. After that, the scenario that
+//! has had the least time is next. Throughout, the [main](Scenario::is_main) scenarios get half of the time. Each new test of a
+//! scenario gets a workload and further faults that the scenario has not met yet, and its [magnitudes](magnitudes) grow.
 //!
 //! A choice depends only on the space and on the earlier tests, so a resumed search continues where it stopped. A fault that
 //! had no effect does not count as exercised.
@@ -25,10 +25,10 @@ use crate::run::{CoveredWorkload, Focus, Scenario, TestSpace};
 const MAX_EARLY_ATTEMPTS: usize = 2;
 /// The most faults that a test adds to its scenario. Each makes the test longer, but costs less than a test of its own.
 const MAX_ADDED_FAULTS: usize = 4;
-/// A long test counts as one ordinary test for each so many seconds.
-const SECONDS_PER_TEST: u64 = 20;
-/// A common multiple of all weights, which keeps the shares whole numbers.
-const SHARE_UNIT: u64 = 8;
+/// The time that a running test is expected to take, in milliseconds.
+const RUNNING_TEST_MS: u64 = 15_000;
+/// A common multiple of the weights of all workloads, which keeps their shares whole numbers.
+const SHARE_UNIT: u64 = 4;
 /// The scenario name of a probe, which belongs to no scenario.
 const PROBE: &str = "probe";
 
@@ -74,7 +74,9 @@ impl Planner<'_> {
         let mut faults = scenario.needs.clone();
         faults.extend(self.added_faults(scenario));
         if self.has_background(scenario) {
-            faults.extend_from_slice(&scenario.companions);
+            faults.extend(Vec::from_iter(
+                scenario.companions.iter().filter(|name| !faults.contains(name)).cloned(),
+            ));
         }
         // Keepalives, long polls and idle timeouts act only on connections that wait, so every other outage hits an idle system.
         let is_quiet =
@@ -90,34 +92,33 @@ impl Planner<'_> {
         }
     }
 
-    /// An urgent scenario, or else the one that is furthest behind its share.
+    /// A main scenario if they are behind, or else an urgent one, or else the one that has had the least time.
     fn scenario(&self) -> &Scenario {
         let possible = self.space.scenarios.iter().filter(|scenario| match scenario.focus {
             Focus::Outage => self.limits.may_choose_times,
             Focus::Compaction => self.needs_volume_to_compact(scenario),
             _ => true,
         });
-        let urgent = possible.clone().filter(|scenario| self.is_urgent(scenario));
-        let previous = self.attempts.last().map(|attempt| &attempt.choice.scenario);
-        let scenario = urgent
-            .min_by_key(|scenario| {
-                // A scenario with several first tests takes turns with the others.
-                let passes = self.attempts_of(scenario).count() / scenario.first_tests;
-                (scenario.can_wait, passes, previous == Some(&scenario.name))
-            })
-            .or_else(|| possible.min_by_key(|scenario| self.share_after_next(scenario)));
+        let (main, others): (Vec<_>, Vec<_>) = possible.partition(|scenario| scenario.is_main);
+        let total_ms =
+            |scenarios: &[&Scenario]| scenarios.iter().map(|scenario| self.spent_ms(scenario)).sum::<u64>();
+        let is_main = match (total_ms(&main), total_ms(&others)) {
+            _ if main.is_empty() || others.is_empty() => others.is_empty(),
+            (0, 0) => self.space.scenarios[0].is_main,
+            (main_ms, others_ms) => main_ms < others_ms,
+        };
+        let scenarios = if is_main { main } else { others };
+        let scenario =
+            scenarios.into_iter().min_by_key(|scenario| (!self.is_urgent(scenario), self.spent_ms(scenario)));
         scenario.expect("every space has a scenario that is always possible")
     }
 
     /// Whether a scenario is required and has not been run successfully, or has a fault that has never taken effect.
     fn is_urgent(&self, scenario: &Scenario) -> bool {
         let count = self.attempts_of(scenario).count();
-        // These cover magnitudes that no other scenario reaches early, so they get one test in the first round.
+        // These reach magnitudes that no other scenario has early.
         if matches!(scenario.focus, Focus::Outage | Focus::Compaction) {
             return count == 0;
-        }
-        if scenario.is_required && count < scenario.first_tests {
-            return true;
         }
         // A short time limit may leave no room for a fault, however often it is chosen.
         if count >= MAX_EARLY_ATTEMPTS + scenario.adds.len() {
@@ -145,18 +146,15 @@ impl Planner<'_> {
             && self.attempts.iter().filter(is_tried).count() < MAX_EARLY_ATTEMPTS
     }
 
-    /// The time that a scenario will have had after its next test, divided by its weight.
-    fn share_after_next(&self, scenario: &Scenario) -> u64 {
-        let cost = |magnitude| match magnitude {
-            Some(Magnitude::Age(seconds) | Magnitude::Outage(seconds)) => seconds.div_ceil(SECONDS_PER_TEST),
-            _ => 1,
-        };
-        let spent: u64 = self.attempts_of(scenario).map(|attempt| cost(attempt.choice.magnitude)).sum();
-        (spent + cost(self.magnitude(scenario))) * SHARE_UNIT / scenario.weight
+    /// The real time that the tests of a scenario have taken, in milliseconds.
+    fn spent_ms(&self, scenario: &Scenario) -> u64 {
+        let time_ms =
+            |attempt: &Attempt<'_>| attempt.result.map_or(RUNNING_TEST_MS, |tested| tested.wall_ms.max(1));
+        self.attempts_of(scenario).map(time_ms).sum()
     }
 
-    /// The workload that suits the magnitude and has a request that the scenario has not met, or else the one that is furthest
-    /// behind its share of the similar tests. The default workload wins a tie.
+    /// The workload that suits the magnitude and has never run, or has a request that the scenario has not met, or else is
+    /// furthest behind its share of the similar tests. The default workload wins a tie.
     fn workload(&self, scenario: &Scenario, magnitude: Option<Magnitude>) -> &CoveredWorkload {
         let workloads = &self.space.workloads;
         let is_suitable = |workload: &&CoveredWorkload| match magnitude {
@@ -177,7 +175,8 @@ impl Planner<'_> {
             let is_own = |choice: &TestChoice| choice.workload == workload.name;
             let similar = self.count(|choice| is_own(choice) && self.is_similar(choice, scenario)) as u64;
             let share = (similar + 1) * SHARE_UNIT / self.weight_of(workload);
-            (!is_new, share, **workload != workloads[0], self.count(is_own))
+            let is_untried = workload.is_required && self.count(is_own) == 0;
+            (!is_untried, !is_new, share, **workload != workloads[0], self.count(is_own))
         };
         workloads
             .iter()
@@ -189,10 +188,7 @@ impl Planner<'_> {
     /// Whether an earlier test and a scenario are both about recovery, or both about something else.
     fn is_similar(&self, choice: &TestChoice, scenario: &Scenario) -> bool {
         let is_storage = |scenario: &Scenario| {
-            matches!(
-                scenario.focus,
-                Focus::Storage | Focus::DenseStorage | Focus::MultiPage | Focus::Compaction
-            )
+            matches!(scenario.focus, Focus::Storage | Focus::MultiPage | Focus::Compaction)
         };
         let earlier = self.space.scenarios.iter().find(|earlier| earlier.name == choice.scenario);
         earlier.is_some_and(|earlier| is_storage(earlier) == is_storage(scenario))
@@ -211,13 +207,12 @@ impl Planner<'_> {
         if *workload != workloads[0] && workloads.iter().any(is_superset) { 2 } else { 4 }
     }
 
-    /// The faults that have never taken effect, or else the one that the scenario has had least often.
+    /// The faults that have never taken effect, and then those that the scenario has had least often.
     fn added_faults(&self, scenario: &Scenario) -> Vec<String> {
-        let untested = scenario.adds.iter().filter(|fault| self.is_untested(fault));
-        let mut added = Vec::from_iter(untested.take(MAX_ADDED_FAULTS).cloned());
-        if added.is_empty() {
-            added.extend(scenario.adds.iter().min_by_key(|fault| self.count_with(scenario, fault)).cloned());
-        }
+        let mut added = scenario.adds.clone();
+        added.sort_by_key(|fault| (!self.is_untested(fault), self.count_with(scenario, fault)));
+        // Each long outage takes the whole test.
+        added.truncate(if scenario.focus == Focus::Outage { 1 } else { MAX_ADDED_FAULTS });
         added
     }
 

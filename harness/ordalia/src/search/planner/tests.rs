@@ -24,7 +24,6 @@ fn space() -> TestSpace {
     let required = |name, focus, needs: &[&str], adds| Scenario {
         adds: names(adds),
         companions: names("move"),
-        is_required: true,
         ..Scenario::new(name, focus, needs)
     };
     TestSpace {
@@ -34,12 +33,14 @@ fn space() -> TestSpace {
             workload("store", "read write cas delete"),
         ],
         scenarios: vec![
-            Scenario { weight: 2, ..required("churn", Focus::Protocol, &["churn"], "") },
-            required("restarts", Focus::Storage, &["kill"], "power-loss restart-all"),
-            Scenario { adds: names("kill:one"), ..Scenario::new("long-outage", Focus::Outage, &[]) },
             Scenario { companions: Vec::new(), ..required("steady", Focus::Age, &[], "") },
-            Scenario::new("clock", Focus::Protocol, &["clock"]),
-            Scenario { can_wait: true, ..Scenario::new("compaction", Focus::Compaction, &["power-loss"]) },
+            required("churn", Focus::Protocol, &["churn"], ""),
+            required("outages", Focus::Storage, &["kill"], "power-loss restart-all clock"),
+            Scenario {
+                adds: names("kill:one"),
+                ..Scenario::new("long-outage", Focus::Outage, &[""; 0]).optional()
+            },
+            Scenario::new("compaction", Focus::Compaction, &["power-loss"]).optional(),
         ],
         faults: names("kill partition power-loss restart-all clock move"),
         takes_large_data: true,
@@ -69,7 +70,11 @@ fn succeed(choice: TestChoice) -> SearchTestResult {
     let coverage =
         Coverage { requirements: faults.into_iter().map(met).collect(), exposure, ..Coverage::default() };
     SearchTestResult {
-        row: ordalia_campaign::Row { coverage: Some(Box::new(coverage)), ..Default::default() },
+        row: ordalia_campaign::Row {
+            coverage: Some(Box::new(coverage)),
+            wall_ms: 10_000,
+            ..Default::default()
+        },
         preload_rate: Some(2_000_000),
         ..SearchTestResult::new(0, choice, 0)
     }
@@ -109,25 +114,39 @@ fn magnitudes(tests: &[SearchTestResult]) -> Vec<Magnitude> {
 
 #[test]
 fn every_goal_is_reached_before_a_scenario_is_repeated() {
-    // One test for each scenario, and one probe.
-    let tests = search(6, limits, succeed);
+    let tests = search(3, limits, succeed);
     for goal in Goal::all(&space()) {
         assert!(tests.iter().any(|tested| goal.is_reached_by(tested)), "{goal}");
     }
 }
 
-#[test]
-fn a_scenario_with_several_first_tests_takes_turns_with_the_others() {
-    let mut space = space();
-    space.scenarios[0].first_tests = 3;
-    let mut choices = Vec::new();
-    for _ in 0..4 {
-        let attempts = Vec::from_iter(choices.iter().map(|choice| Attempt { choice, result: None }));
-        let choice = Planner { space: &space, attempts: &attempts, limits: limits() }.choose();
-        choices.push(choice);
+/// The names of the first scenarios of a search whose tests take so many seconds.
+fn order(space: &TestSpace, count: usize, seconds: impl Fn(&str) -> u64) -> Vec<String> {
+    let mut tests: Vec<SearchTestResult> = Vec::new();
+    for _ in 0..count {
+        let attempts = Vec::from_iter(
+            tests.iter().map(|tested| Attempt { choice: &tested.choice, result: Some(tested) }),
+        );
+        let mut tested = succeed(Planner { space, attempts: &attempts, limits: limits() }.choose());
+        tested.row.wall_ms = 1_000 * seconds(&tested.choice.scenario);
+        tests.push(tested);
     }
-    let is_first = Vec::from_iter(choices.iter().map(|choice| choice.scenario == "churn"));
-    assert_eq!(is_first, [true, false, true, false]);
+    tests.into_iter().map(|tested| tested.choice.scenario).collect()
+}
+
+#[test]
+fn the_main_scenario_gets_half_of_the_time() {
+    let mut space = space();
+    space.scenarios[1].is_main = true;
+    let order = order(&space, 4, |name| if name == "churn" { 5 } else { 10 });
+    assert_eq!(order, ["steady", "churn", "churn", "outages"]);
+}
+
+#[test]
+fn a_scenario_whose_tests_take_longer_gets_fewer() {
+    let order = order(&space(), 30, |name| if name == "churn" { 40 } else { 10 });
+    let count = |wanted| order.iter().filter(|name| *name == wanted).count();
+    assert!(3 * count("churn") <= count("outages"), "{order:?}");
 }
 
 #[test]
@@ -148,7 +167,7 @@ fn each_request_meets_each_scenario_and_the_administrative_operation() {
     for workload in ["list-append", "store"] {
         let own = tests.iter().map(|tested| &tested.choice).filter(|choice| choice.workload == workload);
         let met = BTreeSet::from_iter(own.flat_map(|choice| choice.faults.iter().map(String::as_str)));
-        assert!(met.is_superset(&["churn", "kill", "clock", "move"].into()), "{workload}: {met:?}");
+        assert!(met.is_superset(&["churn", "kill", "move"].into()), "{workload}: {met:?}");
     }
 }
 
@@ -208,17 +227,17 @@ fn miss_clock(choice: TestChoice) -> SearchTestResult {
 
 #[test]
 fn a_fault_without_an_effect_is_tried_again_at_once_but_does_not_take_over() {
-    let tests = search(14, limits, miss_clock);
-    let has_clock = |tested: &&SearchTestResult| tested.choice.faults.contains(&"clock".to_owned());
-    assert_eq!(tests[..7].iter().filter(has_clock).count(), 2);
-    assert!(tests.iter().filter(has_clock).count() <= 3);
+    let order =
+        Vec::from_iter(search(6, limits, miss_clock).into_iter().map(|tested| tested.choice.scenario));
+    assert_eq!(order.iter().filter(|name| *name == "outages").count(), 2, "{order:?}");
+    assert!(order.contains(&"long-outage".to_owned()), "{order:?}");
 }
 
 #[test]
 fn parallel_tests_have_different_scenarios() {
     let space = space();
     let mut running: Vec<TestChoice> = Vec::new();
-    for _ in 0..5 {
+    for _ in 0..4 {
         let attempts = Vec::from_iter(running.iter().map(|choice| Attempt { choice, result: None }));
         let choice = Planner { space: &space, attempts: &attempts, limits: limits() }.choose();
         assert!(running.iter().all(|other| other.scenario != choice.scenario), "{choice:?}");
@@ -299,14 +318,10 @@ fn a_declared_variant_must_take_effect() {
 }
 
 #[test]
-fn an_optional_scenario_waits_for_the_second_attempt_at_a_fault() {
-    let mut tests = search(9, limits, |choice| {
-        let mut tested = miss_clock(choice);
-        let entry = CoverageEntry::new(Requirement::Compaction, RequirementScope::Optional);
-        tested.row.coverage.as_mut().unwrap().requirements.push(entry);
-        tested
-    });
-    tests.retain(|tested| ["clock", "compaction"].contains(&tested.choice.scenario.as_str()));
-    let order = Vec::from_iter(tests.iter().map(|tested| tested.choice.scenario.as_str()));
-    assert_eq!(order[..3], ["clock", "clock", "compaction"]);
+fn a_weak_variant_is_no_evidence_for_its_kind() {
+    let with = |faults| succeed(TestChoice { faults: names(faults), ..TestChoice::default() });
+    assert_eq!(
+        ["pause:thread", "pause:one"].map(|faults| with(faults).has_effective("pause")),
+        [false, true]
+    );
 }
