@@ -36,9 +36,7 @@ pub(super) const CORRUPTION: &str = "disk:flip";
 
 /// The longest failover or recovery of a system that can follow the dense faults of a preset.
 const MAX_DENSE_TIME: Duration = Duration::from_secs(4);
-/// The longest failover of a system that rounds fail over more often than episodes do.
-const MAX_ROUNDS_TIME: Duration = Duration::from_secs(2);
-/// The longest failover or recovery of a system that can follow background faults at the same time.
+/// The same for a system that can also follow background faults, and that rounds fail over more often than episodes do.
 const MAX_QUICK_TIME: Duration = Duration::from_secs(1);
 
 /// One kind of test. Faults are named as in `--faults`.
@@ -151,7 +149,7 @@ fn presets(allowed: &ToleratedFaults<'_>, is_slow: bool, fails_over: bool) -> Ve
     // Without rounds, only these presets interrupt many requests that span several nodes.
     let is_sharded = !fails_over && allowed.nodes > 1;
     let elects_quickly =
-        allowed.plan.failover_time.and_then(FailoverExpectation::time) <= Some(MAX_ROUNDS_TIME);
+        allowed.plan.failover_time.and_then(FailoverExpectation::time) <= Some(MAX_QUICK_TIME);
     let presets = [
         (Preset::Rounds, Focus::Elections, fails_over && !is_slow, elects_quickly),
         (Preset::Blackouts, Focus::Storage, !is_slow, is_sharded),
