@@ -1,7 +1,7 @@
 //! Smaller tests that may have the finding of a failing run.
 
 use ordalia_history::verdict::Interval;
-use ordalia_nemesis::{CrashPointHit, Fault, RoundPart, Schedule, TimedFault};
+use ordalia_nemesis::{CrashPointHit, Fault, RoundPart, Schedule, TimedFault, WaitCondition};
 use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -67,6 +67,11 @@ impl Candidate {
     /// Whether the test has rounds. They end at events, so their times are neither shortened nor stretched.
     pub(super) fn has_rounds(&self) -> bool {
         self.faults.iter().any(|fault| fault.timed.round == Some(RoundPart::Next))
+    }
+
+    /// Whether the cluster recovers between some of the faults. The first one may wait only for the first write.
+    fn has_recoveries(&self) -> bool {
+        self.faults.iter().skip(1).any(|fault| awaits_recovery(&fault.timed))
     }
 
     /// What is made smaller first, and what next.
@@ -221,11 +226,18 @@ impl FailingRun {
         let subset = |ranks: &[usize]| ranks.iter().filter_map(|rank| suspects.get(*rank).copied()).collect();
         let mut subsets: Vec<Vec<usize>> = ranks.map(subset).into();
 
-        // The faults of a dense schedule act together, so a part of a burst rarely fails.
-        if let Some(burst) = suspects.first().and_then(|nearest| self.burst_of(*nearest))
-            && burst.len() > 2
+        // The faults of an episode act together, so a part of one rarely fails. The finding may also need what came before.
+        let episodes = self.episodes();
+        if let Some(nearest) =
+            episodes.iter().position(|episode| suspects.first().is_some_and(|at| episode.contains(at)))
         {
-            subsets.insert(0, burst);
+            let with_earlier = |count: usize| episodes[nearest.saturating_sub(count)..=nearest].concat();
+            if episodes[nearest].len() > 2 || self.test.has_recoveries() {
+                subsets.insert(0, with_earlier(0));
+            }
+            if self.test.has_recoveries() {
+                subsets.extend([1, 3].map(with_earlier));
+            }
         }
         let aimed = suspects.iter().filter_map(|at| self.aimed_crash(*at)).take(AIMED_CRASHES);
         aimed.chain(self.smaller(subsets, Timing::Compact)).collect()
@@ -246,19 +258,22 @@ impl FailingRun {
         (self.test.faults.len() > 1).then_some(test)
     }
 
-    /// The positions of the faults that form an unbroken series with the fault at this position.
-    fn burst_of(&self, position: usize) -> Option<Vec<usize>> {
-        let mut bursts: Vec<Vec<usize>> = Vec::new();
+    /// The positions of the faults of each episode. An episode begins with a wait for recovery or, in a test without such waits,
+    /// after a time without any fault.
+    fn episodes(&self) -> Vec<Vec<usize>> {
+        let has_recoveries = self.test.has_recoveries();
+        let mut episodes: Vec<Vec<usize>> = Vec::new();
         let mut end_ms = 0;
         for at in self.earlier() {
             let timed = &self.test.faults[at].timed;
-            match bursts.last_mut() {
-                Some(burst) if timed.at_ms <= end_ms => burst.push(at),
-                _ => bursts.push(vec![at]),
+            let is_first = if has_recoveries { awaits_recovery(timed) } else { timed.at_ms > end_ms };
+            match episodes.last_mut() {
+                Some(episode) if !is_first => episode.push(at),
+                _ => episodes.push(vec![at]),
             }
             end_ms = end_ms.max(timed.end_ms());
         }
-        bursts.into_iter().find(|burst| burst.contains(&position))
+        episodes
     }
 
     /// The tests that lack a half of the faults, a quarter, and so on, as in delta debugging (Zeller and Hildebrandt 2002).
@@ -268,6 +283,10 @@ impl FailingRun {
         }
         self.smaller(complements(&self.earlier()), timing)
     }
+}
+
+fn awaits_recovery(timed: &TimedFault) -> bool {
+    matches!(timed.wait, Some(WaitCondition::Recovery { .. }))
 }
 
 /// The lists that lack a half of these items, a quarter, and so on, followed by the whole list.

@@ -241,3 +241,15 @@ fn rounds_shrink_to_those_that_the_finding_needs_and_stay_one_series() {
     assert_eq!(series.len(), 1);
     assert_eq!(Vec::from_iter(series[0].rounds.iter().map(|round| round.companions.len())), [0, 0]);
 }
+
+#[test]
+fn a_finding_is_tried_with_its_episode_and_then_with_the_earlier_ones() {
+    let mut run = original(Some(22_000));
+    for fault in run.test.faults.iter_mut().step_by(3) {
+        fault.timed.wait = Some(ordalia_nemesis::WaitCondition::Recovery { limit_ms: 1_000 });
+    }
+    let origins = |test: &Candidate| Vec::from_iter(test.faults.iter().map(|fault| fault.origin));
+    let guesses = Vec::from_iter(run.guesses().iter().map(origins));
+    assert_eq!(guesses[0], [9, 10]);
+    assert!(guesses.contains(&vec![6, 7, 8, 9, 10]), "{guesses:?}");
+}
