@@ -7,7 +7,7 @@ use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{Body, ErrorCode, ErrorReply, Value};
 use ordalia_runner::placement::LaunchSpec;
-use ordalia_runner::target::BoxedFuture;
+use ordalia_runner::target::{BoxedFuture, STATELESS_REQUESTS};
 use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_CONNECTION, CLIENT_EXCEPTION, CLIENT_LOG, Programs};
 use serde::Deserialize;
 use serde_json::json;
@@ -46,11 +46,6 @@ pub(super) const EXEC: ProtocolSpec = ProtocolSpec {
 
 /// How long a client program may take to print its `ready` message.
 const START_TIMEOUT: Duration = Duration::from_secs(20);
-
-/// The request types whose timeout a client program survives. Others may leave it holding a lock, a session or a message that
-/// the workload does not know about.
-const STATELESS_REQUESTS: [&str; 9] =
-    ["add", "cas", "delete", "enqueue", "read", "scan", "send", "txn", "write"];
 
 /// How long to wait for a late response, which is just long enough to read one that has already been printed.
 const LATE_RESPONSE_TIMEOUT: Duration = Duration::from_millis(1);

@@ -20,6 +20,9 @@ use crate::error::{ProtocolError, impossible};
 /// The maximum number of nodes that one request is sent to.
 const MAX_HOPS: usize = 3;
 
+/// The environment variable with a client program's identity, which stays the same when the program is started again.
+const SESSION_VARIABLE: &str = "ORDALIA_SESSION";
+
 /// A client bound to one node. It follows redirects, and caches one connection per node that it contacts.
 pub(crate) struct NodeClient {
     pub(super) deployment: Arc<Deployment>,
@@ -174,7 +177,10 @@ impl NodeClient {
             Connector::Program => {
                 let command =
                     client.command.as_ref().expect("validation requires a client program's command");
-                Ok(Box::new(ClientProgram::start(self.deployment.launch_here(member, command)).await?))
+                let mut spec = self.deployment.launch_here(member, command);
+                let session = format!("{}-{}", self.name, member.environment.node);
+                spec.env.insert(SESSION_VARIABLE.to_owned(), session);
+                Ok(Box::new(ClientProgram::start(spec).await?))
             }
             // A standalone client bypasses `NodeClient` unless the address is IPv6, which it does not support. A
             // missing feature is reported before the run starts.

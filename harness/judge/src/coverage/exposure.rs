@@ -23,6 +23,9 @@ pub struct Exposure {
     pub value_bytes: u64,
     /// The total size of the values written in one run, including the preload, in bytes.
     pub written_bytes: u64,
+    /// The number of small keys that one run has preloaded.
+    #[serde(default)]
+    pub keys: u64,
     /// The longest time that a node was down, paused or partitioned, in nanoseconds.
     pub outage_ns: u64,
     /// The longest process uptime under load, in nanoseconds.
@@ -35,6 +38,7 @@ impl Exposure {
         let mut exposure = Self { value_bytes: run.info.largest_value_bytes.unwrap_or(0), ..Self::default() };
         if run.info.preload_error.is_none() {
             exposure.written_bytes = run.info.plan.preload.map_or(0, |preload| preload.0);
+            exposure.keys = run.info.plan.preload_keys.unwrap_or(0);
         }
 
         let mut responses_ns = BTreeMap::<String, Vec<u64>>::new();
@@ -77,6 +81,7 @@ impl Exposure {
         }
         self.value_bytes = self.value_bytes.max(other.value_bytes);
         self.written_bytes = self.written_bytes.max(other.written_bytes);
+        self.keys = self.keys.max(other.keys);
         self.outage_ns = self.outage_ns.max(other.outage_ns);
         self.process_age_ns = self.process_age_ns.max(other.process_age_ns);
     }

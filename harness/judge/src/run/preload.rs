@@ -14,15 +14,15 @@ pub const NO_PRELOAD: &str = "no-preload";
 
 /// Judges the preloaded data. Returns `None` if the run had no preload.
 pub(super) fn judge_preload(info: &RunInfo) -> Option<Judgement> {
-    if info.simulated || info.plan.preload.is_none_or(|preload| preload.0 == 0) {
+    if info.simulated || !info.plan.has_preload() {
         return None;
     }
     let mut judgement = Judgement::new(Verdict::Valid);
     if let Some(why) = &info.preload_error {
-        judgement.unknown(
-            NO_PRELOAD,
-            format!("{why}; use --preload none if the system does not support large values"),
-        );
+        // A run ends early if the system refuses the workload's writes too.
+        let advice = "; use --preload none if the system does not support large values";
+        judgement
+            .unknown(NO_PRELOAD, format!("{why}{}", if info.ended_early.is_none() { advice } else { "" }));
     }
     match &info.preload_check {
         Some(check) => judge_reads(check, &mut judgement),

@@ -98,8 +98,13 @@ impl Timeouts {
     fn retry_early(&mut self, world: &World<'_>, job: &Job) {
         self.early.retain(|_, retry| retry.update());
         self.early.entry(job.node).or_insert_with(|| {
-            let retry =
-                resend(client(world, job.node), job.node, job.op.f, job.request.clone(), EARLY_RETRY_TIMEOUT);
+            let retry = resend(
+                world.helper_client(job.node),
+                job.node,
+                job.op.f,
+                job.request.clone(),
+                EARLY_RETRY_TIMEOUT,
+            );
             EarlyRetry::InFlight(tokio::spawn(retry))
         });
     }
@@ -113,8 +118,8 @@ impl Timeouts {
         let is_control =
             |kind: &(NodeId, &'static str)| suspects.contains(&kind.0) && !self.requests.contains_key(kind);
         let requests = self.requests.iter().chain(self.controls.iter().filter(|(kind, _)| is_control(kind)));
-        let retries =
-            requests.map(|((node, f), body)| resend(client(world, *node), *node, f, body.clone(), timeout));
+        let retries = requests
+            .map(|((node, f), body)| resend(world.helper_client(*node), *node, f, body.clone(), timeout));
         let mut retries = join_all(retries).await;
         for early in self.early.values_mut() {
             early.update();
@@ -124,10 +129,6 @@ impl Timeouts {
         }
         retries
     }
-}
-
-fn client(world: &World<'_>, node: NodeId) -> Box<dyn Client> {
-    world.target.client(node, world.addresses[&node], "c0")
 }
 
 async fn resend(

@@ -18,6 +18,8 @@ use crate::world::POLL_INTERVAL;
 pub(crate) struct Calibration {
     /// How long to wait for the cluster to recover from each fault.
     limit: Duration,
+    /// The faults that last until a failover.
+    failovers: Vec<u64>,
     /// The number of faults recorded so far.
     begun: Cell<u64>,
     has_missed_failover: Cell<bool>,
@@ -26,9 +28,15 @@ pub(crate) struct Calibration {
 
 impl Calibration {
     /// Creates a calibration that waits up to `limit` for each recovery.
-    pub(crate) fn new(limit: Duration) -> Self {
+    pub(crate) fn new(schedule: &Schedule, limit: Duration) -> Self {
         Self {
             limit,
+            failovers: schedule
+                .faults
+                .iter()
+                .filter(|timed| timed.until.is_some())
+                .map(|timed| timed.id)
+                .collect(),
             begun: Cell::new(0),
             has_missed_failover: Cell::new(false),
             has_missed_recovery: Cell::new(false),
@@ -37,7 +45,7 @@ impl Calibration {
 
     pub(super) fn note(&self, record: &FaultRecord) {
         self.begun.set(record.fault + 1);
-        if record.evidence.trigger_fired() == Some(false) {
+        if self.failovers.contains(&record.fault) && record.evidence.trigger_fired() == Some(false) {
             self.has_missed_failover.set(true);
         }
     }

@@ -46,7 +46,7 @@ use ordalia_supervisor::{Skew, SyscallFault};
 use processes::Processes;
 pub(crate) use supervised::keeps_names;
 use tokio::sync::broadcast::error::RecvError;
-use tokio::sync::{broadcast, watch};
+use tokio::sync::{Notify, broadcast, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 pub(crate) use watchdog::watchdog;
 
@@ -148,6 +148,8 @@ pub(crate) struct FaultInjector<'a> {
     /// Whether the cluster failed the recovery check that precedes a series of rounds. If so, the verdict is already
     /// decided, and the remaining faults are skipped so that each does not wait for recovery again.
     pub has_failed_audit: Cell<bool>,
+    /// Notified when a fault has waited in vain for the cluster to recover.
+    pub missed_recovery: Notify,
     /// Whether the budget is spent, so that no further stage begins.
     pub is_out_of_time: Cell<bool>,
     /// Present during a calibration.
@@ -191,6 +193,7 @@ impl<'a> FaultInjector<'a> {
             steady_time: Duration::ZERO,
             rejoin_time: Duration::ZERO,
             has_failed_audit: Cell::new(false),
+            missed_recovery: Notify::new(),
             is_out_of_time: Cell::new(false),
             calibration: None,
             availability,
@@ -481,6 +484,9 @@ impl<'a> FaultInjector<'a> {
                 problem = problem.or_else(|| record.error.clone());
                 if let Some(calibration) = &self.calibration {
                     calibration.note(&record);
+                }
+                if record.evidence.recovery_wait().is_some_and(|wait| !wait.has_recovered) {
+                    self.missed_recovery.notify_one();
                 }
                 self.journal.write(record)?;
             }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_generator::{Op, Thread};
+use ordalia_history::OpError;
 use ordalia_node::NodeId;
 
 /// The minimum number of consecutive requests that a node must respond to in order to count as available. With fewer, a
@@ -41,6 +42,8 @@ pub(crate) struct Availability {
     last_writes_ns: BTreeMap<NodeId, u64>,
     /// The nodes that are expected to accept writes again after a fault. `None` before the first fault.
     writers: Option<Vec<NodeId>>,
+    /// The number of writes that definitely failed before the first fault, and the error of the latest one.
+    refusals: (usize, Option<OpError>),
 }
 
 impl Availability {
@@ -62,6 +65,32 @@ impl Availability {
                 self.unreliable.insert(node);
             }
         }
+    }
+
+    /// Records a write that definitely failed, for a reason other than the state of its key.
+    pub(crate) fn note_refusal(&mut self, error: Option<&OpError>) {
+        if self.may_refuse_everything() {
+            self.refusals = (self.refusals.0 + 1, error.cloned());
+        }
+    }
+
+    /// Returns whether no write has been acknowledged yet, although no fault has started.
+    pub(crate) fn may_refuse_everything(&self) -> bool {
+        self.writers.is_none() && self.last_writes_ns.is_empty()
+    }
+
+    /// Returns whether any of the latest requests has received a response.
+    pub(crate) fn has_response(&self) -> bool {
+        self.requests
+            .values()
+            .flat_map(BTreeMap::values)
+            .any(|(_, status)| *status != RequestStatus::NoResponse)
+    }
+
+    /// Returns the latest error if many writes have failed, and none has succeeded.
+    pub(crate) fn refusal(&self) -> Option<&OpError> {
+        let (count, error) = &self.refusals;
+        error.as_ref().filter(|_| *count >= STREAK && self.may_refuse_everything())
     }
 
     fn note(&mut self, node: NodeId, invoked_ns: u64, f: &'static str, status: RequestStatus) {
@@ -221,6 +250,21 @@ mod tests {
             availability.note_end(NodeId::new(1), time, "pay", status);
         }
         assert_eq!(availability.serving_node(0, &[]), Some(NodeId::new(1)));
+    }
+
+    #[test]
+    fn refusals_count_only_until_the_first_acknowledgement_or_fault() {
+        let refuse = |mut availability: Availability, count| {
+            for _ in 0..count {
+                availability.note_refusal(Some(&OpError::with_text("abort", "read-only")));
+            }
+            availability.refusal().is_some()
+        };
+        assert_eq!([STREAK - 1, STREAK].map(|count| refuse(Availability::default(), count)), [false, true]);
+        assert!(!refuse(availability(|_| RequestStatus::Acknowledged), STREAK));
+        let mut disturbed = Availability::default();
+        disturbed.note_fault();
+        assert!(!refuse(disturbed, STREAK));
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! The clients. Each logical thread is a task that runs one operation at a time.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use ordalia_generator::{Op, Reply, Thread};
@@ -13,6 +14,20 @@ use tokio::time::{Instant, sleep};
 use crate::blame::stopped::StoppedNodes;
 use crate::target::{Client, ClientKind};
 use crate::world::World;
+
+/// Returns a name for a client outside the workload. It differs from all others, because a session may be tied to it.
+pub(crate) fn helper_name() -> String {
+    /// Above the number of any client thread.
+    static NEXT: AtomicU64 = AtomicU64::new(1_000_000);
+    format!("c{}", NEXT.fetch_add(1, Ordering::Relaxed))
+}
+
+impl World<'_> {
+    /// Returns a new client for requests that are not part of the history. No fault affects its connections.
+    pub(crate) fn helper_client(&self, node: NodeId) -> Box<dyn Client> {
+        self.target.client(node, self.addresses[&node], &helper_name())
+    }
+}
 
 /// An operation that is sent to a node.
 #[derive(Clone, Debug)]

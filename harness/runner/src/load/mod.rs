@@ -5,6 +5,7 @@ pub(crate) mod backoff;
 pub(crate) mod clients;
 pub(crate) mod counts;
 pub(crate) mod preload;
+pub(crate) mod sessions;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -29,6 +30,7 @@ use crate::load::availability::{Availability, RequestStatus};
 use crate::load::backoff::{Backoff, OUTAGE_PAUSE_NS};
 use crate::load::clients::{Clients, Job, TaskResult};
 use crate::load::counts::Counts;
+use crate::load::sessions::Sessions;
 use crate::world::World;
 use crate::world::monitor::SharedView;
 use crate::world::signals::LoadSignal;
@@ -48,6 +50,7 @@ pub(crate) struct Load<'a> {
     pub(crate) routing: ClientRouting,
     pub(crate) audit: Audit<'a>,
     pub(crate) timeouts: Timeouts,
+    pub(crate) sessions: Sessions,
     /// How long a client waits for a reply.
     pub(crate) timeout: Duration,
     /// The threads that use a longer timeout, and that timeout. Their requests can outlast a partition, which matters
@@ -278,6 +281,9 @@ impl Load<'_> {
         let latency_ns = now.saturating_sub(job.invoked_ns);
         self.audit.inspect(job, &mut completion, now);
         self.timeouts.note(self.world, job, is_handled, latency_ns);
+        if self.clients.has_programs() {
+            self.sessions.note(thread, job, is_handled, Duration::from_nanos(latency_ns));
+        }
         self.counts.borrow_mut().count(completion.kind, latency_ns);
         let is_read = only_reads(job.op.f, &job.op.value);
         let status = if !is_handled {
@@ -296,6 +302,8 @@ impl Load<'_> {
         self.availability.borrow_mut().note_end(job.node, job.invoked_ns, job.op.f, status);
         if completion.kind == EventType::Ok {
             self.note_acknowledged(thread, &job.op);
+        } else if completion.kind == EventType::Fail && !is_handled && !is_read {
+            self.availability.borrow_mut().note_refusal(completion.error.as_ref());
         }
 
         if let Some(event) = self.interpreter.complete(now, thread, completion) {

@@ -37,7 +37,7 @@ pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), Ru
         return Err(RunError::Settings(format!("--compress-time: {why}")));
     }
     let stores_values = ["write", "read"].iter().all(|request| NodeInfo::includes(&info.supports, request));
-    if settings.plan.preload.is_some_and(|preload| preload.0 > 0) && !stores_values {
+    if settings.plan.has_preload() && !stores_values {
         let why = format!(
             "--preload requires write and read requests, which {} does not support",
             info.settings.name

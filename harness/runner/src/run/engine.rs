@@ -189,6 +189,9 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         if world.is_external() && info.ended_early.is_none() {
             info.retries = self.load.timeouts.retry(world, info.plan.liveness()).await;
         }
+        if info.probe.is_some() && info.ended_early.is_none() {
+            info.findings.extend(Box::pin(self.load.find_stuck_session(info.plan.liveness())).await);
+        }
         if !self.load.timeouts.has_responses {
             info.unresponsive = world.unresponsive_to(&info.retries).await;
         }

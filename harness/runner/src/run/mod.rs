@@ -7,6 +7,7 @@ mod live_check;
 pub(crate) mod node_state;
 pub(crate) mod observer;
 mod preloading;
+mod refusals;
 pub(crate) mod settings;
 mod under_faults;
 mod wrap_up;
@@ -41,6 +42,7 @@ use crate::faults::first_start::{self, FirstStartReport};
 use crate::load::Load;
 use crate::load::backoff::Backoff;
 use crate::load::clients::Clients;
+use crate::load::sessions::Sessions;
 use crate::placement::{MIN_BYTES_IN_JSON, redact_logs};
 use crate::recording::journal::Journal;
 use crate::recording::logs::compact_logs;
@@ -72,10 +74,12 @@ struct Test<'a> {
     capture: Option<Capture>,
     interrupt: watch::Receiver<bool>,
     live_check: Option<watch::Receiver<LiveCheck>>,
+    /// How long the preload has tried in vain to get its first write accepted.
+    refused_preload: Duration,
     /// Becomes true once all scheduled faults have been healed.
     has_healed: watch::Sender<bool>,
-    /// The outage that was found if the cluster failed to recover before a series of partition rounds. Like a violation
-    /// from the live check, it ends the test early.
+    /// The outage that was found if the cluster failed to recover between two faults. Like a violation from the live check,
+    /// it ends the test early.
     outage: watch::Sender<Option<Finding>>,
 }
 
@@ -154,6 +158,7 @@ pub async fn run_created(
         capture: None,
         interrupt,
         live_check: None,
+        refused_preload: Duration::ZERO,
         has_healed: watch::Sender::default(),
         outage: watch::Sender::default(),
     };
@@ -555,6 +560,7 @@ impl Test<'_> {
             routing: ClientRouting::new(world.for_clients.clone(), threads),
             audit: Audit::new(world),
             timeouts: Timeouts::new(timeout),
+            sessions: Sessions::default(),
             invoked: 0,
             targeted: 0,
             largest_value_bytes: 0,

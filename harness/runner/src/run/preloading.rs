@@ -5,8 +5,10 @@ use std::time::Duration;
 use ordalia_node::NodeId;
 use ordalia_store::plan::PreloadSize;
 use ordalia_store::record::{Finding, PreloadCheck};
+use tokio::time::Instant;
 
 use super::Test;
+use super::refusals::FIRST_WRITE_NOTICE;
 use crate::load::preload::read_back::{MissingKeyPolicy, ReadBack, Reader};
 use crate::load::preload::{PreloadError, Preloader};
 use crate::world::World;
@@ -14,8 +16,6 @@ use crate::{RunError, lock};
 
 /// The minimum timeout of a preload request. Preloaded values are larger than the workload's.
 const PRELOAD_TIMEOUT: Duration = Duration::from_secs(3);
-/// How long a calibrated system may take to accept the first preload write.
-const WARM_UP_LIMIT: Duration = Duration::from_secs(120);
 /// Before the load starts, stop waiting for replication once no new key has arrived for this long.
 const REPLICATION_TIMEOUT: Duration = Duration::from_secs(2);
 /// The number of keys read to check whether the replicas have caught up.
@@ -25,25 +25,18 @@ impl Test<'_> {
     /// Writes the preload that the plan requests, if any. Returns the keys whose writes were acknowledged.
     pub(super) async fn preload(&mut self, world: &World<'_>) -> Result<Vec<u64>, RunError> {
         let plan = &self.settings.plan;
-        let Some(PreloadSize(bytes @ 1..)) = plan.preload else { return Ok(Vec::new()) };
+        if !plan.has_preload() {
+            return Ok(Vec::new());
+        }
         self.observer.phase("loading data");
-        // Wait longer for a calibrated system. It is known to become available eventually, and may have needed this
-        // long during calibration.
-        let warm_up = if plan.system_timing().is_some() {
-            WARM_UP_LIMIT
-        } else {
-            plan.recovery_time.unwrap_or_default()
-        };
         let preloader = Preloader::new(world, self.preload_timeout());
+        let mut interrupt = self.interrupt.clone();
         let written = tokio::select! {
             biased;
-            written = preloader.write(bytes, plan.liveness().max(warm_up)) => written.map(Some),
-            Ok(_) = self.interrupt.wait_for(|is_interrupted| *is_interrupted) => Ok(None),
+            written = self.write_preload(&preloader) => written,
+            Ok(_) = interrupt.wait_for(|is_interrupted| *is_interrupted) => Ok(()),
         };
         world.check_target()?;
-        if let Ok(rate) = written {
-            self.info.preload_rate = rate;
-        }
 
         // Continue after a failure, because the load may reveal the cause. The recorded error prevents a `valid`
         // verdict.
@@ -67,6 +60,38 @@ impl Test<'_> {
             }
         }
         Ok(numbers)
+    }
+
+    async fn write_preload(&mut self, preloader: &Preloader<'_>) -> Result<(), PreloadError> {
+        let plan = &self.settings.plan;
+        let mut first = preloader.first_writer();
+        let begun = Instant::now();
+        let mut accepted = first.write_number(FIRST_WRITE_NOTICE.min(plan.liveness())).await;
+        let mut has_noted = false;
+        while let Err(PreloadError::Failed { cause, .. }) = &accepted {
+            let limit = self.first_write_limit(first.is_read_served().await).unwrap_or(plan.liveness());
+            let remaining = limit.saturating_sub(begun.elapsed());
+            if remaining.is_zero() || preloader.has_target_error() {
+                self.refused_preload = begun.elapsed();
+                break;
+            }
+            if !std::mem::replace(&mut has_noted, true) {
+                self.note_missing_write(cause, limit);
+            }
+            accepted = first.write_number(FIRST_WRITE_NOTICE.min(remaining)).await;
+        }
+        accepted?;
+
+        // The cluster may hold an election partway through.
+        let limit = plan.liveness().max(self.first_write_limit(false).unwrap_or_default());
+        preloader.check_short_values(&mut first).await?;
+        if let Some(PreloadSize(bytes @ 1..)) = plan.preload {
+            self.info.preload_rate = Some(preloader.write_large(&mut first, bytes, limit).await?);
+        }
+        if let Some(keys) = plan.preload_keys {
+            self.info.preload_key_rate = Some(preloader.write_small(&first, keys, limit).await?);
+        }
+        Ok(())
     }
 
     /// Reads back the given preloaded keys, unless the run ended early or the cluster did not recover.
@@ -153,7 +178,7 @@ impl Test<'_> {
 }
 
 fn reader(world: &World<'_>, node: NodeId, must_serve: bool) -> Reader {
-    Reader::new(node, world.target.client(node, world.addresses[&node], "c0"), must_serve)
+    Reader::new(node, world.helper_client(node), must_serve)
 }
 
 /// Waits for asynchronous replicas to apply the preload. Otherwise the workload's writes would queue behind it, and the

@@ -43,6 +43,8 @@ struct Shutdown {
     user_end_ms: Cell<Option<u64>>,
     /// When the load ended, if it did so because the schedule's `tail_ms` had elapsed after the last fault.
     tail_end_ms: Cell<Option<u64>>,
+    /// Why the load ended, if the system refused every write.
+    refusal: Cell<Option<String>>,
 }
 
 impl Test<'_> {
@@ -72,7 +74,8 @@ impl Test<'_> {
         let recorder = Arc::clone(load.recorder);
         let counts = load.counts;
         // Without a load, recovery cannot wait for an acknowledged write, so do not track availability.
-        let availability = if self.settings.workload().is_idle() { None } else { Some(load.availability) };
+        let requests = load.availability;
+        let availability = if self.settings.workload().is_idle() { None } else { Some(requests) };
         let plan = &self.settings.plan;
         let history = self.directory.history().path().to_owned();
         let faults = self.directory.faults().path().to_owned();
@@ -84,9 +87,9 @@ impl Test<'_> {
         let planned = with_extended_recovery_waits(&self.schedule, plan.liveness());
         let mut injector = FaultInjector::new(world, &journal, &planned, recorder.start(), availability);
         self.configure_waits(&mut injector);
-        if self.settings.is_calibration {
+        if self.settings.is_calibration && self.refused_preload.is_zero() {
             // If the preload failed, end immediately. Calibration starts over without a preload, unless the failure
-            // turns out to be a finding.
+            // turns out to be a finding. If it got no write accepted, the load shows whether the workload fares better.
             shutdown.end_load.send_replace(self.info.preload_error.is_some());
         }
         self.observer.schedule(&self.schedule);
@@ -115,7 +118,11 @@ impl Test<'_> {
 
         // An early end stops the load, which in turn stops the faults.
         let interrupting = async {
-            self.wait_for_early_end(&injector).await;
+            tokio::select! {
+                biased;
+                () = self.wait_for_early_end(&injector, &recorder) => {}
+                why = self.wait_for_refusals(requests) => shutdown.refusal.set(Some(why)),
+            }
             shutdown.end_load.send_replace(true);
         };
 
@@ -136,26 +143,36 @@ impl Test<'_> {
     fn configure_waits(&self, injector: &mut FaultInjector<'_>) {
         let recovery_time = self.settings.plan.recovery_time.unwrap_or_default();
         if self.settings.is_calibration {
-            injector.calibration = Some(Calibration::new(recovery_time));
+            injector.calibration = Some(Calibration::new(&self.schedule, recovery_time));
         } else {
             injector.steady_time = (recovery_time / 8).min(Duration::from_secs(2));
         }
         injector.rejoin_time = self.rejoin_time(injector.world);
     }
 
-    /// Waits for an interrupt, crash or violation that should end the load.
-    async fn wait_for_early_end(&self, injector: &FaultInjector<'_>) {
+    /// Waits for an interrupt, crash, outage or violation that should end the load.
+    async fn wait_for_early_end(&self, injector: &FaultInjector<'_>, recorder: &Recorder) {
         let plan = &self.settings.plan;
         // Poll for crashes even if one would not end the load, so that these settings do not alter a deterministic run.
         let crashing = async {
             injector.wait_for_crash().await;
             self.settings.is_calibration || plan.randomize || plan.fail_fast
         };
+        // Later faults could only wait for the same cluster again, or hide its state.
+        let failing = async {
+            loop {
+                injector.missed_recovery.notified().await;
+                if let Ok(Some(outage)) = self.find_outage(recorder).await {
+                    return self.outage.send_replace(Some(outage));
+                }
+            }
+        };
         let mut interrupt = self.interrupt.clone();
         tokio::select! {
             biased;
             Ok(_) = interrupt.wait_for(|is_interrupted| *is_interrupted) => {}
             true = crashing => {}
+            _ = failing, if plan.fail_fast && plan.randomize => {}
             () = self.wait_for_violation() => {}
         }
     }
@@ -167,6 +184,9 @@ impl Test<'_> {
         shutdown: &Shutdown,
         limit: Duration,
     ) -> Result<(), RunError> {
+        if let Some(why) = shutdown.refusal.take() {
+            self.info.ended_early.get_or_insert(why);
+        }
         let schedule = injector.nemesis.borrow().schedule();
         let has_own_length = self.schedule.tail_ms.is_some() || *shutdown.end_load.borrow();
         if has_own_length && shutdown.user_end_ms.get().is_none() {

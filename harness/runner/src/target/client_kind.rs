@@ -46,3 +46,8 @@ impl ClientKind {
         }
     }
 }
+
+/// The request types whose timeout a client program survives. Others may leave it holding a lock, a session or a message that
+/// the workload does not know about.
+pub const STATELESS_REQUESTS: [&str; 9] =
+    ["add", "cas", "delete", "enqueue", "read", "scan", "send", "txn", "write"];

@@ -33,7 +33,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 pub use canonical::canonical;
-pub use client_kind::ClientKind;
+pub use client_kind::{ClientKind, STATELESS_REQUESTS};
 pub use error::TargetError;
 pub use future::BoxedFuture;
 pub use info::{DataFaultPolicy, StartupTimeout, TargetInfo};

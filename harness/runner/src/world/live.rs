@@ -9,6 +9,7 @@ use ordalia_node::{Body, NodeId};
 use ordalia_store::record::{RunDirectory, StateHash};
 
 use crate::blame::stopped::GRACE;
+use crate::load::clients::helper_name;
 use crate::network::ClientFault;
 use crate::placement::Site;
 use crate::target::{Client, Target};
@@ -59,7 +60,7 @@ impl<'t> LiveCluster<'t> {
     /// Creates a client for each node that serves clients.
     pub fn clients(&self) -> Vec<(NodeId, Box<dyn Client>)> {
         let serving = self.nodes().filter(|(node, _)| self.0.for_clients.contains(node));
-        serving.map(|(node, address)| (node, self.0.target.client(node, address, "c0"))).collect()
+        serving.map(|(node, address)| (node, self.0.target.client(node, address, &helper_name()))).collect()
     }
 
     /// Returns the number of bytes that the proxies have forwarded, or `None` if there are no proxies.
@@ -93,7 +94,7 @@ impl<'t> LiveCluster<'t> {
 
     /// Creates a client whose connections [`Self::call_interrupted`] can reset.
     pub fn proxied_client(&self, node: NodeId) -> Box<dyn Client> {
-        self.0.target.client(node, self.0.client_address(node), "c0")
+        self.0.target.client(node, self.0.client_address(node), &helper_name())
     }
 
     /// Sends a request to a paused node, and resets the client's connections after the time `wait`. The node then

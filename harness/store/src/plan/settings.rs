@@ -106,6 +106,10 @@ settings! {
     preload: Option<PreloadSize> = PreloadSize::from_str,
         SettingSpec::value("preload", "BYTES", HelpSection::Load).default("500KB if calibration shows that large values are supported").only(Engine::REAL);
 
+    /// Number of keys with short values to write before the load phase, so that tables, indexes and logs are long.
+    preload_keys: Option<u64> = values::up_to::<10_000_000>,
+        SettingSpec::value("preload-keys", "NUMBER", HelpSection::Load).default("none").only(Engine::REAL).advanced();
+
     /// Maximum number of reads and writes per transaction in the list-append and rw-register workloads.
     max_txn_length: Option<u64> = values::up_to::<MAX_TXN_LENGTH>,
         SettingSpec::value("max-txn-length", "NUMBER", HelpSection::Load).default("4").advanced();

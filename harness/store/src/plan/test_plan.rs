@@ -35,6 +35,11 @@ impl TestPlan {
         self.compress_time > Some(1)
     }
 
+    /// Returns true if data is written before the load.
+    pub fn has_preload(&self) -> bool {
+        self.preload.is_some_and(|preload| preload.0 > 0) || self.preload_keys.is_some()
+    }
+
     /// Returns the key count, value size and other workload parameters.
     pub fn load_shape(&self) -> LoadShape {
         let Self { keys, value_size, max_txn_length, max_writes_per_key, .. } = *self;

@@ -210,6 +210,9 @@ pub struct RunInfo {
     /// How fast the system accepted the preloaded data, in bytes per second. Absent unless it accepted all of it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preload_rate: Option<u64>,
+    /// The same for the keys of `preload-keys`, in keys per second.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub preload_key_rate: Option<u64>,
     /// Why the requested data could not be preloaded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preload_error: Option<String>,

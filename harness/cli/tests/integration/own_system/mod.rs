@@ -30,6 +30,7 @@ mod redaction;
 mod resolution;
 mod roles;
 mod searching;
+mod sessions;
 mod status;
 mod survivable_faults;
 mod systems;

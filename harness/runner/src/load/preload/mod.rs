@@ -1,11 +1,13 @@
-//! Preloads data before the load phase, so that the system's snapshots are large enough to be sent in chunks.
+//! Preloads data before the load phase, so that the system's snapshots are large enough to be sent in chunks, and its
+//! indexes and logs are long.
 //!
 //! The data uses keys that no workload touches, and is not part of the history. It is [read back](read_back) at the end
 //! of the run.
 
 pub(crate) mod read_back;
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
+use std::ops::Range;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
@@ -29,6 +31,10 @@ const NUMBER_KEY: u64 = 0;
 const SHORT_KEY: u64 = 1;
 /// The first of the keys with large values.
 const FIRST_LARGE_KEY: u64 = 2;
+/// The first of the many keys with short values. No preload has so many large values.
+const FIRST_SMALL_KEY: u64 = 1_000_000_000;
+/// So many of those keys are read back.
+const SAMPLED_SMALL_KEYS: u64 = 500;
 /// The number of concurrent writers.
 const WRITERS: u64 = 6;
 /// How long to retry a request once the cluster has acknowledged its first write.
@@ -42,7 +48,7 @@ pub(crate) enum PreloadError {
     #[error("a {request} for the preload failed: {cause}")]
     Failed { request: String, cause: String },
     /// A node exited unexpectedly.
-    #[error("{0} exited during the preload, which writes values of 4,000 bytes")]
+    #[error("{0} exited during the preload, which writes values of up to 4,000 bytes")]
     Exited(NodeId),
     /// After a large write, the system stopped serving a request that previously succeeded.
     #[error("after a write of 4,000 bytes, the system stopped serving: {0}")]
@@ -63,16 +69,18 @@ impl<'w> Preloader<'w> {
         Self { world, timeout, acknowledged: RefCell::default() }
     }
 
-    /// Writes about `bytes` of incompressible values, and returns the throughput in bytes per second. Waits up to
-    /// `limit` for an unavailable cluster.
-    ///
-    /// # Errors
-    /// Fails if the system cannot store the values.
-    pub(crate) async fn write(&self, bytes: u64, limit: Duration) -> Result<u64, PreloadError> {
-        // Write a small number first, to distinguish a cluster that is still starting from one that rejects large
-        // values. Then check that a short string round-trips, so that later corruption can be blamed on the system.
-        let mut first = Writer::new(self.world, self.timeout);
-        first.call(&write(NUMBER_KEY), limit, is_ok).await?;
+    /// Returns the writer that finds a serving node for the others.
+    pub(crate) fn first_writer(&self) -> Writer<'w> {
+        Writer::new(self.world, self.timeout)
+    }
+
+    /// Returns whether the target or its client is broken, so that no retry can help.
+    pub(crate) fn has_target_error(&self) -> bool {
+        self.world.check_target().is_err()
+    }
+
+    /// Checks that a short string round-trips, so that later corruption can be blamed on the system.
+    pub(crate) async fn check_short_values(&self, first: &mut Writer<'_>) -> Result<(), PreloadError> {
         first.call(&write(SHORT_KEY), RETRY_LIMIT, is_ok).await?;
         first.call(&read(SHORT_KEY), RETRY_LIMIT, |reply| has_value(reply, SHORT_KEY)).await?;
         self.acknowledged.borrow_mut().push(SHORT_KEY);
@@ -81,9 +89,35 @@ impl<'w> Preloader<'w> {
         if first.call(&read(NUMBER_KEY), Duration::ZERO, |reply| has_value(reply, NUMBER_KEY)).await.is_ok() {
             self.acknowledged.borrow_mut().push(NUMBER_KEY);
         }
+        Ok(())
+    }
 
+    /// Writes so many keys with short values, and returns the throughput in keys per second.
+    pub(crate) async fn write_small(
+        &self,
+        first: &Writer<'_>,
+        keys: u64,
+        limit: Duration,
+    ) -> Result<u64, PreloadError> {
         let begun = Instant::now();
-        let Err(error) = self.write_large(&mut first, bytes, limit).await else {
+        let numbers = FIRST_SMALL_KEY..FIRST_SMALL_KEY + keys;
+        self.write_all(first, numbers, keys.div_ceil(SAMPLED_SMALL_KEYS), limit).await?;
+        Ok((keys as f64 / begun.elapsed().as_secs_f64()) as u64)
+    }
+
+    /// Writes about `bytes` of incompressible values, and returns the throughput in bytes per second. Waits up to
+    /// `limit` for an unavailable cluster.
+    ///
+    /// # Errors
+    /// Fails if the system cannot store the values.
+    pub(crate) async fn write_large(
+        &self,
+        first: &mut Writer<'_>,
+        bytes: u64,
+        limit: Duration,
+    ) -> Result<u64, PreloadError> {
+        let begun = Instant::now();
+        let Err(error) = self.try_large(first, bytes, limit).await else {
             return Ok((bytes as f64 / begun.elapsed().as_secs_f64()) as u64);
         };
         // Report any exit, even if the target has a watchdog. The watchdog is not running yet, so the node stays down.
@@ -98,7 +132,7 @@ impl<'w> Preloader<'w> {
         }
     }
 
-    async fn write_large(
+    async fn try_large(
         &self,
         first: &mut Writer<'_>,
         bytes: u64,
@@ -111,16 +145,27 @@ impl<'w> Preloader<'w> {
         first.call(&read(FIRST_LARGE_KEY), RETRY_LIMIT, is_response).await?;
         self.acknowledged.borrow_mut().push(FIRST_LARGE_KEY);
 
-        let last = SHORT_KEY + bytes.div_ceil(VALUE_BYTES);
-        let taken = Cell::new(FIRST_LARGE_KEY);
+        self.write_all(first, FIRST_LARGE_KEY + 1..FIRST_LARGE_KEY + bytes.div_ceil(VALUE_BYTES), 1, limit)
+            .await
+    }
+
+    /// Writes these keys concurrently, and remembers one in `stride` for reading back.
+    async fn write_all(
+        &self,
+        first: &Writer<'_>,
+        numbers: Range<u64>,
+        stride: u64,
+        limit: Duration,
+    ) -> Result<(), PreloadError> {
+        let numbers = RefCell::new(numbers);
+        let take = || numbers.borrow_mut().next();
         let write_some = async |_| {
             let mut writer = Writer { position: first.position, ..Writer::new(self.world, self.timeout) };
-            while taken.get() < last {
-                let number = taken.get() + 1;
-                taken.set(number);
-                // Allow the full `limit` for these writes, because the cluster may hold an election partway through.
+            while let Some(number) = take() {
                 writer.call(&write(number), limit, is_ok).await?;
-                self.acknowledged.borrow_mut().push(number);
+                if number.is_multiple_of(stride) {
+                    self.acknowledged.borrow_mut().push(number);
+                }
             }
             Ok(())
         };
@@ -143,7 +188,7 @@ fn key(number: u64) -> String {
 fn value(number: u64) -> Value {
     match number {
         NUMBER_KEY => 0.into(),
-        SHORT_KEY => padded(number, SHORT_VALUE_BYTES),
+        SHORT_KEY | FIRST_SMALL_KEY.. => padded(number, SHORT_VALUE_BYTES),
         _ => padded(number, VALUE_BYTES),
     }
 }
@@ -178,7 +223,7 @@ fn describe(reply: &Reply) -> String {
 }
 
 /// Sends requests to one node, and moves on to the next node after a failure.
-struct Writer<'w> {
+pub(crate) struct Writer<'w> {
     world: &'w World<'w>,
     clients: Vec<Box<dyn Client>>,
     /// The index of the client in use.
@@ -188,9 +233,18 @@ struct Writer<'w> {
 
 impl<'w> Writer<'w> {
     fn new(world: &'w World<'w>, timeout: Duration) -> Self {
-        let clients =
-            world.for_clients.iter().map(|node| world.target.client(*node, world.addresses[node], "c0"));
+        let clients = world.for_clients.iter().map(|node| world.helper_client(*node));
         Self { world, clients: clients.collect(), position: 0, timeout }
+    }
+
+    /// Writes a small number, which distinguishes a cluster that is still starting from one that rejects large values.
+    pub(crate) async fn write_number(&mut self, limit: Duration) -> Result<(), PreloadError> {
+        self.call(&write(NUMBER_KEY), limit, is_ok).await
+    }
+
+    /// Returns whether any node responds to a read.
+    pub(crate) async fn is_read_served(&mut self) -> bool {
+        self.call(&read(NUMBER_KEY), Duration::ZERO, Reply::is_handled).await.is_ok()
     }
 
     /// Retries a request until its reply is correct, a node exits, or `retry_limit` has elapsed and every node

@@ -1,0 +1,119 @@
+//! Checks that the session of each client program works again after the faults.
+//!
+//! A node may serve new clients while one old session hangs for good, for example because it waits for a lost message. The probe
+//! cannot see that, because any success confirms a node. So the request of each session that last hung is repeated, and compared
+//! with the same request in a new session. Built-in clients reconnect after a timeout, so they have no such sessions.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use ordalia_generator::{Reply, Settle, Thread};
+use ordalia_history::nanos;
+use ordalia_history::verdict::text::many;
+use ordalia_history::verdict::wording::{node, span};
+use ordalia_history::verdict::{Finding, message};
+use ordalia_judge::LIVENESS;
+use ordalia_node::NodeId;
+use tokio::time::{Instant, sleep_until};
+
+use super::Load;
+use super::clients::{Job, TaskResult};
+use crate::target::STATELESS_REQUESTS;
+
+/// A request that fails sooner has not waited for the node. Its program may just not reconnect.
+const MIN_HANG: Duration = Duration::from_millis(250);
+
+/// One type of operation in a session. A program may use a separate connection for each type.
+type Channel = (Thread, NodeId, &'static str);
+
+/// The sessions that hang, as far as the latest requests show.
+#[derive(Default)]
+pub(crate) struct Sessions {
+    served: BTreeSet<Channel>,
+    /// The latest request of each channel that was served before, and now hangs.
+    hanging: BTreeMap<Channel, Job>,
+}
+
+impl Sessions {
+    pub(super) fn note(&mut self, thread: Thread, job: &Job, is_handled: bool, latency: Duration) {
+        let channel = (thread, job.node, job.op.f);
+        if is_handled {
+            self.served.insert(channel);
+        }
+        let can_repeat = STATELESS_REQUESTS.contains(&job.request.kind());
+        if has_hung(job, is_handled, latency) && can_repeat && self.served.contains(&channel) {
+            self.hanging.insert(channel, job.clone());
+        } else {
+            self.hanging.remove(&channel);
+        }
+    }
+}
+
+/// Whether a program has waited for a response and then given up by itself, so that its session lives on.
+fn has_hung(job: &Job, is_handled: bool, latency: Duration) -> bool {
+    !is_handled && (MIN_HANG..job.timeout).contains(&latency)
+}
+
+impl Load<'_> {
+    /// Returns a violation if a session hangs for `patience` while its node serves the same request in a new one.
+    pub(crate) async fn find_stuck_session(&mut self, patience: Duration) -> Option<Finding> {
+        let mut unavailable = BTreeSet::new();
+        for ((thread, node, f), job) in std::mem::take(&mut self.sessions.hanging) {
+            let job = Job { timeout: self.timeout, ..job };
+            if unavailable.contains(&(node, f)) || !self.hangs(thread, &job).await {
+                continue;
+            }
+            if !self.serves_new_session(&job).await {
+                unavailable.insert((node, f));
+            } else if let Some(finding) = self.wait_for_session(thread, &job, patience).await {
+                return Some(finding);
+            }
+        }
+        None
+    }
+
+    async fn wait_for_session(&mut self, thread: Thread, job: &Job, patience: Duration) -> Option<Finding> {
+        let start = Instant::now();
+        let now_ns = || nanos(start.elapsed());
+        let settle = Settle::new(0, nanos(patience));
+        let mut attempts = 1_u64;
+        loop {
+            let begun_ns = now_ns();
+            if !self.hangs(thread, job).await {
+                return None;
+            }
+            attempts += 1;
+            if settle.outcome(begun_ns, false).is_some() {
+                break;
+            }
+            sleep_until(start + Duration::from_nanos(settle.retry_ns(now_ns()))).await;
+        }
+        // The node may have failed in the meantime, or have recovered just now.
+        if !self.serves_new_session(job).await || !self.hangs(thread, job).await {
+            return None;
+        }
+        let f = job.op.f;
+        let attempts = many(attempts + 1, "attempt");
+        let why = message!(
+            "the session of client {thread} at {} stopped serving {f} requests: after all faults were healed, {attempts} in {} \
+             hung, while a new session got a response to the same request",
+            node(&job.node.to_string()),
+            span(now_ns())
+        );
+        Some(Finding::violation(LIVENESS, "stuck-session", why))
+    }
+
+    /// Repeats a request in a thread's session. The history is closed, so it is not recorded.
+    async fn hangs(&mut self, thread: Thread, job: &Job) -> bool {
+        let sent = Instant::now();
+        self.clients.send(thread, job.clone());
+        match self.clients.next_result().await {
+            Some(TaskResult::Called(_, _, reply)) => has_hung(job, reply.is_handled(), sent.elapsed()),
+            Some(TaskResult::Started(_)) | None => false,
+        }
+    }
+
+    async fn serves_new_session(&self, job: &Job) -> bool {
+        Reply::is_handled(&self.world.helper_client(job.node).call(&job.request, job.timeout).await)
+    }
+}
