@@ -41,7 +41,7 @@ pub fn code(outcome: Outcome) -> ExitCode {
             note!("ordalia: {failure}");
             ExitCode::from(match failure {
                 Error::Usage(_) => USAGE,
-                Error::Calibration(_) => Verdict::Invalid.exit_status(),
+                Error::Calibration(calibration) => calibration.verdict.valid.exit_status(),
                 // The runner must distinguish a panic of the node from a failure of the harness.
                 Error::Harness(error) if is_panic(&error) => PANICKED,
                 Error::Harness(error) if is_under_way(&error) || is_missing_file(&error) => USAGE,

@@ -46,8 +46,8 @@ pub use run::{
     ASSERTIONS, CLIENTS, CONTROLLER_STALLED, ClientExceptions, FailingOperationTypes, FaultEvidence,
     FaultLimitations, JUDGEMENTS, LIVENESS, NO_PRELOAD, PowerLoss, REQUIRED_AVAILABILITY, RESPONSES,
     RecordedRun, STATUS, STORE_FULL, StatusCheckCaveats, Suspect, SuspectFaults, UNCONFIRMED, find_outage,
-    find_shortfall, is_failure_to_start, judge, judge_captured, judge_claim, judge_directory,
-    withdraw_unconverged,
+    find_shortfall, has_refusing_node, is_failure_to_start, judge, judge_captured, judge_claim,
+    judge_directory, withdraw_unconverged,
 };
 pub use trail::{
     FollowedWrite, Needle, StoredTrails, Trail, TrailEvent, TrailSource, TrailStep, Visibility,

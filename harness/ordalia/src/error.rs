@@ -22,10 +22,10 @@ pub enum Error {
     /// The harness could not do its work, for example because it could not read a history or write a report.
     #[error(transparent)]
     Harness(HarnessError),
-    /// Calibration found a violation before the test started. The builder reports this as an invalid verdict.
+    /// Calibration has decided the verdict before the test started. The builder reports that verdict.
     #[doc(hidden)]
     #[error("{0}")]
-    Calibration(Box<InvalidCalibration>),
+    Calibration(Box<CalibrationRun>),
 }
 
 /// A failure of the harness or its environment, as opposed to the system under test.
@@ -52,25 +52,34 @@ impl std::error::Error for HarnessError {
     }
 }
 
-/// A calibration run that found a violation.
+/// The run of a calibration.
 #[derive(Clone, Debug)]
-pub struct InvalidCalibration {
-    /// The run directory, which contains a report.
+pub struct CalibrationRun {
+    /// The run directory.
     pub run: PathBuf,
     /// The run's verdict and findings.
     pub verdict: RunVerdict,
-    /// The command that reproduces the run.
+    /// The command that reproduces the run, if it has decided the verdict.
     pub command: String,
     /// The timing settings that the run measured. Empty if the system never served a request.
     pub timing: TestPlan,
 }
 
-impl InvalidCalibration {
-    /// Returns the violated properties, each with its first finding.
+impl CalibrationRun {
+    /// Says why the calibration has decided the verdict.
+    pub fn headline(&self) -> &'static str {
+        if self.verdict.valid == Verdict::Invalid {
+            "the calibration found a violation"
+        } else {
+            "the calibration showed that no test can pass"
+        }
+    }
+
+    /// Returns the properties that decide the verdict, each with its first finding.
     pub fn reasons(&self) -> Vec<String> {
         let mut reasons = Vec::new();
         for (name, judgement) in &self.verdict.checkers {
-            if judgement.valid == Verdict::Invalid {
+            if judgement.valid == self.verdict.valid {
                 reasons.push(format!("{name}: {}", judgement.reasons().first().map_or("", String::as_str)));
             }
         }
@@ -78,9 +87,9 @@ impl InvalidCalibration {
     }
 }
 
-impl fmt::Display for InvalidCalibration {
+impl fmt::Display for CalibrationRun {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "the calibration found a violation: {}", self.reasons().join("; "))?;
+        writeln!(f, "{}: {}", self.headline(), self.reasons().join("; "))?;
         writeln!(f, "report: {}", self.run.join("report/index.html").display())?;
         write!(f, "to reproduce it: {}", self.command)
     }

@@ -105,7 +105,7 @@ pub use builder::{RealProcessEngine, Verification, real, system, verify};
 #[doc(inline)]
 pub use catalog::{Catalog, WorkloadDescriptor, WorkloadFactory};
 #[doc(hidden)]
-pub use error::InvalidCalibration;
+pub use error::CalibrationRun;
 pub use error::{Error, HarnessError};
 #[doc(no_inline)]
 pub use history::verdict::{Finding, Verdict};

@@ -86,7 +86,7 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
         Err(Error::Calibration(invalid)) => {
             drop(view);
             let mut case = TestCase::new("calibration", 0.0);
-            case.add_problem(Verdict::Invalid, "a calibration is invalid", &invalid.to_string());
+            case.add_problem(invalid.verdict.valid, invalid.headline(), &invalid.to_string());
             outputs.write_junit(|| vec![case])?;
             return show_calibration(catalog, &invalid, outputs.json);
         }

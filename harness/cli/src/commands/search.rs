@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use ordalia::search::{
     AcceptedFindings, FindingGroup, Search, SearchSettings, SearchSummary, SearchTestResult, SearchWatcher,
-    TestChoice,
 };
 use ordalia::{Catalog, Error};
 use ordalia_campaign::shard::Shards;
@@ -63,7 +62,6 @@ pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
     consent::ask_about_hazards(&mut search.first, args.processes.yes)?;
     // Only now may there be a second thread: the target may have had to enter a user namespace.
     let interrupted = interrupt::flag("stopping the tests")?;
-    let search = search.calibrated(limits.resume, &CalibrationPrinter, &interrupted)?;
     note!(
         "searching {} for {}{}, up to {} at a time",
         plan.target_words(),
@@ -74,7 +72,12 @@ pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
     if let Some(note) = search.first.note() {
         note!("{note}");
     }
-    let watcher = SearchWatcher { interrupted: &interrupted, on_test: &show, note: &print_note };
+    let watcher = SearchWatcher {
+        interrupted: &interrupted,
+        on_test: &show,
+        note: &print_note,
+        first_test: &CalibrationPrinter,
+    };
     if let Some(assignment) = assignment {
         return batch::conclude_shard(&assignment, &search.run_shard(&assignment, watcher)?, "test");
     }
@@ -190,6 +193,7 @@ fn describe_exposure(exposure: &Exposure) -> Vec<String> {
     let largest = [
         (exposure.value_bytes, format!("a value of {}", bytes(exposure.value_bytes))),
         (exposure.written_bytes, format!("{} written in one test", bytes(exposure.written_bytes))),
+        (exposure.keys, many(exposure.keys, "preloaded key")),
         (exposure.outage_ns, format!("an outage of {}", duration(exposure.outage_ns))),
         (exposure.process_age_ns, format!("a process age of {}", duration(exposure.process_age_ns))),
     ];
@@ -233,13 +237,8 @@ fn text(searched: &SearchSummary) -> String {
     let mut lines = Vec::new();
     if let Some(found) = &searched.finding {
         let SearchTestResult { row: ordalia_campaign::Row { seed, .. }, choice, .. } = found;
-        let what = if choice.scenario == TestChoice::CALIBRATION {
-            choice.scenario.clone()
-        } else {
-            choice.to_string()
-        };
         lines.push(format!(
-            "search      found a violation after {} and {tests}, with seed {seed} ({what})",
+            "search      found a violation after {} and {tests}, with seed {seed} ({choice})",
             after(found)
         ));
         // The summary of the first run follows, and names all of its violations.

@@ -267,11 +267,8 @@ impl BatchVerdict {
         for (requirement, runs) in &self.thin_by_requirement {
             lacked.push(format!("{requirement} ({})", count(*runs)));
         }
-        Some(format!(
-            "{} with insufficient evidence individually: {}",
-            many(self.thin, "run"),
-            lacked.join("; ")
-        ))
+        let runs = format!("{} with insufficient evidence individually", many(self.thin, "run"));
+        Some(if lacked.is_empty() { runs } else { format!("{runs}: {}", lacked.join("; ")) })
     }
 }
 

@@ -11,9 +11,10 @@ use ordalia_history::verdict::text::{many, one_line, shorten};
 use ordalia_history::verdict::wording::{at, describe, listed, node, span};
 use ordalia_history::verdict::{
     Judgement, LivenessProbeOutcomes, LivenessProbeResults, MULTI_KEY_TXN, Message, NodeLivenessResults,
-    OperationSource, Verdict, WRITING_TXN, message, probe_kind,
+    OperationSource, TestVerdict, Verdict, WRITING_TXN, message, probe_kind,
 };
 use ordalia_history::{Operation, Outcome};
+use ordalia_store::record::RunInfo;
 use serde::{Deserialize, Serialize};
 
 /// The maximum length of a quoted error, in characters.
@@ -24,6 +25,20 @@ pub(super) const KIND_NOT_RECOVERED: &str = "kind-not-recovered";
 
 /// The finding kind for a node that served requests earlier, but not in the probe.
 pub(super) const NODE_NOT_RECOVERED: &str = "node-not-recovered";
+
+/// The finding kind for a node that did not serve in the probe, but may not be meant to.
+const NODE_NOT_SERVING: &str = "node-not-serving";
+
+/// Returns whether a node has refused requests both before the first fault and after the last, although its target does not
+/// allow that. No run of that target can pass.
+pub fn has_refusing_node(info: &RunInfo, verdict: &TestVerdict) -> bool {
+    let mut findings =
+        verdict.checkers.get(crate::LIVENESS).into_iter().flat_map(|liveness| &liveness.findings);
+    let mut nodes = info.probe.iter().flat_map(|probe| &probe.nodes).map(NodeLivenessResults::total);
+    !info.followers_served
+        && findings.any(|finding| finding.kind == NODE_NOT_SERVING)
+        && nodes.any(|total| total.ok == 0 && total.refused > 0)
+}
 
 /// The operations that were still failing at the end of a run. The [`LIVENESS`](crate::LIVENESS) judgement
 /// includes these details if there were any.
@@ -187,7 +202,7 @@ impl<'a> ServiceGap<'a> {
                  no clients"
             }
         });
-        judgement.unknown("node-not-serving", text);
+        judgement.unknown(NODE_NOT_SERVING, text);
     }
 }
 

@@ -12,14 +12,17 @@
 //!
 //! # A calibration is part of the test
 //! It includes final reads, and is checked like any other run. An invalid calibration becomes the command's
-//! [result](Error::Calibration), because the test itself might not reproduce the violation. An unknown
-//! verdict is ignored, since coverage is the test's responsibility.
+//! [result](Error::Calibration), because the test itself might not reproduce the violation. So does one that shows that no
+//! test can pass. Any other unknown verdict is ignored, since coverage is the test's responsibility.
+//!
+//! # A search does not calibrate first
+//! It runs the same faults as the episodes of its first test, which counts like any other, and needs no cache.
 
 mod cache;
+mod publishing;
 mod requested;
 mod script;
 mod timing;
-mod violation;
 mod watcher;
 
 use std::sync::Mutex;
@@ -27,7 +30,7 @@ use std::time::Duration;
 
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::one_line;
-use ordalia_judge::{LIVENESS, REQUIRED_AVAILABILITY, RunVerdict, STORE_FULL};
+use ordalia_judge::{LIVENESS, REQUIRED_AVAILABILITY, RunVerdict, STORE_FULL, has_refusing_node};
 use ordalia_nemesis::{FaultSelection, Schedule};
 use ordalia_runner::placement::Site;
 use ordalia_runner::{ControllerLog, Observer, lock};
@@ -38,15 +41,15 @@ use tokio::sync::watch;
 use self::cache::Cache;
 use self::requested::RequestedFaults;
 use self::script::Goal;
-use self::timing::Measurements;
-pub(crate) use self::timing::without_timing;
+use self::timing::{Measurements, Problem};
 pub use self::timing::{lines, slowest, with_timing};
+pub(crate) use self::timing::{rounded, without_timing};
 use self::watcher::Watcher;
 use crate::catalog::RunnableTarget;
 use crate::run::fitting::min_liveness;
 use crate::run::{RealTest, info_of, real_scope, wrong_faults};
 use crate::script::Script;
-use crate::{Catalog, Error, InvalidCalibration};
+use crate::{CalibrationRun, Catalog, Error};
 
 /// The subdirectory of the results directory that holds calibrations.
 pub const DIRECTORY: &str = "calibration";
@@ -70,16 +73,23 @@ static CALIBRATING: Mutex<()> = Mutex::new(());
 
 /// The outcome of a calibration.
 pub struct Calibration {
-    /// A plan that contains only timing settings. Empty if the system never served a request.
-    pub timing: TestPlan,
     /// True if the faults removed nodes, but no other node ever took over. The timing then has only a nominal failover time.
     pub lacks_failover: bool,
     /// Why the timing is incomplete and must not be reused, with the nodes' logs.
     pub problem: Option<String>,
     /// True if a node exited unexpectedly.
     pub has_crashed: bool,
-    /// The run, if its verdict is invalid.
-    pub violation: Option<InvalidCalibration>,
+    /// The run. It is among the other runs if it [is decisive](Self::is_decisive).
+    pub run: CalibrationRun,
+    /// True if the system refuses every write, or if nodes refuse requests although the target says that they serve them.
+    pub is_hopeless: bool,
+}
+
+impl Calibration {
+    /// Returns true if the calibration has found a violation, or has shown that no test can pass.
+    pub fn is_decisive(&self) -> bool {
+        self.run.verdict.valid == Verdict::Invalid || self.is_hopeless
+    }
 }
 
 /// Returns true if [`VARIABLE`] disables calibration.
@@ -209,24 +219,38 @@ impl RealTest {
             return Ok(timing);
         }
 
-        let Calibration { timing, lacks_failover, problem, violation, .. } =
-            self.measure_for(self.goal(), catalog, observer, interrupted)?;
-        if timing.failover_time.is_some() {
-            let remark = if lacks_failover {
+        let calibration = self.measure_open_settings(catalog, observer, interrupted)?;
+        if calibration.is_decisive() {
+            return Err(Error::Calibration(Box::new(calibration.run)));
+        }
+        if calibration.problem.is_none() {
+            cache.write(&calibration.run.timing)?;
+        }
+        Ok(calibration.run.timing)
+    }
+
+    /// Measures the settings that are not specified, and tells the observer the result.
+    pub(crate) fn measure_open_settings(
+        &self,
+        catalog: &Catalog,
+        observer: &dyn Observer,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<Calibration, Error> {
+        self.check_consent()?;
+        let calibration = self.measure_for(self.goal(), catalog, observer, interrupted)?;
+        let timing = &calibration.run.timing;
+        if timing.failover_time.is_some() && !calibration.is_hopeless {
+            let remark = if calibration.lacks_failover {
                 "; the failover time is a placeholder, because no failover was observed"
             } else {
                 ""
             };
-            observer.note(&format!("calibrated: {}{remark}", lines(&timing).join(", ")));
+            observer.note(&format!("calibrated: {}{remark}", lines(timing).join(", ")));
         }
-        if let Some(violation) = violation {
-            return Err(Error::Calibration(Box::new(violation)));
+        if let Some(problem) = calibration.problem.as_ref().filter(|_| !calibration.is_decisive()) {
+            observer.note(problem);
         }
-        match problem {
-            Some(problem) => observer.note(&problem),
-            None => cache.write(&timing)?,
-        }
-        Ok(timing)
+        Ok(calibration)
     }
 
     /// Runs and checks a calibration, ignoring any specified or cached timing.
@@ -276,7 +300,9 @@ impl RealTest {
 
         let (mut run, mut verdict) = self.run_calibration(goal, catalog, &plan, observer, interrupted)?;
         // The preload may have filled the store, so the next attempt has a new cluster.
-        if let Some(why) = preload_problem(&info_of(&run)?, &verdict)
+        let info = info_of(&run)?;
+        if let Some(why) = preload_problem(&info, &verdict)
+            && info.ended_early.is_none()
             && verdict.valid != Verdict::Invalid
             && !*interrupted.borrow()
         {
@@ -303,7 +329,11 @@ impl RealTest {
             ControllerLog::append(&run, self.target(), &format!("calibrated: {}", lines(&timing).join(", ")));
         }
         let nodes = self.settings().schedule.nodes;
-        let deaths = info_of(&run)?.deaths;
+        let info = info_of(&run)?;
+        let is_hopeless = verdict.valid == Verdict::Unknown
+            && ((problem == Some(Problem::NoService) && info.ended_early.is_some())
+                || has_refusing_node(&info, &verdict));
+        let deaths = info.deaths;
         let has_crashed = !deaths.is_empty();
         if deaths.iter().any(|death| matches!(death.how, ExitReason::Status(_))) {
             observer.note("a node exited; if a service manager is meant to restart it, set watchdog = true in the target file");
@@ -316,20 +346,15 @@ impl RealTest {
         }
         let problem = problem.map(|problem| problem.describe(self.recovery_limit()) + &logs(&run, nodes));
 
-        let mut violation = None;
-        if verdict.valid == Verdict::Invalid {
-            // The lock of the run must be released before it is moved.
-            let root = run.root().to_owned();
-            drop(run);
-            violation = Some(InvalidCalibration::publish(
-                catalog,
-                &root,
-                verdict,
-                timing.clone(),
-                &self.settings().results,
-            )?);
+        // The lock of the run must be released before it is moved.
+        let root = run.root().to_owned();
+        drop(run);
+        let run = CalibrationRun { run: root, verdict, command: String::new(), timing };
+        let mut calibration = Calibration { lacks_failover, problem, has_crashed, run, is_hopeless };
+        if calibration.is_decisive() {
+            calibration.run.publish(catalog, &self.settings().results)?;
         }
-        Ok(Calibration { timing, lacks_failover, problem, has_crashed, violation })
+        Ok(calibration)
     }
 
     /// Returns the calibration's fault schedule, which contains only faults that the test requests.
@@ -343,7 +368,8 @@ impl RealTest {
     fn schedule_for(&self, goal: Goal) -> Result<Schedule, Error> {
         let groups = self.target().layout().groups(self.settings().schedule.nodes);
         let limits = script::Limits { failover: self.calibration_limit(), recovery: self.recovery_limit() };
-        let schedule = script::schedule(&groups, &self.requested()?, goal, limits);
+        let schedule =
+            script::schedule(&groups, &self.requested()?, goal, limits, self.settings().plan.randomize);
         Ok(schedule.map_err(anyhow::Error::from)?)
     }
 

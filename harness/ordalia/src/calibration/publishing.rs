@@ -1,27 +1,21 @@
-//! Turns a calibration that has found a violation into an ordinary stored run.
+//! Turns a calibration that is the result of a command into an ordinary stored run.
 
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context;
-use ordalia_judge::RunVerdict;
-use ordalia_store::plan::{Command, TestPlan};
+use ordalia_store::plan::Command;
 use ordalia_store::record::{ConfinedPath, RunDirectory, create_directory, link_latest};
 
-use crate::error::InvalidCalibration;
+use crate::error::CalibrationRun;
 use crate::run::info_of;
 use crate::{Catalog, Error};
 
-impl InvalidCalibration {
-    /// Moves an invalid run among the runs in `results`, where `run --replay` and `shrink` expect it, and writes its report.
-    pub(crate) fn publish(
-        catalog: &Catalog,
-        run: &Path,
-        verdict: RunVerdict,
-        timing: TestPlan,
-        results: &Path,
-    ) -> Result<Self, Error> {
+impl CalibrationRun {
+    /// Moves the run among the runs in `results`, where `run --replay` and `shrink` expect it, and writes its report.
+    pub(super) fn publish(&mut self, catalog: &Catalog, results: &Path) -> Result<(), Error> {
+        let run = self.run.as_path();
         let name = |path: Option<&Path>| {
             path.and_then(Path::file_name).unwrap_or_default().to_string_lossy().into_owned()
         };
@@ -43,6 +37,8 @@ impl InvalidCalibration {
         info.plan.time_limit = Some(Duration::from_secs(info.load_duration_ms() / 1_000 + 1));
         run.write_info(&info)?;
         catalog.render(&run)?;
-        Ok(Self { run: root, verdict, command: info.command, timing })
+        self.run = root;
+        self.command = info.command;
+        Ok(())
     }
 }

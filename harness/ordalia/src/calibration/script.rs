@@ -17,6 +17,9 @@ pub(super) const CALM_MS: u64 = 2_000;
 pub(super) const GAP_MS: u64 = 500;
 /// How long a node stays down if only its recovery is measured.
 const BLINK_MS: u64 = 200;
+/// The number of restarts at an acknowledgement, and the time from the start of the wait for one until the restart.
+const ACKNOWLEDGED_RESTARTS: usize = 6;
+const ACKNOWLEDGED_MS: u64 = 400;
 
 /// The kinds that close a node's connections, which its peers notice at once.
 const KILLS: [FaultKind; 2] = [FaultKind::Kill, FaultKind::PowerLoss];
@@ -43,12 +46,13 @@ pub(super) enum Goal {
     Nothing,
 }
 
-/// Builds the schedule of a calibration from the requested faults.
+/// Builds the schedule of a calibration from the requested faults. If it `is_randomized`, it also looks for the cheapest bugs.
 pub(super) fn schedule(
     groups: &[NodeGroup],
     requested: &RequestedFaults,
     goal: Goal,
     limits: Limits,
+    is_randomized: bool,
 ) -> Result<Schedule, StepError> {
     let mut script = Steps { requested, failover_limit_ms: span::in_ms(limits.failover), steps: Vec::new() };
     let cluster = cluster(groups);
@@ -74,6 +78,12 @@ pub(super) fn schedule(
     }
 
     let mut steps = script.steps;
+    // Without replicas, one kill right after an acknowledgement can lose the write, and it needs no timing.
+    if let Some(restart) = steps.first().filter(|_| is_randomized && !NodeGroup::is_replicated(groups)) {
+        let on = Some((TimedFault::ACKNOWLEDGED.to_owned(), 0));
+        let step = ScriptStep { on, for_ms: Some(ACKNOWLEDGED_MS), after_ms: BLINK_MS, ..restart.clone() };
+        steps.extend(std::iter::repeat_n(step, ACKNOWLEDGED_RESTARTS));
+    }
     if let Some(first) = steps.first_mut() {
         first.after_ms = CALM_MS;
     }
@@ -214,7 +224,7 @@ mod tests {
 
     fn labels(groups: &[NodeGroup], requested: &RequestedFaults) -> Vec<String> {
         let limits = Limits { failover: Duration::from_secs(1), recovery: Duration::from_secs(1) };
-        let schedule = schedule(groups, requested, Goal::Failover, limits).unwrap();
+        let schedule = schedule(groups, requested, Goal::Failover, limits, false).unwrap();
         schedule.faults.iter().map(|timed| timed.fault.label(None)).collect()
     }
 
@@ -236,9 +246,25 @@ mod tests {
         let limits = Limits { failover: Duration::from_secs(1), recovery: Duration::from_secs(1) };
         let requested =
             RequestedFaults::from_selection(&FaultSelection::parse("kill:leader").unwrap(), &groups(), false);
-        let faults = schedule(&groups(), &requested, Goal::Failover, limits).unwrap().faults;
+        let faults = schedule(&groups(), &requested, Goal::Failover, limits, false).unwrap().faults;
         let triggers = Vec::from_iter(faults.into_iter().filter_map(|timed| Some(timed.until?.trigger)));
         assert_eq!(triggers, [TimedFault::SERVED, TimedFault::NEW_LEADER]);
+    }
+
+    #[test]
+    fn a_search_also_kills_a_single_node_at_acknowledgements() {
+        let limits = Limits { failover: Duration::from_secs(1), recovery: Duration::from_secs(1) };
+        let triggered = |nodes, is_randomized| {
+            let groups = NodeGroup::all_leaderless(nodes);
+            let requested =
+                RequestedFaults::from_selection(&FaultSelection::parse("kill").unwrap(), &groups, false);
+            let faults = schedule(&groups, &requested, Goal::Failover, limits, is_randomized).unwrap().faults;
+            faults.iter().filter(|timed| timed.trigger.is_some()).count()
+        };
+        assert_eq!(
+            [triggered(1, true), triggered(1, false), triggered(3, true)],
+            [ACKNOWLEDGED_RESTARTS, 0, 0]
+        );
     }
 
     #[test]

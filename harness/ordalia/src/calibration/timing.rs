@@ -281,7 +281,7 @@ fn interruption_ns(
 }
 
 /// A time, rounded up to two digits. More would only suggest a precision that one sample does not have.
-fn rounded(time_ns: u64) -> Duration {
+pub(crate) fn rounded(time_ns: u64) -> Duration {
     let time_ms = time_ns.div_ceil(NANOS_PER_MS).max(1);
     Duration::from_millis(time_ms.next_multiple_of(10_u64.pow(time_ms.ilog10().saturating_sub(1))))
 }

@@ -9,7 +9,7 @@ use ordalia_runner::{Observer, Progress, lock};
 /// The longest time without a line of progress during the load.
 const PERIOD: Duration = Duration::from_secs(10);
 
-/// Passes only the phases and the faults on to the observer of the test, because the counts would look like the test's own progress.
+/// Passes only the phases, the faults and the notes on to the observer of the test, because the counts would look like the test's own progress.
 pub(super) struct Watcher<'a> {
     observer: &'a dyn Observer,
     steps: Mutex<Option<Steps>>,
@@ -36,6 +36,14 @@ impl<'a> Watcher<'a> {
 impl Observer for Watcher<'_> {
     fn phase(&self, name: &str) {
         self.observer.phase(&format!("calibrating: {name}"));
+    }
+
+    fn note(&self, text: &str) {
+        self.observer.note(text);
+    }
+
+    fn is_out_of_time(&self) -> bool {
+        self.observer.is_out_of_time()
     }
 
     fn schedule(&self, schedule: &Schedule) {

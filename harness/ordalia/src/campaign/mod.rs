@@ -24,7 +24,7 @@ use tokio::sync::watch;
 use crate::Catalog;
 use crate::resume::discarded;
 use crate::run::RealTest;
-use crate::{Error, InvalidCalibration};
+use crate::{CalibrationRun, Error};
 
 /// Reads and validates a campaign file.
 ///
@@ -194,14 +194,16 @@ impl Campaign<'_> {
         &self,
         observer: &dyn CampaignObserver,
         interrupted: &watch::Receiver<bool>,
-    ) -> (BTreeMap<String, TestPlan>, BTreeMap<String, InvalidCalibration>) {
+    ) -> (BTreeMap<String, TestPlan>, BTreeMap<String, CalibrationRun>) {
         let executor = LocalExecutor::new(self, observer, interrupted.clone());
-        let mut invalid = BTreeMap::<String, InvalidCalibration>::new();
+        let mut invalid = BTreeMap::<String, CalibrationRun>::new();
         for cell in self.plan.cells.iter().filter(|cell| !cell.plan.is_simulated()) {
             let seed = cell.plan.seeds.get(0).unwrap_or_default();
             let Err(failure) = executor.calibrated_test(cell, seed) else { continue };
             observer.note(&format!("{}: {failure}", cell.name));
-            if let Error::Calibration(calibration) = failure {
+            if let Error::Calibration(calibration) = failure
+                && calibration.verdict.valid == ordalia_checker::Verdict::Invalid
+            {
                 invalid.insert(cell.name.clone(), *calibration);
             }
         }

@@ -11,9 +11,9 @@ mod shards;
 mod source;
 mod summary;
 mod tested;
+mod timing;
 
 use crate::run::fitting::{PRESET_ELECTION_TIMEOUTS, RANDOMIZED_TIME_LIMIT};
-use ordalia_campaign::batch::TimeBudget;
 use ordalia_checker::Verdict;
 use ordalia_runner::Observer;
 use std::ops::Range;
@@ -21,7 +21,7 @@ use std::path::Path;
 use std::time::Duration;
 
 pub use findings::{AcceptedFindings, FindingGroup, FindingPolicy};
-use ordalia_store::plan::{TestPlan, span};
+use ordalia_store::plan::TestPlan;
 use ordalia_store::record::link_latest;
 pub use planner::{Magnitude, TestChoice};
 pub use settings::SearchSettings;
@@ -32,11 +32,10 @@ pub use summary::SearchSummary;
 pub use tested::SearchTestResult;
 use tokio::sync::watch;
 
-use crate::calibration::with_timing;
 use crate::compression::Compression;
 use crate::resume::{NoteCallback, ResumeOptions};
 use crate::run::{RealTest, TestSpace};
-use crate::{Catalog, Error, InvalidCalibration};
+use crate::{Catalog, Error};
 
 /// A search that is ready to run.
 pub struct Search<'a> {
@@ -44,23 +43,19 @@ pub struct Search<'a> {
     /// The settings that all tests share, without a measured timing. They identify the search.
     plan: TestPlan,
     results: &'a Path,
-    /// The test that is calibrated, and whose settings the others inherit. [Consent to its hazards](RealTest::allow_hazards) applies to all tests.
+    /// The test whose settings the others inherit. [Consent to its hazards](RealTest::allow_hazards) applies to all tests.
     pub first: RealTest,
     jobs: usize,
     /// True if the user has given the number of jobs. Otherwise fewer tests run while the machine is busy.
     has_given_jobs: bool,
     /// No test starts after this much time, including time used by earlier processes.
     time: Duration,
-    /// The clock of that time. It starts with the calibration.
-    budget: TimeBudget,
     /// Whether the user has left the length of the tests and of their faults open.
     has_open_times: bool,
     /// What the search does about violations. By default it stops at the first that is not a failure to start.
     pub policy: FindingPolicy,
     /// The only seeds to run. By default, the search continues from its first seed until time runs out.
     pub seeds: Option<Range<u64>>,
-    /// The calibration, if it has found a violation. It is then the first test of the search.
-    invalid_calibration: Option<Box<InvalidCalibration>>,
 }
 
 /// Hooks for monitoring and stopping a search.
@@ -72,6 +67,8 @@ pub struct SearchWatcher<'a> {
     pub on_test: &'a dyn Fn(&[SearchTestResult]),
     /// Receives messages about the journal and the shard.
     pub note: NoteCallback<'a>,
+    /// Receives the progress of the test that measures the timing.
+    pub first_test: &'a dyn Observer,
 }
 
 impl<'a> Search<'a> {
@@ -112,86 +109,16 @@ impl<'a> Search<'a> {
             has_given_jobs: jobs.is_some(),
             first,
             time,
-            budget: TimeBudget::new(Some(time)),
             has_open_times,
             policy: FindingPolicy::default(),
             seeds: None,
-            invalid_calibration: None,
         })
-    }
-
-    /// Applies the system's timing to all tests, measuring it first unless it is specified or cached.
-    ///
-    /// # Errors
-    /// Fails for the same reasons as [`RealTest::calibrated`], except that a violation becomes the search's
-    /// finding.
-    pub fn calibrated(
-        mut self,
-        is_unchanged: bool,
-        observer: &dyn Observer,
-        interrupted: &watch::Receiver<bool>,
-    ) -> Result<Self, Error> {
-        // The user may have taken a while to consent.
-        self.budget = TimeBudget::new(Some(self.time));
-        let mut plan = self.first.given().clone();
-        plan.fail_fast |= self.policy.stops_at_any();
-        let first = self.first.with_plan(self.catalog, &plan)?;
-        match first.calibrated(self.catalog, is_unchanged, observer, interrupted) {
-            Err(Error::Calibration(invalid)) => {
-                // Only a search that continues needs the timing, so only then must it suit the user's settings.
-                if self.continues_after(&self.calibration_result(&invalid, 0)) {
-                    let plan = with_timing(self.catalog, self.first.given(), &invalid.timing)?;
-                    self.first = self.first.with_plan(self.catalog, &plan)?;
-                }
-                Ok(Self { invalid_calibration: Some(invalid), ..self })
-            }
-            calibrated => Ok(Self { first: calibrated?, ..self }),
-        }
-    }
-
-    /// Runs the tests from `first_seed` up to `end_seed`, and returns them with what the search was expected to try.
-    fn run_tests(
-        &self,
-        first_seed: u64,
-        end_seed: Option<u64>,
-        resume: ResumeOptions<'_>,
-        watcher: SearchWatcher<'_>,
-    ) -> Result<(Vec<SearchTestResult>, SearchGoals), Error> {
-        let Some(invalid) = &self.invalid_calibration else {
-            return TestSource::run(self, (first_seed, end_seed), None, resume, watcher);
-        };
-        let mut run = invalid.run.clone();
-        // A shard publishes only the runs in its work directory.
-        if resume.directory != self.results {
-            run = InvalidCalibration::publish(
-                self.catalog,
-                &run,
-                invalid.verdict.clone(),
-                invalid.timing.clone(),
-                resume.directory,
-            )?
-            .run;
-        }
-        let tested = SearchTestResult { run: Some(run), ..self.calibration_result(invalid, first_seed) };
-        if !self.continues_after(&tested) {
-            return Ok((vec![tested], SearchGoals::default()));
-        }
-        TestSource::run(self, (first_seed, end_seed), Some(tested), resume, watcher)
-    }
-
-    /// Describes a calibration that has found a violation as a test with this seed.
-    fn calibration_result(&self, invalid: &InvalidCalibration, seed: u64) -> SearchTestResult {
-        let workload = invalid.verdict.coverage().workload.clone();
-        let choice =
-            TestChoice { scenario: TestChoice::CALIBRATION.to_owned(), workload, ..TestChoice::default() };
-        let mut tested = SearchTestResult::new(seed, choice, span::in_ms(self.budget.elapsed()));
-        tested.add_verdict(&invalid.verdict, source::read_info(&invalid.run).as_ref(), &self.policy);
-        tested
     }
 
     /// Whether further tests may start after this one. A node that cannot start says nothing about the system's other guarantees.
     fn continues_after(&self, tested: &SearchTestResult) -> bool {
-        self.policy.keeps_going || tested.verdict != Verdict::Invalid || tested.is_failure_to_start
+        !tested.is_hopeless
+            && (self.policy.keeps_going || tested.verdict != Verdict::Invalid || tested.is_failure_to_start)
     }
 
     /// Describes what must be tested for a valid verdict, and what the search skips.
@@ -223,7 +150,8 @@ impl<'a> Search<'a> {
     ) -> Result<SearchSummary, Error> {
         let resume = ResumeOptions { directory: self.results, fresh, is_unchanged };
         let end_seed = self.seeds.as_ref().map(|seeds| seeds.end);
-        let (tests, expected) = self.run_tests(self.first.settings().seed(), end_seed, resume, watcher)?;
+        let (tests, expected) =
+            TestSource::run(self, (self.first.settings().seed(), end_seed), resume, watcher)?;
         let searched = SearchSummary::new(&tests, &expected, *watcher.interrupted.borrow(), &[]);
         link_worst_run(&searched, self.results)?;
         Ok(searched)

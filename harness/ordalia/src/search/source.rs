@@ -11,13 +11,14 @@ use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_judge::RunVerdict;
 use ordalia_runner::{ControllerLog, Observer, lock};
-use ordalia_store::plan::span;
+use ordalia_store::plan::{TestPlan, span};
 use ordalia_store::record::{DiskFull, RunDirectory, RunInfo, has_room_for};
 use tokio::sync::watch;
 
 use super::admission::Admission;
 use super::planner::{Attempt, Goal, Limits, Magnitude, Planner, TestChoice};
 use super::summary::SearchGoals;
+use super::timing::learned_timing;
 use super::{Search, SearchTestResult, SearchWatcher};
 use crate::Error;
 use crate::compression::Compression;
@@ -35,6 +36,10 @@ const OVERTIME: Duration = Duration::from_secs(20);
 
 pub(super) struct TestSource<'a> {
     search: &'a Search<'a>,
+    /// The test whose settings the others inherit, without a measured timing.
+    untimed: RealTest,
+    /// The same test with the timing that has been learned, and that timing.
+    timed: Option<(RealTest, TestPlan)>,
     /// Where the runs are stored: the directory of results, or the work directory of a shard.
     directory: &'a Path,
     watcher: SearchWatcher<'a>,
@@ -69,12 +74,10 @@ pub(super) struct FinishedTest {
 }
 
 impl<'a> TestSource<'a> {
-    /// Resumes the search, runs tests until it ends, and returns all of them with what it was expected to try. A `calibration` counts
-    /// as the first test.
+    /// Resumes the search, runs tests until it ends, and returns all of them with what it was expected to try.
     pub fn run(
         search: &'a Search<'a>,
         (first_seed, end_seed): (u64, Option<u64>),
-        calibration: Option<SearchTestResult>,
         resume: ResumeOptions<'a>,
         watcher: SearchWatcher<'a>,
     ) -> Result<(Vec<SearchTestResult>, SearchGoals), Error> {
@@ -84,7 +87,7 @@ impl<'a> TestSource<'a> {
             "the list of accepted findings",
             serde_json::to_vec(&search.policy).map_err(Error::harness)?,
         );
-        let (journal, Earlier { rows: mut tests, elapsed, .. }) = resume.open::<SearchTestResult, ()>(
+        let (journal, Earlier { rows: tests, elapsed, .. }) = resume.open::<SearchTestResult, ()>(
             "search",
             &(&search.plan, end_seed),
             system,
@@ -92,7 +95,7 @@ impl<'a> TestSource<'a> {
             watcher.note,
         )?;
         journal.lock()?;
-        let mut budget = search.budget.after(elapsed);
+        let mut budget = TimeBudget::new(Some(search.time)).after(elapsed);
         // A native test has a time limit, but one in the deterministic engine can take any amount of real time.
         budget.cutoff = search.plan.is_deterministic().then(|| search.time.saturating_add(OVERTIME));
 
@@ -100,11 +103,9 @@ impl<'a> TestSource<'a> {
             let count = many(tests.len(), "test");
             let time = span::text(Duration::from_secs(elapsed.as_secs()));
             (watcher.note)(&format!("resuming after {count} in {time}; --fresh starts over"));
-        } else if let Some(calibration) = calibration {
-            journal.push([calibration.clone()]);
-            tests.push(calibration);
-            (watcher.on_test)(&tests);
         }
+        let mut plan = search.first.given().clone();
+        plan.fail_fast |= search.policy.stops_at_any();
         // Unless a seed was specified, this process picked a different first seed from the earlier ones.
         let next_seed = match tests.iter().map(|tested| tested.seed).min() {
             Some(lowest) if search.plan.seeds.is_empty() => lowest,
@@ -113,6 +114,8 @@ impl<'a> TestSource<'a> {
         let [cancel, stop] = [(); 2].map(|()| watch::Sender::new(false));
         let mut source = Self {
             search,
+            untimed: search.first.with_plan(search.catalog, &plan)?.stored_in(resume.directory),
+            timed: None,
             directory: resume.directory,
             watcher,
             budget,
@@ -126,6 +129,21 @@ impl<'a> TestSource<'a> {
             cancelled: cancel.subscribe(),
             stopped: stop.subscribe(),
         };
+
+        if source.untimed.needs_calibration(search.catalog) && !source.is_decided() {
+            if learned_timing(&source.tests).is_none()
+                && let Some(tested) =
+                    search.run_first_episodes(&source.untimed, next_seed, budget, watcher)?
+            {
+                journal.push([tested.clone()]);
+                source.tests.push(tested);
+                (watcher.on_test)(&source.tests);
+            }
+            // Only a search that continues needs the timing, so only then must it suit the user's settings.
+            if !source.is_decided() {
+                source.adopt_timing()?;
+            }
+        }
 
         let on_stop = |reason| {
             if reason == StopReason::Cancelled {
@@ -155,6 +173,27 @@ impl<'a> TestSource<'a> {
         Ok((source.tests, source.expected))
     }
 
+    fn first(&self) -> &RealTest {
+        self.timed.as_ref().map_or(&self.untimed, |(test, _)| test)
+    }
+
+    /// Fits the next tests, and what they must cover, to the timing that the tests so far have shown.
+    fn adopt_timing(&mut self) -> Result<(), Error> {
+        let Some(timing) = learned_timing(&self.tests) else { return Ok(()) };
+        if self.timed.as_ref().is_none_or(|(_, known)| *known != timing) {
+            let catalog = self.search.catalog;
+            let first = self.untimed.with_timing(catalog, &timing)?;
+            self.expected = SearchGoals::new(&first, &TestSpace::new(catalog, first.given())?);
+            self.timed = Some((first, timing));
+        }
+        Ok(())
+    }
+
+    /// The tests that the planner has chosen.
+    fn planned(&self) -> impl Iterator<Item = &SearchTestResult> {
+        self.tests.iter().filter(|tested| !tested.choice.is_first())
+    }
+
     fn has_finding(&self) -> bool {
         self.tests.iter().any(|tested| tested.verdict == Verdict::Invalid)
     }
@@ -172,7 +211,7 @@ impl<'a> TestSource<'a> {
 
     /// The next seed that has no result. Tests that were running when an earlier process ended are run again.
     fn take_seed(&mut self) -> Option<u64> {
-        while self.tests.iter().any(|tested| tested.seed == self.next_seed) {
+        while self.planned().any(|tested| tested.seed == self.next_seed) {
             self.next_seed = self.next_seed.wrapping_add(1);
         }
         let seed = self.next_seed;
@@ -185,8 +224,7 @@ impl<'a> TestSource<'a> {
 
     /// Chooses what the next test of a space covers.
     fn choose(&self, space: &TestSpace) -> TestChoice {
-        let finished =
-            self.tests.iter().map(|tested| Attempt { choice: &tested.choice, result: Some(tested) });
+        let finished = self.planned().map(|tested| Attempt { choice: &tested.choice, result: Some(tested) });
         let running = self.running.values().map(|choice| Attempt { choice, result: None });
         let jobs = self.search.jobs as u64;
         let limits = Limits {
@@ -203,8 +241,10 @@ impl<'a> TestSource<'a> {
 
     /// Plans the test of a seed.
     fn plan_test(&mut self, seed: u64) -> Result<(RealTest, TestChoice), Error> {
-        let Search { catalog, first, .. } = self.search;
-        let given = first.given().with_seed(seed);
+        let catalog = self.search.catalog;
+        // If the user's settings leave no room for a slower failover, the earlier timing stays.
+        self.adopt_timing().ok();
+        let given = self.first().given().with_seed(seed);
         let space = TestSpace::new(catalog, &given)?;
         self.expected.goals.extend(Goal::all(&space));
         // The options of a built-in target vary, and with them the faults that it tolerates.
@@ -216,13 +256,13 @@ impl<'a> TestSource<'a> {
             if self.expected.chooses_faults {
                 vary_cluster(catalog, &mut plan)?;
             }
-            if let Ok(test) = first.with_plan(catalog, &plan) {
+            if let Ok(test) = self.first().with_plan(catalog, &plan) {
                 return Ok((test, choice));
             }
         }
 
         // The user's settings leave no room for this choice. The faults that a seed samples adapt to them.
-        let test = first.with_plan(catalog, &given)?;
+        let test = self.first().with_plan(catalog, &given)?;
         let plan = &test.settings().plan;
         let faults = plan.faults.iter().flat_map(|names| names.split(',')).map(str::to_owned).collect();
         let workload = plan.workload.clone().unwrap_or_default();
@@ -261,7 +301,7 @@ impl Source<SearchTestResult> for TestSource<'_> {
         !self.tests.iter().all(|tested| self.search.continues_after(tested))
     }
 
-    /// Even if the calibration has used up the budget, the user gets one test.
+    /// However short the budget is, the user gets one test.
     fn owes_test(&self) -> bool {
         self.tests.is_empty() && self.running.is_empty() && !*self.stopped.borrow()
     }
@@ -313,6 +353,8 @@ impl Source<SearchTestResult> for TestSource<'_> {
         let settings = test.settings();
         let mut tested = SearchTestResult::new(settings.seed(), choice, span::in_ms(self.budget.elapsed()));
         tested.preload_rate = info.as_ref().and_then(|info| info.preload_rate);
+        tested.key_rate = info.as_ref().and_then(|info| info.preload_key_rate);
+        tested.is_compressed = settings.plan.is_compressed();
         match ended.verdict {
             Ok(verdict) => {
                 tested.add_verdict(&verdict, info.as_ref(), &self.search.policy);
@@ -331,7 +373,7 @@ impl Source<SearchTestResult> for TestSource<'_> {
                 tested.row = Row::failed(settings.seed(), failure.to_string());
                 tested.why = Some(failure.to_string());
                 tested.note_limit(None);
-                if self.tests.is_empty() {
+                if self.planned().next().is_none() {
                     self.first_failure = Some(failure);
                 }
             }

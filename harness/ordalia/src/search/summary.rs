@@ -6,7 +6,7 @@ use ordalia_campaign::junit::TestCase;
 use ordalia_campaign::shard::MissingResults;
 use ordalia_campaign::{Finding, Row};
 use ordalia_checker::Verdict;
-use ordalia_history::verdict::text::bytes;
+use ordalia_history::verdict::text::{bytes, many};
 use ordalia_judge::{BatchVerdict, CoveragePool, Exposure, Requirement};
 use serde::{Deserialize, Serialize};
 
@@ -128,7 +128,10 @@ impl SearchSummary {
         let invalid = tests.iter().filter(|tested| tested.verdict == Verdict::Invalid);
         let finding = invalid.min_by_key(|tested| tested.is_failure_to_start).cloned();
         let is_interrupted = is_interrupted && finding.is_none();
-        expected.require(tests, &mut pool);
+        // A longer budget would not help.
+        if !tests.iter().any(|tested| tested.is_hopeless) {
+            expected.require(tests, &mut pool);
+        }
         pool.require_completion(is_interrupted, gaps);
 
         let coverage = pool.conclude_with_counts();
@@ -167,6 +170,7 @@ fn describe_limit(tested: &SearchTestResult) -> Option<String> {
             Some(format!("values of {}: the system did not accept them", bytes(size)))
         }
         Magnitude::Volume(size) => Some(format!("{} of data: the system did not accept it", bytes(size))),
+        Magnitude::Keys(keys) => Some(format!("{}: the system did not accept them", many(keys, "key"))),
         Magnitude::Age(_) | Magnitude::Outage(_) => None,
     }
 }

@@ -13,6 +13,7 @@ use ordalia_judge::{
 };
 use ordalia_nemesis::{Preset, RequestedFault};
 use ordalia_runner::TestSettings;
+use ordalia_store::plan::SettingsTable;
 use ordalia_store::record::RunInfo;
 use serde::{Deserialize, Serialize};
 
@@ -51,6 +52,18 @@ pub struct SearchTestResult {
     /// How fast the system accepted the test's preload, in bytes per second. Absent without a complete preload.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preload_rate: Option<u64>,
+    /// The same for the small keys of a preload, in keys per second.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_rate: Option<u64>,
+    /// Whether the test ran on a compressed clock.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_compressed: bool,
+    /// The timing that the first test has measured.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timing: Option<SettingsTable>,
+    /// True if the first test has shown that no test can pass. The search then ends.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_hopeless: bool,
 }
 
 impl SearchTestResult {
@@ -68,6 +81,10 @@ impl SearchTestResult {
             exceeds_limit: false,
             is_failure_to_start: false,
             preload_rate: None,
+            key_rate: None,
+            is_compressed: false,
+            timing: None,
+            is_hopeless: false,
         }
     }
 
@@ -134,7 +151,7 @@ impl SearchTestResult {
                 Some(Magnitude::ValueProbe(size)) => {
                     is_full || !(self.has_written(size) || has_finding(CONTROLLER_STALLED))
                 }
-                Some(Magnitude::Values(_) | Magnitude::Volume(_)) => is_full,
+                Some(Magnitude::Values(_) | Magnitude::Volume(_) | Magnitude::Keys(_)) => is_full,
                 _ => false,
             };
     }

@@ -9,7 +9,7 @@ use std::path::Path;
 use ordalia::Catalog;
 use ordalia::deterministic::{OriginalRun, ReplayStopPoint};
 use ordalia::run::{RealTest, as_usage, block_on, replay_plan};
-use ordalia::{Error, InvalidCalibration, calibration};
+use ordalia::{CalibrationRun, Error, calibration};
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_judge::{CoverageEntry, RequirementScope, RunVerdict};
@@ -294,10 +294,10 @@ fn present(
     Ok(())
 }
 
-/// Prints a calibration that has found a violation like any other invalid run.
-pub fn show_calibration(catalog: &Catalog, invalid: &InvalidCalibration, json: bool) -> Outcome {
-    note!("the calibration found a violation; reporting the calibration run in {}", invalid.run.display());
+/// Prints a calibration that has decided the verdict like any other run.
+pub fn show_calibration(catalog: &Catalog, invalid: &CalibrationRun, json: bool) -> Outcome {
+    note!("{}; reporting the calibration run in {}", invalid.headline(), invalid.run.display());
     note!("to reproduce it: {}", invalid.command);
     show(catalog, &RunDirectory::open(&invalid.run)?, &invalid.verdict, json)?;
-    Ok(Some(Verdict::Invalid))
+    Ok(Some(invalid.verdict.valid))
 }

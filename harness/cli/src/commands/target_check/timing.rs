@@ -46,7 +46,8 @@ pub(super) fn print(catalog: &Catalog, test: &RealTest) -> Result<CalibrationChe
     let test = test.with_plan(catalog, &TestPlan { faults: None, ..test.given().clone() })?;
     let calibration = test.measure(catalog, &Lines, &interrupted)?;
     let is_complete = calibration.problem.is_none() && !calibration.has_crashed;
-    if let Some(violation) = &calibration.violation {
+    let violation = &calibration.run;
+    if violation.verdict.valid == Verdict::Invalid {
         for reason in violation.reasons() {
             line(
                 if is_complete { "note" } else { "PROBLEM" },
@@ -78,8 +79,12 @@ pub(super) fn print(catalog: &Catalog, test: &RealTest) -> Result<CalibrationChe
     }
     line("timing", "add these lines to the target file to skip calibration in future tests:");
     line("", "[defaults]");
-    for text in lines(&calibration.timing) {
+    for text in lines(&calibration.run.timing) {
         line("", text);
     }
-    Ok(if calibration.violation.is_some() { CalibrationCheck::Violation } else { CalibrationCheck::Fine })
+    Ok(if violation.verdict.valid == Verdict::Invalid {
+        CalibrationCheck::Violation
+    } else {
+        CalibrationCheck::Fine
+    })
 }

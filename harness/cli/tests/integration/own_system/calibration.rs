@@ -80,6 +80,49 @@ fn a_violation_during_the_calibration_is_the_result() {
 
 #[needs("python3")]
 #[test]
+fn a_search_measures_the_timing_in_its_first_test_and_ends_with_its_budget() {
+    let texts = ["test 1 · seed 1 · set · first episodes", "no violation in 1 test", "the set workload"];
+    let said = expect(&single_node(), "search store.toml --budget 1s --seed 1", 2, &texts);
+    assert!(!said.contains("fault 3 of"), "{said}");
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
+fn a_system_that_refuses_every_write_ends_its_test_early() {
+    let command = "run store.toml --mode read-only --failover-time none --set recovery-time=1ms \
+                   --set first-write-time=1ms --preload 10KB -t 5m";
+    expect(
+        &single_node(),
+        command,
+        2,
+        &["has accepted no write yet", "the system refused every write for 1"],
+    );
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
+fn a_follower_that_refuses_without_permission_ends_the_command_after_the_calibration() {
+    let directory = directory();
+    let undeclared = STORE.replace("[leader]\nhttp = \"/role\"\ncontains = \"primary\"", "");
+    fs::write(directory.path().join("store.toml"), undeclared).unwrap();
+    let command = "run store.toml --failover-time none --set recovery-time=1s --faults delay --preload none --liveness 2s";
+    expect(&directory, command, 2, &["the calibration showed that no test can pass", "followers_refuse"]);
+}
+
+#[needs("python3")]
+#[test]
+fn many_small_keys_are_preloaded_and_a_sample_is_read_back() {
+    let directory = single_node();
+    expect(&directory, "run store.toml --faults none -t 1s --set preload-keys=1000", 0, &[]);
+    let run = directory.path().join("results/latest");
+    // Two keys test the client.
+    assert_eq!(crate::support::json(&run.join("run.json"))["preload_check"]["keys"], 502);
+}
+
+#[needs("python3")]
+#[test]
 fn a_system_is_calibrated_once_for_each_set_of_faults() {
     let directory = single_node();
     expect(&directory, "run store.toml -t 3s --seed 1", 0, &["calibrated: preload = 500000"]);

@@ -2,6 +2,7 @@
 
 MODE is "correct", or one of these:
 - "refuse-large": responds with an error to a large value.
+- "read-only": responds with an error to every write.
 - "crash-large": aborts on a large value.
 - "skip-oldest": skips the oldest record of its log when it restarts.
 - "hang": accepts connections after a restart, but never responds.
@@ -46,7 +47,7 @@ class Handler(BaseHTTPRequestHandler):
             return
         if length > 2000 and mode == "crash-large":
             os.abort()
-        if length > 2000 and mode == "refuse-large":
+        if mode == "read-only" or (length > 2000 and mode == "refuse-large"):
             return self.respond(503)
         with lock:
             print(self.path, value, file=log, flush=True)

@@ -53,6 +53,8 @@ pub(crate) struct TestSpace {
     pub variants: BTreeMap<String, Vec<String>>,
     /// Whether tests may write large values and volumes.
     pub takes_large_data: bool,
+    /// Whether tests may also write many small keys, whatever their workload.
+    pub takes_keys: bool,
     /// The requests that the user's target file declares, but that none of the workloads sends.
     pub unsent_requests: Vec<String>,
     /// What no test has, grouped by reason.
@@ -92,7 +94,10 @@ impl TestSpace {
         let allowed = ToleratedFaults::new(target.as_ref(), &entry, &plan);
         let info = target.info();
 
-        let mut space = Self { scenarios: vec![Scenario::given(plan.faults.as_deref())], ..Self::default() };
+        let mut space = Self {
+            scenarios: vec![Scenario::given(plan.faults.as_deref(), &allowed.custom_events())],
+            ..Self::default()
+        };
         if !has_given_faults(&plan) {
             space.scenarios = scenarios(&allowed);
             space.faults = allowed.names();
@@ -116,6 +121,8 @@ impl TestSpace {
         space.takes_large_data = plan.preload != Some(PreloadSize(0))
             && info.programs.is_empty()
             && !matches!(info.site, Site::Running(_));
+        space.takes_keys = space.takes_large_data
+            && ["read", "write"].iter().all(|request| info.supports.iter().any(|own| own == request));
         Ok(Self { plan, workloads, ..space })
     }
 }

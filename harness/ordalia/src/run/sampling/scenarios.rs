@@ -62,6 +62,8 @@ pub(crate) struct Scenario {
 pub(crate) enum Focus {
     /// Replication and failover.
     Protocol,
+    /// Administrative operations, which take longer, and so race more, the more keys there are.
+    Maintenance,
     /// As many elections as possible. Nothing grows, because large values and volumes would leave time for few rounds.
     Elections,
     /// Recovery. The first test has small values, which allow a high rate.
@@ -91,9 +93,18 @@ impl Scenario {
     }
 
     /// The only scenario of a test whose `faults` the user has chosen.
-    pub fn given(faults: Option<&str>) -> Self {
-        let has_rounds = faults.is_some_and(|list| list.split(',').any(|name| name == Preset::Rounds.name()));
-        Self::new("given", if has_rounds { Focus::Elections } else { Focus::Storage }, &[""; 0]).optional()
+    pub fn given(faults: Option<&str>, events: &[String]) -> Self {
+        let has = |wanted: &str| faults.is_some_and(|list| list.split(',').any(|name| name == wanted));
+        let focus = if has(Preset::Rounds.name()) {
+            Focus::Elections
+        } else if faults
+            .is_some_and(|list| list.split(',').all(|name| events.iter().any(|event| event == name)))
+        {
+            Focus::Maintenance
+        } else {
+            Focus::Storage
+        };
+        Self::new("given", focus, &[""; 0]).optional()
     }
 
     pub fn optional(self) -> Self {
@@ -129,8 +140,9 @@ pub(super) fn scenarios(allowed: &ToleratedFaults<'_>) -> Vec<Scenario> {
     }
 
     // During an outage, a system rejects most administrative operations, so they also get a healthy cluster.
-    let mut scenarios =
-        Vec::from_iter((!events.is_empty()).then(|| Scenario::new("events", Focus::Protocol, &events)));
+    let maintenance =
+        Scenario { is_main: allowed.nodes == 1, ..Scenario::new("events", Focus::Maintenance, &events) };
+    let mut scenarios = Vec::from_iter((!events.is_empty()).then_some(maintenance));
     // Without other nodes, races between threads are the only concurrency that there is.
     let steady = Scenario::new("steady", Focus::Age, &only_allowed(allowed, &[STALLS]));
     scenarios.push(Scenario { is_main: allowed.nodes == 1, ..steady });

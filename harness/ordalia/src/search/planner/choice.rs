@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use ordalia_history::verdict::text::bytes;
+use ordalia_history::verdict::text::{bytes, many};
 use ordalia_store::plan::{Concurrency, PreloadSize, Rate, TestPlan, ValueSize, span};
 use serde::{Deserialize, Serialize};
 
@@ -58,6 +58,8 @@ pub enum Magnitude {
     Values(u64),
     /// This many bytes are written before the load.
     Volume(u64),
+    /// This many small keys are written before the load.
+    Keys(u64),
     /// No process is restarted for this many seconds.
     Age(u64),
     /// A fault lasts this many seconds.
@@ -65,8 +67,13 @@ pub enum Magnitude {
 }
 
 impl TestChoice {
-    /// The scenario name of a calibration that has found a violation.
-    pub const CALIBRATION: &str = "calibration";
+    /// The scenario name of the test that measures the timing.
+    pub const FIRST: &str = "first-episodes";
+
+    /// Returns true for the test that measures the timing.
+    pub fn is_first(&self) -> bool {
+        self.scenario == Self::FIRST
+    }
 
     /// Returns the plan of a space with this choice. Consecutive seeds take turns with the variants of a fault kind.
     pub(in crate::search) fn apply(&self, space: &TestSpace) -> TestPlan {
@@ -107,6 +114,7 @@ impl TestChoice {
                 plan.schedule = None;
             }
             Some(Magnitude::Volume(size)) => plan.preload = Some(PreloadSize(size)),
+            Some(Magnitude::Keys(keys)) => plan.preload_keys = Some(keys),
             Some(Magnitude::Age(seconds)) => {
                 plan.time_limit = Some(first_write.saturating_add(Duration::from_secs(seconds)));
             }
@@ -146,6 +154,9 @@ impl fmt::Display for TestChoice {
         if !self.faults.is_empty() {
             write!(f, " · {}", fault_list(&self.faults))?;
         }
+        if self.is_first() {
+            f.write_str(" · first episodes")?;
+        }
         if self.is_quiet {
             f.write_str(" · light load")?;
         }
@@ -155,6 +166,7 @@ impl fmt::Display for TestChoice {
             Some(Magnitude::ValueProbe(size)) => write!(f, " · probing values of up to {}", bytes(size)),
             Some(Magnitude::Values(size)) => write!(f, " · values of up to {}", bytes(size)),
             Some(Magnitude::Volume(size)) => write!(f, " · {} of data", bytes(size)),
+            Some(Magnitude::Keys(keys)) => write!(f, " · {}", many(keys, "preloaded key")),
             Some(Magnitude::Age(seconds)) => write!(f, " · {} without a restart", time(seconds)),
             Some(Magnitude::Outage(seconds)) => write!(f, " · an outage of {}", time(seconds)),
         }

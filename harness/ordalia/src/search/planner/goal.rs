@@ -43,7 +43,7 @@ impl Goal {
             return false;
         }
         match self {
-            Self::Workload(name) => choice.workload == *name,
+            Self::Workload(name) => choice.workload == *name && !choice.is_first(),
             Self::Request(_) => false,
             Self::Fault(name) => tested.has_effective(name),
             // A program may give a variant no opportunity. If it has declared the variant, that is a goal of its own.

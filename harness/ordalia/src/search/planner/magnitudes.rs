@@ -6,11 +6,16 @@ use ordalia_judge::Requirement;
 
 use super::{MAX_EARLY_ATTEMPTS, Magnitude, Planner};
 use crate::run::{Focus, Scenario};
+use crate::search::SearchTestResult;
 
 /// The value sizes, in bytes. They span several pages, exceed a 16-bit length, and come close to common request limits.
 const VALUE_BYTES: [u64; 3] = [16_000, 100_000, 500_000];
 /// The data volumes, in bytes. Many stores compact their logs at 4 MB or at 64 MB.
 const VOLUME_BYTES: [u64; 2] = [8_000_000, 80_000_000];
+/// How long small keys are written before the load, in seconds. The system's speed decides how many rows and log entries that makes.
+const KEY_SECONDS: [u64; 3] = [3, 10, 30];
+/// The number of keys whose writing shows that speed.
+const FIRST_KEYS: u64 = 500;
 /// The process ages and the outages, in seconds.
 const AGE_SECONDS: [u64; 4] = [20, 60, 180, 600];
 const OUTAGE_SECONDS: [u64; 4] = [10, 30, 90, 300];
@@ -31,8 +36,11 @@ impl Planner<'_> {
             (Focus::Outage, _) => Some(Magnitude::Outage(self.affordable(&OUTAGE_SECONDS, count / 2))),
             (Focus::MultiPage, 0 | 1) | (Focus::Age, 1 | 2) => self.values(0),
             (Focus::Storage, 1) | (Focus::MultiPage | Focus::Protocol, 2) => self.values(level + 1),
+            (Focus::Maintenance, _) => self.keys(if count % 2 == 1 { KEY_SECONDS.len() } else { 0 }),
+            (Focus::Storage, 2) if level % 2 == 1 => self.keys(level / 2).or_else(|| self.volume(level)),
             (Focus::Storage, 2) => self.volume(level),
-            (Focus::Protocol, 1) if level > 0 => self.volume(level - 1),
+            (Focus::Protocol, 1) if level % 2 == 1 => self.volume(level - 1),
+            (Focus::Protocol, 1) if level > 0 => self.keys(level / 2 - 1),
             _ => None,
         }
     }
@@ -100,7 +108,7 @@ impl Planner<'_> {
             return None;
         }
         // Until a preload has shown how fast the system is, only the smallest volume is safe.
-        let rate = self.median_preload_rate();
+        let rate = self.median_rate(|tested| tested.preload_rate);
         let is_possible = |size: u64| {
             let seconds = rate.map_or(0, |rate| size / rate.max(1));
             (rate.is_some() || size == VOLUME_BYTES[0])
@@ -111,10 +119,21 @@ impl Planner<'_> {
         VOLUME_BYTES.into_iter().take(level + 1).rfind(|size| is_possible(*size)).map(Magnitude::Volume)
     }
 
-    /// The median rate of the preloads so far, in bytes per second. Most of them are brief, so their rates vary widely.
-    fn median_preload_rate(&self) -> Option<u64> {
-        let mut rates =
-            Vec::from_iter(self.attempts.iter().filter_map(|attempt| attempt.result?.preload_rate));
+    /// As many small keys as the system accepts in the affordable time up to `level`.
+    fn keys(&self, level: usize) -> Option<Magnitude> {
+        let is_open = self.limits.may_choose_volume && self.space.plan.preload_keys.is_none();
+        if !self.space.takes_keys || !is_open || self.has_exceeded(|past| matches!(past, Magnitude::Keys(_)))
+        {
+            return None;
+        }
+        let rate = self.median_rate(|tested| tested.key_rate);
+        let keys = rate.map_or(FIRST_KEYS, |rate| rate.max(1) * self.affordable(&KEY_SECONDS, level));
+        Some(Magnitude::Keys(keys.next_multiple_of(100)))
+    }
+
+    /// The median rate of the preloads so far. Most of them are brief, so their rates vary widely.
+    fn median_rate(&self, rate: impl Fn(&SearchTestResult) -> Option<u64>) -> Option<u64> {
+        let mut rates = Vec::from_iter(self.attempts.iter().filter_map(|attempt| rate(attempt.result?)));
         rates.sort_unstable();
         rates.get(rates.len() / 2).copied()
     }

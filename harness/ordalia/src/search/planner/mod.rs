@@ -120,6 +120,10 @@ impl Planner<'_> {
         if matches!(scenario.focus, Focus::Outage | Focus::Compaction) {
             return count == 0;
         }
+        // The first test only shows how many keys the second can have.
+        if scenario.focus == Focus::Maintenance && scenario.is_main && count < 2 {
+            return true;
+        }
         // A short time limit may leave no room for a fault, however often it is chosen.
         if count >= MAX_EARLY_ATTEMPTS + scenario.adds.len() {
             return false;

@@ -151,7 +151,7 @@ fn a_scenario_whose_tests_take_longer_gets_fewer() {
 
 #[test]
 fn tests_of_elections_keep_small_values_and_volumes() {
-    let space = TestSpace { scenarios: vec![Scenario::given(Some("rounds,clock"))], ..space() };
+    let space = TestSpace { scenarios: vec![Scenario::given(Some("rounds,clock"), &[])], ..space() };
     let mut choices = Vec::new();
     for _ in 0..6 {
         let attempts = Vec::from_iter(choices.iter().map(|choice| Attempt { choice, result: None }));
@@ -324,4 +324,19 @@ fn a_weak_variant_is_no_evidence_for_its_kind() {
         ["pause:thread", "pause:one"].map(|faults| with(faults).has_effective("pause")),
         [false, true]
     );
+}
+
+#[test]
+fn an_administrative_operation_meets_the_most_keys_in_every_other_test() {
+    let scenarios = vec![Scenario::given(Some("move"), &names("move"))];
+    let space = TestSpace { scenarios, takes_keys: true, ..space() };
+    let mut tests: Vec<SearchTestResult> = Vec::new();
+    for _ in 0..3 {
+        let attempts = Vec::from_iter(
+            tests.iter().map(|tested| Attempt { choice: &tested.choice, result: Some(tested) }),
+        );
+        let choice = Planner { space: &space, attempts: &attempts, limits: limits() }.choose();
+        tests.push(SearchTestResult { key_rate: Some(2_000), ..succeed(choice) });
+    }
+    assert_eq!(magnitudes(&tests), [500, 60_000, 6_000].map(Magnitude::Keys));
 }
