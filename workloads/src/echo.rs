@@ -85,7 +85,7 @@ impl Checker for EchoChecker {
         let mut judgement = Judgement::new(Verdict::Valid);
         let answered = history.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
         if answered.clone().next().is_none() {
-            judgement.unknown("nothing", "no request received a response");
+            judgement.observed_nothing("no request received a response");
         }
         // Maelstrom records the whole response body.
         let wrong: Vec<_> = answered

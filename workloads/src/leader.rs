@@ -101,7 +101,7 @@ impl Checker for SameLeader {
         judgement.detail("named_by", &named);
         let leaders: BTreeSet<&str> = named.values().map(String::as_str).collect();
         if leaders.is_empty() {
-            judgement.unknown("nothing", "no node reported a leader after all faults were healed");
+            judgement.observed_nothing("no node reported a leader after all faults were healed");
         }
         if leaders.len() > 1 {
             let responses =

@@ -36,8 +36,8 @@ mod trail;
 
 pub use coverage::{
     BatchVerdict, COVERAGE, Coverage, CoverageEntry, CoveragePool, CoverageShortfall, Exposure,
-    FailoverAttempt, FailoverOutcome, Requirement, RequirementScope, RunVerdict, TOO_FEW, is_shortage,
-    may_hide_violation, requirements,
+    FailoverAttempt, FailoverOutcome, Requirement, RequirementScope, RunVerdict, may_hide_violation,
+    requirements,
 };
 pub use evidence::{
     LossCount, Stats, WriteCounts, WriteDetails, judge_opaque_keys, require_observation, violation_size,

@@ -272,7 +272,7 @@ impl Checker for JobEffects {
                 format!("the effects of {} could not be read", many(fates.unread, "accepted job")),
             );
         } else if fates.accepted == 0 {
-            judgement.unknown("nothing", "no job was accepted");
+            judgement.observed_nothing("no job was accepted");
         }
         if !self.allows_duplicates
             && let Some(why) = fates.risk_of_duplicates()

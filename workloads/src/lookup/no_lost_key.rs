@@ -68,7 +68,7 @@ impl Checker for NoLostKey {
             }
         }
         if judged == 0 {
-            findings.unknown("nothing", || {
+            findings.observed_nothing(|| {
                 "no inserted key was looked up after the table had been repaired".to_owned()
             });
         }

@@ -48,8 +48,7 @@ let read = cited(read).with(read.map(wrong));
             }
         }
         if lists.is_empty() || senders.is_empty() {
-            findings
-                .unknown("nothing", || "expected broadcasts and reads that specify their node".to_owned());
+            findings.observed_nothing(|| "expected broadcasts and reads that specify their node".to_owned());
         }
         findings.conclude()
     }

@@ -2,7 +2,6 @@
 
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
-use ordalia_judge::TOO_FEW;
 use ordalia_store::metrics::Proportion;
 use ordalia_store::record::RunInfo;
 use serde::{Deserialize, Serialize};
@@ -450,7 +449,7 @@ fn unexcused<'r>(run: &'r Row, baseline: &CellBaseline) -> Option<&'r CheckerVer
     let is_excused = |checked: &CheckerVerdict| {
         run.verdict == Verdict::Invalid
             && (baseline.undecided_by_violations.contains(&checked.checker)
-                || checked.kinds.contains(TOO_FEW)
+                || checked.kinds.contains(ordalia_history::verdict::Finding::TOO_FEW)
                 || checked.is_due_to_stall())
     };
     run.not_valid.iter().find(|checked| checked.verdict == Verdict::Unknown && !is_excused(checked))

@@ -18,9 +18,6 @@ use super::{BudgetLimit, Call, LinearizabilityFailure, SearchStopPosition};
 use crate::wording::{self, key_prefix};
 use crate::{Judgement, Message, message};
 
-/// The kind of finding for a history in which no result depends on the state.
-pub(super) const NOTHING: &str = "nothing";
-
 /// The maximum number of keys listed by name.
 const MAX_KEYS: usize = 20;
 
@@ -50,7 +47,7 @@ pub(super) fn conclude(
     if observed == 0 {
         let reason =
             format!("nothing was observed: no completed operation reveals the state of the {object}");
-        judgement.unknown(NOTHING, reason);
+        judgement.observed_nothing(reason);
     }
     let failing = failing(keys);
     let mut failures = vec![None; keys.len()];

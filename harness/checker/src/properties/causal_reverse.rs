@@ -50,10 +50,8 @@ impl Checker for CausalReverse {
             }
         }
         if reads == 0 {
-            findings.unknown(
-                "nothing",
-                || "no read returned any elements, so nothing is known about their order",
-            );
+            findings
+                .observed_nothing(|| "no read returned any elements, so nothing is known about their order");
         }
         findings.detail("reads_with_elements", reads);
         findings.conclude()

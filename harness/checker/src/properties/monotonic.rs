@@ -57,7 +57,7 @@ impl Checker for Monotonic {
             self.judge(key_ops.key, &observations, &mut findings);
         }
         if reads == 0 {
-            findings.unknown("nothing", || "no read succeeded".to_owned());
+            findings.observed_nothing(|| "no read succeeded".to_owned());
         }
         findings.detail("reads", reads);
         findings.conclude()

@@ -175,8 +175,7 @@ impl SetFull {
         let mut counts = tally.counts();
         let mut findings = tally.findings;
         if counts.stable == 0 && findings.count("lost") == 0 {
-            findings.unknown(
-                "nothing",
+            findings.observed_nothing(
                 || "the last reads returned no elements, so there is no evidence that elements persist",
             );
         }

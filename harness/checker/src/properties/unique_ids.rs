@@ -49,7 +49,7 @@ impl Checker for UniqueIds {
             }
         }
         if acknowledged == 0 {
-            findings.unknown("nothing", || "no identifier was generated".to_owned());
+            findings.observed_nothing(|| "no identifier was generated".to_owned());
         }
         findings.detail("attempted", history.operations.len());
         findings.detail("acknowledged", acknowledged);

@@ -46,6 +46,16 @@ impl Judgement {
         self.add(Finding::new(Verdict::Unknown, kind, message));
     }
 
+    /// Leaves the property undecided, because no operation says anything about it. Other runs can make up for that.
+    pub fn observed_nothing(&mut self, message: impl Into<Message>) {
+        self.unknown(Finding::NOTHING, message);
+    }
+
+    /// Like [`observed_nothing`](Self::observed_nothing), if there are some such operations, but too few.
+    pub fn observed_too_little(&mut self, message: impl Into<Message>) {
+        self.unknown(Finding::TOO_FEW, message);
+    }
+
     /// Reconciles this judgement of the whole history with a violation found while the history was still
     /// growing. If the judgement is unknown, the violation stands. If it is valid, one of the two checks must
     /// be incorrect, so the verdict becomes unknown.

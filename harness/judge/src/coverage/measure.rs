@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_history::FaultEffect;
-use ordalia_history::verdict::{Judgement, Verdict, VerdictCriteria};
+use ordalia_history::verdict::{Finding, Judgement, Verdict, VerdictCriteria};
 use ordalia_nemesis::{FaultKind, Outage, PossibleLeader};
 use ordalia_store::record::{RunInfo, StateHash};
 
@@ -15,7 +15,7 @@ use super::failovers::{FailoverEvidence, Leadership};
 use super::faults::EffectiveFaults;
 use super::requests::mark_if_failed;
 use super::writes::Writes;
-use super::{Coverage, CoverageEntry, Exposure, Requirement, RequirementScope, is_shortage};
+use super::{Coverage, CoverageEntry, Exposure, Requirement, RequirementScope};
 use crate::Stats;
 use crate::run::{StreamedRun, advise_on_unread, required_reads, torn_writes};
 
@@ -216,7 +216,7 @@ impl RunEvidence<'_> {
             if judgement.is_none_or(|judgement| judgement.valid == Verdict::Unknown) {
                 undecided.push(checker.name());
                 let mut findings = judgement.iter().flat_map(|judgement| &judgement.findings);
-                is_too_short &= findings.all(|finding| is_shortage(&finding.kind));
+                is_too_short &= findings.all(|finding| Finding::is_shortage(&finding.kind));
             }
         }
         let is_decided = undecided.is_empty() && !self.criteria.checkers.is_empty();

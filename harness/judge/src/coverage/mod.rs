@@ -50,16 +50,6 @@ pub(crate) use shortfall::shortfall;
 /// The name of the coverage judgement in a verdict.
 pub const COVERAGE: &str = "coverage";
 
-/// The finding kind that a checker reports when a history is too short to judge. A batch pools the evidence
-/// from these runs.
-pub const TOO_FEW: &str = "too-few";
-
-/// Returns whether findings of this kind mean only that a history has too few relevant operations, or none at
-/// all.
-pub fn is_shortage(kind: &str) -> bool {
-    kind == TOO_FEW || kind == "nothing"
-}
-
 /// The finding kind for acknowledged data that could not be read.
 pub(crate) const FINAL_READ_FAILED: &str = "final-read-failed";
 

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::evidence::keys::{AccessRules, KeyEvidence};
 use crate::evidence::late_writes::LateWriteEvidence;
 use crate::evidence::shapes::ShapeEvidence;
-use crate::{CoverageEntry, Requirement, RequirementScope, TOO_FEW};
+use crate::{CoverageEntry, Requirement, RequirementScope};
 use ordalia_history::verdict::details::Details;
 use ordalia_history::verdict::text::{count, many};
 use ordalia_history::verdict::{
@@ -270,7 +270,7 @@ impl Stats {
             evidence.judge(source, &mut judgement);
         }
         for entry in requirements.iter().filter(|entry| !entry.advice.is_empty()) {
-            judgement.unknown(TOO_FEW, entry.explain());
+            judgement.observed_too_little(entry.explain());
         }
         assert_ne!(judgement.valid, Verdict::Invalid, "a lack of evidence is never a violation");
         judgement.set(&StatsRequirements { requirements });

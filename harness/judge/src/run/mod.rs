@@ -60,7 +60,7 @@ pub use weaker_claims::judge_claim;
 use ordalia_store::record::{Phase, PreloadCheck, RunInfo, StatusSample};
 
 use crate::coverage::{self, LeaderTracker, Leadership};
-use crate::{Coverage, RunVerdict, Stats, TOO_FEW, Trail, is_shortage};
+use crate::{Coverage, RunVerdict, Stats, Trail};
 
 /// Judges a run by checking its history against the workload's criteria and verifying that the run went as
 /// planned. `status` contains the node status samples in chronological order.
@@ -124,7 +124,8 @@ fn conclude(
     // Note which checkers merely lacked data, before `judge_properties` replaces their findings with external causes
     // such as a stall. Whatever the cause, the run is still *thin*: other runs can supply the missing evidence.
     let is_short = |judgement: &Judgement| {
-        !judgement.findings.is_empty() && judgement.findings.iter().all(|finding| is_shortage(&finding.kind))
+        !judgement.findings.is_empty()
+            && judgement.findings.iter().all(|finding| Finding::is_shortage(&finding.kind))
     };
     let short = Vec::from_iter(
         judgements.iter().filter(|(_, judgement)| is_short(judgement)).map(|(name, _)| name.clone()),
@@ -146,7 +147,7 @@ fn conclude(
     if verdict.valid == Verdict::Unknown
         && let Some(stats) = verdict.checkers.get_mut(Stats::NAME)
     {
-        stats.findings.retain(|finding| finding.kind != TOO_FEW);
+        stats.findings.retain(|finding| finding.kind != Finding::TOO_FEW);
         stats.valid = stats.findings.iter().map(|finding| finding.valid).max().unwrap_or(Verdict::Valid);
     }
     RunVerdict::new(verdict, coverage, may_be_thin, is_complete)

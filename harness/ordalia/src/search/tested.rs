@@ -7,9 +7,10 @@ use std::time::Duration;
 
 use ordalia_campaign::{CheckerVerdict, Record, Row, not_valid};
 use ordalia_checker::Verdict;
+use ordalia_history::verdict::Finding;
 use ordalia_judge::{
     CONTROLLER_STALLED, COVERAGE, FaultLimitations, NO_PRELOAD, Requirement, RunVerdict, STORE_FULL,
-    is_failure_to_start, is_shortage, may_hide_violation,
+    is_failure_to_start, may_hide_violation,
 };
 use ordalia_nemesis::{Preset, RequestedFault};
 use ordalia_runner::TestSettings;
@@ -179,7 +180,7 @@ impl SearchTestResult {
         // cannot replace a check that was not completed.
         let lacks_only_evidence = |checked: &CheckerVerdict| {
             let is_shortfall =
-                checked.checker == COVERAGE || checked.kinds.iter().all(|kind| is_shortage(kind));
+                checked.checker == COVERAGE || checked.kinds.iter().all(|kind| Finding::is_shortage(kind));
             is_shortfall && !checked.kinds.iter().any(|kind| may_hide_violation(kind))
         };
         let mut coverage = verdict.coverage().clone();

@@ -98,8 +98,7 @@ impl Checker for Events {
             }
         }
         if judged == 0 {
-            findings
-                .unknown("nothing", || "no write occurred that a watch was required to report".to_owned());
+            findings.observed_nothing(|| "no write occurred that a watch was required to report".to_owned());
         }
         findings.detail("judged", judged);
         findings.conclude()

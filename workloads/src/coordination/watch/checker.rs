@@ -78,9 +78,9 @@ impl Checker for Watch {
             judged += self.check_key(&key_ops, &key_logs, &sessions, &faults, &mut findings);
         }
         if logs == 0 {
-            findings.unknown("nothing", || "no watch log was read".to_owned());
+            findings.observed_nothing(|| "no watch log was read".to_owned());
         } else if judged == 0 {
-            findings.unknown("too-few", || {
+            findings.observed_too_little(|| {
                 "no acknowledged write is known to have occurred after a watch was set".to_owned()
             });
         }

@@ -150,9 +150,9 @@ impl Checker for Configuration {
         }
 
         if known.ok.is_empty() {
-            findings.unknown("nothing", || "no configure operation succeeded".to_owned());
+            findings.observed_nothing(|| "no configure operation succeeded".to_owned());
         } else if judged == 0 {
-            findings.unknown("too-few", || {
+            findings.observed_too_little(|| {
                 format!(
                     "no sensor ran fault-free for {} after a configuration change",
                     seconds(self.bound_ns())

@@ -107,7 +107,7 @@ impl Checker for LinearizableConfiguration {
 
         let mut judgement = Judgement::new(Verdict::Valid);
         if settings.is_empty() {
-            judgement.unknown("nothing", "no setting was changed or read");
+            judgement.observed_nothing("no setting was changed or read");
         }
         judgement.detail("settings", settings.len());
         // Each setting has its own initial value, so each needs its own model.

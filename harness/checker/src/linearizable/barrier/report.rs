@@ -88,7 +88,7 @@ impl Report<'_> {
         let passed = |key: &&KeyVisits| key.generations.iter().any(|(_, generation)| generation.is_passed());
         let observed = keys.iter().filter(passed).count();
         if observed == 0 {
-            judgement.unknown("nothing", "nothing was observed: no party passed the barrier");
+            judgement.observed_nothing("nothing was observed: no party passed the barrier");
         }
         let keys: Vec<KeyLinearizabilityAnalysis> = keys.iter().map(|key| self.key(key)).collect();
         self.conclude(&keys, &mut judgement);

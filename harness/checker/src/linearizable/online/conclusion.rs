@@ -8,7 +8,7 @@ use ordalia_history::verdict::{
 };
 
 use super::{Key, OnlineLinearizability, Stage};
-use crate::linearizable::judgement::{MAX_EXPLAINED, NOTHING, also_failing};
+use crate::linearizable::judgement::{MAX_EXPLAINED, also_failing};
 use crate::{History, Judgement, Verdict};
 
 /// The keys of a history, grouped by how the final verdict handles them.
@@ -39,7 +39,10 @@ impl<'a> OnlineLinearizability<'a> {
         if self.unsupported.is_none() {
             list_failing(&mut analysis, &history, &unexplained);
             let has_nothing = !is_unread && !counted.iter().any(|key| key.is_observed);
-            analysis.judgement.findings.retain(|finding| has_nothing || finding.kind != NOTHING);
+            analysis
+                .judgement
+                .findings
+                .retain(|finding| has_nothing || finding.kind != ordalia_history::verdict::Finding::NOTHING);
             self.complete(&mut analysis.judgement, is_unread);
             count(&mut analysis.judgement, &counted, unexplained.len());
         }

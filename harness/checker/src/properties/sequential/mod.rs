@@ -124,7 +124,7 @@ impl<M: Model> Checker for Sequential<M> {
                 "nothing was observed: none of the {completed} completed operations reveals the state \
                  of an object"
             );
-            judgement.unknown("nothing", reason);
+            judgement.observed_nothing(reason);
             return judgement;
         }
 

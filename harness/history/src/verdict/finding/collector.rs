@@ -68,6 +68,16 @@ impl FindingCollector {
         self.add(Verdict::Unknown, kind, Box::new(|| message().into()));
     }
 
+    /// See [`Judgement::observed_nothing`].
+    pub fn observed_nothing<M: Into<Message>>(&mut self, message: impl FnOnce() -> M) {
+        self.unknown(Finding::NOTHING, message);
+    }
+
+    /// See [`Judgement::observed_too_little`].
+    pub fn observed_too_little<M: Into<Message>>(&mut self, message: impl FnOnce() -> M) {
+        self.unknown(Finding::TOO_FEW, message);
+    }
+
     fn add(&mut self, verdict: Verdict, name: &'static str, message: Box<dyn FnOnce() -> Message + '_>) {
         debug_assert!(!name.contains(['_', ' ']), "expected a kind in kebab case, found {name}");
         let known = self.kinds.iter().position(|kind| kind.name == name);

@@ -70,6 +70,17 @@ impl Finding {
     /// because it adds nothing to the property's name.
     pub const GENERIC_KIND: &'static str = "broken";
 
+    /// The kind of finding for a history in which no operation says anything about a property.
+    pub const NOTHING: &str = "nothing";
+
+    /// The kind of finding for a history with too few such operations.
+    pub const TOO_FEW: &str = "too-few";
+
+    /// Returns whether findings of a kind only say that a history lacks operations, which other runs can supply.
+    pub fn is_shortage(kind: &str) -> bool {
+        [Self::NOTHING, Self::TOO_FEW].contains(&kind)
+    }
+
     /// Creates a finding with the evidence cited in its message.
     pub fn new(valid: Verdict, kind: &str, message: impl Into<Message>) -> Self {
         let Message { parts, facts } = message.into();

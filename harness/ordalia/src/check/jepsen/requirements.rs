@@ -32,12 +32,9 @@ impl Requirements {
         let mut stats = Judgement::new(Verdict::Valid);
         for (f, (_, total)) in kinds.iter().filter(|(f, (ok, _))| *ok == 0 && !NEVER_OK.contains(f)) {
             let total = many(*total, &format!("{f} operation"));
-            stats.unknown(
-                "too-few",
-                format!(
-                    "0 of {total} succeeded, so the test is inconclusive; Jepsen's stats checker would fail it"
-                ),
-            );
+            stats.observed_too_little(format!(
+                "0 of {total} succeeded, so the test is inconclusive; Jepsen's stats checker would fail it"
+            ));
         }
         if self.each_succeeds && stats.valid != Verdict::Valid {
             verdict.add("stats", stats);

@@ -321,7 +321,7 @@ fn verdict(operations: &[Operation], stale: u64) -> TestVerdict {
     let gaps = vec![gap(2_410, 2_750), gap(13_900, 14_200)];
     availability.set(&AvailabilityGapSummary { min_gap_ns: 250 * MS, longest_gap_ns: 340 * MS, gaps });
     let mut stats = Judgement::new(Verdict::Valid);
-    stats.unknown("too-few", format!("only 3 transfer operations were ok; expected 10 {HOSTILE}"));
+    stats.observed_too_little(format!("only 3 transfer operations were ok; expected 10 {HOSTILE}"));
     let checkers = [
         ("linearizable", linearizable),
         ("availability", availability),
