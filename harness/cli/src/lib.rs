@@ -44,14 +44,12 @@ use ordalia::Catalog;
 use ordalia::catalog::SystemEntry;
 
 /// Runs the command specified by the process's arguments and returns the exit status.
-#[must_use]
 pub fn main(catalog: Catalog) -> ExitCode {
     main_with_systems(catalog, Vec::new)
 }
 
 /// Like [`main`], but adds external systems to the catalog. They are constructed only if the command may need
 /// them, because parsing some target files takes longer than checking a small history.
-#[must_use]
 #[doc(hidden)]
 pub fn main_with_systems(catalog: Catalog, systems: fn() -> Vec<SystemEntry>) -> ExitCode {
     if catalog.hand_over() {

@@ -282,7 +282,7 @@ impl LoadedRun {
 }
 
 fn ends_within_a_line(path: &ConfinedPath) -> bool {
-    let mut last = [b'\n'];
+    let mut last = *b"\n";
     let read = path.open().and_then(|file| file.read_at(&mut last, file.metadata()?.len().saturating_sub(1)));
-    read.is_ok() && last != [b'\n']
+    read.is_ok() && last != *b"\n"
 }

@@ -158,7 +158,7 @@ const fn fail(errno: Errno) -> Decision {
 }
 
 /// How long a blocked call is held before it is decided again.
-const HOLD: Duration = Duration::from_secs(3600);
+const HOLD: Duration = Duration::from_hours(1);
 
 /// All that the supervisor and its thread share.
 #[derive(Debug)]

@@ -245,5 +245,5 @@ impl<S: StateMachine> Raft<S> {
 
 /// Returns the offset at which a chunk ends: the first character boundary at or after `min_end`.
 fn chunk_end(text: &str, min_end: usize) -> usize {
-    (min_end..text.len()).find(|end| text.is_char_boundary(*end)).unwrap_or(text.len())
+    text.ceil_char_boundary(min_end)
 }

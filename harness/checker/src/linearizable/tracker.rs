@@ -119,7 +119,7 @@ impl MemoryReservation<'_> {
         let bytes = bytes as u64;
         let limit = self.tracker.budget.memory_bytes;
         let fits = |used: u64| used.checked_add(bytes).filter(|sum| *sum <= limit);
-        let taken = self.tracker.used_bytes.fetch_update(Ordering::Relaxed, Ordering::Relaxed, fits);
+        let taken = self.tracker.used_bytes.try_update(Ordering::Relaxed, Ordering::Relaxed, fits);
         taken.map_err(|_| BudgetLimit::Memory(limit))?;
         self.bytes += bytes;
         Ok(())

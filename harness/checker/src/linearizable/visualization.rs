@@ -73,7 +73,7 @@ struct Texts {
 impl Texts {
     fn number(&mut self, mut text: String) -> u32 {
         if text.len() > MAX_TEXT {
-            let cut = (0..=MAX_TEXT).rev().find(|at| text.is_char_boundary(*at)).expect("0 is a boundary");
+            let cut = text.floor_char_boundary(MAX_TEXT);
             let left_out = text[cut..].chars().count();
             text.truncate(cut);
             text.push_str(&format!("… and {left_out} more characters"));

@@ -124,7 +124,7 @@ fn parse_read(
     let mut elements: Vec<ValueId> = list.iter().map(|element| values.intern(element)).collect();
     elements.sort_unstable();
     // No state explains a duplicate. It becomes an element that nobody has added, which every algorithm refutes.
-    if let Some(pair) = elements.windows(2).find(|pair| pair[0] == pair[1]) {
+    if let Some(pair) = elements.array_windows().find(|[first, second]| first == second) {
         let duplicate = Value::from(format!("duplicate of {}", values.text(pair[0])));
         elements.push(values.intern(&duplicate));
     }

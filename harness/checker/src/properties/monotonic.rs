@@ -70,7 +70,7 @@ fn observations<'a>(key_ops: &KeyOperations<'a>, findings: &mut FindingCollector
     for operation in &key_ops.operations {
         match observation(operation) {
             Ok(Some(numbers)) => {
-                if let Some(pair) = numbers.windows(2).find(|pair| pair[0] >= pair[1]) {
+                if let Some(pair) = numbers.array_windows().find(|[earlier, later]| earlier >= later) {
                     findings.broken("backwards-in-list", || {
                         let key = key_prefix(key_ops.key);
                         let what = wrong(operation);

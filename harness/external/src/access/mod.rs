@@ -217,7 +217,7 @@ mod tests {
 
     #[test]
     fn http_401_means_bad_credentials_only_before_first_login() {
-        let access = with_token(Duration::from_secs(3600));
+        let access = with_token(Duration::from_hours(1));
         assert_eq!([401, 403, 500].map(|status| access.is_refused_by(status)), [true, false, false]);
         access.is_accepted.store(true, Ordering::Relaxed);
         assert!(!access.is_refused_by(401));

@@ -130,7 +130,7 @@ impl Draft {
 
     fn has_plain_others(&mut self) -> bool {
         self.others.sort_by(|left, right| left.0.cmp(&right.0));
-        self.others.windows(2).all(|pair| pair[0].0 != pair[1].0)
+        self.others.array_windows().all(|[first, second]| first.0 != second.0)
             && self.others.iter().all(|(name, _)| name != super::fields::REBALANCES)
             && !self.has_other(|_| true)
     }

@@ -92,7 +92,7 @@ fn stages(foreground: &[TimedFault], duration_ms: u64) -> Vec<Span> {
     let mut bounds = vec![foreground[0].at_ms];
     bounds.extend(foreground[1..].iter().filter(|timed| timed.wait.is_some()).map(|timed| timed.at_ms));
     bounds.push(end_ms);
-    bounds.windows(2).map(|pair| Span::between(pair[0], pair[1])).collect()
+    bounds.array_windows().map(|&[start, end]| Span::between(start, end)).collect()
 }
 
 #[cfg(test)]

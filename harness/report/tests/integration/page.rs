@@ -27,7 +27,7 @@ fn assert_balanced(text: &str, void: &[&str]) {
         assert!(!tag.contains('<'), "a stray <: {tag}");
         let name = tag.trim_start_matches('/').split([' ', '/', '\n']).next().unwrap_or_default();
         if let Some(closed) = tag.strip_prefix('/') {
-            assert_eq!(open.pop(), Some(closed.trim()), "…{}", &rest[..rest.len().min(80)].escape_debug());
+            assert_eq!(open.pop(), Some(closed.trim()), "…{}", rest[..rest.len().min(80)].escape_debug());
         } else if !tag.starts_with(['!', '?']) && !tag.ends_with('/') && !void.contains(&name) {
             open.push(name);
         }

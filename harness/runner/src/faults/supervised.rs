@@ -29,7 +29,7 @@ const SYNC_TIMEOUT: Duration = Duration::from_millis(200);
 const GROWTH_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A sync delay long enough that the sync is still blocked when the node is killed.
-const INDEFINITE: Duration = Duration::from_secs(3600);
+const INDEFINITE: Duration = Duration::from_hours(1);
 
 /// Returns the system calls to intercept for a schedule's faults, or `None` if the nodes need no supervisor. Built-in
 /// nodes inject clock skew and crashes themselves.

@@ -250,7 +250,7 @@ fn a_fault_at_a_trigger_begins_before_later_effects_of_the_node() {
         let at =
             run.trace.iter().position(|event| matches!(event.what, TraceEventKind::Fault { .. })).unwrap();
         let TraceEventKind::Traced { node, event, .. } = &run.trace[at - 1].what else {
-            panic!("{:?}", &run.trace[at - 1]);
+            panic!("{:?}", run.trace[at - 1]);
         };
         assert_eq!(event, name);
         let same_time = run.trace[at..].iter().take_while(|event| event.at == run.trace[at].at);

@@ -62,7 +62,7 @@ print('answered'); t.join(); print('synced'); input()";
 fn a_sync_that_has_not_returned_keeps_nothing() {
     for (does_return, expected) in [(false, ""), (true, "x")] {
         let machine = Machine::new();
-        machine.supervisor.begin(0, SyscallFault::SlowSyncs(Duration::from_secs(3600)));
+        machine.supervisor.begin(0, SyscallFault::SlowSyncs(Duration::from_hours(1)));
         let mut node = machine.talk_to_python(EARLY_ANSWER);
         assert_eq!(node.hear(), "answered");
         if does_return {

@@ -88,7 +88,7 @@ while result(lambda f: (write(f, bytes(4096)), fdatasync(f)), filler) == 'ok': p
 #[needs("python3")]
 #[test]
 fn a_write_into_space_from_before_the_start_is_whole_and_counts_as_an_effect() {
-    let brief = SyscallFault::Transient(TransientError::BriefFull(Duration::from_secs(3600)));
+    let brief = SyscallFault::Transient(TransientError::BriefFull(Duration::from_hours(1)));
     for fault in [SyscallFault::FullDisk, brief] {
         let machine = Machine::new();
         let file = fs::File::create(machine.path("f")).unwrap();

@@ -7,7 +7,7 @@ use ordalia_tiers::needs;
 
 use crate::machine::Machine;
 
-const LONG: Duration = Duration::from_secs(3600);
+const LONG: Duration = Duration::from_hours(1);
 
 /// `f` and `g` are separate descriptors of a file with the durable contents `old`. `do` prints the result of a call.
 const PRELUDE: &str = "f, g = open('f', O_RDWR), open('f', O_RDWR); lseek(f, 0, SEEK_END)

@@ -74,10 +74,7 @@ impl PersistentString {
         }
         pieces.reverse();
         let text: String = pieces.concat();
-        let mut from = text.len().saturating_sub(max_bytes);
-        while !text.is_char_boundary(from) {
-            from += 1;
-        }
+        let from = text.ceil_char_boundary(text.len().saturating_sub(max_bytes));
         (text[from..].to_owned(), text.len() - from == self.0.length)
     }
 

@@ -37,7 +37,7 @@ impl<'a> KeyChanges<'a> {
             return self.deletes.remove(&event.revision);
         }
         let writes = self.unplaced.get_mut(&event.value)?;
-        if writes.front().is_some_and(|write| is_in_time(write)) { writes.pop_front() } else { None }
+        writes.pop_front_if(|write| is_in_time(write))
     }
 
     /// Adds the deletes that have certainly found the key. A delete with an unknown revision may have come first, but a watch that

@@ -50,7 +50,8 @@ impl Terminal {
             .stdin(end())
             .stdout(end())
             .stderr(end());
-        let parser = Arc::new(Mutex::new(vt100::Parser::new(24, 80, 0)));
+        let parser =
+            Arc::new(Mutex::new(vt100::Parser::new(24.try_into().unwrap(), 80.try_into().unwrap(), 0)));
         let mut output = keyboard.try_clone().unwrap();
         let shared = Arc::clone(&parser);
         let mut bytes = [0; 4096];
@@ -73,7 +74,11 @@ impl Terminal {
     }
 
     fn resize(&mut self, rows: u16, columns: u16, text: &str) {
-        self.parser.lock().unwrap().screen_mut().set_size(rows, columns);
+        self.parser
+            .lock()
+            .unwrap()
+            .screen_mut()
+            .set_size(rows.try_into().unwrap(), columns.try_into().unwrap());
         set_size(&self.device, rows, columns);
         self.keys("", text);
     }

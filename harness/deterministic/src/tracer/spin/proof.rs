@@ -44,7 +44,7 @@ impl Path {
     pub fn loop_address(&self) -> Option<u64> {
         let mut places = Vec::from_iter(self.0.iter().map(|state| (state.stack, state.address)));
         places.sort_unstable();
-        places.windows(2).find(|pair| pair[0] == pair[1]).map(|pair| pair[0].1)
+        places.array_windows().find(|[first, second]| first == second).map(|[first, _]| first.1)
     }
 
     /// If this is one iteration of a loop with a backoff: its first instruction that is executed only once.

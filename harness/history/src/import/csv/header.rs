@@ -4,7 +4,7 @@ use csv::ReaderBuilder;
 
 use crate::ImportOptions;
 
-const DELIMITERS: [u8; 3] = [b'\t', b';', b','];
+const DELIMITERS: [u8; 3] = *b"\t;,";
 
 /// The number of lines with text that are searched.
 const SEARCHED_LINES: usize = 20;

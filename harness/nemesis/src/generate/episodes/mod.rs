@@ -531,7 +531,7 @@ fn features(steps: &[Step]) -> Vec<Feature> {
         ]);
     }
     features.extend(
-        steps.windows(2).map(|pair| Feature::Order(pair[0].action.0, pair[1].action.0, pair[1].start)),
+        steps.array_windows().map(|[first, next]| Feature::Order(first.action.0, next.action.0, next.start)),
     );
     features
 }

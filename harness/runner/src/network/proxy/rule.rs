@@ -5,7 +5,7 @@ use std::time::Duration;
 use thiserror::Error;
 
 /// The maximum delay and jitter of a rule.
-pub const MAX_DELAY: Duration = Duration::from_secs(3600);
+pub const MAX_DELAY: Duration = Duration::from_hours(1);
 
 /// Whether a link forwards, blocks or rejects traffic.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

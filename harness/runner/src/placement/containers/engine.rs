@@ -22,7 +22,7 @@ use crate::target::TargetError;
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The timeout for Compose commands, which may have to pull and build images.
-const COMPOSE_TIMEOUT: Duration = Duration::from_secs(3600);
+const COMPOSE_TIMEOUT: Duration = Duration::from_hours(1);
 
 /// The maximum number of log lines kept for a service that is not a node.
 const KEPT_LINES: &str = "10000";

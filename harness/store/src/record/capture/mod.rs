@@ -6,7 +6,7 @@
 mod log;
 
 use std::collections::BTreeMap;
-use std::io::{self, BufWriter, Read, Write};
+use std::io::{self, Read, Write};
 
 pub use log::{CaptureLog, CapturedEvent};
 use ordalia_history::decompress;
@@ -133,8 +133,8 @@ impl Transfer {
     ///
     /// # Errors
     /// Fails if the stream cannot be written.
-    pub fn write_to(&self, stream: impl Write) -> io::Result<()> {
-        postcard::to_io(self, stream).map(drop).map_err(io::Error::other)
+    pub fn write_to(&self, mut stream: impl Write) -> io::Result<()> {
+        stream.write_all(&postcard::to_vec(self).map_err(io::Error::other)?)
     }
 
     /// Iterates over what [`write_to`](Self::write_to) has written, up to a torn end.
@@ -248,8 +248,8 @@ impl Capture {
     /// Fails if the file cannot be written.
     pub fn leave_in(&self, directory: &ConfinedPath) -> Result<(), RecordError> {
         let path = directory.join(FILE);
-        let written = path
-            .replace(|file| postcard::to_io(self, BufWriter::new(file)).map_err(io::Error::other)?.flush());
+        let written =
+            path.replace(|mut file| file.write_all(&postcard::to_vec(self).map_err(io::Error::other)?));
         written.map_err(RecordError::at(&path))
     }
 

@@ -37,7 +37,7 @@ pub fn measure(catalog: &Catalog, args: &BugsArgs) -> Result<Verdict, Error> {
 
 fn print(rows: &[DetectionSummary]) {
     let mut table = Table::new();
-    table.load_preset(presets::NOTHING).set_header(["bug", "seeds", "median", "seconds", "found", "by"]);
+    table.load_style(presets::NOTHING).set_header(["bug", "seeds", "median", "seconds", "found", "by"]);
     println!("{}", table.add_rows(rows.iter().map(cells)).trim_fmt());
     for row in rows {
         for correlation in &row.correlations {

@@ -22,7 +22,7 @@ impl<'ast> Visit<'ast> for Finder<'_> {
     }
 
     fn visit_item_impl(&mut self, item: &'ast ItemImpl) {
-        let of = item.trait_.as_ref().and_then(|(_, path, _)| path.segments.last());
+        let of = item.trait_.as_ref().and_then(|(path, _)| path.segments.last());
         let is_text = of.is_some_and(|of| of.ident == "Display" || of.ident == "Debug");
         if !is_text && !is_test(&item.attrs) {
             visit::visit_item_impl(self, item);

@@ -107,9 +107,12 @@ impl Finder<'_> {
             self.visit_expr(&choice.expr);
         }
         for arm in &choice.arms {
-            let guard = arm.guard.as_ref().map(|(_, guard)| guard);
+            let (pattern, guard) = match &arm.pat {
+                Pat::Guard(guarded) => (&*guarded.pat, Some(&*guarded.guard)),
+                pattern => (pattern, None),
+            };
             let holds = guard.and_then(|guard| self.without_bugs(guard));
-            if holds == Some(false) || known.is_some_and(|known| is_literal(&arm.pat, !known)) {
+            if holds == Some(false) || known.is_some_and(|known| is_literal(pattern, !known)) {
                 continue;
             }
             if let Some(guard) = guard {

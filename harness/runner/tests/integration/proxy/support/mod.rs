@@ -16,7 +16,7 @@ use tokio::time::timeout;
 pub const DEADLINE: Duration = Duration::from_secs(30);
 
 /// A delay that outlasts any test.
-pub const FOREVER: Duration = Duration::from_secs(3600);
+pub const FOREVER: Duration = Duration::from_hours(1);
 
 pub const FROM: NodeId = NodeId::new(1);
 pub const TO: NodeId = NodeId::new(2);
