@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::verdict::Verdict;
-use ordalia_judge::CoveragePool;
+use ordalia_judge::Ledger;
 use serde::{Deserialize, Serialize};
 
 use crate::{Job, Plan, Row};
@@ -40,7 +40,7 @@ impl CampaignOutcome {
         }
         let mut rows = Vec::with_capacity(self.done.len());
         let mut findings = BTreeSet::new();
-        let mut pools = BTreeMap::<usize, CoveragePool>::new();
+        let mut ledgers = BTreeMap::<usize, Ledger>::new();
         let measured_seeds = (Plan::MAX_LISTED / plan.cells.len() as u64).max(1);
         for (job, row) in &self.done {
             let cell = &plan.cells[job.cell].plan;
@@ -58,9 +58,9 @@ impl CampaignOutcome {
                 drop_text(&mut row);
             }
             row.metrics.take_if(|_| cell.seeds.get(measured_seeds).is_some_and(|end| job.seed >= end));
-            let pool = pools.entry(job.cell).or_default();
-            row.coverage.take_if(|coverage| !pool.needs(coverage));
-            pool.add(row.verdict, row.coverage.as_deref());
+            let ledger = ledgers.entry(job.cell).or_default();
+            row.coverage.take_if(|coverage| !ledger.needs(coverage));
+            ledger.add(row.verdict, row.coverage.as_deref());
             rows.push(row);
         }
         rows

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
-use ordalia_judge::{BatchVerdict, CoveragePool};
+use ordalia_judge::{BatchVerdict, Ledger};
 use serde::{Deserialize, Serialize};
 
 use crate::format::SUMMARY;
@@ -287,15 +287,15 @@ impl CellSummary {
         let found = rows.iter().filter(|row| cell.is_detected_by(&row.not_valid)).count() as u64;
         let seeds = cell.plan.seeds.len();
 
-        let mut pool = CoveragePool::default();
+        let mut ledger = Ledger::default();
         for row in rows {
-            pool.add(row.verdict, row.coverage.as_deref());
+            ledger.add(row.verdict, row.coverage.as_deref());
         }
         let change = "resume it if it was interrupted; otherwise rerun it with a longer budget, or use an \
              open-ended range such as \"0..\" to run as many seeds as time allows";
         let tested_seeds = rows.chunk_by(|a, b| a.seed == b.seed).count() as u64;
-        pool.require_seeds(seeds, tested_seeds, change);
-        let coverage = pool.conclude();
+        ledger.require_seeds(seeds, tested_seeds, change);
+        let coverage = ledger.conclude();
 
         let undecided = unknown + coverage.thin + seeds.saturating_sub(tested_seeds);
         let verdict = match cell.expected_violation() {

@@ -21,7 +21,7 @@
 //! machine or a broken client, `run/interference.rs` downgrades violations that the harness itself may have caused, and
 //! `run/compression.rs` withholds the timing violations of a compressed clock.
 //!
-//! [`judge`] applies all the rules to both real and simulated runs, and a [`CoveragePool`] applies them to a batch.
+//! [`judge`] applies all the rules to both real and simulated runs, and a [`Ledger`] applies them to a batch.
 //! Each workload includes [`Stats`] among its checkers, because only the workload knows which results show that a write
 //! took effect. An imported history has no run record, so only [`require_observation`] applies to it.
 //!
@@ -35,9 +35,8 @@ mod run;
 mod trail;
 
 pub use coverage::{
-    BatchVerdict, COVERAGE, Coverage, CoverageEntry, CoveragePool, CoverageShortfall, Exposure,
-    FailoverAttempt, FailoverOutcome, Requirement, RequirementScope, RunVerdict, may_hide_violation,
-    requirements,
+    BatchVerdict, COVERAGE, Coverage, CoverageEntry, CoverageShortfall, Exposure, FailoverAttempt,
+    FailoverOutcome, Ledger, Requirement, RequirementScope, RunVerdict, may_hide_violation, requirements,
 };
 pub use evidence::{
     LossCount, Stats, WriteCounts, WriteDetails, judge_opaque_keys, require_observation, violation_size,

@@ -10,7 +10,7 @@ use ordalia_campaign::shard::MissingResults;
 use ordalia_campaign::{CheckerVerdict, Finding, Row};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
-use ordalia_judge::{BatchVerdict, CoveragePool, Requirement};
+use ordalia_judge::{BatchVerdict, Ledger, Requirement};
 use ordalia_node::Assertions;
 use ordalia_sim::RecordingOptions;
 use ordalia_store::record::RecordError;
@@ -78,7 +78,7 @@ pub struct SweepSummary {
     /// The pooled evidence of all seeds, with the verdict. It is set when the sweep ends.
     pub coverage: BatchVerdict,
     #[serde(skip)]
-    pool: CoveragePool,
+    ledger: Ledger,
     /// The duration of the sweep, in seconds of wall time.
     pub wall_s: f64,
     /// The total virtual time across all tests, in seconds.
@@ -266,7 +266,7 @@ impl Source<Row, Assertions> for SeedSource<'_> {
 
     fn finish(&mut self, _seed: u64, outcome: Self::Outcome) -> Result<Vec<Row>, Error> {
         let (mut row, assertions) = outcome?;
-        row.coverage.take_if(|coverage| !self.swept.pool.needs(coverage));
+        row.coverage.take_if(|coverage| !self.swept.ledger.needs(coverage));
         self.swept.add(&row);
         (self.on_row)(&row);
         self.swept.assertions.merge(&assertions);
@@ -315,7 +315,7 @@ impl SweepSummary {
 
     pub(crate) fn add(&mut self, row: &Row) {
         self.ran += 1;
-        self.pool.add(row.verdict, row.coverage.as_deref());
+        self.ledger.add(row.verdict, row.coverage.as_deref());
         self.virtual_s += Duration::from_nanos(row.virtual_ns).as_secs_f64();
         self.messages = self.messages.saturating_add(row.messages);
         let (list, count) = match row.verdict {
@@ -343,14 +343,14 @@ impl SweepSummary {
                 "use a longer --budget, or --seeds {}.. to run as many seeds as the budget allows",
                 planned.start
             );
-            self.pool.require_seeds(planned.end.saturating_sub(planned.start), self.ran, &change);
+            self.ledger.require_seeds(planned.end.saturating_sub(planned.start), self.ran, &change);
         }
-        self.pool.require_completion(self.interrupted, &self.gaps);
+        self.ledger.require_completion(self.interrupted, &self.gaps);
         if self.requires_points {
             let has_all = self.assertions.missing().next().is_none();
-            self.pool.require(Requirement::CoveragePoints, has_all, || "run more seeds".to_owned());
+            self.ledger.require(Requirement::CoveragePoints, has_all, || "run more seeds".to_owned());
         }
-        self.coverage = self.pool.conclude();
+        self.coverage = self.ledger.conclude();
     }
 
     /// Returns the verdict for the whole sweep, which is unknown until the sweep finishes.

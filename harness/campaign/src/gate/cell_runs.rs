@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::verdict::Verdict;
-use ordalia_judge::{BatchVerdict, CoveragePool, may_hide_violation};
+use ordalia_judge::{BatchVerdict, Ledger, may_hide_violation};
 
 use crate::gate::change::ValuesBySeed;
 use crate::{CellSummary, CheckerVerdict, Finding, Row, Summary};
@@ -91,13 +91,13 @@ impl<'a> CellRuns<'a> {
     ///
     /// Returns `None` if no run is valid or thin, because a violation or an error may end a run before it has any evidence.
     pub fn coverage(&self) -> Option<BatchVerdict> {
-        let mut pool = CoveragePool::default();
+        let mut ledger = Ledger::default();
         let mut has_passing_run = false;
         for run in self.rows() {
             has_passing_run |= run.verdict == Verdict::Valid || run.is_thin();
-            pool.add(run.verdict, run.coverage.as_deref());
+            ledger.add(run.verdict, run.coverage.as_deref());
         }
-        has_passing_run.then(|| pool.conclude())
+        has_passing_run.then(|| ledger.conclude())
     }
 
     /// Returns the checkers that reported this verdict in any run.

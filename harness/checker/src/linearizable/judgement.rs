@@ -184,12 +184,12 @@ fn unknowns(keys: &Keys<'_>, counts: &mut KeyCounts, judgement: &mut Judgement) 
                 prefix,
                 stood
             );
-            judgement.unknown("exhausted", reason);
+            judgement.unknown(Finding::EXHAUSTED, reason);
         }
     }
     if names.len() > MAX_KEYS {
         let reason = format!("{} more keys are undecided for the same reasons", names.len() - MAX_KEYS);
-        judgement.unknown("exhausted", reason);
+        judgement.unknown(Finding::EXHAUSTED, reason);
     }
     counts.unknown_key_count = names.len() as u64;
     names.truncate(MAX_KEYS);

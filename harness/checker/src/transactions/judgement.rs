@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ordalia_history::verdict::details::{ConsistencyLevelVerdicts, Details};
 use ordalia_history::verdict::{
-    Budget, Checker, CheckerInputs, HistoryView, Judgement, Message, Verdict, message, wording,
+    Budget, Checker, CheckerInputs, Finding, HistoryView, Judgement, Message, Verdict, message, wording,
 };
 use serde::{Deserialize, Serialize};
 
@@ -97,7 +97,7 @@ impl Analysis<'_> {
         }
         let gave_up = if self.verdict(self.level) == Verdict::Unknown { self.gave_up } else { None };
         for why in doubts.iter().map(String::as_str).chain(gave_up) {
-            judgement.unknown("undecided", why);
+            judgement.unknown(Finding::UNDECIDED, why);
         }
         let lacks_sessions = |level: Level| level.1 == OrderConstraint::Session && !history.has_sessions;
         if lacks_sessions(self.level) {
@@ -109,8 +109,10 @@ impl Analysis<'_> {
         if judgement.valid < self.verdict(self.level) {
             let is_named = Level::ALL.iter().any(|(_, level)| *level == self.level);
             assert!(!is_named, "a named level that is not shown to hold has a finding");
-            judgement
-                .unknown("undecided", "this level is not a named one, and no stronger named level holds");
+            judgement.unknown(
+                Finding::UNDECIDED,
+                "this level is not a named one, and no stronger named level holds",
+            );
         }
         let verdict = |level| {
             let is_proved = doubts.is_empty() && !lacks_sessions(level);

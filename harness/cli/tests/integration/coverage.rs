@@ -6,7 +6,7 @@ use std::path::Path;
 use ordalia::checker::{Budget, Verdict};
 use ordalia::run::{SimTest, SimTests};
 use ordalia_history::{Event, Process};
-use ordalia_judge::{COVERAGE, CoveragePool, Requirement, RequirementScope, RunVerdict, judge_directory};
+use ordalia_judge::{COVERAGE, Ledger, Requirement, RequirementScope, RunVerdict, judge_directory};
 use ordalia_nemesis::TimedFault;
 use ordalia_sim::{RecordingOptions, SimRun};
 use ordalia_store::plan::{Rate, TestPlan};
@@ -123,10 +123,10 @@ proptest! {
             prop_assert_eq!(verdict.valid, Verdict::Unknown, "{}: {:?}", entry.requirement, *verdict);
             prop_assert!(is_named(&entry.requirement, &verdict), "{}: {:?}", entry.requirement, verdict.checkers[COVERAGE]);
 
-            let mut pool = CoveragePool::default();
-            pool.add_run(&verdict);
-            pool.add_run(&verdict);
-            let batch = pool.conclude();
+            let mut ledger = Ledger::default();
+            ledger.add_run(&verdict);
+            ledger.add_run(&verdict);
+            let batch = ledger.conclude();
             prop_assert_eq!(batch.verdict(), Verdict::Unknown);
             prop_assert!(batch.unmet.iter().any(|unmet| unmet.contains(&entry.requirement.to_string())), "{:?}", batch);
         }
@@ -172,37 +172,37 @@ fn rounds_that_the_time_limit_cuts_off_do_not_prevent_a_pass() {
 fn a_checker_timeout_is_not_pooled_away() {
     let test = raft_test(1);
     let run = test.run(RecordingOptions::default()).unwrap();
-    let mut pool = CoveragePool::default();
-    pool.add_run(&judge_stored(&test, &run, &Budget::default()));
-    assert_eq!(pool.conclude().verdict(), Verdict::Valid);
-    pool.add_run(&judge_stored(
+    let mut ledger = Ledger::default();
+    ledger.add_run(&judge_stored(&test, &run, &Budget::default()));
+    assert_eq!(ledger.conclude().verdict(), Verdict::Valid);
+    ledger.add_run(&judge_stored(
         &test,
         &run,
         &Budget { time: std::time::Duration::ZERO, ..Budget::default() },
     ));
-    assert_eq!(pool.conclude().verdict(), Verdict::Unknown);
+    assert_eq!(ledger.conclude().verdict(), Verdict::Unknown);
 }
 
 #[test]
 fn a_node_without_final_reads_is_not_pooled_away() {
     let test = raft_test(1);
     let mut run = test.run(RecordingOptions::default()).unwrap();
-    let mut pool = CoveragePool::default();
-    pool.add_run(&judge_stored(&test, &run, &Budget::default()));
+    let mut ledger = Ledger::default();
+    ledger.add_run(&judge_stored(&test, &run, &Budget::default()));
     remove_evidence(&Requirement::FinalRead("n3".to_owned()), &mut run, &mut Budget::default());
-    pool.add_run(&judge_stored(&test, &run, &Budget::default()));
-    assert_eq!(pool.conclude().verdict(), Verdict::Unknown);
+    ledger.add_run(&judge_stored(&test, &run, &Budget::default()));
+    assert_eq!(ledger.conclude().verdict(), Verdict::Unknown);
 }
 
 #[test]
 fn a_failed_injector_is_not_pooled_away() {
     let test = raft_test(1);
     let mut run = test.run(RecordingOptions::default()).unwrap();
-    let mut pool = CoveragePool::default();
-    pool.add_run(&judge_stored(&test, &run, &Budget::default()));
+    let mut ledger = Ledger::default();
+    ledger.add_run(&judge_stored(&test, &run, &Budget::default()));
     run.faults[0].effective = Some(false);
-    pool.add_run(&judge_stored(&test, &run, &Budget::default()));
-    assert_eq!(pool.conclude().verdict(), Verdict::Unknown);
+    ledger.add_run(&judge_stored(&test, &run, &Budget::default()));
+    assert_eq!(ledger.conclude().verdict(), Verdict::Unknown);
 }
 
 /// The settings of a test that completes only a few operations of each type.

@@ -3,7 +3,7 @@
 //! The absence of violations means little if the faults had no effect or the clients observed nothing. Each test
 //! therefore has a list of [`Requirement`]s, which `derive.rs` computes from its plan and target before it starts.
 //! `measure.rs` records the run's evidence against that list. A [`RunVerdict`] is valid only if every requirement is
-//! met, and a [`CoveragePool`] applies the same rule to the combined evidence of a batch. Neither verdict can be
+//! met, and a [`Ledger`] applies the same rule to the combined evidence of a batch. Neither verdict can be
 //! constructed outside this module.
 //!
 //! A run that is unknown only because it lacks evidence is *thin*. Other runs in its batch can supply that evidence.
@@ -18,8 +18,8 @@ mod due_failovers;
 mod exposure;
 mod failovers;
 mod faults;
+mod ledger;
 mod measure;
-mod pool;
 mod requests;
 mod requirement;
 mod shortfall;
@@ -37,11 +37,11 @@ pub(crate) use due_failovers::{NO_FAILOVER, failed_failover};
 pub use exposure::Exposure;
 pub(crate) use failovers::{LeaderTracker, Leadership};
 pub(crate) use faults::recorded_effects;
+pub use ledger::{BatchVerdict, Ledger};
 pub(crate) use measure::measure;
 use ordalia_history::verdict::details::Details;
 use ordalia_history::verdict::text::many;
-use ordalia_history::verdict::{CheckedClaim, Judgement, TestVerdict, Verdict};
-pub use pool::{BatchVerdict, CoveragePool};
+use ordalia_history::verdict::{CheckedClaim, Finding, Judgement, TestVerdict, Verdict};
 pub use requirement::{CoverageEntry, Requirement, RequirementScope};
 use serde::{Deserialize, Serialize};
 pub use shortfall::CoverageShortfall;
@@ -53,11 +53,14 @@ pub const COVERAGE: &str = "coverage";
 /// The finding kind for acknowledged data that could not be read.
 pub(crate) const FINAL_READ_FAILED: &str = "final-read-failed";
 
+/// The finding kind for a fault whose injection failed.
+pub(crate) const NO_EFFECT: &str = "no-effect";
+
 /// Returns whether an unknown finding of this kind could mask a violation in the run, so that even a valid
 /// rerun of the seed does not clear it. This applies to checker timeouts, injector failures and unreadable
 /// keys.
 pub fn may_hide_violation(kind: &str) -> bool {
-    ["exhausted", "undecided", "no-effect", FINAL_READ_FAILED].contains(&kind)
+    [Finding::EXHAUSTED, Finding::UNDECIDED, NO_EFFECT, FINAL_READ_FAILED].contains(&kind)
 }
 
 /// The finding kind for an unmet requirement.

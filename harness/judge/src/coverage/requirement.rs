@@ -119,7 +119,7 @@ impl Requirement {
     }
 
     /// Returns whether evidence for this requirement is pooled separately for each workload.
-    pub(super) fn is_per_workload(&self) -> bool {
+    pub fn is_per_workload(&self) -> bool {
         matches!(
             self,
             Self::AnyOperation
@@ -239,6 +239,11 @@ impl CoverageEntry {
     /// Returns whether there is enough evidence.
     pub fn is_met(&self) -> bool {
         self.observed >= self.needed.max(1)
+    }
+
+    /// Returns whether the entry keeps a batch from being valid.
+    pub(super) fn is_open(&self) -> bool {
+        self.scope != RequirementScope::Optional && !self.is_met()
     }
 
     /// Describes the unmet requirement and how to meet it.

@@ -486,11 +486,11 @@ fn covered_and_thin() -> (RunVerdict, Run) {
 }
 
 fn conclude(runs: &[&RunVerdict]) -> BatchVerdict {
-    let mut pool = CoveragePool::default();
+    let mut ledger = Ledger::default();
     for run in runs {
-        pool.add_run(run);
+        ledger.add_run(run);
     }
-    pool.conclude()
+    ledger.conclude()
 }
 
 #[test]
@@ -516,9 +516,9 @@ fn unknown_judgement_makes_the_batch_unknown() {
 
 #[test]
 fn a_batch_without_coverage_is_unknown() {
-    let mut pool = CoveragePool::default();
-    pool.add(Verdict::Valid, None);
-    assert_eq!(pool.conclude().verdict(), Verdict::Unknown);
+    let mut ledger = Ledger::default();
+    ledger.add(Verdict::Valid, None);
+    assert_eq!(ledger.conclude().verdict(), Verdict::Unknown);
 }
 
 #[test]
@@ -537,21 +537,21 @@ fn operation_counts_are_pooled_per_workload() {
         }
     };
     for (second, verdict) in [("register", Verdict::Valid), ("versions", Verdict::Unknown)] {
-        let mut pool = CoveragePool::default();
-        pool.add(Verdict::Unknown, Some(&thin("register")));
-        pool.add(Verdict::Unknown, Some(&thin(second)));
-        assert_eq!(pool.conclude().verdict(), verdict);
+        let mut ledger = Ledger::default();
+        ledger.add(Verdict::Unknown, Some(&thin("register")));
+        ledger.add(Verdict::Unknown, Some(&thin(second)));
+        assert_eq!(ledger.conclude().verdict(), verdict);
     }
 }
 
 #[test]
 fn a_pool_needs_only_coverage_that_adds_evidence() {
     let (covered, thin) = covered_and_thin();
-    let mut pool = CoveragePool::default();
-    pool.add_run(&thin.verdict(Verdict::Valid));
-    assert!(pool.needs(covered.coverage()));
-    pool.add_run(&covered);
-    assert!(!pool.needs(covered.coverage()));
+    let mut ledger = Ledger::default();
+    ledger.add_run(&thin.verdict(Verdict::Valid));
+    assert!(ledger.needs(covered.coverage()));
+    ledger.add_run(&covered);
+    assert!(!ledger.needs(covered.coverage()));
 }
 
 #[test]

@@ -43,8 +43,10 @@ pub(super) fn judge_faults(info: &RunInfo, schedule: &Schedule, records: &[Fault
     let mut judgement = Judgement::new(Verdict::Valid);
     for record in records.iter().filter(|record| record.effective == Some(false)) {
         let why = record.error.clone().unwrap_or_else(|| record.evidence.to_string());
-        judgement
-            .unknown("no-effect", format!("fault {} ({}) had no effect: {why}", record.fault, record.label));
+        judgement.unknown(
+            crate::coverage::NO_EFFECT,
+            format!("fault {} ({}) had no effect: {why}", record.fault, record.label),
+        );
     }
     judgement.set(&FaultLimitations {
         never_fired: never_fired(info, schedule, records),

@@ -10,7 +10,7 @@ use anyhow::Context;
 use ordalia_campaign::batch::catch_panic;
 use ordalia_checker::Verdict;
 use ordalia_host::{HostError, HostSettings};
-use ordalia_judge::{CoveragePool, RunVerdict};
+use ordalia_judge::{Ledger, RunVerdict};
 use ordalia_node::Node;
 use ordalia_runner::{NoopObserver, PANICKED};
 use ordalia_store::record::RunDirectory;
@@ -139,7 +139,7 @@ impl Test<RealProcessEngine> {
     fn run_seeds(&self) -> Result<TestReport, Error> {
         let results = std::path::absolute(&self.results)?;
         let (_sender, never) = watch::channel(false);
-        let mut pool = CoveragePool::default();
+        let mut ledger = Ledger::default();
         for seed in self.chosen_seeds()? {
             let plan = self.plan.with_seed(seed);
             let command = self.reproduce_command(seed);
@@ -160,12 +160,12 @@ impl Test<RealProcessEngine> {
             };
             let test = test.in_test_function(&self.catalog, &test_function(), command)?;
             let (run, verdict) = test.run(&NoopObserver, &never)?;
-            pool.add_run(&verdict);
+            ledger.add_run(&verdict);
             if verdict.valid != Verdict::Valid && !verdict.coverage().is_thin {
                 return self.describe(&format!("seed {seed}"), seed, &run, &verdict);
             }
         }
-        let pooled = pool.conclude();
+        let pooled = ledger.conclude();
         Ok(TestReport::pooled(pooled.verdict(), pooled.unmet))
     }
 

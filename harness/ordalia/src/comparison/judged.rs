@@ -6,7 +6,7 @@ use ordalia_campaign::junit::TestCase;
 use ordalia_campaign::{Finding, Row};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
-use ordalia_judge::{BatchVerdict, CoveragePool};
+use ordalia_judge::{BatchVerdict, Ledger};
 use ordalia_report::RunTable;
 use ordalia_store::metrics::{MAX_MEDIAN_LAG, Metrics};
 
@@ -24,11 +24,11 @@ pub(super) struct Judged<'a> {
 
 impl<'a> JudgedCell<'a> {
     pub fn new(name: &'a str, rows: Vec<&'a Row>) -> Self {
-        let mut pool = CoveragePool::default();
+        let mut ledger = Ledger::default();
         for row in &rows {
-            pool.add(row.verdict, row.coverage.as_deref());
+            ledger.add(row.verdict, row.coverage.as_deref());
         }
-        Self { name, rows, pooled: pool.conclude() }
+        Self { name, rows, pooled: ledger.conclude() }
     }
 
     /// Returns what a reader of the cell's metrics must know.

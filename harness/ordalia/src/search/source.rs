@@ -236,7 +236,8 @@ impl<'a> TestSource<'a> {
                 has_room_for(self.directory, bytes.saturating_mul(WRITE_AMPLIFICATION * jobs))
             },
         };
-        Planner { space, attempts: &Vec::from_iter(finished.chain(running)), limits }.choose()
+        let ledger = &self.expected.ledger(&self.tests);
+        Planner { space, ledger, attempts: &Vec::from_iter(finished.chain(running)), limits }.choose()
     }
 
     /// Plans the test of a seed.

@@ -7,7 +7,7 @@ use ordalia_campaign::shard::MissingResults;
 use ordalia_campaign::{Finding, Row};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{bytes, many};
-use ordalia_judge::{BatchVerdict, CoveragePool, Exposure, Requirement};
+use ordalia_judge::{BatchVerdict, Exposure, Ledger};
 use serde::{Deserialize, Serialize};
 
 use super::planner::{Goal, Magnitude};
@@ -71,18 +71,24 @@ impl SearchGoals {
         }
     }
 
-    /// Adds the goals to the requirements of the pooled `tests`.
-    fn require(&self, tests: &[SearchTestResult], pool: &mut CoveragePool) {
+    /// Returns the ledger of a search with these tests. Its verdict and its planner both read it.
+    pub fn ledger(&self, tests: &[SearchTestResult]) -> Ledger {
+        let mut ledger = Ledger::default();
+        for tested in tests.iter().filter(|tested| !tested.exceeds_limit) {
+            ledger.add(tested.verdict, tested.coverage.as_deref());
+        }
+        // A longer budget would not help.
+        if tests.iter().any(|tested| tested.is_hopeless) {
+            return ledger;
+        }
         // The planner also tries faults that nobody has declared, and a program may give them no opportunity.
-        pool.require_faults(|fault| {
+        ledger.require_faults(|fault| {
             !self.chooses_faults || self.goals.contains(&Goal::Fault(fault.to_string()))
         });
-        // The pool has better advice on a fault that was scheduled.
-        let missed = Vec::from_iter(pool.missed_faults().iter().map(|fault| Goal::Fault(fault.to_string())));
-        for goal in self.goals.iter().filter(|goal| !missed.contains(goal)) {
-            let is_reached = tests.iter().any(|tested| goal.is_reached_by(tested));
-            pool.require(Requirement::Planned(goal.to_string()), is_reached, String::new);
+        for goal in &self.goals {
+            goal.enter(tests, &mut ledger);
         }
+        ledger
     }
 }
 
@@ -104,7 +110,6 @@ impl SearchSummary {
         is_interrupted: bool,
         gaps: &[MissingResults],
     ) -> Self {
-        let mut pool = CoveragePool::default();
         let mut exposure = Exposure::default();
         let mut left_out = expected.left_out.clone();
         let mut scenarios = BTreeMap::new();
@@ -114,7 +119,6 @@ impl SearchSummary {
                 left_out.extend(describe_limit(tested).filter(|limit| !left_out.contains(limit)));
                 continue;
             }
-            pool.add(tested.verdict, tested.coverage.as_deref());
             if let Some(own) = tested.coverage.as_ref().and_then(|coverage| coverage.exposure.as_ref()) {
                 exposure.add(own);
             }
@@ -128,13 +132,10 @@ impl SearchSummary {
         let invalid = tests.iter().filter(|tested| tested.verdict == Verdict::Invalid);
         let finding = invalid.min_by_key(|tested| tested.is_failure_to_start).cloned();
         let is_interrupted = is_interrupted && finding.is_none();
-        // A longer budget would not help.
-        if !tests.iter().any(|tested| tested.is_hopeless) {
-            expected.require(tests, &mut pool);
-        }
-        pool.require_completion(is_interrupted, gaps);
+        let mut ledger = expected.ledger(tests);
+        ledger.require_completion(is_interrupted, gaps);
 
-        let coverage = pool.conclude_with_counts();
+        let coverage = ledger.conclude_with_counts();
         Self {
             verdict: coverage.verdict(),
             tests: tests.len(),
@@ -177,7 +178,7 @@ fn describe_limit(tested: &SearchTestResult) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_judge::{Coverage, CoverageEntry, RequirementScope};
+    use ordalia_judge::{Coverage, CoverageEntry, Requirement, RequirementScope};
     use ordalia_nemesis::{FaultKind, RequestedFault};
 
     use super::*;

@@ -89,11 +89,6 @@ impl SearchTestResult {
         }
     }
 
-    /// Returns true if the verdict is unknown only for lack of evidence that other tests can provide.
-    pub fn is_thin(&self) -> bool {
-        self.coverage.as_ref().is_some_and(|coverage| coverage.is_thin)
-    }
-
     /// Returns true if the verdict is unknown for a reason that no other test can make up for.
     pub fn is_inconclusive(&self) -> bool {
         self.verdict == Verdict::Unknown && !self.is_thin() && !self.exceeds_limit

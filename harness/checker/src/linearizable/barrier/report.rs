@@ -40,7 +40,7 @@ pub(super) fn exhausted(keys: &[KeyVisits], limit: BudgetLimit) -> Linearizabili
     let mut judgement = begun();
     let total: usize = keys.iter().map(|key| key.completed).sum();
     let reason = format!("undecided: {limit} after 0 of {total} operations were linearized");
-    judgement.unknown("exhausted", reason);
+    judgement.unknown(Finding::EXHAUSTED, reason);
     let count = keys.len() as u64;
     let crashed = keys.iter().map(|key| key.crashed as u64).sum();
     judgement.set(&KeyCounts {

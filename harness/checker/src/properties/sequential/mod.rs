@@ -31,6 +31,7 @@ use crate::linearizable::{BudgetTracker, Model, ValueInterner};
 use crate::models::Register;
 use crate::wording::{describe, key_prefix, listed};
 use crate::{Budget, Checker, CheckerInputs, HistoryView, Judgement, Message, Verdict, message};
+use ordalia_history::verdict::Finding;
 
 /// Checks sequential consistency against a model.
 pub struct Sequential<M: Model> {
@@ -150,7 +151,7 @@ impl<M: Model> Checker for Sequential<M> {
                 let placed = search.deepest_placed();
                 let total = program.required;
                 let reason = format!("undecided: {limit} after {placed} of {total} operations were ordered");
-                judgement.unknown("exhausted", reason);
+                judgement.unknown(Finding::EXHAUSTED, reason);
             }
         }
         judgement.detail("placed", search.deepest_placed());

@@ -46,6 +46,7 @@ use traces::Traces;
 
 use crate::linearizable::BudgetTracker;
 use crate::{Budget, Checker, CheckerInputs, FindingCollector, HistoryView, Judgement};
+use ordalia_history::verdict::Finding;
 
 /// Checks a single session guarantee.
 #[derive(Clone, Debug)]
@@ -95,7 +96,7 @@ impl Checker for SessionGuarantee {
         let tracker = BudgetTracker::new(budget);
         match constraints(self.guarantee, &traces, &tracker) {
             Ok(constraints) => judge(&traces, &constraints, &mut findings),
-            Err(limit) => findings.unknown("exhausted", || format!("undecided: {limit}")),
+            Err(limit) => findings.unknown(Finding::EXHAUSTED, || format!("undecided: {limit}")),
         }
         findings.detail("sessions", traces.sessions.len());
         findings.detail("reads", traces.reads());

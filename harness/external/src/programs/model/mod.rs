@@ -24,7 +24,7 @@ use ordalia_checker::{
 };
 use ordalia_history::verdict::details::CheckedModel;
 use ordalia_history::verdict::text::bytes;
-use ordalia_history::verdict::{EvidenceFile, examine_with_evidence};
+use ordalia_history::verdict::{EvidenceFile, Finding, examine_with_evidence};
 use ordalia_history::{Operation, Operations, Value};
 use ordalia_runner::target::TargetError;
 use ordalia_store::record::Program;
@@ -171,7 +171,7 @@ impl LinearizabilityChecker for CustomModelChecker {
                     "undecided because the model's states require more than {limit}; try using more \
                      keys with fewer operations each"
                 );
-                judgement.unknown("exhausted", why);
+                judgement.unknown(Finding::EXHAUSTED, why);
                 judgement
             });
             LinearizabilityAnalysis { judgement: judgement.with_property(self.name()), keys: Vec::new() }

@@ -76,6 +76,12 @@ impl Finding {
     /// The kind of finding for a history with too few such operations.
     pub const TOO_FEW: &str = "too-few";
 
+    /// The kind of finding for a check that ran out of time or memory.
+    pub const EXHAUSTED: &str = "exhausted";
+
+    /// The kind of finding for a check that has no procedure to decide a history.
+    pub const UNDECIDED: &str = "undecided";
+
     /// Returns whether findings of a kind only say that a history lacks operations, which other runs can supply.
     pub fn is_shortage(kind: &str) -> bool {
         [Self::NOTHING, Self::TOO_FEW].contains(&kind)

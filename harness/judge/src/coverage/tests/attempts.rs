@@ -33,16 +33,16 @@ fn outcomes(run: &Run) -> Vec<FailoverOutcome> {
     run.coverage().failover_attempts.iter().map(|attempt| attempt.outcome).collect()
 }
 
-/// Judges a batch given as `(copies, run)` pairs. Like a large batch, it drops coverage that the pool does not need.
+/// Judges a batch given as `(copies, run)` pairs. Like a large batch, it drops coverage that the ledger does not need.
 fn batch(runs: &[(usize, Run)]) -> Verdict {
-    let mut pool = CoveragePool::default();
+    let mut ledger = Ledger::default();
     for (copies, run) in runs {
         let verdict = run.verdict(Verdict::Valid);
         for _ in 0..*copies {
-            pool.add(verdict.valid, Some(verdict.coverage()).filter(|coverage| pool.needs(coverage)));
+            ledger.add(verdict.valid, Some(verdict.coverage()).filter(|coverage| ledger.needs(coverage)));
         }
     }
-    pool.conclude().verdict()
+    ledger.conclude().verdict()
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use ordalia_judge::Requirement;
+use ordalia_judge::{Ledger, Requirement};
 use ordalia_nemesis::TimedFault;
 use serde::{Deserialize, Serialize};
 
@@ -36,8 +36,32 @@ impl Goal {
         goals
     }
 
+    /// Gives the goal a row in a ledger, unless it is a fault that a test has missed. That row has better advice.
+    pub fn enter(&self, tests: &[SearchTestResult], ledger: &mut Ledger) {
+        if !self.is_missed_fault(ledger) {
+            ledger.require(
+                self.requirement(),
+                tests.iter().any(|tested| self.is_reached_by(tested)),
+                String::new,
+            );
+        }
+    }
+
+    /// Whether the goal keeps a search with this ledger from being valid.
+    pub fn is_open(&self, ledger: &Ledger) -> bool {
+        ledger.is_open(&self.requirement()) || self.is_missed_fault(ledger)
+    }
+
+    fn requirement(&self) -> Requirement {
+        Requirement::Planned(self.to_string())
+    }
+
+    fn is_missed_fault(&self, ledger: &Ledger) -> bool {
+        matches!(self, Self::Fault(name) if ledger.missed_faults().iter().any(|fault| fault.to_string() == *name))
+    }
+
     /// Whether a finished test has reached this goal.
-    pub fn is_reached_by(&self, tested: &SearchTestResult) -> bool {
+    pub(super) fn is_reached_by(&self, tested: &SearchTestResult) -> bool {
         let choice = &tested.choice;
         if tested.coverage.is_none() || tested.exceeds_limit {
             return false;

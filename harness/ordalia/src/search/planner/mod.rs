@@ -4,8 +4,10 @@
 //! has had the least time is next. Throughout, the [main](Scenario::is_main) scenarios get half of the time. Each new test of a
 //! scenario gets a workload and further faults that the scenario has not met yet, and its [magnitudes](magnitudes) grow.
 //!
-//! A choice depends only on the space and on the earlier tests, so a resumed search continues where it stopped. A fault that
-//! had no effect does not count as exercised.
+//! The planner reads the ledger that decides the verdict. It retries an open goal at once, and gives more time to the scenarios
+//! and workloads that could close any other open row.
+//!
+//! A choice depends only on the space and on the earlier tests, so a resumed search continues where it stopped.
 
 mod choice;
 mod goal;
@@ -14,6 +16,8 @@ mod magnitudes;
 mod tests;
 
 use std::time::Duration;
+
+use ordalia_judge::{Ledger, Requirement};
 
 pub use choice::{Magnitude, TestChoice};
 pub(super) use goal::Goal;
@@ -27,8 +31,10 @@ const MAX_EARLY_ATTEMPTS: usize = 2;
 const MAX_ADDED_FAULTS: usize = 4;
 /// The time that a running test is expected to take, in milliseconds.
 const RUNNING_TEST_MS: u64 = 15_000;
+/// How much larger the share of a scenario or workload is while the ledger lacks evidence that its tests ask for.
+const OPEN_WEIGHT: u64 = 2;
 /// A common multiple of the weights of all workloads, which keeps their shares whole numbers.
-const SHARE_UNIT: u64 = 4;
+const SHARE_UNIT: u64 = 4 * OPEN_WEIGHT;
 /// The scenario name of a probe, which belongs to no scenario.
 const PROBE: &str = "probe";
 
@@ -57,6 +63,7 @@ pub(super) struct Limits<'a> {
 /// The state from which the next test is chosen.
 pub(super) struct Planner<'a> {
     pub space: &'a TestSpace,
+    pub ledger: &'a Ledger,
     pub attempts: &'a [Attempt<'a>],
     pub limits: Limits<'a>,
 }
@@ -108,8 +115,11 @@ impl Planner<'_> {
             (main_ms, others_ms) => main_ms < others_ms,
         };
         let scenarios = if is_main { main } else { others };
-        let scenario =
-            scenarios.into_iter().min_by_key(|scenario| (!self.is_urgent(scenario), self.spent_ms(scenario)));
+        let scenario = scenarios.into_iter().min_by_key(|scenario| {
+            let weight =
+                self.open_weight(|choice, row| choice.scenario == scenario.name && !row.is_per_workload());
+            (!self.is_urgent(scenario), self.spent_ms(scenario).div_ceil(weight))
+        });
         scenario.expect("every space has a scenario that is always possible")
     }
 
@@ -128,26 +138,33 @@ impl Planner<'_> {
         if count >= MAX_EARLY_ATTEMPTS + scenario.adds.len() {
             return false;
         }
-        let goal = Goal::Scenario(scenario.name.clone());
-        let is_reached = self
-            .attempts_of(scenario)
-            .any(|attempt| attempt.result.is_none_or(|tested| goal.is_reached_by(tested)));
-        (scenario.is_required && !is_reached && count < MAX_EARLY_ATTEMPTS)
+        self.is_due(&Goal::Scenario(scenario.name.clone()), |choice| choice.scenario == scenario.name)
             || scenario.needs.iter().chain(&scenario.adds).any(|fault| self.is_untested(fault))
     }
 
     /// Whether a tolerated fault has never taken effect, and is still worth an early attempt.
     fn is_untested(&self, fault: &String) -> bool {
-        let has_effect = |attempt: &Attempt<'_>| match attempt.result {
-            Some(tested) => tested.has_effective(fault),
-            None => attempt.choice.faults.contains(fault),
-        };
         // A test that was replaced has none of its faults, but it must count, or it would be chosen again and again.
-        let is_tried =
-            |attempt: &&Attempt<'_>| attempt.choice.faults.contains(fault) || attempt.choice.is_replaced;
         self.space.faults.contains(fault)
-            && !self.attempts.iter().any(has_effect)
-            && self.attempts.iter().filter(is_tried).count() < MAX_EARLY_ATTEMPTS
+            && self.is_due(&Goal::Fault(fault.clone()), |choice| {
+                choice.faults.contains(fault) || choice.is_replaced
+            })
+    }
+
+    /// Whether a goal is open, no running test aims at it, and few have missed it.
+    fn is_due(&self, goal: &Goal, aims_at_it: impl Fn(&TestChoice) -> bool) -> bool {
+        goal.is_open(self.ledger)
+            && !self.attempts.iter().any(|attempt| attempt.result.is_none() && aims_at_it(attempt.choice))
+            && self.count(aims_at_it) < MAX_EARLY_ATTEMPTS
+    }
+
+    /// [`OPEN_WEIGHT`] if a finished test has a matching requirement that is still open, and 1 otherwise.
+    fn open_weight(&self, is_matching: impl Fn(&TestChoice, &Requirement) -> bool) -> u64 {
+        let is_open = self.attempts.iter().filter_map(|attempt| attempt.result).any(|tested| {
+            let mut open = tested.coverage.iter().flat_map(|coverage| self.ledger.open_among(coverage));
+            open.any(|row| is_matching(&tested.choice, row))
+        });
+        if is_open { OPEN_WEIGHT } else { 1 }
     }
 
     /// The real time that the tests of a scenario have taken, in milliseconds.
@@ -157,7 +174,7 @@ impl Planner<'_> {
         self.attempts_of(scenario).map(time_ms).sum()
     }
 
-    /// The workload that suits the magnitude and has never run, or has a request that the scenario has not met, or else is
+    /// The workload that suits the magnitude and is an open goal, or has a request that the scenario has not met, or else is
     /// furthest behind its share of the similar tests. The default workload wins a tie.
     fn workload(&self, scenario: &Scenario, magnitude: Option<Magnitude>) -> &CoveredWorkload {
         let workloads = &self.space.workloads;
@@ -178,9 +195,11 @@ impl Planner<'_> {
                 workload.is_required && workload.requests.iter().any(|request| !met.contains(&request));
             let is_own = |choice: &TestChoice| choice.workload == workload.name;
             let similar = self.count(|choice| is_own(choice) && self.is_similar(choice, scenario)) as u64;
-            let share = (similar + 1) * SHARE_UNIT / self.weight_of(workload);
-            let is_untried = workload.is_required && self.count(is_own) == 0;
-            (!is_untried, !is_new, share, **workload != workloads[0], self.count(is_own))
+            let weight = self.weight_of(workload)
+                * self.open_weight(|choice, row| is_own(choice) && row.is_per_workload());
+            let share = (similar + 1) * SHARE_UNIT / weight;
+            let is_due = self.is_due(&Goal::Workload(workload.name.clone()), is_own);
+            (!is_due, !is_new, share, **workload != workloads[0], self.count(is_own))
         };
         workloads
             .iter()

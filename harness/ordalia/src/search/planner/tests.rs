@@ -4,6 +4,7 @@ use ordalia_judge::{Coverage, CoverageEntry, Exposure, Requirement, RequirementS
 use ordalia_nemesis::{FaultKind, Preset, RequestedFault};
 
 use super::*;
+use crate::search::summary::SearchGoals;
 
 fn names(text: &str) -> Vec<String> {
     text.split_whitespace().map(str::to_owned).collect()
@@ -90,6 +91,20 @@ fn limits() -> Limits<'static> {
     }
 }
 
+/// The next test after those that have finished, and those that are running.
+fn next(
+    space: &TestSpace,
+    tests: &[SearchTestResult],
+    running: &[TestChoice],
+    limits: Limits<'_>,
+) -> TestChoice {
+    let goals = SearchGoals { goals: Goal::all(space), chooses_faults: true, ..SearchGoals::default() };
+    let finished = tests.iter().map(|tested| Attempt { choice: &tested.choice, result: Some(tested) });
+    let attempts =
+        Vec::from_iter(finished.chain(running.iter().map(|choice| Attempt { choice, result: None })));
+    Planner { space, ledger: &goals.ledger(tests), attempts: &attempts, limits }.choose()
+}
+
 /// Plans so many tests, one after the other. `run` gives the result of each.
 fn search(
     count: usize,
@@ -99,10 +114,7 @@ fn search(
     let space = space();
     let mut tests: Vec<SearchTestResult> = Vec::new();
     for _ in 0..count {
-        let attempts = Vec::from_iter(
-            tests.iter().map(|tested| Attempt { choice: &tested.choice, result: Some(tested) }),
-        );
-        let choice = Planner { space: &space, attempts: &attempts, limits: limits() }.choose();
+        let choice = next(&space, &tests, &[], limits());
         tests.push(run(choice));
     }
     tests
@@ -124,10 +136,7 @@ fn every_goal_is_reached_before_a_scenario_is_repeated() {
 fn order(space: &TestSpace, count: usize, seconds: impl Fn(&str) -> u64) -> Vec<String> {
     let mut tests: Vec<SearchTestResult> = Vec::new();
     for _ in 0..count {
-        let attempts = Vec::from_iter(
-            tests.iter().map(|tested| Attempt { choice: &tested.choice, result: Some(tested) }),
-        );
-        let mut tested = succeed(Planner { space, attempts: &attempts, limits: limits() }.choose());
+        let mut tested = succeed(next(space, &tests, &[], limits()));
         tested.row.wall_ms = 1_000 * seconds(&tested.choice.scenario);
         tests.push(tested);
     }
@@ -154,8 +163,7 @@ fn tests_of_elections_keep_small_values_and_volumes() {
     let space = TestSpace { scenarios: vec![Scenario::given(Some("rounds,clock"), &[])], ..space() };
     let mut choices = Vec::new();
     for _ in 0..6 {
-        let attempts = Vec::from_iter(choices.iter().map(|choice| Attempt { choice, result: None }));
-        let choice = Planner { space: &space, attempts: &attempts, limits: limits() }.choose();
+        let choice = next(&space, &[], &choices, limits());
         assert!(choice.magnitude.is_none() && choice.has_small_preload, "{choice:?}");
         choices.push(choice);
     }
@@ -233,13 +241,46 @@ fn a_fault_without_an_effect_is_tried_again_at_once_but_does_not_take_over() {
     assert!(order.contains(&"long-outage".to_owned()), "{order:?}");
 }
 
+/// A valid test that had a requirement, and the evidence for it or not.
+fn with_row(choice: TestChoice, requirement: Requirement, is_met: bool) -> SearchTestResult {
+    let mut tested = succeed(choice);
+    let coverage = tested.row.coverage.as_mut().unwrap();
+    coverage.workload.clone_from(&tested.choice.workload);
+    let entry = CoverageEntry::new(requirement, RequirementScope::Batch);
+    coverage.requirements.push(CoverageEntry { observed: u64::from(is_met), ..entry });
+    tested
+}
+
+#[test]
+fn a_scenario_gets_more_tests_while_the_verdict_lacks_its_evidence() {
+    let [met, open] = [true, false].map(|is_met| {
+        let failover = || Requirement::Failover { group: None, cause: None };
+        let run = |choice: TestChoice| {
+            if choice.scenario == "churn" { with_row(choice, failover(), is_met) } else { succeed(choice) }
+        };
+        search(30, limits, run).iter().filter(|tested| tested.choice.scenario == "churn").count()
+    });
+    assert!(2 * open >= 3 * met, "{open} and {met}");
+}
+
+#[test]
+fn a_workload_gets_more_tests_while_the_verdict_lacks_its_operations() {
+    let [met, open] = [true, false].map(|is_met| {
+        let run = |choice: TestChoice| {
+            let is_met = is_met || choice.workload != "store";
+            with_row(choice, Requirement::Successes("delete".to_owned()), is_met)
+        };
+        search(60, limits, run).iter().filter(|tested| tested.choice.workload == "store").count()
+    });
+    assert!(open > met, "{open} and {met}");
+}
+
 #[test]
 fn parallel_tests_have_different_scenarios() {
     let space = space();
     let mut running: Vec<TestChoice> = Vec::new();
     for _ in 0..4 {
-        let attempts = Vec::from_iter(running.iter().map(|choice| Attempt { choice, result: None }));
-        let choice = Planner { space: &space, attempts: &attempts, limits: limits() }.choose();
+        let choice = next(&space, &[], &running, limits());
         assert!(running.iter().all(|other| other.scenario != choice.scenario), "{choice:?}");
         running.push(choice);
     }
@@ -332,10 +373,7 @@ fn an_administrative_operation_meets_the_most_keys_in_every_other_test() {
     let space = TestSpace { scenarios, takes_keys: true, ..space() };
     let mut tests: Vec<SearchTestResult> = Vec::new();
     for _ in 0..3 {
-        let attempts = Vec::from_iter(
-            tests.iter().map(|tested| Attempt { choice: &tested.choice, result: Some(tested) }),
-        );
-        let choice = Planner { space: &space, attempts: &attempts, limits: limits() }.choose();
+        let choice = next(&space, &tests, &[], limits());
         tests.push(SearchTestResult { key_rate: Some(2_000), ..succeed(choice) });
     }
     assert_eq!(magnitudes(&tests), [500, 60_000, 6_000].map(Magnitude::Keys));

@@ -1,4 +1,4 @@
-//! Pools the evidence of a batch of runs.
+//! The ledger of a batch: one row per requirement, with what was needed and what was seen.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -12,16 +12,18 @@ use super::attempts::FailoverTallies;
 use super::{Coverage, CoverageEntry, Requirement, RequirementScope, RunVerdict, wording};
 
 /// A requirement, plus the workload's name if evidence is pooled per workload.
-type PoolKey = (Requirement, Option<String>);
+type RowKey = (Requirement, Option<String>);
 
 /// The combined evidence from runs that share a configuration: a sweep, a search, a campaign cell or one side
 /// of a comparison.
 ///
 /// A batch's requirements are the union of its runs' requirements, and observations from every run count towards them.
 /// Missed failovers are pooled too, so that successful failovers in some runs cannot hide misses in others.
+///
+/// The ledger decides the batch's verdict, and a search reads its [open](Self::is_open) rows to choose the next test.
 #[derive(Clone, Debug, Default)]
-pub struct CoveragePool {
-    entries: BTreeMap<PoolKey, CoverageEntry>,
+pub struct Ledger {
+    entries: BTreeMap<RowKey, CoverageEntry>,
     /// The worst verdict among the runs, ignoring *thin* runs: those that are unknown only for lack of evidence.
     worst: Option<Verdict>,
     runs: u64,
@@ -54,13 +56,13 @@ pub struct BatchVerdict {
     pub unmet: Vec<String>,
 }
 
-impl CoveragePool {
+impl Ledger {
     /// Adds a run that was just judged.
     pub fn add_run(&mut self, run: &RunVerdict) {
         self.add(run.valid, Some(run.coverage()));
     }
 
-    /// Adds a run's stored result. `coverage` is `None` if the run could not be completed, or if the pool did
+    /// Adds a run's stored result. `coverage` is `None` if the run could not be completed, or if the ledger did
     /// not [need](Self::needs) it.
     pub fn add(&mut self, verdict: Verdict, coverage: Option<&Coverage>) {
         self.runs += 1;
@@ -87,7 +89,7 @@ impl CoveragePool {
         }
     }
 
-    fn merge(&mut self, key: PoolKey, entry: &CoverageEntry) {
+    fn merge(&mut self, key: RowKey, entry: &CoverageEntry) {
         let pooled =
             self.entries.entry(key).or_insert_with(|| CoverageEntry { observed: 0, ..entry.clone() });
         pooled.observed = pooled.observed.saturating_add(entry.observed);
@@ -108,6 +110,19 @@ impl CoveragePool {
         coverage.is_thin
             || coverage.requirements.iter().any(is_new)
             || self.failovers.needs(&coverage.failover_attempts)
+    }
+
+    /// Returns whether a requirement that applies to all workloads keeps the batch from being valid.
+    pub fn is_open(&self, requirement: &Requirement) -> bool {
+        self.entries.get(&(requirement.clone(), None)).is_some_and(CoverageEntry::is_open)
+    }
+
+    /// Returns those requirements of a run that keep the batch from being valid.
+    pub fn open_among<'a>(&self, coverage: &'a Coverage) -> impl Iterator<Item = &'a Requirement> {
+        let is_open = |entry: &&CoverageEntry| {
+            self.entries.get(&key(entry, coverage)).is_some_and(CoverageEntry::is_open)
+        };
+        coverage.requirements.iter().filter(is_open).map(|entry| &entry.requirement)
     }
 
     /// Adds a batch-level requirement. `advise` is called only if the requirement is unmet.
@@ -166,14 +181,14 @@ impl CoveragePool {
     }
 
     /// Returns the verdict for the batch. Its descriptions omit counts, so the result is the same whether or
-    /// not redundant coverage was added to the pool.
+    /// not redundant coverage was added to the ledger.
     pub fn conclude(&self) -> BatchVerdict {
         let mut planned = Vec::new();
         let workloads =
             BTreeSet::from_iter(self.entries.keys().filter_map(|(_, workload)| workload.as_ref()));
         let mut unmet = Vec::new();
         for ((_, workload), entry) in &self.entries {
-            if entry.scope == RequirementScope::Optional || entry.is_met() {
+            if !entry.is_open() {
                 continue;
             }
             if let Requirement::Planned(phrase) = &entry.requirement {
@@ -200,10 +215,7 @@ impl CoveragePool {
         let entries = Vec::from_iter(self.entries.values().cloned());
         if verdict == Verdict::Valid {
             assert!(self.runs > 0, "a valid batch contains a run");
-            assert!(
-                entries.iter().all(|entry| entry.scope == RequirementScope::Optional || entry.is_met()),
-                "a valid batch meets all its requirements"
-            );
+            assert!(!entries.iter().any(CoverageEntry::is_open), "a valid batch meets all its requirements");
         }
         BatchVerdict {
             verdict,
@@ -215,7 +227,7 @@ impl CoveragePool {
         }
     }
 
-    /// Returns the verdict like [`CoveragePool::conclude`], but includes fault and failover counts. The pool must
+    /// Returns the verdict like [`Ledger::conclude`], but includes fault and failover counts. The ledger must
     /// contain every run's coverage.
     pub fn conclude_with_counts(&self) -> BatchVerdict {
         let entries = Vec::from_iter(self.entries.values().cloned());
@@ -245,7 +257,7 @@ fn explain(pooled: &CoverageEntry) -> String {
     )
 }
 
-fn key(entry: &CoverageEntry, coverage: &Coverage) -> PoolKey {
+fn key(entry: &CoverageEntry, coverage: &Coverage) -> RowKey {
     let workload = entry.requirement.is_per_workload().then(|| coverage.workload.clone());
     (entry.requirement.clone(), workload)
 }
@@ -275,6 +287,6 @@ impl BatchVerdict {
 impl Default for BatchVerdict {
     /// Returns the verdict for an empty batch, which is unknown.
     fn default() -> Self {
-        CoveragePool::default().conclude()
+        Ledger::default().conclude()
     }
 }
