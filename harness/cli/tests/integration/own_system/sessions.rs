@@ -30,7 +30,7 @@ fn expect(seconds: u32, liveness: &str, status: i32, text: &str) {
 #[needs("python3")]
 #[test]
 fn a_session_that_hangs_for_good_is_a_violation() {
-    expect(1_000, "1s", 1, "the session of client 1 at n1 stopped serving write");
+    expect(1_000, "1s", 1, "The session of client 1 at n1 stopped serving write");
 }
 
 #[needs("python3")]
