@@ -119,11 +119,6 @@ interpose! {
         forbid(SLEEPS, SLEEP_INSTEAD);
     }
 
-    fn open(path: *const c_char, flags: c_int, mode: mode_t) -> c_int {
-        // SAFETY: The caller passes a C string.
-        unsafe { check_path(path, flags & WRITING != 0) };
-    }
-
     fn open64(path: *const c_char, flags: c_int, mode: mode_t) -> c_int {
         // SAFETY: The caller passes a C string.
         unsafe { check_path(path, flags & WRITING != 0) };
@@ -154,6 +149,14 @@ interpose! {
         // SAFETY: The caller passes a C string.
         unsafe { check_path(path, true) };
     }
+}
+
+/// On a 64-bit system, this is the same function as `open64`. The compiler insists on its exact signature.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn open(path: *const c_char, flags: c_int, mut rest: ...) -> c_int {
+    let creates = flags & libc::O_CREAT != 0 || flags & libc::O_TMPFILE == libc::O_TMPFILE;
+    // SAFETY: The caller passes a C string, and a mode if the flags may create a file.
+    unsafe { open64(path, flags, if creates { rest.next_arg::<mode_t>() } else { 0 }) }
 }
 
 const WRITING: c_int = libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT;

@@ -64,7 +64,7 @@ fn script_of(page: &str) -> String {
     let text = read(page);
     // The parts between the fences are prose and code in turn.
     let parts = Vec::from_iter(text.split("\n```"));
-    for pair in parts.chunks_exact(2) {
+    for pair in parts.as_chunks::<2>().0 {
         let (language, code) = pair[1].split_once('\n').unwrap();
         let last_line = pair[0].trim_end().lines().last().unwrap_or_default();
         let marker = last_line.trim_end_matches(" -->");
