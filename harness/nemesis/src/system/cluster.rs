@@ -14,6 +14,8 @@ pub struct ClusterUnderTest {
     pub within_first: bool,
     /// The names of the triggers that faults may wait for.
     pub triggers: Vec<String>,
+    /// Whether a fault may also wait for a disk write. Those of containers and remote nodes cannot be seen.
+    pub shows_disk_writes: bool,
     /// The minimum election timeout, if known. Presets scale their durations to it.
     pub election_timeout: Option<Duration>,
     /// The number of nodes that a Byzantine fault affects.
@@ -24,7 +26,14 @@ impl ClusterUnderTest {
     /// Creates a single-group cluster with a leader, but no triggers or election timeout.
     pub fn new(nodes: u16) -> Self {
         let groups = NodeGroup::all_electing(nodes);
-        Self { groups, within_first: true, triggers: Vec::new(), election_timeout: None, byzantine_nodes: 1 }
+        Self {
+            groups,
+            within_first: true,
+            triggers: Vec::new(),
+            shows_disk_writes: true,
+            election_timeout: None,
+            byzantine_nodes: 1,
+        }
     }
 
     /// Like [`ClusterUnderTest::new`], but with three triggers and the election timeout that the fault tables assume.

@@ -33,6 +33,7 @@ impl Cluster {
             within_first: has_inner_links(target, &groups, nodes),
             groups,
             triggers: info.triggers(),
+            shows_disk_writes: info.site.is_here(),
             election_timeout: info.fault_model.election_timeout,
             byzantine_nodes: scope.byzantine_nodes(nodes),
         };
@@ -56,6 +57,7 @@ impl Cluster {
             triggers: model.triggers.iter().map(|trigger| trigger.name.to_owned()).collect(),
             election_timeout: model.election_timeout,
             byzantine_nodes: scope.byzantine_nodes(nodes),
+            shows_disk_writes: true,
         };
         Self { scope, under_test: cluster, is_external: false, has_programs: false, note: None }
     }

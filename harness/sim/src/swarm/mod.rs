@@ -174,6 +174,7 @@ impl Swarm {
             triggers: triggers.iter().map(|trigger| trigger.name.to_owned()).collect(),
             election_timeout,
             byzantine_nodes: plan.byzantine_nodes.unwrap_or(scope.byzantine_nodes(nodes)),
+            shows_disk_writes: true,
         };
         if self.selection.is_some() {
             selection.agenda = GuaranteedFaults::Required;

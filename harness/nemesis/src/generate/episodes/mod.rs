@@ -309,7 +309,8 @@ impl<'a> Episodes<'a> {
     fn draw_start(&self, action: Action, previous: Option<&Step>, rng: &mut Rng) -> Start {
         let mut starts = vec![Start::Timed];
         if is_outage(&action) {
-            starts.extend([Start::Acknowledged, Start::DiskWrite]);
+            starts.push(Start::Acknowledged);
+            starts.extend(self.cluster.shows_disk_writes.then_some(Start::DiskWrite));
             // A healthy cluster rarely fires these.
             if let Some(previous) = previous {
                 starts.extend((0..self.cluster.triggers.len()).map(Start::Declared));

@@ -47,6 +47,17 @@ fn every_schedule_is_valid_and_has_up_to_three_faults_in_an_episode() {
 }
 
 #[test]
+fn a_fault_waits_for_a_disk_write_only_if_that_can_be_seen() {
+    for shows_disk_writes in [true, false] {
+        let cluster = ClusterUnderTest { shows_disk_writes, ..ClusterUnderTest::electing(3) };
+        let schedules = schedules("kill,partition", &cluster);
+        let mut triggers =
+            schedules.iter().flat_map(|schedule| &schedule.faults).flat_map(TimedFault::triggers);
+        assert_eq!(triggers.any(|name| name == TimedFault::DISK_WRITE), shows_disk_writes);
+    }
+}
+
+#[test]
 fn each_test_of_a_slow_system_has_many_faults_that_end_at_a_failover() {
     for schedule in schedules("kill,partition", &ClusterUnderTest::new(3)) {
         assert!(schedule.faults.iter().filter(|timed| timed.until.is_some()).count() >= 8);
