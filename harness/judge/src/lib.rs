@@ -35,8 +35,8 @@ mod run;
 mod trail;
 
 pub use coverage::{
-    BatchVerdict, COVERAGE, Coverage, CoverageEntry, CoverageShortfall, Exposure, FailoverAttempt,
-    FailoverOutcome, Ledger, Requirement, RequirementScope, RunVerdict, may_hide_violation, requirements,
+    BatchVerdict, COVERAGE, Coverage, CoverageEntry, Exposure, FailoverAttempt, FailoverOutcome, Ledger,
+    Requirement, RequirementScope, RunVerdict, failover_limit, may_hide_violation, requirements,
 };
 pub use evidence::{
     LossCount, Stats, WriteCounts, WriteDetails, judge_opaque_keys, require_observation, violation_size,
@@ -45,8 +45,8 @@ pub use run::{
     ASSERTIONS, CLIENTS, CONTROLLER_STALLED, ClientExceptions, FailingOperationTypes, FaultEvidence,
     FaultLimitations, JUDGEMENTS, LIVENESS, NO_PRELOAD, PowerLoss, REQUIRED_AVAILABILITY, RESPONSES,
     RecordedRun, STATUS, STORE_FULL, StatusCheckCaveats, Suspect, SuspectFaults, UNCONFIRMED, find_outage,
-    find_shortfall, has_refusing_node, is_failure_to_start, judge, judge_captured, judge_claim,
-    judge_directory, withdraw_unconverged,
+    has_refusing_node, is_failure_to_start, judge, judge_captured, judge_claim, judge_directory,
+    withdraw_unconverged,
 };
 pub use trail::{
     FollowedWrite, Needle, StoredTrails, Trail, TrailEvent, TrailSource, TrailStep, Visibility,

@@ -304,11 +304,11 @@ fn a_load_without_room_for_each_requested_fault_is_refused() {
 
 #[nightly]
 #[test]
-fn a_test_without_a_time_limit_is_extended_until_it_has_a_failover() {
+fn without_a_time_limit_a_fault_lasts_until_its_failover() {
     let directory = results();
     // The declared failover time is far too short, so the planned faults end before an election can begin.
     let test = "run raft-kv --election-timeout-ms 6000 --failover-time 100ms --faults kill:leader -n 3 -r 20 --seed 1";
-    expect_in(directory.path(), test, 0, "extending the test");
-    let verdict = json(&latest(&directory.path().join("results")).join("verdict.json"));
-    assert_eq!(verdict["checkers"]["coverage"]["valid"], true);
+    expect_in(directory.path(), test, 0, "a failover");
+    let schedule = json(&latest(&directory.path().join("results")).join("schedule.json"));
+    assert!(schedule["faults"][0]["for_ms"].as_u64().unwrap() > 6_000, "{schedule}");
 }

@@ -1,7 +1,9 @@
 //! Finds the failovers that were due in a run, and decides whether each one happened.
 
 use std::ops::Range;
+use std::time::Duration;
 
+use ordalia_history::nanos;
 use ordalia_history::verdict::wording::{at, node, span};
 use ordalia_history::verdict::{Finding, Interval, Verdict, message};
 use ordalia_nemesis::{Injection, Outage, PossibleLeader, both_ways};
@@ -147,7 +149,7 @@ impl FailoverEvidence<'_> {
     }
 
     /// Returns how long a miss must last to be a liveness violation, or `None` if it can never be one.
-    pub fn limit_ns(&self, miss: &FailoverAttempt, attempts: &[FailoverAttempt]) -> Option<u64> {
+    fn limit_ns(&self, miss: &FailoverAttempt, attempts: &[FailoverAttempt]) -> Option<u64> {
         // A miss is never a violation in a two-node cluster, because the remaining node is not a quorum.
         if !miss.is_miss() || self.info.nodes < 3 {
             return None;
@@ -174,10 +176,14 @@ impl FailoverEvidence<'_> {
             return None;
         }
 
-        let expected_ns = slowest_ns.into_iter().fold(due_ns(self.info), u64::max);
-        let liveness_ns = self.info.liveness_ms().saturating_mul(1_000_000);
-        Some(expected_ns.saturating_mul(LIMIT_FACTOR).max(liveness_ns).max(MIN_LIMIT_NS))
+        Some(nanos(failover_limit(self.info)).max(slowest_ns.unwrap_or(0).saturating_mul(LIMIT_FACTOR)))
     }
+}
+
+/// Returns how long a missed failover must last to be a liveness violation, unless other failovers have been slow too.
+pub fn failover_limit(info: &RunInfo) -> Duration {
+    let liveness_ns = info.liveness_ms().saturating_mul(1_000_000);
+    Duration::from_nanos(due_ns(info).saturating_mul(LIMIT_FACTOR).max(liveness_ns).max(MIN_LIMIT_NS))
 }
 
 /// Returns the liveness violation for the first failed attempt, if there is one.

@@ -22,7 +22,6 @@ mod ledger;
 mod measure;
 mod requests;
 mod requirement;
-mod shortfall;
 #[cfg(test)]
 mod tests;
 mod wording;
@@ -33,6 +32,7 @@ use std::ops::Deref;
 
 pub use attempts::{FailoverAttempt, FailoverOutcome};
 pub use derive::requirements;
+pub use due_failovers::failover_limit;
 pub(crate) use due_failovers::{NO_FAILOVER, failed_failover};
 pub use exposure::Exposure;
 pub(crate) use failovers::{LeaderTracker, Leadership};
@@ -44,8 +44,6 @@ use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::{CheckedClaim, Finding, Judgement, TestVerdict, Verdict};
 pub use requirement::{CoverageEntry, Requirement, RequirementScope};
 use serde::{Deserialize, Serialize};
-pub use shortfall::CoverageShortfall;
-pub(crate) use shortfall::shortfall;
 
 /// The name of the coverage judgement in a verdict.
 pub const COVERAGE: &str = "coverage";

@@ -157,7 +157,7 @@ impl Run {
         History::new(events).unwrap()
     }
 
-    fn measure(&self) -> (Coverage, CoverageShortfall) {
+    fn coverage(&self) -> Coverage {
         let faults = self.records();
         let history = self.history(&faults);
         let run = StreamedRun {
@@ -174,13 +174,7 @@ impl Run {
             ..CoverageEntry::new(Requirement::ObservedWrite, RequirementScope::Run)
         };
         let operations = [vec![observed], self.operations.clone()].concat();
-        let coverage = measure(&run, &self.leadership(), &criteria, &judgements, operations);
-        let shortfall = shortfall(&run, &self.leadership(), &coverage);
-        (coverage, shortfall)
-    }
-
-    fn coverage(&self) -> Coverage {
-        self.measure().0
+        measure(&run, &self.leadership(), &criteria, &judgements, operations)
     }
 
     fn unmet(&self) -> Vec<String> {
@@ -466,17 +460,6 @@ fn reelection_between_samples_is_detected() {
         });
     }
     assert_eq!(changes.leadership.leader_at(5, &NodeId::all(2)), Some(NodeId::new(1)));
-}
-
-#[test]
-fn shortfall_repeats_only_faults_that_caused_no_failover() {
-    let (_, shortfall) = kills_in_turn(&[(1, 1), (15, 2), (55, 1)]).measure();
-    assert_eq!(Vec::from_iter(shortfall.faults.iter().map(|timed| timed.id)), [1]);
-}
-
-#[test]
-fn shortfall_adds_no_faults_to_a_script() {
-    assert!(leader_kill(&[(1, 1)]).into_script().measure().1.is_empty());
 }
 
 /// Returns the verdict of a run that failed over, and a *thin* run: one whose only flaw is that it lacks a failover.

@@ -21,7 +21,7 @@ use super::status::StatusJudge;
 use super::{STATUS, conclude, judge_claim};
 use crate::coverage::{self, LeaderTracker};
 use crate::trail::has_plain_values;
-use crate::{CoverageShortfall, LIVENESS, RunVerdict, Stats, StoredTrails, Trail, TrailSource};
+use crate::{LIVENESS, RunVerdict, Stats, StoredTrails, Trail, TrailSource};
 use ordalia_store::record::write_whole;
 use ordalia_store::record::{
     Capture, RecordError, RunDirectory, RunInfo, StoredHistory, each_json_line, merge_node_events,
@@ -115,32 +115,6 @@ pub fn judge_captured(
     write_evidence(directory, evidence)?;
     write_json(&directory.verdict(), &*verdict)?;
     Ok(verdict)
-}
-
-/// Reads the records of a test that is still in its load phase, and returns the coverage it lacks. `schedule`
-/// contains all faults so far.
-///
-/// # Errors
-/// Fails if a record cannot be read.
-pub fn find_shortfall(
-    directory: &RunDirectory,
-    info: &RunInfo,
-    schedule: &Schedule,
-    criteria: &VerdictCriteria,
-) -> Result<CoverageShortfall, JudgeError> {
-    let faults = read_fault_records(&directory.faults())?;
-    let history = StoredHistory::open(&directory.history())?;
-    let run = StreamedRun { info, schedule, faults: &faults, history: &history, is_torn: false };
-    let mut tracker = LeaderTracker::new(info);
-    each_json_line(&directory.status(), "the status of a node", |sample| tracker.add(&sample))?;
-
-    let mut operations = Vec::new();
-    if let Some(stats) = criteria.checkers.iter().find(|checker| checker.name() == Stats::NAME) {
-        let (mut judgement, _) = check(stats.as_ref(), &history, &Budget::default());
-        operations = Stats::take_requirements(&mut judgement);
-    }
-    let coverage = coverage::measure(&run, &tracker.leadership, criteria, &BTreeMap::new(), operations);
-    Ok(coverage::shortfall(&run, &tracker.leadership, &coverage))
 }
 
 /// Reads the records of a test that is still in its load phase, and returns a liveness violation if the cluster failed

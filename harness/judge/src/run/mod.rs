@@ -36,7 +36,7 @@ pub use capacity::STORE_FULL;
 pub use clients::ClientExceptions;
 pub use completion::is_failure_to_start;
 pub use compression::UNCONFIRMED;
-pub use directory::{find_outage, find_shortfall, judge_captured, judge_directory};
+pub use directory::{find_outage, judge_captured, judge_directory};
 pub use faults::FaultLimitations;
 use final_phase::FinalPhase;
 pub(crate) use final_phase::{advise_on_unread, required_reads};

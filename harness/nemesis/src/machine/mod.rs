@@ -371,6 +371,12 @@ impl Nemesis {
         fault.start_ms.saturating_add(fault.timed.for_ms)
     }
 
+    /// Returns when a fault was due to start, in milliseconds since the start of the load, and what it still has in force.
+    pub fn active(&self, handle: FaultHandle) -> Option<(u64, &Injection)> {
+        let fault = &self.faults[handle.0];
+        Some((fault.start_ms, fault.in_force()?.1))
+    }
+
     /// Returns true if any fault is waiting for [`Input::Fired`].
     pub fn is_listening(&self) -> bool {
         !self.listening.is_empty()
@@ -404,12 +410,7 @@ impl Nemesis {
 
     /// Adds a fault that starts at `at_ms`, which must be the current time, and lasts until `end_ms`.
     pub fn add(&mut self, at_ms: u64, end_ms: u64, fault: Fault) -> FaultHandle {
-        self.add_timed(TimedFault::new(at_ms, end_ms.saturating_sub(at_ms).max(1), fault))
-    }
-
-    /// Adds a fault whose `at_ms` is the current time.
-    pub fn add_timed(&mut self, timed: TimedFault) -> FaultHandle {
-        let at_ms = timed.at_ms;
+        let timed = TimedFault::new(at_ms, end_ms.saturating_sub(at_ms).max(1), fault);
         // A stage can open early, so a fault that has already started may have an `at_ms` in the future. Place the new
         // fault after all started faults, so that their ids do not change.
         let planned = &self.faults[..self.planned];
@@ -422,12 +423,12 @@ impl Nemesis {
         FaultHandle(self.faults.len() - 1)
     }
 
-    /// Records in the [schedule](Self::schedule) that a fault ends at `end_ms`. Send [`Input::Stop`] to
-    /// actually heal it.
+    /// Records in the [schedule](Self::schedule) that a fault ends at `end_ms`. It is healed by
+    /// [`Input::Stop`], or by its next alarm.
     ///
     /// # Panics
     /// Panics if the handle belongs to another nemesis.
-    pub fn shorten(&mut self, handle: FaultHandle, end_ms: u64) {
+    pub fn set_end(&mut self, handle: FaultHandle, end_ms: u64) {
         let fault = &mut self.faults[handle.0];
         fault.timed.for_ms = end_ms.saturating_sub(fault.start_ms).max(1);
     }

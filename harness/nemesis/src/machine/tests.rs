@@ -205,7 +205,7 @@ fn added_fault_ids_match_the_final_schedule() {
         [(FaultHandle(0), due()), (FaultHandle(1), due()), (added, Input::Start), (FaultHandle(2), due())];
     let numbers = inputs.map(|(handle, input)| nemesis.step(handle, 0, input).records[0].fault);
     assert_eq!(numbers, [0, 1, 2, 3]);
-    nemesis.shorten(added, 27);
+    nemesis.set_end(added, 27);
     let pause = &nemesis.schedule().faults[2];
     assert_eq!((pause.id, pause.label(None).as_str(), pause.for_ms), (2, "pause n1", 7));
 }

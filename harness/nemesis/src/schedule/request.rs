@@ -9,7 +9,7 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{NodeGroup, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::{FaultKind, Injection, Role, Roles, Schedule, TimedFault};
+use crate::{Fault, FaultKind, Injection, Role, Roles, Schedule, TimedFault, WaitCondition};
 
 /// If a target does not identify its leader, nodes are taken down one at a time to force a failover. This is the
 /// maximum number of nodes to try.
@@ -168,9 +168,55 @@ impl Schedule {
         self.faults.iter().filter(|timed| timed.trigger.as_ref().is_some_and(is_requested)).collect()
     }
 
+    /// Returns the IDs of the faults that leave the cluster no excuse for missing a [requested failover](FaultRequest::failovers).
+    /// Each removes a possible leader from a recovered cluster for at least `min_ms`, and no other fault disturbs the remaining
+    /// nodes before the next wait.
+    pub fn sole_failovers(&self, groups: &[NodeGroup], min_ms: u64) -> Vec<u64> {
+        let requested = self.request.iter().flat_map(|request| &request.failovers);
+        let suspects =
+            Vec::from_iter(requested.flat_map(|group| PossibleLeader::all(groups, group.as_deref())));
+        let mut ids = Vec::new();
+        for stage in self.faults.chunk_by(|_, next| next.wait.is_none()) {
+            let (first, others) = stage.split_first().expect("a chunk is not empty");
+            if matches!(first.wait, Some(WaitCondition::Recovery { .. }))
+                && first.round.is_none()
+                && first.for_ms >= min_ms
+                && suspects.iter().any(|suspect| first.removes(suspect, groups))
+                && others.iter().all(|other| matches!(other.fault, Fault::Clock(_) | Fault::Custom(_)))
+            {
+                ids.push(first.id);
+            }
+        }
+        ids
+    }
+
     /// Returns the requested faults that this schedule does not contain.
     pub fn missing_faults(&self) -> Vec<&RequestedFault> {
         let requested = self.request.iter().flat_map(|request| &request.faults);
         requested.filter(|fault| !self.faults.iter().any(|timed| fault.matches(timed))).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_long_outage_of_a_recovered_and_otherwise_undisturbed_cluster_is_a_sole_failover() {
+        let recovery = Some(WaitCondition::Recovery { limit_ms: 1_000 });
+        let kill = |at_ms, for_ms, node, wait| TimedFault {
+            wait,
+            ..TimedFault::new(at_ms, for_ms, Fault::kill(NodeId::new(node)))
+        };
+        let faults = vec![
+            kill(0, 500, 1, recovery),
+            kill(1_000, 499, 1, recovery),
+            kill(2_000, 500, 1, recovery),
+            kill(2_100, 100, 2, None),
+            kill(3_000, 500, 1, Some(WaitCondition::EarlierFaults)),
+        ];
+        let request = Some(FaultRequest { failovers: vec![None], ..FaultRequest::default() });
+        let schedule = Schedule { request, ..Schedule::new(3, None, faults) };
+        assert_eq!(schedule.sole_failovers(&NodeGroup::all_leaderless(3), 500), [0]);
     }
 }

@@ -10,6 +10,7 @@ mod custom;
 pub(crate) mod data;
 mod disks;
 mod evidence;
+mod failover;
 pub(crate) mod first_start;
 mod host;
 mod membership;
@@ -30,6 +31,7 @@ use std::time::Duration;
 
 pub(crate) use calibration::Calibration;
 use crash_points::CrashPoints;
+pub(crate) use failover::AwaitedFailovers;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use host::HostFaults;
@@ -152,6 +154,7 @@ pub(crate) struct FaultInjector<'a> {
     pub missed_recovery: Notify,
     /// Whether the budget is spent, so that no further stage begins.
     pub is_out_of_time: Cell<bool>,
+    pub failovers: AwaitedFailovers,
     /// Present during a calibration.
     pub calibration: Option<Calibration>,
     /// Tracks which nodes are serving clients. `None` if there is no load.
@@ -195,6 +198,7 @@ impl<'a> FaultInjector<'a> {
             has_failed_audit: Cell::new(false),
             missed_recovery: Notify::new(),
             is_out_of_time: Cell::new(false),
+            failovers: AwaitedFailovers::default(),
             calibration: None,
             availability,
             processes: Processes::new(world),
@@ -207,20 +211,19 @@ impl<'a> FaultInjector<'a> {
         }
     }
 
-    /// Executes the planned faults. Each is healed at its end, or when `stop` becomes true.
+    /// Executes the planned faults, and applies their membership changes. Each is healed at its end, or when `stop` becomes true.
     pub(crate) async fn run(&self, stop: watch::Receiver<bool>) -> io::Result<()> {
-        self.with_membership_changes(self.run_planned(stop)).await
-    }
-
-    /// Adds a fault to the schedule, and executes it now.
-    pub(crate) async fn run_added(&self, timed: TimedFault, stop: watch::Receiver<bool>) -> io::Result<()> {
-        let fault = self.nemesis.borrow_mut().add_timed(TimedFault { at_ms: self.now_ms(), ..timed });
-        self.with_membership_changes(self.run_fault(fault, stop)).await
+        let is_disturbed = || self.is_disturbed();
+        tokio::select! {
+            biased;
+            ended = self.run_planned(stop) => ended,
+            never = self.membership.administrate(&is_disturbed) => match never {},
+        }
     }
 
     /// Waits until the cluster is healthy and acknowledges a write. Returns false after `limit`, or when `stop` becomes
     /// true.
-    pub(crate) async fn wait_for_recovery(&self, limit: Duration, stop: &watch::Receiver<bool>) -> bool {
+    async fn wait_for_recovery(&self, limit: Duration, stop: &watch::Receiver<bool>) -> bool {
         let begun = self.start.elapsed();
         while !*stop.borrow() && self.start.elapsed() - begun < limit {
             if Box::pin(self.has_recovered(nanos(begun), self.rejoin_time)).await {
@@ -229,16 +232,6 @@ impl<'a> FaultInjector<'a> {
             sleep(POLL_INTERVAL).await;
         }
         false
-    }
-
-    /// Runs `faults` concurrently with the task that applies their membership changes.
-    async fn with_membership_changes(&self, faults: impl Future<Output = io::Result<()>>) -> io::Result<()> {
-        let is_disturbed = || self.is_disturbed();
-        tokio::select! {
-            biased;
-            ended = faults => ended,
-            never = self.membership.administrate(&is_disturbed) => match never {},
-        }
     }
 
     /// Starts each planned fault when it is due, and returns once all have finished.
@@ -320,6 +313,9 @@ impl<'a> FaultInjector<'a> {
                 };
                 Box::pin(self.crash_points.crash(id, &reached)).await;
             };
+            if matches!(input, Input::Alarm(_)) {
+                Box::pin(self.await_failover(fault, &stop)).await;
+            }
         }
     }
 

@@ -63,7 +63,7 @@ impl InteractiveFaults<'_> {
         let mut healed = Vec::new();
         for (handle, fault, injection) in self.active.extract_if(.., is_selected).collect::<Vec<_>>() {
             let label = fault.label(Some(&injection));
-            self.injector.nemesis.borrow_mut().shorten(handle, self.injector.now_ms());
+            self.injector.nemesis.borrow_mut().set_end(handle, self.injector.now_ms());
             let problem = self.advance(handle, Input::Stop).await?;
             healed.push(format!(
                 "healed: {label}{}",

@@ -138,6 +138,11 @@ impl Availability {
         self.last_writes_ns.values().any(|last_ns| *last_ns >= since_ns)
     }
 
+    /// Returns whether a node outside `affected` has acknowledged a write that was invoked at or after `since_ns`.
+    pub(crate) fn has_write_without(&self, affected: &[NodeId], since_ns: u64) -> bool {
+        self.last_writes_ns.iter().any(|(node, last_ns)| !affected.contains(node) && *last_ns >= since_ns)
+    }
+
     /// Returns a node outside `affected` that has served many consecutive requests since `since_ns`,
     /// including a write.
     pub(crate) fn serving_node(&self, since_ns: u64, affected: &[NodeId]) -> Option<NodeId> {

@@ -2,7 +2,6 @@
 
 pub(crate) mod check;
 mod engine;
-mod extension;
 mod live_check;
 pub(crate) mod node_state;
 pub(crate) mod observer;

@@ -57,11 +57,12 @@ impl TestSettings {
         }
     }
 
-    /// Returns whether the load may run longer than planned to meet the test's requirements. Calibrations and tests
-    /// with an explicit time limit are never extended.
-    pub(crate) fn is_extensible(&self) -> bool {
-        let is_users = self.schedule.request.is_some() || self.plan.schedule.is_some();
-        self.schedule.tail_ms.is_some() && is_users && !self.is_calibration
+    /// Returns whether a fault may outlast its planned end in order to await a failover. It may not if the user has fixed the
+    /// length of the load or of the faults, or has written the schedule.
+    pub(crate) fn awaits_failovers(&self) -> bool {
+        self.schedule.tail_ms.is_some()
+            && self.schedule.request.is_some()
+            && self.plan.fault_duration.is_none()
     }
 
     /// The number of client threads.

@@ -6,15 +6,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_history::FaultEffect;
+use ordalia_judge::failover_limit;
 use ordalia_nemesis::{Schedule, TimedFault, WaitCondition};
 use ordalia_node::NodeGroup;
 use ordalia_store::plan::{Command, span};
 use ordalia_store::record::write_json;
 use tokio::sync::watch;
-use tokio::time::interval;
+use tokio::time::{interval, timeout};
 
 use super::{Test, recording};
-use crate::faults::{Calibration, FaultInjector};
+use crate::faults::{AwaitedFailovers, Calibration, FaultInjector};
 use crate::interactive::{InteractiveCalls, InteractiveFaults};
 use crate::load::Load;
 use crate::load::counts::Counts;
@@ -26,9 +27,6 @@ use crate::{NodeState, Progress, Recorder, RunError, lock};
 /// Recovery times up to this long are too short to wait for every node to rejoin. Clients briefly avoid a node after a
 /// failure, so their responses could not show a faster rejoin.
 const MIN_REJOIN_TIME: Duration = Duration::from_secs(1);
-
-/// The minimum time budget for extending a test. If the planned duration is longer, it is used instead.
-const MIN_EXTENSION: Duration = Duration::from_secs(60);
 
 const PROGRESS_PERIOD: Duration = Duration::from_millis(250);
 
@@ -148,6 +146,12 @@ impl Test<'_> {
             injector.steady_time = (recovery_time / 8).min(Duration::from_secs(2));
         }
         injector.rejoin_time = self.rejoin_time(injector.world);
+        if let Some(timing) = self.settings.plan.system_timing().filter(|_| self.settings.awaits_failovers())
+        {
+            let faults = self.schedule.sole_failovers(&injector.world.groups, timing.shortest_failover_ms());
+            injector.failovers =
+                AwaitedFailovers { faults: faults.into(), patience: failover_limit(&self.info) };
+        }
     }
 
     /// Waits for an interrupt, crash, outage or violation that should end the load.
@@ -193,11 +197,14 @@ impl Test<'_> {
             let latest_ms = span::in_ms(limit).min(injector.now_ms());
             self.info.load_ms = Some(shutdown.tail_end_ms.get().unwrap_or(latest_ms));
         }
+        let is_changed = |(actual, planned): (&TimedFault, &TimedFault)| {
+            actual.leader.is_some() || actual.for_ms != planned.for_ms
+        };
         if let Some(calibration) = &injector.calibration {
             // The stored schedule must reproduce the run, so omit the faults that were never injected.
             write_json(&self.directory.schedule(), &calibration.injected(&schedule))?;
-        } else if schedule.faults.iter().any(|timed| timed.leader.is_some()) {
-            // Some faults were remapped to the actual leader, so store the nodes that they really affected.
+        } else if schedule.faults.iter().zip(&self.schedule.faults).any(is_changed) {
+            // Store the nodes that the faults really affected, and the time that they really lasted.
             write_json(&self.directory.schedule(), &schedule)?;
         }
         self.record_changes(schedule, shutdown.user_end_ms.get())
@@ -223,9 +230,8 @@ impl Test<'_> {
         injector.wait_for_last_recovery(&shutdown.stop_faults.subscribe()).await;
         let Some(tail_ms) = self.schedule.tail_ms else { return Ok(()) };
 
-        let stop = shutdown.stop_faults.subscribe();
-        Box::pin(self.run_tail(injector, recorder, Duration::from_millis(tail_ms), &stop)).await?;
-        if !*stop.borrow() {
+        let mut stop = shutdown.stop_faults.subscribe();
+        if timeout(Duration::from_millis(tail_ms), stop.wait_for(|is_stopped| *is_stopped)).await.is_err() {
             shutdown.tail_end_ms.set(Some(injector.now_ms()));
             shutdown.end_load.send_replace(true);
         }
@@ -272,12 +278,12 @@ impl Test<'_> {
 
     /// Returns the maximum load duration. If the faults determine when the load ends, the plan's time limit is only an
     /// estimate.
-    pub(super) fn load_limit(&self) -> Duration {
+    fn load_limit(&self) -> Duration {
         let planned = self.settings.plan.time_limit();
-        if self.settings.is_extensible() {
-            return planned.saturating_mul(2).saturating_add(planned.max(MIN_EXTENSION));
+        if self.schedule.tail_ms.is_none() {
+            return planned;
         }
-        if self.schedule.tail_ms.is_some() { planned.saturating_mul(2) } else { planned }
+        planned.saturating_mul(2).saturating_add(failover_limit(&self.info))
     }
 
     /// Updates the record if faults were added or the user ended the load, so that the test can be judged and

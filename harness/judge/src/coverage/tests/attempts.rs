@@ -184,11 +184,6 @@ fn miss_with_unknown_leader_is_resolved_by_removing_every_node() {
 }
 
 #[test]
-fn shortfall_retests_every_node_if_the_leader_is_unknown() {
-    assert_eq!(leaderless_miss(&[]).measure().1.failover_tests.len(), 3);
-}
-
-#[test]
 fn misses_after_crashes_and_pauses_are_counted_together() {
     let pause = |at_s: u64| TimedFault::new(at_s * 1_000, 9_000, Pause::new(LEADER));
     let silent = with_failover_time(vec![pause(10)], &[(1, 1)]);
@@ -196,17 +191,6 @@ fn misses_after_crashes_and_pauses_are_counted_together() {
         Run { changes_s: vec![11], ..with_failover_time(vec![pause(10)], &[(1, 1), (12, 2)]) };
     let runs = [(50, failing_over(1)), (50, silent_failover), (1, stuck(5)), (1, silent)];
     assert_eq!([batch(&runs[..3]), batch(&runs)], [Verdict::Valid, Verdict::Unknown]);
-}
-
-#[test]
-fn shortfall_retests_a_miss_beyond_the_failover_limit() {
-    let [test] = &stuck(5).measure().1.failover_tests[..] else { panic!() };
-    assert!(test.for_ms > 30_000 && test.until.is_some(), "{test:?}");
-}
-
-#[test]
-fn shortfall_is_empty_after_a_failed_failover() {
-    assert!(stuck(31).measure().1.is_empty());
 }
 
 #[test]
