@@ -140,6 +140,8 @@ impl RunEvidence<'_> {
                     let is_read = reads.unread == 0 && (reads.served > 0 || reads.refused > 0);
                     entry.record(u64::from(is_read), || advise_on_unread(info, reads));
                 }
+                // A node that cannot be read may have lost data in this particular run.
+                entry.has_failed = !entry.is_met();
             }
             Requirement::SomeStates => {
                 entry.record(compared_states(info).len() as u64, || advise_on_states(info))

@@ -141,8 +141,8 @@ impl RunVerdict {
             report_unmet(&coverage, if may_be_thin { MAX_LISTED } else { 1 }, &mut judgement);
         }
 
-        let is_poolable = coverage.unmet().all(|entry| entry.requirement.is_poolable() && !entry.has_failed);
-        coverage.is_thin = may_be_thin && is_poolable && judgement.valid == Verdict::Unknown;
+        let has_failed = coverage.unmet().any(|entry| entry.has_failed);
+        coverage.is_thin = may_be_thin && !has_failed && judgement.valid == Verdict::Unknown;
         judgement.set(&coverage);
         verdict.add(COVERAGE, judgement);
 

@@ -85,39 +85,6 @@ pub enum Requirement {
 }
 
 impl Requirement {
-    /// Returns whether evidence from other runs can satisfy this requirement.
-    pub fn is_poolable(&self) -> bool {
-        match self {
-            Self::Fault(_)
-            | Self::AnyFault
-            | Self::TriggeredFault(_)
-            | Self::RoundEvent(_)
-            | Self::Step { .. }
-            | Self::Failover { .. }
-            | Self::AnyOperation
-            | Self::Responses(_)
-            | Self::Successes(_)
-            | Self::ObservedWrite
-            | Self::Claim(_)
-            | Self::SomeStates
-            | Self::AllStates
-            | Self::Role(_)
-            | Self::Timeout(_)
-            | Self::Effect(_)
-            | Self::LargeValues
-            | Self::OldProcess
-            | Self::Compaction
-            | Self::TornWrite
-            | Self::RestartAfterDiskError
-            | Self::Requests(_) => true,
-            // A batch judges the failover attempts from all its runs together.
-            Self::DueFailovers => true,
-            // A node that cannot be read may have lost data in this particular run.
-            Self::FinalRead(_) => false,
-            Self::Planned(_) | Self::Seeds | Self::Completion | Self::CoveragePoints => false,
-        }
-    }
-
     /// Returns whether evidence for this requirement is pooled separately for each workload.
     pub fn is_per_workload(&self) -> bool {
         matches!(

@@ -5,7 +5,7 @@
 use std::time::{Duration, Instant};
 
 use ordalia_checker::Verdict;
-use ordalia_judge::{FailoverOutcome, Requirement, RequirementScope, may_hide_violation};
+use ordalia_judge::{FailoverOutcome, Requirement, RequirementScope};
 use ordalia_runner::Observer;
 use ordalia_store::plan::{FailoverExpectation, SettingsTable, TestPlan, span};
 
@@ -79,13 +79,11 @@ impl SearchTestResult {
     /// Drops the requirements of a first test, because nobody has asked for its faults in particular. They are no evidence for
     /// the faults that a user has chosen, either.
     fn keep_only_evidence(&mut self, chooses_faults: bool) {
-        let mut kinds = self.not_valid.iter().flat_map(|checked| &checked.kinds);
-        let is_thin = self.verdict == Verdict::Unknown
-            && !self.is_hopeless
-            && !kinds.any(|kind| may_hide_violation(kind));
-        self.why.take_if(|_| is_thin);
+        if self.is_thin() && !self.is_hopeless {
+            self.why = None;
+        }
         let coverage = self.row.coverage.as_mut().expect("a test with a verdict has coverage");
-        coverage.is_thin = is_thin;
+        coverage.is_thin &= !self.is_hopeless;
         coverage.requirements.retain(|entry| {
             chooses_faults && entry.is_met() && !matches!(entry.requirement, Requirement::Step { .. })
         });
