@@ -19,9 +19,9 @@ use super::outages::judge_outages;
 use super::recorded_run::StreamedRun;
 use super::status::StatusJudge;
 use super::{STATUS, conclude, judge_claim};
-use crate::coverage::{self, LeaderTracker};
+use crate::coverage::LeaderTracker;
 use crate::trail::has_plain_values;
-use crate::{LIVENESS, RunVerdict, Stats, StoredTrails, Trail, TrailSource};
+use crate::{LIVENESS, RunVerdict, StoredTrails, Trail, TrailSource};
 use ordalia_store::record::write_whole;
 use ordalia_store::record::{
     Capture, RecordError, RunDirectory, RunInfo, StoredHistory, each_json_line, merge_node_events,
