@@ -255,7 +255,7 @@ fn text(searched: &SearchSummary) -> String {
         let unknown = searched.unknown.len();
         let violation = if searched.accepted.is_empty() { "violation" } else { "new violation" };
         lines.push(format!("search      {verdict}: no {violation} in {tests}; {unknown} unknown"));
-        lines.push(format!("scenarios   {}", counted(&searched.scenarios)));
+        lines.push(format!("led by      {}", counted(&searched.leads)));
         lines.extend(describe_exposure(&searched.exposure));
         lines.extend(batch::describe_coverage(&searched.coverage).lines().map(str::to_owned));
         for what in &searched.left_out {

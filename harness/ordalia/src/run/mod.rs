@@ -52,8 +52,11 @@ pub(crate) use resolve::{ResolvedPlan, check_value_size, resolve_simulated};
 #[cfg(feature = "real")]
 pub use runner::{as_usage, block_on, runtime};
 #[cfg(feature = "real")]
+#[cfg(test)]
+pub(crate) use sampling::Leads;
 pub(crate) use sampling::{
-    CoveredWorkload, Focus, Scenario, TestSpace, fault_list, is_weak_variant, sample_schedule, vary_cluster,
+    Company, CoveredWorkload, Focus, Lead, TestSpace, fault_list, is_weak_variant, sample_schedule,
+    vary_cluster,
 };
 #[cfg(feature = "real")]
 pub(crate) use scope::real as real_scope;

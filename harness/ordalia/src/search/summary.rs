@@ -35,8 +35,9 @@ pub struct SearchSummary {
     pub exposure: Exposure,
     /// The faults, requests and magnitudes that no test could have, each with the reason.
     pub left_out: Vec<String>,
-    /// The number of tests per scenario.
-    pub scenarios: BTreeMap<String, u64>,
+    /// The number of tests that each fault has led.
+    #[serde(rename = "scenarios")]
+    pub leads: BTreeMap<String, u64>,
     /// The triggers that faults waited for but that never fired.
     pub never_fired: BTreeSet<String>,
     /// The target file's triggers that no fault waited for.
@@ -112,7 +113,7 @@ impl SearchSummary {
     ) -> Self {
         let mut exposure = Exposure::default();
         let mut left_out = expected.left_out.clone();
-        let mut scenarios = BTreeMap::new();
+        let mut leads = BTreeMap::new();
         let mut triggers = BTreeMap::new();
         for tested in tests {
             if tested.exceeds_limit {
@@ -122,7 +123,7 @@ impl SearchSummary {
             if let Some(own) = tested.coverage.as_ref().and_then(|coverage| coverage.exposure.as_ref()) {
                 exposure.add(own);
             }
-            *scenarios.entry(tested.choice.scenario.clone()).or_default() += 1;
+            *leads.entry(tested.choice.lead.clone()).or_default() += 1;
             for (name, has_fired) in &tested.triggers {
                 *triggers.entry(name).or_insert(false) |= has_fired;
             }
@@ -146,7 +147,7 @@ impl SearchSummary {
             coverage,
             exposure,
             left_out,
-            scenarios,
+            leads,
             not_awaited: expected
                 .triggers
                 .iter()
@@ -201,14 +202,9 @@ mod tests {
         }
     }
 
-    fn choice(scenario: &str, workload: &str, kind: FaultKind) -> TestChoice {
+    fn choice(lead: &str, workload: &str, kind: FaultKind) -> TestChoice {
         let faults = vec![kind.name().to_owned()];
-        TestChoice {
-            scenario: scenario.to_owned(),
-            workload: workload.to_owned(),
-            faults,
-            ..TestChoice::default()
-        }
+        TestChoice { lead: lead.to_owned(), workload: workload.to_owned(), faults, ..TestChoice::default() }
     }
 
     fn valid(kills: u64, has_fired: bool) -> SearchTestResult {
@@ -222,7 +218,7 @@ mod tests {
         let expected = SearchGoals {
             left_out: Vec::new(),
             goals: [
-                Goal::Scenario("restarts".into()),
+                Goal::Lead("restarts".into()),
                 Goal::Workload("store".into()),
                 Goal::Fault("kill".into()),
             ]
@@ -288,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn a_test_whose_faults_have_missed_is_no_evidence_for_its_scenario() {
+    fn a_test_whose_faults_have_missed_is_no_evidence_for_its_lead() {
         let other = SearchTestResult { choice: choice("other", "store", FaultKind::Kill), ..valid(1, true) };
         assert_eq!(searched(&[other, sampled(FaultKind::Kill, 0)], false).verdict, Verdict::Unknown);
     }

@@ -57,7 +57,7 @@ impl Search<'_> {
             };
 
         let workload = run.verdict.coverage().workload.clone();
-        let choice = TestChoice { scenario: TestChoice::FIRST.to_owned(), workload, ..TestChoice::default() };
+        let choice = TestChoice { lead: TestChoice::FIRST.to_owned(), workload, ..TestChoice::default() };
         let mut tested = SearchTestResult::new(seed, choice, span::in_ms(budget.elapsed()));
         tested.add_verdict(&run.verdict, read_info(&run.run).as_ref(), &self.policy);
         // The next test has the same seed.

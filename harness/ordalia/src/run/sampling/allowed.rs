@@ -61,7 +61,7 @@ impl<'a> ToleratedFaults<'a> {
     pub fn left_out(&self) -> Vec<String> {
         let mut by_reason = BTreeMap::<String, Vec<&str>>::new();
         for &kind in FaultKind::ALL {
-            // These exist only for some targets, or have a scenario of their own.
+            // These exist only for some targets, or are added by a search.
             let is_special = [FaultKind::Byzantine, FaultKind::ClientCut, FaultKind::Custom].contains(&kind);
             if is_special || self.kinds.contains(&kind) {
                 continue;

@@ -7,8 +7,8 @@ use ordalia_nemesis::{AllowedFaults, FaultKind, FaultSelection, Preset};
 use ordalia_store::plan::{Concurrency, DEFAULT_LOAD, HOT_LOAD, LoadProfile, TestPlan, ValueSize, span};
 
 use super::allowed::ToleratedFaults;
+use super::leads::STALLS;
 use super::sampler::SettingSampler;
-use super::scenarios::STALLS;
 use crate::catalog::WorkloadDescriptor;
 
 /// The maximum number of clients. Many servers accept only a hundred connections by default.

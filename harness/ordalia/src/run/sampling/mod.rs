@@ -1,27 +1,27 @@
 //! The tests that a target allows, and the sampling of one from a seed.
 //!
-//! A [`TestSpace`] lists the workloads and the [scenarios](Scenario) that follow from what a target declares. A search chooses
+//! A [`TestSpace`] lists the workloads and the [faults](Leads) that follow from what a target declares. A search chooses
 //! among them by coverage, and names its choice in the plan. Whatever a randomized plan leaves open depends only on its seed.
 //! Settings specified by the user or a target file are never randomized.
 
 mod allowed;
+mod leads;
 mod loads;
 mod sampler;
-mod scenarios;
 mod workloads;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use allowed::ToleratedFaults;
+use leads::{CORRUPTION, declares_corruption};
+pub(crate) use leads::{Company, Focus, Lead, Leads, is_weak_variant};
 use loads::{load_for, sample_load};
 use ordalia_nemesis::Schedule;
 use ordalia_runner::placement::Site;
 use ordalia_runner::target::Target;
 use ordalia_store::plan::{LoadProfile, PreloadSize, Rate, TestPlan};
 use sampler::SettingSampler;
-use scenarios::{CORRUPTION, declares_corruption, scenarios};
-pub(crate) use scenarios::{Focus, Scenario, is_weak_variant};
 pub(crate) use workloads::CoveredWorkload;
 use workloads::{covered_workloads, unsent_requests, with_cluster};
 
@@ -45,8 +45,7 @@ pub(crate) struct TestSpace {
     pub plan: TestPlan,
     /// The workloads, the default one first. There is at least one.
     pub workloads: Vec<CoveredWorkload>,
-    /// The kinds of test. There is at least one.
-    pub scenarios: Vec<Scenario>,
+    pub leads: Leads,
     /// The fault kinds, custom faults and variants that the target declares. Empty if the faults were specified.
     pub faults: Vec<String>,
     /// The variants of each fault kind that stands for several. A test that names such a kind needs time for all of them.
@@ -94,12 +93,10 @@ impl TestSpace {
         let allowed = ToleratedFaults::new(target.as_ref(), &entry, &plan);
         let info = target.info();
 
-        let mut space = Self {
-            scenarios: vec![Scenario::given(plan.faults.as_deref(), &allowed.custom_events())],
-            ..Self::default()
-        };
+        let mut space =
+            Self { leads: Leads::given(plan.faults.as_deref(), &allowed.custom_events()), ..Self::default() };
         if !has_given_faults(&plan) {
-            space.scenarios = scenarios(&allowed);
+            space.leads = Leads::new(&allowed);
             space.faults = allowed.names();
             space.faults.extend(declares_corruption(&allowed).then(|| CORRUPTION.to_owned()));
             space.variants = allowed.variants();
@@ -205,7 +202,7 @@ fn has_given_faults(plan: &TestPlan) -> bool {
     plan.faults.is_some() || plan.schedule.is_some()
 }
 
-/// Samples the faults and their interval, unless the plan has them. Consecutive seeds take turns with the scenarios.
+/// Samples the faults and their interval, unless the plan has them. Consecutive seeds take turns with the leads.
 fn sample_faults(plan: &mut TestPlan, allowed: &ToleratedFaults<'_>, seed: u64) {
     let draws = SettingSampler(seed);
     if plan.schedule.is_none() {
@@ -218,15 +215,21 @@ fn sample_faults(plan: &mut TestPlan, allowed: &ToleratedFaults<'_>, seed: u64) 
         return;
     }
 
-    // Only a search has the time for long outages and large volumes.
-    let mut scenarios = scenarios(allowed);
-    scenarios.retain(|scenario| !matches!(scenario.focus, Focus::Outage | Focus::Compaction));
-    let Scenario { needs, adds, .. } = &scenarios[(seed % scenarios.len() as u64) as usize];
+    // Only a search has the time for long outages. The single kinds share one turn, in which each has an even chance.
+    let leads = Leads::new(allowed);
+    let is_kind = |lead: &Lead| lead.company == Company::Episodes && lead.faults.len() == 1;
+    let kinds = Vec::from_iter(leads.all.iter().filter(|lead| is_kind(lead)));
+    let drawn = draws.pick("lead", &kinds);
+    let has_turn = |lead: &&Lead| lead.focus != Focus::Outage && (!is_kind(lead) || drawn == Some(lead));
+    let turns = Vec::from_iter(leads.all.iter().filter(has_turn));
+    let lead = turns[(seed % turns.len() as u64) as usize];
+    let needs = leads.with_outages(lead);
 
-    let added = adds.iter().filter(|name| draws.index(name, 2) == 0);
+    let names = kinds.iter().map(|kind| &kind.name).filter(|name| is_kind(lead) && !needs.contains(name));
+    let added = names.filter(|name| draws.index(name, 2) == 0);
     plan.faults = Some(fault_list(needs.iter().chain(added)));
-    if !allowed.has_room(needs, plan, seed) {
-        plan.faults = Some(fault_list(needs));
+    if !allowed.has_room(&needs, plan, seed) {
+        plan.faults = Some(fault_list(&needs));
     }
 }
 

@@ -28,11 +28,12 @@ const OUTAGE_MARGIN: Duration = Duration::from_secs(4);
 /// The workload, the faults and the magnitude that a search chose for one test.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TestChoice {
-    /// The name of the kind of test.
-    pub scenario: String,
+    /// The name of the fault that the test is built around.
+    #[serde(rename = "scenario")]
+    pub lead: String,
     /// The name of the workload.
     pub workload: String,
-    /// The faults, as in `--faults`, starting with the scenario's main fault. Empty if there are none, or if the user chose them.
+    /// The faults, as in `--faults`, starting with the lead. Empty if there are none, or if the user chose them.
     pub faults: Vec<String>,
     /// What is larger than usual in this test.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -43,7 +44,7 @@ pub struct TestChoice {
     /// Whether the preload is cut to a few values, so that restarts and snapshots take little time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_small_preload: bool,
-    /// True if the scenario did not fit the user's settings, so that the seed chose the faults instead.
+    /// True if the lead did not fit the user's settings, so that the seed chose the faults instead.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_replaced: bool,
 }
@@ -67,12 +68,12 @@ pub enum Magnitude {
 }
 
 impl TestChoice {
-    /// The scenario name of the test that measures the timing.
+    /// The name of the test that measures the timing.
     pub const FIRST: &str = "first-episodes";
 
     /// Returns true for the test that measures the timing.
     pub fn is_first(&self) -> bool {
-        self.scenario == Self::FIRST
+        self.lead == Self::FIRST
     }
 
     /// Returns the plan of a space with this choice. Consecutive seeds take turns with the variants of a fault kind.

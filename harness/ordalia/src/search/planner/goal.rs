@@ -18,8 +18,8 @@ pub(in crate::search) enum Goal {
     Workload(String),
     /// A fault of this kind or variant, or this custom fault, took effect.
     Fault(String),
-    /// The main fault of this scenario took effect in one of its tests.
-    Scenario(String),
+    /// This lead took effect in a test that was built around it.
+    Lead(String),
     /// A declared type of request that no workload of the search sends. It cannot be reached.
     Request(String),
 }
@@ -28,10 +28,10 @@ impl Goal {
     /// Returns the goals of a space.
     pub fn all(space: &TestSpace) -> BTreeSet<Self> {
         let workloads = space.workloads.iter().filter(|workload| workload.is_required);
-        let scenarios = space.scenarios.iter().filter(|scenario| scenario.is_required);
+        let leads = space.leads.all.iter().filter(|lead| lead.is_required);
         let mut goals = BTreeSet::from_iter(space.faults.iter().cloned().map(Self::Fault));
         goals.extend(workloads.map(|workload| Self::Workload(workload.name.clone())));
-        goals.extend(scenarios.map(|scenario| Self::Scenario(scenario.name.clone())));
+        goals.extend(leads.map(|lead| Self::Lead(lead.name.clone())));
         goals.extend(space.unsent_requests.iter().cloned().map(Self::Request));
         goals
     }
@@ -71,12 +71,12 @@ impl Goal {
             Self::Request(_) => false,
             Self::Fault(name) => tested.has_effective(name),
             // A program may give a variant no opportunity. If it has declared the variant, that is a goal of its own.
-            Self::Scenario(name) => {
+            Self::Lead(name) => {
                 let has_main =
                     choice.faults.first().is_none_or(|main| main.contains(':') || tested.has_effective(main));
                 let has_triggers = !tested.lacks(&Requirement::TriggeredFault(None))
                     && !tested.lacks(&Requirement::RoundEvent(TimedFault::ACKNOWLEDGED.to_owned()));
-                choice.scenario == *name && !choice.is_replaced && has_main && has_triggers
+                choice.lead == *name && !choice.is_replaced && has_main && has_triggers
             }
         }
     }
@@ -88,7 +88,7 @@ impl fmt::Display for Goal {
             Self::Workload(name) => write!(f, "the {name} workload"),
             Self::Request(name) => write!(f, "{name} requests, which the target file declares"),
             Self::Fault(name) => write!(f, "{name} faults"),
-            Self::Scenario(name) => write!(f, "the {name} scenario"),
+            Self::Lead(name) => write!(f, "a test of {name}"),
         }
     }
 }

@@ -1,11 +1,11 @@
-//! Chooses what is larger than usual in a test. The more tests a scenario has had, the larger it becomes.
+//! Chooses what is larger than usual in a test. The more tests a lead has had, the larger it becomes.
 
 use std::time::Duration;
 
 use ordalia_judge::Requirement;
 
 use super::{MAX_EARLY_ATTEMPTS, Magnitude, Planner};
-use crate::run::{Focus, Scenario};
+use crate::run::{Focus, Lead};
 use crate::search::SearchTestResult;
 
 /// The value sizes, in bytes. They span several pages, exceed a 16-bit length, and come close to common request limits.
@@ -20,22 +20,27 @@ const FIRST_KEYS: u64 = 500;
 const AGE_SECONDS: [u64; 4] = [20, 60, 180, 600];
 const OUTAGE_SECONDS: [u64; 4] = [10, 30, 90, 300];
 
-/// The tests of a scenario take this many turns before their magnitudes grow.
+/// The tests of a lead take this many turns before their magnitudes grow.
 const TURNS: usize = 3;
 
 impl Planner<'_> {
-    /// Returns the magnitude for the next test of a scenario.
-    pub(super) fn magnitude(&self, scenario: &Scenario) -> Option<Magnitude> {
-        let count = self.attempts_of(scenario).count();
+    /// Returns the magnitude for the next test of a lead.
+    pub(super) fn magnitude(&self, lead: &Lead) -> Option<Magnitude> {
+        let count = self.attempts_of(lead).count();
         let level = count / TURNS;
-        match (scenario.focus, count % TURNS) {
-            (Focus::Age, 0) if level > 0 && self.limits.may_choose_times => {
+        match (lead.focus, count % TURNS) {
+            (Focus::Contention, 0) if level > 0 && self.limits.may_choose_times => {
                 self.age(level).or_else(|| self.values(0))
             }
-            (Focus::Compaction, _) => self.volume(VOLUME_BYTES.len()),
+            (Focus::Storage, _)
+                if count > 0
+                    && let Some(volume) = self.volume_to_compact() =>
+            {
+                Some(volume)
+            }
             (Focus::Outage, _) => Some(Magnitude::Outage(self.affordable(&OUTAGE_SECONDS, count / 2))),
-            (Focus::MultiPage, 0 | 1) | (Focus::Age, 1 | 2) => self.values(0),
-            (Focus::Storage, 1) | (Focus::MultiPage | Focus::Protocol, 2) => self.values(level + 1),
+            (Focus::DiskErrors, 0 | 1) | (Focus::Contention, 1 | 2) => self.values(0),
+            (Focus::Storage, 1) | (Focus::DiskErrors | Focus::Protocol, 2) => self.values(level + 1),
             (Focus::Maintenance, _) => self.keys(if count % 2 == 1 { KEY_SECONDS.len() } else { 0 }),
             (Focus::Storage, 2) if level % 2 == 1 => self.keys(level / 2).or_else(|| self.volume(level)),
             (Focus::Storage, 2) => self.volume(level),
@@ -56,19 +61,18 @@ impl Planner<'_> {
         *fitting.unwrap_or(&seconds[0])
     }
 
-    /// Whether only a volume can make the system compact its files: no ordinary test has done so, and the scenario's own tests,
-    /// if it has had any, have.
-    pub(super) fn needs_volume_to_compact(&self, scenario: &Scenario) -> bool {
-        let mut has_results = false;
-        for attempt in self.attempts {
-            let Some(tested) = attempt.result.filter(|tested| tested.coverage.is_some()) else { continue };
-            has_results = true;
-            let has_compacted = !tested.lacks(&Requirement::Compaction);
-            if has_compacted != (attempt.choice.scenario == scenario.name) {
-                return false;
-            }
-        }
-        has_results && self.magnitude(scenario).is_some()
+    /// Whether the system has compacted no file so far, although the tests would have shown it.
+    fn lacks_compaction(&self) -> bool {
+        let results = self.attempts.iter().filter_map(|attempt| attempt.result);
+        let entries = results.flat_map(|tested| &tested.coverage).flat_map(|coverage| &coverage.requirements);
+        let compactions = entries.filter(|entry| entry.requirement == Requirement::Compaction);
+        compactions.map(|entry| entry.observed).max() == Some(0)
+    }
+
+    /// The largest volume, if only that can make the system compact its files, and no test has had one.
+    fn volume_to_compact(&self) -> Option<Magnitude> {
+        let has_had_volume = self.count(|choice| matches!(choice.magnitude, Some(Magnitude::Volume(_)))) > 0;
+        self.volume(VOLUME_BYTES.len()).filter(|_| !has_had_volume && self.lacks_compaction())
     }
 
     /// The next process age, unless other tests have come close to it anyway.

@@ -1,11 +1,11 @@
 //! Chooses each test of a search so that it covers what has been exercised least.
 //!
-//! The planner first runs everything once: each scenario, each tolerated fault and each workload. After that, the scenario that
-//! has had the least time is next. Throughout, the [main](Scenario::is_main) scenarios get half of the time. Each new test of a
-//! scenario gets a workload and further faults that the scenario has not met yet, and its [magnitudes](magnitudes) grow.
+//! A test is a workload, a [lead](Lead) with the faults that may join it, and a [magnitude](magnitudes). The lead is the one that
+//! has had the least time, except that the [main](Lead::is_main) ones get half of it. The other parts are those that this lead has
+//! met least.
 //!
-//! The planner reads the ledger that decides the verdict. It retries an open goal at once, and gives more time to the scenarios
-//! and workloads that could close any other open row.
+//! The planner reads the ledger that decides the verdict. It retries an open goal at once, and gives more time to the leads and
+//! workloads that could close any other open row.
 //!
 //! A choice depends only on the space and on the earlier tests, so a resumed search continues where it stopped.
 
@@ -23,19 +23,21 @@ pub use choice::{Magnitude, TestChoice};
 pub(super) use goal::Goal;
 
 use super::SearchTestResult;
-use crate::run::{CoveredWorkload, Focus, Scenario, TestSpace};
+use crate::run::{Company, CoveredWorkload, Focus, Lead, TestSpace};
 
 /// How often a goal is tried ahead of its turn. A fault that can never take effect must not use up the budget.
 const MAX_EARLY_ATTEMPTS: usize = 2;
-/// The most faults that a test adds to its scenario. Each makes the test longer, but costs less than a test of its own.
-const MAX_ADDED_FAULTS: usize = 4;
+/// The most faults in the first episodes of a lead. Each makes the test longer, but costs less than a test of its own.
+const MAX_FIRST_FAULTS: usize = 6;
+/// Each later test of the lead has room for one more fault, up to this number.
+const MAX_FAULTS: usize = 10;
 /// The time that a running test is expected to take, in milliseconds.
 const RUNNING_TEST_MS: u64 = 15_000;
-/// How much larger the share of a scenario or workload is while the ledger lacks evidence that its tests ask for.
+/// How much larger the share of a lead or workload is while the ledger lacks evidence that its tests ask for.
 const OPEN_WEIGHT: u64 = 2;
 /// A common multiple of the weights of all workloads, which keeps their shares whole numbers.
 const SHARE_UNIT: u64 = 4 * OPEN_WEIGHT;
-/// The scenario name of a probe, which belongs to no scenario.
+/// The name of a probe, which has no lead.
 const PROBE: &str = "probe";
 
 /// An earlier test.
@@ -71,75 +73,79 @@ pub(super) struct Planner<'a> {
 impl Planner<'_> {
     /// Chooses the next test.
     pub fn choose(&self) -> TestChoice {
-        let scenario = self.scenario();
-        let magnitude = self.magnitude(scenario);
-        let workload = self.workload(scenario, magnitude).name.clone();
+        let lead = self.lead();
+        let magnitude = self.magnitude(lead);
+        let workload = self.workload(lead, magnitude).name.clone();
         if let Some(Magnitude::ValueProbe(_)) = magnitude {
-            return TestChoice { scenario: PROBE.to_owned(), workload, magnitude, ..TestChoice::default() };
+            return TestChoice { lead: PROBE.to_owned(), workload, magnitude, ..TestChoice::default() };
         }
-
-        let mut faults = scenario.needs.clone();
-        faults.extend(self.added_faults(scenario));
-        if self.has_background(scenario) {
-            faults.extend(Vec::from_iter(
-                scenario.companions.iter().filter(|name| !faults.contains(name)).cloned(),
-            ));
-        }
-        // Keepalives, long polls and idle timeouts act only on connections that wait, so every other outage hits an idle system.
-        let is_quiet =
-            scenario.focus == Focus::Outage && self.attempts_of(scenario).count().is_multiple_of(2);
         TestChoice {
-            scenario: scenario.name.clone(),
+            lead: lead.name.clone(),
             workload,
-            faults,
+            faults: self.faults(lead),
             magnitude,
-            is_quiet,
-            has_small_preload: scenario.focus == Focus::Elections && self.limits.may_choose_volume,
+            // Keepalives, long polls and idle timeouts act only on connections that wait, so every other outage hits an idle system.
+            is_quiet: lead.focus == Focus::Outage && self.attempts_of(lead).count().is_multiple_of(2),
+            has_small_preload: lead.focus == Focus::Elections && self.limits.may_choose_volume,
             is_replaced: false,
         }
     }
 
-    /// A main scenario if they are behind, or else an urgent one, or else the one that has had the least time.
-    fn scenario(&self) -> &Scenario {
-        let possible = self.space.scenarios.iter().filter(|scenario| match scenario.focus {
-            Focus::Outage => self.limits.may_choose_times,
-            Focus::Compaction => self.needs_volume_to_compact(scenario),
-            _ => true,
-        });
-        let (main, others): (Vec<_>, Vec<_>) = possible.partition(|scenario| scenario.is_main);
+    /// A main lead if they are behind. Among those or the others, an urgent one, or else the one that has had the least time.
+    fn lead(&self) -> &Lead {
+        let leads = &self.space.leads.all;
+        let possible =
+            leads.iter().filter(|lead| lead.focus != Focus::Outage || self.limits.may_choose_times);
+        let (main, others): (Vec<_>, Vec<_>) = possible.partition(|lead| lead.is_main);
         let total_ms =
-            |scenarios: &[&Scenario]| scenarios.iter().map(|scenario| self.spent_ms(scenario)).sum::<u64>();
+            |leads: &[&Lead]| self.spent_ms(|choice| leads.iter().any(|lead| lead.name == choice.lead));
         let is_main = match (total_ms(&main), total_ms(&others)) {
             _ if main.is_empty() || others.is_empty() => others.is_empty(),
-            (0, 0) => self.space.scenarios[0].is_main,
+            (0, 0) => leads[0].is_main,
             (main_ms, others_ms) => main_ms < others_ms,
         };
-        let scenarios = if is_main { main } else { others };
-        let scenario = scenarios.into_iter().min_by_key(|scenario| {
-            let weight =
-                self.open_weight(|choice, row| choice.scenario == scenario.name && !row.is_per_workload());
-            (!self.is_urgent(scenario), self.spent_ms(scenario).div_ceil(weight))
+        let lead = if is_main { main } else { others }.into_iter().min_by_key(|lead| {
+            let weight = self.open_weight(|choice, row| choice.lead == lead.name && !row.is_per_workload());
+            let spent_ms = self.spent_ms(|choice| self.has(choice, lead));
+            (spent_ms > 0 && !self.is_urgent(lead), spent_ms.div_ceil(weight))
         });
-        scenario.expect("every space has a scenario that is always possible")
+        lead.expect("every space has a lead that is always possible")
     }
 
-    /// Whether a scenario is required and has not been run successfully, or has a fault that has never taken effect.
-    fn is_urgent(&self, scenario: &Scenario) -> bool {
-        let count = self.attempts_of(scenario).count();
-        // These reach magnitudes that no other scenario has early.
-        if matches!(scenario.focus, Focus::Outage | Focus::Compaction) {
-            return count == 0;
-        }
+    /// Whether a lead is required and has not been run successfully, or is a fault that has never taken effect.
+    fn is_urgent(&self, lead: &Lead) -> bool {
         // The first test only shows how many keys the second can have.
-        if scenario.focus == Focus::Maintenance && scenario.is_main && count < 2 {
-            return true;
+        (lead.focus == Focus::Maintenance && lead.is_main && self.attempts_of(lead).count() < 2)
+            || self.is_due(&Goal::Lead(lead.name.clone()), |choice| choice.lead == lead.name)
+            || lead.faults.iter().any(|fault| self.is_untested(fault))
+    }
+
+    /// The faults of a lead's next test, the most important first.
+    fn faults(&self, lead: &Lead) -> Vec<String> {
+        let leads = &self.space.leads;
+        let mut faults = leads.with_outages(lead);
+        if lead.focus == Focus::Outage {
+            return Vec::from_iter(faults.into_iter().min_by_key(|fault| self.count_with(lead, fault)));
         }
-        // A short time limit may leave no room for a fault, however often it is chosen.
-        if count >= MAX_EARLY_ATTEMPTS + scenario.adds.len() {
-            return false;
+        if lead.company == Company::Episodes {
+            let room = MAX_FAULTS.min(MAX_FIRST_FAULTS + self.count(|choice| choice.lead == lead.name));
+            let mut others =
+                Vec::from_iter(leads.all.iter().filter(|other| other.company == Company::Episodes));
+            others.sort_by_key(|other| {
+                (!self.is_untested(&other.faults[0]), self.count_with(lead, &other.faults[0]))
+            });
+            for other in others {
+                if !faults.contains(&other.faults[0]) && faults.len() + other.faults.len() <= room {
+                    faults.extend_from_slice(&other.faults);
+                }
+            }
         }
-        self.is_due(&Goal::Scenario(scenario.name.clone()), |choice| choice.scenario == scenario.name)
-            || scenario.needs.iter().chain(&scenario.adds).any(|fault| self.is_untested(fault))
+        if lead.company != Company::Nothing && self.has_background(lead) {
+            faults.extend(Vec::from_iter(
+                leads.background.iter().filter(|name| !faults.contains(name)).cloned(),
+            ));
+        }
+        faults
     }
 
     /// Whether a tolerated fault has never taken effect, and is still worth an early attempt.
@@ -167,16 +173,16 @@ impl Planner<'_> {
         if is_open { OPEN_WEIGHT } else { 1 }
     }
 
-    /// The real time that the tests of a scenario have taken, in milliseconds.
-    fn spent_ms(&self, scenario: &Scenario) -> u64 {
+    /// The real time that the matching tests have taken, in milliseconds.
+    fn spent_ms(&self, is_counted: impl Fn(&TestChoice) -> bool) -> u64 {
         let time_ms =
             |attempt: &Attempt<'_>| attempt.result.map_or(RUNNING_TEST_MS, |tested| tested.wall_ms.max(1));
-        self.attempts_of(scenario).map(time_ms).sum()
+        self.attempts.iter().filter(|attempt| is_counted(attempt.choice)).map(time_ms).sum()
     }
 
-    /// The workload that suits the magnitude and is an open goal, or has a request that the scenario has not met, or else is
+    /// The workload that suits the magnitude and is an open goal, or has a request that the lead has not met, or else is
     /// furthest behind its share of the similar tests. The default workload wins a tie.
-    fn workload(&self, scenario: &Scenario, magnitude: Option<Magnitude>) -> &CoveredWorkload {
+    fn workload(&self, lead: &Lead, magnitude: Option<Magnitude>) -> &CoveredWorkload {
         let workloads = &self.space.workloads;
         let is_suitable = |workload: &&CoveredWorkload| match magnitude {
             Some(Magnitude::Values(_) | Magnitude::ValueProbe(_)) => workload.takes_large_values,
@@ -185,7 +191,7 @@ impl Planner<'_> {
         };
         let mut met: Vec<&String> = Vec::new();
         for workload in workloads {
-            if self.attempts_of(scenario).any(|attempt| attempt.choice.workload == workload.name) {
+            if self.attempts_of(lead).any(|attempt| attempt.choice.workload == workload.name) {
                 met.extend(&workload.requests);
             }
         }
@@ -194,7 +200,7 @@ impl Planner<'_> {
             let is_new =
                 workload.is_required && workload.requests.iter().any(|request| !met.contains(&request));
             let is_own = |choice: &TestChoice| choice.workload == workload.name;
-            let similar = self.count(|choice| is_own(choice) && self.is_similar(choice, scenario)) as u64;
+            let similar = self.count(|choice| is_own(choice) && self.is_similar(choice, lead)) as u64;
             let weight = self.weight_of(workload)
                 * self.open_weight(|choice, row| is_own(choice) && row.is_per_workload());
             let share = (similar + 1) * SHARE_UNIT / weight;
@@ -208,13 +214,10 @@ impl Planner<'_> {
             .expect("a magnitude is chosen only if a workload suits it")
     }
 
-    /// Whether an earlier test and a scenario are both about recovery, or both about something else.
-    fn is_similar(&self, choice: &TestChoice, scenario: &Scenario) -> bool {
-        let is_storage = |scenario: &Scenario| {
-            matches!(scenario.focus, Focus::Storage | Focus::MultiPage | Focus::Compaction)
-        };
-        let earlier = self.space.scenarios.iter().find(|earlier| earlier.name == choice.scenario);
-        earlier.is_some_and(|earlier| is_storage(earlier) == is_storage(scenario))
+    /// Whether an earlier test and a lead are both about recovery, or both about something else.
+    fn is_similar(&self, choice: &TestChoice, lead: &Lead) -> bool {
+        let is_storage = |lead: &Lead| matches!(lead.focus, Focus::Storage | Focus::DiskErrors);
+        self.lead_of(choice).is_some_and(|earlier| is_storage(earlier) == is_storage(lead))
     }
 
     /// A workload gets fewer tests if only some bugs need it, or if another one sends all its requests.
@@ -230,35 +233,39 @@ impl Planner<'_> {
         if *workload != workloads[0] && workloads.iter().any(is_superset) { 2 } else { 4 }
     }
 
-    /// The faults that have never taken effect, and then those that the scenario has had least often.
-    fn added_faults(&self, scenario: &Scenario) -> Vec<String> {
-        let mut added = scenario.adds.clone();
-        added.sort_by_key(|fault| (!self.is_untested(fault), self.count_with(scenario, fault)));
-        // Each long outage takes the whole test.
-        added.truncate(if scenario.focus == Focus::Outage { 1 } else { MAX_ADDED_FAULTS });
-        added
-    }
-
-    /// Whether the next test of a scenario gets its companions, as every other one does. The first two tests of a protocol both
+    /// Whether the next test of a lead gets the background faults, as every other one does. The first two tests of a protocol both
     /// do, so that different workloads meet them. Storage tests begin without them, because a command makes files durable.
-    fn has_background(&self, scenario: &Scenario) -> bool {
-        let count = self.attempts_of(scenario).count();
-        match scenario.focus {
+    fn has_background(&self, lead: &Lead) -> bool {
+        let count = self.attempts_of(lead).count();
+        match lead.focus {
             Focus::Protocol | Focus::Elections => count == 0 || count % 2 == 1,
             _ => count >= 3 && count % 2 == 1,
         }
     }
 
-    fn attempts_of(&self, scenario: &Scenario) -> impl Iterator<Item = &Attempt<'_>> {
-        self.attempts.iter().filter(|attempt| attempt.choice.scenario == scenario.name)
+    fn lead_of(&self, choice: &TestChoice) -> Option<&Lead> {
+        self.space.leads.all.iter().find(|lead| lead.name == choice.lead)
+    }
+
+    /// Whether a test had this lead, or had its faults in the episodes of another one.
+    fn has(&self, choice: &TestChoice, lead: &Lead) -> bool {
+        let has_episodes = |lead: &Lead| lead.company == Company::Episodes;
+        choice.lead == lead.name
+            || (has_episodes(lead)
+                && self.lead_of(choice).is_some_and(has_episodes)
+                && choice.faults.contains(&lead.faults[0]))
+    }
+
+    fn attempts_of(&self, lead: &Lead) -> impl Iterator<Item = &Attempt<'_>> {
+        self.attempts.iter().filter(|attempt| self.has(attempt.choice, lead))
     }
 
     fn count(&self, is_counted: impl Fn(&TestChoice) -> bool) -> usize {
         self.attempts.iter().filter(|attempt| is_counted(attempt.choice)).count()
     }
 
-    /// The number of tests of a scenario that have had a fault.
-    fn count_with(&self, scenario: &Scenario, fault: &String) -> usize {
-        self.attempts_of(scenario).filter(|attempt| attempt.choice.faults.contains(fault)).count()
+    /// The number of tests of a lead that have had a fault.
+    fn count_with(&self, lead: &Lead, fault: &String) -> usize {
+        self.attempts_of(lead).filter(|attempt| attempt.choice.faults.contains(fault)).count()
     }
 }

@@ -4,6 +4,7 @@ use ordalia_judge::{Coverage, CoverageEntry, Exposure, Requirement, RequirementS
 use ordalia_nemesis::{FaultKind, Preset, RequestedFault};
 
 use super::*;
+use crate::run::Leads;
 use crate::search::summary::SearchGoals;
 
 fn names(text: &str) -> Vec<String> {
@@ -22,27 +23,30 @@ fn workload(name: &str, requests: &str) -> CoveredWorkload {
 
 /// A durable, sharded store with transactions, and an operation that moves a shard.
 fn space() -> TestSpace {
-    let required = |name, focus, needs: &[&str], adds| Scenario {
-        adds: names(adds),
-        companions: names("move"),
-        ..Scenario::new(name, focus, needs)
+    let lead = |name: &str, faults, company, focus| Lead {
+        name: name.to_owned(),
+        faults: names(faults),
+        company,
+        focus,
+        is_required: company != Company::Episodes && focus != Focus::Outage,
+        is_main: false,
     };
+    let mut all = vec![
+        lead("none", "", Company::Nothing, Focus::Contention),
+        lead("churn", "churn", Company::Background, Focus::Protocol),
+    ];
+    all.extend(
+        ["kill", "power-loss", "restart-all", "clock"]
+            .map(|kind| lead(kind, kind, Company::Episodes, Focus::Storage)),
+    );
+    all.push(lead("long-outage", "kill:one", Company::Nothing, Focus::Outage));
     TestSpace {
         workloads: vec![
             workload("list-append", "txn"),
             workload("register", "read write cas"),
             workload("store", "read write cas delete"),
         ],
-        scenarios: vec![
-            Scenario { companions: Vec::new(), ..required("steady", Focus::Age, &[], "") },
-            required("churn", Focus::Protocol, &["churn"], ""),
-            required("outages", Focus::Storage, &["kill"], "power-loss restart-all clock"),
-            Scenario {
-                adds: names("kill:one"),
-                ..Scenario::new("long-outage", Focus::Outage, &[""; 0]).optional()
-            },
-            Scenario::new("compaction", Focus::Compaction, &["power-loss"]).optional(),
-        ],
+        leads: Leads { all, outages: names("kill"), background: names("move") },
         faults: names("kill partition power-loss restart-all clock move"),
         takes_large_data: true,
         ..TestSpace::default()
@@ -125,42 +129,42 @@ fn magnitudes(tests: &[SearchTestResult]) -> Vec<Magnitude> {
 }
 
 #[test]
-fn every_goal_is_reached_before_a_scenario_is_repeated() {
+fn every_goal_is_reached_before_a_lead_is_repeated() {
     let tests = search(3, limits, succeed);
     for goal in Goal::all(&space()) {
         assert!(tests.iter().any(|tested| goal.is_reached_by(tested)), "{goal}");
     }
 }
 
-/// The names of the first scenarios of a search whose tests take so many seconds.
+/// The names of the first leads of a search whose tests take so many seconds.
 fn order(space: &TestSpace, count: usize, seconds: impl Fn(&str) -> u64) -> Vec<String> {
     let mut tests: Vec<SearchTestResult> = Vec::new();
     for _ in 0..count {
         let mut tested = succeed(next(space, &tests, &[], limits()));
-        tested.row.wall_ms = 1_000 * seconds(&tested.choice.scenario);
+        tested.row.wall_ms = 1_000 * seconds(&tested.choice.lead);
         tests.push(tested);
     }
-    tests.into_iter().map(|tested| tested.choice.scenario).collect()
+    tests.into_iter().map(|tested| tested.choice.lead).collect()
 }
 
 #[test]
-fn the_main_scenario_gets_half_of_the_time() {
+fn the_main_lead_gets_half_of_the_time() {
     let mut space = space();
-    space.scenarios[1].is_main = true;
+    space.leads.all[1].is_main = true;
     let order = order(&space, 4, |name| if name == "churn" { 5 } else { 10 });
-    assert_eq!(order, ["steady", "churn", "churn", "outages"]);
+    assert_eq!(order, ["none", "churn", "churn", "kill"]);
 }
 
 #[test]
-fn a_scenario_whose_tests_take_longer_gets_fewer() {
+fn a_lead_whose_tests_take_longer_gets_fewer() {
     let order = order(&space(), 30, |name| if name == "churn" { 40 } else { 10 });
     let count = |wanted| order.iter().filter(|name| *name == wanted).count();
-    assert!(3 * count("churn") <= count("outages"), "{order:?}");
+    assert!(3 * count("churn") <= count("none"), "{order:?}");
 }
 
 #[test]
 fn tests_of_elections_keep_small_values_and_volumes() {
-    let space = TestSpace { scenarios: vec![Scenario::given(Some("rounds,clock"), &[])], ..space() };
+    let space = TestSpace { leads: Leads::given(Some("rounds,clock"), &[]), ..space() };
     let mut choices = Vec::new();
     for _ in 0..6 {
         let choice = next(&space, &[], &choices, limits());
@@ -170,7 +174,7 @@ fn tests_of_elections_keep_small_values_and_volumes() {
 }
 
 #[test]
-fn each_request_meets_each_scenario_and_the_administrative_operation() {
+fn each_request_meets_each_lead_and_the_administrative_operation() {
     let tests = search(24, limits, succeed);
     for workload in ["list-append", "store"] {
         let own = tests.iter().map(|tested| &tested.choice).filter(|choice| choice.workload == workload);
@@ -235,10 +239,33 @@ fn miss_clock(choice: TestChoice) -> SearchTestResult {
 
 #[test]
 fn a_fault_without_an_effect_is_tried_again_at_once_but_does_not_take_over() {
-    let order =
-        Vec::from_iter(search(6, limits, miss_clock).into_iter().map(|tested| tested.choice.scenario));
-    assert_eq!(order.iter().filter(|name| *name == "outages").count(), 2, "{order:?}");
-    assert!(order.contains(&"long-outage".to_owned()), "{order:?}");
+    let tests = search(6, limits, miss_clock);
+    let with_clock = tests.iter().filter(|tested| tested.choice.faults.contains(&"clock".to_owned()));
+    assert_eq!(with_clock.count(), 2);
+    assert!(tests.iter().any(|tested| tested.choice.lead == "long-outage"));
+}
+
+#[test]
+fn faults_that_do_not_fit_into_one_test_all_meet_in_later_ones() {
+    let mut space = space();
+    let kind = space.leads.all[2].clone();
+    for (name, variants) in [
+        ("disk:*", "disk:a disk:b disk:c disk:d"),
+        ("client-cut:*", "client-cut:a client-cut:b client-cut:c"),
+    ] {
+        space.leads.all.push(Lead { name: name.to_owned(), faults: names(variants), ..kind.clone() });
+    }
+    let mut choices: Vec<TestChoice> = Vec::new();
+    for _ in 0..40 {
+        choices.push(next(&space, &[], &choices, limits()));
+    }
+    for pair in ["disk:a client-cut:a", "disk:a restart-all", "client-cut:a power-loss"].map(names) {
+        assert!(
+            choices.iter().any(|choice| pair.iter().all(|name| choice.faults.contains(name))),
+            "{pair:?}"
+        );
+    }
+    assert!(choices.iter().all(|choice| choice.faults.len() <= MAX_FAULTS + 1));
 }
 
 /// A valid test that had a requirement, and the evidence for it or not.
@@ -252,13 +279,13 @@ fn with_row(choice: TestChoice, requirement: Requirement, is_met: bool) -> Searc
 }
 
 #[test]
-fn a_scenario_gets_more_tests_while_the_verdict_lacks_its_evidence() {
+fn a_lead_gets_more_tests_while_the_verdict_lacks_its_evidence() {
     let [met, open] = [true, false].map(|is_met| {
         let failover = || Requirement::Failover { group: None, cause: None };
         let run = |choice: TestChoice| {
-            if choice.scenario == "churn" { with_row(choice, failover(), is_met) } else { succeed(choice) }
+            if choice.lead == "churn" { with_row(choice, failover(), is_met) } else { succeed(choice) }
         };
-        search(30, limits, run).iter().filter(|tested| tested.choice.scenario == "churn").count()
+        search(30, limits, run).iter().filter(|tested| tested.choice.lead == "churn").count()
     });
     assert!(2 * open >= 3 * met, "{open} and {met}");
 }
@@ -276,12 +303,12 @@ fn a_workload_gets_more_tests_while_the_verdict_lacks_its_operations() {
 }
 
 #[test]
-fn parallel_tests_have_different_scenarios() {
+fn parallel_tests_have_different_leads() {
     let space = space();
     let mut running: Vec<TestChoice> = Vec::new();
     for _ in 0..4 {
         let choice = next(&space, &[], &running, limits());
-        assert!(running.iter().all(|other| other.scenario != choice.scenario), "{choice:?}");
+        assert!(running.iter().all(|other| other.lead != choice.lead), "{choice:?}");
         running.push(choice);
     }
 }
@@ -289,14 +316,14 @@ fn parallel_tests_have_different_scenarios() {
 #[test]
 fn the_first_long_outage_hits_an_idle_system_and_the_second_a_busy_one() {
     let mut tests = search(60, limits, succeed);
-    tests.retain(|tested| tested.choice.scenario == "long-outage");
+    tests.retain(|tested| tested.choice.lead == "long-outage");
     assert_eq!([tests[0].choice.is_quiet, tests[1].choice.is_quiet], [true, false]);
 }
 
 #[test]
-fn a_test_whose_trigger_never_fired_does_not_reach_its_scenario() {
+fn a_test_whose_trigger_never_fired_does_not_reach_its_lead() {
     let mut tested = search(1, limits, succeed).remove(0);
-    let goal = Goal::Scenario(tested.choice.scenario.clone());
+    let goal = Goal::Lead(tested.choice.lead.clone());
     assert!(goal.is_reached_by(&tested));
 
     let missed = CoverageEntry::new(Requirement::TriggeredFault(None), RequirementScope::Run);
@@ -316,31 +343,22 @@ fn compact_at(threshold: u64, choice: TestChoice) -> SearchTestResult {
     tested
 }
 
-fn compaction_volumes(tests: &[SearchTestResult]) -> Vec<Magnitude> {
-    let own = tests.iter().filter(|tested| tested.choice.scenario == "compaction");
-    own.filter_map(|tested| tested.choice.magnitude).collect()
+fn first_volume(run: impl Fn(TestChoice) -> SearchTestResult) -> Option<Magnitude> {
+    magnitudes(&search(30, limits, run))
+        .into_iter()
+        .find(|magnitude| matches!(magnitude, Magnitude::Volume(_)))
 }
 
 #[test]
-fn a_system_that_has_not_compacted_gets_the_largest_volume_in_the_first_round() {
-    let tests = search(7, limits, |choice| compact_at(64_000_000, choice));
-    assert_eq!(compaction_volumes(&tests), [Magnitude::Volume(80_000_000)]);
+fn a_system_that_has_not_compacted_gets_the_largest_volume_first() {
+    assert_eq!(first_volume(|choice| compact_at(64_000_000, choice)), Some(Magnitude::Volume(80_000_000)));
+    assert_eq!(first_volume(succeed), Some(Magnitude::Volume(8_000_000)));
 }
 
 #[test]
 fn a_slow_preload_limits_the_volume() {
     let slow = |choice| SearchTestResult { preload_rate: Some(50_000), ..compact_at(64_000_000, choice) };
-    assert_eq!(compaction_volumes(&search(7, limits, slow)), [Magnitude::Volume(8_000_000)]);
-}
-
-#[test]
-fn a_volume_that_causes_no_compaction_is_tried_only_once() {
-    assert_eq!(compaction_volumes(&search(40, limits, |choice| compact_at(u64::MAX, choice))).len(), 1);
-}
-
-#[test]
-fn a_system_that_compacts_in_ordinary_tests_needs_no_volume_for_it() {
-    assert_eq!(compaction_volumes(&search(40, limits, succeed)), []);
+    assert_eq!(first_volume(slow), Some(Magnitude::Volume(8_000_000)));
 }
 
 #[test]
@@ -369,8 +387,7 @@ fn a_weak_variant_is_no_evidence_for_its_kind() {
 
 #[test]
 fn an_administrative_operation_meets_the_most_keys_in_every_other_test() {
-    let scenarios = vec![Scenario::given(Some("move"), &names("move"))];
-    let space = TestSpace { scenarios, takes_keys: true, ..space() };
+    let space = TestSpace { leads: Leads::given(Some("move"), &names("move")), takes_keys: true, ..space() };
     let mut tests: Vec<SearchTestResult> = Vec::new();
     for _ in 0..3 {
         let choice = next(&space, &tests, &[], limits());
