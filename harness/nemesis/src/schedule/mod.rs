@@ -89,7 +89,7 @@ pub struct Schedule {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<NodeId>,
     /// In a real run, how long the client load continues after the last fault, in milliseconds. If set, the test's time
-    /// limit is only an estimate, and the load is extended while coverage requirements are unmet. If absent, the load
+    /// limit is only an estimate, because the faults wait for recoveries and for late failovers. If absent, the load
     /// stops at the time limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tail_ms: Option<u64>,

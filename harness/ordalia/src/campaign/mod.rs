@@ -99,7 +99,7 @@ pub struct Campaign<'a> {
     pub is_unchanged: bool,
     /// Timings that real cells use instead of calibrating, keyed by cell name.
     pub timings: BTreeMap<String, TestPlan>,
-    /// True if real tests are never extended to gather evidence, so that their faults depend only on the seed and the timing.
+    /// True if no fault of a real test outlasts its planned end, so that the tests depend only on the seed and the timing.
     /// Its runs can then be compared with another campaign's.
     pub has_fixed_schedules: bool,
     /// Whether simulated runs that are not valid are stored with their reports.

@@ -143,8 +143,8 @@ impl RealTest {
         Ok(test.compressed_by(self.compression.clone()))
     }
 
-    /// Returns this test with an explicit time limit. It is then never extended, so its faults depend only on its seed and
-    /// timing.
+    /// Returns this test with an explicit time limit. No fault then outlasts its planned end, so the load has the same length
+    /// in every run.
     pub(crate) fn with_fixed_schedule(&self, catalog: &Catalog) -> Result<Self, Error> {
         let time_limit = Some(fitting::fixed_time_limit(&self.settings.plan, &self.settings.schedule));
         self.with_plan(catalog, &TestPlan { time_limit, ..self.given.clone() })

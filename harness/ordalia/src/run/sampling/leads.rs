@@ -258,6 +258,8 @@ impl<'a> Cluster<'a> {
         let allowed = self.allowed;
         let mut kinds = allowed.names();
         kinds.retain(|name| !self.events.contains(name));
+        // A short search may get to only a few kinds, and those that merely degrade links expose the fewest bugs.
+        kinds.sort_by_key(|name| name != "partition" && FaultEffect::OF_LINKS.iter().any(|effect| has_effect(name, *effect)));
         // A plain crash would test the first start again in every test.
         if allowed.has(Preset::CrashPoints.name()) {
             kinds.retain(|name| name != FaultKind::Crash.name());
