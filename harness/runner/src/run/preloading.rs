@@ -20,6 +20,8 @@ const PRELOAD_TIMEOUT: Duration = Duration::from_secs(3);
 const REPLICATION_TIMEOUT: Duration = Duration::from_secs(2);
 /// The number of keys read to check whether the replicas have caught up.
 const SAMPLED_KEYS: usize = 8;
+/// The most clients that read from one node at a time.
+const READERS: usize = 8;
 
 impl Test<'_> {
     /// Writes the preload that the plan requests, if any. Returns the keys whose writes were acknowledged.
@@ -178,7 +180,7 @@ impl Test<'_> {
 }
 
 fn reader(world: &World<'_>, node: NodeId, must_serve: bool) -> Reader {
-    Reader::new(node, world.helper_client(node), must_serve)
+    Reader::new(node, (0..READERS).map(|_| world.helper_client(node)).collect(), must_serve)
 }
 
 /// Waits for asynchronous replicas to apply the preload. Otherwise the workload's writes would queue behind it, and the

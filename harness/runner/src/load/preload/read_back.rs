@@ -17,6 +17,9 @@ use tokio::time::{Instant, sleep_until};
 use super::{describe, key, read, value};
 use crate::target::Client;
 
+/// One client reads alone unless it would need longer than this, because each further one may have to start a program.
+const MAX_SOLO_TIME: Duration = Duration::from_secs(2);
+
 /// The latest result of reading a key from a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum KeyStatus {
@@ -29,7 +32,8 @@ enum KeyStatus {
 /// Reads the preloaded keys from one node.
 pub(crate) struct Reader {
     node: NodeId,
-    client: Box<dyn Client>,
+    /// At least one. The others are used only if it would take too long alone.
+    clients: Vec<Box<dyn Client>>,
     /// Whether the node must return a result for every key. If not, it may reject reads, as some followers do.
     must_serve: bool,
     /// The latest result per key.
@@ -96,8 +100,9 @@ impl ReadBack {
 }
 
 impl Reader {
-    pub(crate) fn new(node: NodeId, client: Box<dyn Client>, must_serve: bool) -> Self {
-        Self { node, client, must_serve, found: BTreeMap::new(), last_read: 0, last_error: None }
+    pub(crate) fn new(node: NodeId, clients: Vec<Box<dyn Client>>, must_serve: bool) -> Self {
+        assert!(!clients.is_empty(), "a reader has a client");
+        Self { node, clients, must_serve, found: BTreeMap::new(), last_read: 0, last_error: None }
     }
 
     /// Reads each unresolved key once. Returns early once the total time spent on failed reads reaches the read
@@ -110,23 +115,39 @@ impl Reader {
         open.rotate_left(done_last_time);
 
         let mut failing_for = Duration::ZERO;
-        for number in open {
-            self.last_read = number;
+        let mut remaining = &open[..];
+        let mut width = 1;
+        // The first read may include the start of a program, so the quickest one shows the node's speed.
+        let mut quickest = Duration::MAX;
+        while !remaining.is_empty() && failing_for < settings.timeout {
+            let (numbers, later) = remaining.split_at(width.min(remaining.len()));
             let sent = Instant::now();
-            let reply = self.client.call(&read(number), settings.timeout).await;
-            let found = classify(&reply, number);
-            if found == KeyStatus::Unread {
-                self.last_error = Some(describe(&reply));
-                failing_for += sent.elapsed();
-                if failing_for >= settings.timeout {
-                    return;
+            let call = async |(client, number): (&mut Box<dyn Client>, &u64)| {
+                client.call(&read(*number), settings.timeout).await
+            };
+            let replies = join_all(self.clients.iter_mut().zip(numbers).map(call)).await;
+
+            let mut has_failed = false;
+            for (&number, reply) in numbers.iter().zip(replies) {
+                self.last_read = number;
+                let found = classify(&reply, number);
+                if found == KeyStatus::Unread {
+                    self.last_error = Some(describe(&reply));
+                    has_failed = true;
+                } else if self.found.insert(number, found) == Some(KeyStatus::Unread)
+                    || settings.is_final(found)
+                {
+                    note_progress();
                 }
-                continue;
             }
-            let earlier = self.found.insert(number, found);
-            if earlier == Some(KeyStatus::Unread) || settings.is_final(found) {
-                note_progress();
+            if has_failed {
+                failing_for += sent.elapsed();
             }
+            quickest = quickest.min(sent.elapsed());
+            if remaining.len() < open.len() && quickest.saturating_mul(later.len() as u32) > MAX_SOLO_TIME {
+                width = self.clients.len();
+            }
+            remaining = later;
         }
     }
 
@@ -168,6 +189,10 @@ fn classify(reply: &Reply, number: u64) -> KeyStatus {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+    use std::sync::atomic::AtomicU32;
+    use std::sync::atomic::Ordering::Relaxed;
+
     use ordalia_node::{Body, ErrorReply};
     use serde_json::json;
 
@@ -219,7 +244,7 @@ mod tests {
         must_serve: bool,
     ) -> PreloadReads {
         let reader = |node, replies| {
-            Reader::new(NodeId::new(node), Box::new(ScriptedNode { replies, reads: 0 }), must_serve)
+            Reader::new(NodeId::new(node), vec![Box::new(ScriptedNode { replies, reads: 0 })], must_serve)
         };
         settings.run(&[1], vec![reader(1, intact), reader(2, replies)]).await.nodes.remove(1)
     }
@@ -258,5 +283,29 @@ mod tests {
     async fn unread_keys_are_reported_only_if_node_must_serve() {
         assert_eq!(second_node(failing, true, Duration::ZERO).await.unread, 1);
         assert_eq!(second_node(failing, false, Duration::from_secs(3_600)).await.unread, 0);
+    }
+
+    /// A client of a node that takes 20 ms for each read. It counts its reads.
+    struct SlowClient(Arc<AtomicU32>);
+
+    impl Client for SlowClient {
+        fn call<'a>(&'a mut self, _: &'a Body, _: Duration) -> BoxedFuture<'a, Reply> {
+            Box::pin(async {
+                tokio::time::sleep(Duration::from_millis(20)).await;
+                absent(self.0.fetch_add(1, Relaxed))
+            })
+        }
+    }
+
+    #[tokio::test]
+    async fn a_slow_node_is_read_by_several_clients_at_once() {
+        let counts = [(); 50].map(|()| Arc::new(AtomicU32::new(0)));
+        let clients = counts.iter().map(|count| Box::new(SlowClient(Arc::clone(count))) as Box<dyn Client>);
+        let reader = Reader::new(NodeId::new(1), clients.collect(), true);
+        let timeout = Duration::from_secs(3_600);
+        let settings = ReadBack { timeout, progress_timeout: timeout, missing_keys: MissingKeyPolicy::Final };
+        let check = settings.run(&Vec::from_iter(0..202), vec![reader]).await;
+        assert_eq!(check.nodes[0].lost.as_ref().map(|keys| keys.count), Some(202));
+        assert_eq!([counts[0].load(Relaxed), counts[49].load(Relaxed)], [6, 4]);
     }
 }
