@@ -269,7 +269,7 @@ impl<'a> Episodes<'a> {
                     && (count == 1 || !is_lasting(action))
                     && (!is_failover || self.removes_leader(action))
                     && (!is_prelude || !is_outage(action) || self.can_hit_follower(action))
-                    && (form != Form::Timeout || is_outage(action))
+                    && (form != Form::Timeout || self.suits_timeout(action, actions))
             };
             let action = pick_action(actions, is_suitable, rng)?;
 
@@ -304,6 +304,19 @@ impl<'a> Episodes<'a> {
             is_lasting(&step.action) || matches!(step.action.0, FaultKind::Upgrade | FaultKind::Byzantine)
         };
         (!steps.iter().any(is_tracked) || !steps.iter().any(Step::needs_follower)).then_some(steps)
+    }
+
+    /// Whether an action may outlast the next timeout. A partition goes first, because only then both sides keep running and
+    /// notice that the other has gone.
+    fn suits_timeout(&self, action: &Action, actions: &[Action]) -> bool {
+        let is_partition = |action: &Action| action.0 == FaultKind::Partition && is_outage(action);
+        let has_had_partition = |timeout_ms: &u64| {
+            self.seen.contains_key(&Feature::End(FaultKind::Partition, End::Timeout(*timeout_ms)))
+        };
+        if actions.iter().any(is_partition) && !self.timeouts_ms.first().is_some_and(has_had_partition) {
+            return is_partition(action);
+        }
+        is_outage(action)
     }
 
     fn draw_start(&self, action: Action, previous: Option<&Step>, rng: &mut Rng) -> Start {

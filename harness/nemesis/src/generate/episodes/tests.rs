@@ -104,3 +104,10 @@ fn a_bare_kind_hits_each_role_and_outlasts_a_common_timeout() {
     assert!(faults.iter().filter(|timed| timed.group.as_deref() == Some("lease")).count() > 20);
     assert!(faults.iter().any(|timed| timed.for_ms > 60_000));
 }
+
+#[test]
+fn the_first_fault_that_outlasts_the_longest_timeout_is_a_partition() {
+    let schedules = schedules("kill,pause,partition", &ClusterUnderTest::electing(3));
+    let firsts = schedules.iter().filter_map(|own| own.faults.iter().find(|timed| timed.for_ms > 60_000));
+    assert_eq!(BTreeSet::from_iter(firsts.map(|timed| timed.fault.kind())), [FaultKind::Partition].into());
+}
