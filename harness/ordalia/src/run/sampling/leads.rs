@@ -150,9 +150,11 @@ impl Leads {
 
     pub(super) fn new(allowed: &ToleratedFaults<'_>) -> Self {
         let cluster = Cluster::new(allowed);
-        let (healthy, mut episodes, presets) = (cluster.healthy(), cluster.episodes(), cluster.presets());
+        let (mut healthy, mut episodes, presets) = (cluster.healthy(), cluster.episodes(), cluster.presets());
         if presets.iter().any(|preset| preset.is_main) {
-            episodes.iter_mut().for_each(|lead| lead.is_main = false);
+            for lead in healthy.iter_mut().chain(&mut episodes) {
+                lead.is_main = false;
+            }
         }
         let is_slow = cluster.slowest > MAX_DENSE_TIME;
         let mut all =
@@ -222,8 +224,10 @@ impl<'a> Cluster<'a> {
     /// The leads that leave every node running. During an outage, a system rejects most administrative operations.
     fn healthy(&self) -> Vec<Lead> {
         let events = (!self.events.is_empty()).then(|| self.events.clone());
-        // Without other nodes, races between threads are the only concurrency that there is.
-        let lead = |faults| Lead { is_main: self.allowed.nodes == 1, ..self.lead(faults, Company::Nothing) };
+        // Without elections, most of a system's concurrency is between its requests. A slow cluster needs the time for its faults.
+        let elects = self.allowed.cluster.under_test.groups.iter().any(|group| group.elects);
+        let is_main = self.allowed.nodes == 1 || (!elects && self.slowest <= MAX_DENSE_TIME);
+        let lead = |faults| Lead { is_main, ..self.lead(faults, Company::Nothing) };
         events.into_iter().chain([self.variants(&[STALLS])]).map(lead).collect()
     }
 
@@ -259,7 +263,9 @@ impl<'a> Cluster<'a> {
         let mut kinds = allowed.names();
         kinds.retain(|name| !self.events.contains(name));
         // A short search may get to only a few kinds, and those that merely degrade links expose the fewest bugs.
-        kinds.sort_by_key(|name| name != "partition" && FaultEffect::OF_LINKS.iter().any(|effect| has_effect(name, *effect)));
+        kinds.sort_by_key(|name| {
+            name != "partition" && FaultEffect::OF_LINKS.iter().any(|effect| has_effect(name, *effect))
+        });
         // A plain crash would test the first start again in every test.
         if allowed.has(Preset::CrashPoints.name()) {
             kinds.retain(|name| name != FaultKind::Crash.name());
