@@ -62,6 +62,11 @@ impl ClientRouting {
         *route.last.insert(node)
     }
 
+    /// Returns the node that a thread returns to after a failure.
+    pub fn preferred(&self, thread: Thread) -> NodeId {
+        self.nodes[self.common.unwrap_or(thread) % self.nodes.len()]
+    }
+
     fn next_node(&self, thread: Thread, now_ns: u64) -> NodeId {
         let position = self.common.unwrap_or(thread) + self.threads[thread].offset_at(now_ns);
         self.nodes[position % self.nodes.len()]

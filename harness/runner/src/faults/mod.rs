@@ -17,6 +17,7 @@ mod membership;
 mod processes;
 mod retry;
 mod rounds;
+mod sessions;
 mod supervised;
 mod upgrades;
 mod watchdog;
@@ -150,6 +151,10 @@ pub(crate) struct FaultInjector<'a> {
     /// Whether the cluster failed the recovery check that precedes a series of rounds. If so, the verdict is already
     /// decided, and the remaining faults are skipped so that each does not wait for recovery again.
     pub has_failed_audit: Cell<bool>,
+    /// How long a stage waits for the next request of a session that has hung. `None` if it does not wait for sessions.
+    pub session_patience: Option<Duration>,
+    /// Whether a session still hangs after a recovery. No further fault then begins.
+    has_stuck_session: Cell<bool>,
     /// Notified when a fault has waited in vain for the cluster to recover.
     pub missed_recovery: Notify,
     /// Whether the budget is spent, so that no further stage begins.
@@ -196,6 +201,8 @@ impl<'a> FaultInjector<'a> {
             steady_time: Duration::ZERO,
             rejoin_time: Duration::ZERO,
             has_failed_audit: Cell::new(false),
+            session_patience: None,
+            has_stuck_session: Cell::new(false),
             missed_recovery: Notify::new(),
             is_out_of_time: Cell::new(false),
             failovers: AwaitedFailovers::default(),
@@ -262,7 +269,8 @@ impl<'a> FaultInjector<'a> {
             }
             let has_timed_out = self.calibration.as_ref().is_some_and(Calibration::has_timed_out);
             let is_too_late = turn == FaultStartTime::AfterEarlier && self.is_out_of_time.get();
-            if *stop.borrow() || has_timed_out || is_too_late || self.has_failed_audit.get() {
+            let has_failed = self.has_failed_audit.get() || self.has_stuck_session.get();
+            if *stop.borrow() || has_timed_out || is_too_late || has_failed {
                 break;
             }
             running.push(self.run_fault(fault, stop.clone()));
@@ -451,6 +459,7 @@ impl<'a> FaultInjector<'a> {
         if !self.has_recovered(since_ns, rejoin_time).await {
             return false;
         }
+        self.audit_sessions(since_ns).await;
         let assumes_leader = self.nemesis.borrow().assumed_leader(fault).is_some();
         if assumes_leader && let Some(leader) = self.observe(None).await.roles().leader {
             self.nemesis.borrow_mut().follow_leader(fault, leader);
@@ -474,6 +483,10 @@ impl<'a> FaultInjector<'a> {
         let mut problem = None;
         let is_series = self.nemesis.borrow().is_series(fault);
         loop {
+            // The audit comes between two stages, so this stops only faults that have not begun.
+            if self.has_stuck_session.get() && !matches!(input, Input::Done(_)) {
+                input = Input::Stop;
+            }
             let Step { records, next } =
                 self.nemesis.borrow_mut().step(fault, nanos(self.start.elapsed()), input);
             for record in records {

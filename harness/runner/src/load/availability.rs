@@ -6,6 +6,8 @@ use ordalia_generator::{Op, Thread};
 use ordalia_history::OpError;
 use ordalia_node::NodeId;
 
+use super::sessions::Sessions;
+
 /// The minimum number of consecutive requests that a node must respond to in order to count as available. With fewer, a
 /// node could appear available while only some of its keys have a leader.
 const STREAK: usize = 20;
@@ -44,6 +46,7 @@ pub(crate) struct Availability {
     writers: Option<Vec<NodeId>>,
     /// The number of writes that definitely failed before the first fault, and the error of the latest one.
     refusals: (usize, Option<OpError>),
+    pub(crate) sessions: Sessions,
 }
 
 impl Availability {

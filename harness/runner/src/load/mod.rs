@@ -30,7 +30,6 @@ use crate::load::availability::{Availability, RequestStatus};
 use crate::load::backoff::{Backoff, OUTAGE_PAUSE_NS};
 use crate::load::clients::{Clients, Job, TaskResult};
 use crate::load::counts::Counts;
-use crate::load::sessions::Sessions;
 use crate::world::World;
 use crate::world::monitor::SharedView;
 use crate::world::signals::LoadSignal;
@@ -50,7 +49,6 @@ pub(crate) struct Load<'a> {
     pub(crate) routing: ClientRouting,
     pub(crate) audit: Audit<'a>,
     pub(crate) timeouts: Timeouts,
-    pub(crate) sessions: Sessions,
     /// How long a client waits for a reply.
     pub(crate) timeout: Duration,
     /// The threads that use a longer timeout, and that timeout. Their requests can outlast a partition, which matters
@@ -282,7 +280,9 @@ impl Load<'_> {
         self.audit.inspect(job, &mut completion, now);
         self.timeouts.note(self.world, job, is_handled, latency_ns);
         if self.clients.has_programs() {
-            self.sessions.note(thread, job, is_handled, Duration::from_nanos(latency_ns));
+            let is_in_use = self.routing.preferred(thread) == job.node;
+            let sessions = &mut self.availability.borrow_mut().sessions;
+            sessions.note(thread, job, is_in_use, is_handled, Duration::from_nanos(latency_ns));
         }
         self.counts.borrow_mut().count(completion.kind, latency_ns);
         let is_read = only_reads(job.op.f, &job.op.value);

@@ -27,25 +27,56 @@ const MIN_HANG: Duration = Duration::from_millis(250);
 type Channel = (Thread, NodeId, &'static str);
 
 /// The sessions that hang, as far as the latest requests show.
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub(crate) struct Sessions {
-    served: BTreeSet<Channel>,
-    /// The latest request of each channel that was served before, and now hangs.
-    hanging: BTreeMap<Channel, Job>,
+    /// When the latest request that each channel has served was invoked.
+    served_ns: BTreeMap<Channel, u64>,
+    /// The channels that were served before, and now hang.
+    hanging: BTreeMap<Channel, Hang>,
+}
+
+#[derive(Debug)]
+struct Hang {
+    /// The latest request.
+    job: Job,
+    /// When the requests that have hung in a row were invoked.
+    invoked_ns: Vec<u64>,
+    /// Whether the thread prefers this node, so that the load will use the session again.
+    is_in_use: bool,
 }
 
 impl Sessions {
-    pub(super) fn note(&mut self, thread: Thread, job: &Job, is_handled: bool, latency: Duration) {
+    pub(super) fn note(
+        &mut self,
+        thread: Thread,
+        job: &Job,
+        is_in_use: bool,
+        is_handled: bool,
+        latency: Duration,
+    ) {
         let channel = (thread, job.node, job.op.f);
+        let mut invoked_ns = self.hanging.remove(&channel).map(|hang| hang.invoked_ns).unwrap_or_default();
         if is_handled {
-            self.served.insert(channel);
+            self.served_ns.insert(channel, job.invoked_ns);
         }
         let can_repeat = STATELESS_REQUESTS.contains(&job.request.kind());
-        if has_hung(job, is_handled, latency) && can_repeat && self.served.contains(&channel) {
-            self.hanging.insert(channel, job.clone());
-        } else {
-            self.hanging.remove(&channel);
+        if has_hung(job, is_handled, latency) && can_repeat && self.served_ns.contains_key(&channel) {
+            invoked_ns.push(job.invoked_ns);
+            self.hanging.insert(channel, Hang { job: job.clone(), invoked_ns, is_in_use });
         }
+    }
+
+    /// Returns the most requests that have hung in one session since `since_ns`, while its node served that operation in
+    /// another. It is 0 if such a session has not been tried since then, and `None` if there is no such session.
+    pub(crate) fn hangs_since(&self, since_ns: u64) -> Option<usize> {
+        let is_served = |node, f| {
+            self.served_ns
+                .iter()
+                .any(|(other, served_ns)| (other.1, other.2) == (node, f) && *served_ns >= since_ns)
+        };
+        let suspects =
+            self.hanging.iter().filter(|((_, node, f), hang)| hang.is_in_use && is_served(*node, *f));
+        suspects.map(|(_, hang)| hang.invoked_ns.iter().filter(|time_ns| **time_ns >= since_ns).count()).max()
     }
 }
 
@@ -58,7 +89,8 @@ impl Load<'_> {
     /// Returns a violation if a session hangs for `patience` while its node serves the same request in a new one.
     pub(crate) async fn find_stuck_session(&mut self, patience: Duration) -> Option<Finding> {
         let mut unavailable = BTreeSet::new();
-        for ((thread, node, f), job) in std::mem::take(&mut self.sessions.hanging) {
+        let hanging = std::mem::take(&mut self.availability.borrow_mut().sessions.hanging);
+        for ((thread, node, f), Hang { job, .. }) in hanging {
             let job = Job { timeout: self.timeout, ..job };
             if unavailable.contains(&(node, f)) || !self.hangs(thread, &job).await {
                 continue;

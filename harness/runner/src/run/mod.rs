@@ -41,7 +41,6 @@ use crate::faults::first_start::{self, FirstStartReport};
 use crate::load::Load;
 use crate::load::backoff::Backoff;
 use crate::load::clients::Clients;
-use crate::load::sessions::Sessions;
 use crate::placement::{MIN_BYTES_IN_JSON, redact_logs};
 use crate::recording::journal::Journal;
 use crate::recording::logs::compact_logs;
@@ -559,7 +558,6 @@ impl Test<'_> {
             routing: ClientRouting::new(world.for_clients.clone(), threads),
             audit: Audit::new(world),
             timeouts: Timeouts::new(timeout),
-            sessions: Sessions::default(),
             invoked: 0,
             targeted: 0,
             largest_value_bytes: 0,

@@ -144,6 +144,8 @@ impl Test<'_> {
             injector.calibration = Some(Calibration::new(&self.schedule, recovery_time));
         } else {
             injector.steady_time = (recovery_time / 8).min(Duration::from_secs(2));
+            let plan = &self.settings.plan;
+            injector.session_patience = plan.randomize.then(|| plan.real_client_timeout().saturating_mul(3));
         }
         injector.rejoin_time = self.rejoin_time(injector.world);
         if let Some(timing) = self.settings.plan.system_timing().filter(|_| self.settings.awaits_failovers())

@@ -1,0 +1,42 @@
+//! Ends the faults of a test at a session that hangs in a recovered cluster.
+//!
+//! Nearly any further fault would close the session's connection or change the leader, and so hide the hang from the
+//! [check at the end of the run](crate::load::sessions).
+
+use ordalia_generator::Settle;
+use ordalia_history::nanos;
+use tokio::time::sleep;
+
+use super::FaultInjector;
+use crate::world::POLL_INTERVAL;
+
+/// A session is taken to be stuck once this many of its requests have hung since the faults were healed.
+const STUCK_REQUESTS: usize = 3;
+
+impl FaultInjector<'_> {
+    /// Waits until the load has shown whether the sessions that hung during the last faults work again. Those faults were healed
+    /// at `since_ns`.
+    pub(super) async fn audit_sessions(&self, since_ns: u64) {
+        let Some((availability, patience)) = self.availability.zip(self.session_patience) else { return };
+        let now_ns = || nanos(self.start.elapsed());
+        let mut settle = Settle::new(now_ns(), nanos(patience));
+        let mut most = 0;
+        loop {
+            let Some(hangs) = availability.borrow().sessions.hangs_since(since_ns) else { return };
+            if hangs >= STUCK_REQUESTS {
+                tracing::warn!(
+                    "a session hangs although the cluster has recovered, so no further fault is injected"
+                );
+                return self.has_stuck_session.set(true);
+            }
+            if hangs > most {
+                most = hangs;
+                settle.note_progress(now_ns());
+            }
+            if settle.outcome(now_ns(), false).is_some() {
+                return;
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+}
