@@ -51,9 +51,9 @@ pub(crate) use resolve::resolve;
 pub(crate) use resolve::{ResolvedPlan, check_value_size, resolve_simulated};
 #[cfg(feature = "real")]
 pub use runner::{as_usage, block_on, runtime};
-#[cfg(feature = "real")]
-#[cfg(test)]
+#[cfg(all(test, feature = "real"))]
 pub(crate) use sampling::Leads;
+#[cfg(feature = "real")]
 pub(crate) use sampling::{
     Company, CoveredWorkload, Focus, Lead, TestSpace, fault_list, is_weak_variant, sample_schedule,
     vary_cluster,
