@@ -151,8 +151,9 @@ pub(crate) struct FaultInjector<'a> {
     /// Whether the cluster failed the recovery check that precedes a series of rounds. If so, the verdict is already
     /// decided, and the remaining faults are skipped so that each does not wait for recovery again.
     pub has_failed_audit: Cell<bool>,
-    /// How long a stage waits for the next request of a session that has hung. `None` if it does not wait for sessions.
-    pub session_patience: Option<Duration>,
+    /// How long a stage waits for the next request of a session that has hung, and how long for that session to work
+    /// again. `None` if it does not wait for sessions.
+    pub session_limits: Option<(Duration, Duration)>,
     /// Whether a session still hangs after a recovery. No further fault then begins.
     has_stuck_session: Cell<bool>,
     /// Notified when a fault has waited in vain for the cluster to recover.
@@ -201,7 +202,7 @@ impl<'a> FaultInjector<'a> {
             steady_time: Duration::ZERO,
             rejoin_time: Duration::ZERO,
             has_failed_audit: Cell::new(false),
-            session_patience: None,
+            session_limits: None,
             has_stuck_session: Cell::new(false),
             missed_recovery: Notify::new(),
             is_out_of_time: Cell::new(false),

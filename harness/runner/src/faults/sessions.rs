@@ -10,30 +10,32 @@ use tokio::time::sleep;
 use super::FaultInjector;
 use crate::world::POLL_INTERVAL;
 
-/// A session is taken to be stuck once this many of its requests have hung since the faults were healed.
+/// A session is taken to be stuck if it still hangs at the end of the wait, and at least this many of its requests have.
 const STUCK_REQUESTS: usize = 3;
 
 impl FaultInjector<'_> {
     /// Waits until the load has shown whether the sessions that hung during the last faults work again. Those faults were healed
     /// at `since_ns`.
     pub(super) async fn audit_sessions(&self, since_ns: u64) {
-        let Some((availability, patience)) = self.availability.zip(self.session_patience) else { return };
+        let Some((availability, (patience, cap))) = self.availability.zip(self.session_limits) else {
+            return;
+        };
         let now_ns = || nanos(self.start.elapsed());
-        let mut settle = Settle::new(now_ns(), nanos(patience));
+        let mut settle = Settle::new(now_ns(), nanos(patience)).with_cap(nanos(cap));
         let mut most = 0;
         loop {
             let Some(hangs) = availability.borrow().sessions.hangs_since(since_ns) else { return };
-            if hangs >= STUCK_REQUESTS {
-                tracing::warn!(
-                    "a session hangs although the cluster has recovered, so no further fault is injected"
-                );
-                return self.has_stuck_session.set(true);
-            }
             if hangs > most {
                 most = hangs;
                 settle.note_progress(now_ns());
             }
             if settle.outcome(now_ns(), false).is_some() {
+                if hangs >= STUCK_REQUESTS {
+                    tracing::warn!(
+                        "a session hangs although the cluster has recovered, so no further fault is injected"
+                    );
+                    self.has_stuck_session.set(true);
+                }
                 return;
             }
             sleep(POLL_INTERVAL).await;

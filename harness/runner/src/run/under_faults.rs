@@ -145,7 +145,10 @@ impl Test<'_> {
         } else {
             injector.steady_time = (recovery_time / 8).min(Duration::from_secs(2));
             let plan = &self.settings.plan;
-            injector.session_patience = plan.randomize.then(|| plan.real_client_timeout().saturating_mul(3));
+            let recovery_limit =
+                Duration::from_millis(plan.system_timing().unwrap_or_default().wait_limit_ms());
+            let limits = (plan.real_client_timeout().saturating_mul(3), recovery_limit.min(plan.liveness()));
+            injector.session_limits = plan.randomize.then_some(limits);
         }
         injector.rejoin_time = self.rejoin_time(injector.world);
         if let Some(timing) = self.settings.plan.system_timing().filter(|_| self.settings.awaits_failovers())
