@@ -134,7 +134,10 @@ impl Planner<'_> {
             others.sort_by_key(|other| {
                 (!self.is_untested(&other.faults[0]), self.count_with(lead, &other.faults[0]))
             });
+            let is_first = !self.attempts.iter().any(|attempt| self.has_episodes(attempt.choice));
             for other in others {
+                // A slow system has time for only a few tests, so the later ones make room for what the verdict still lacks.
+                let room = if !is_first && self.is_untested(&other.faults[0]) { MAX_FAULTS } else { room };
                 if !faults.contains(&other.faults[0]) && faults.len() + other.faults.len() <= room {
                     faults.extend_from_slice(&other.faults);
                 }
@@ -247,12 +250,15 @@ impl Planner<'_> {
         self.space.leads.all.iter().find(|lead| lead.name == choice.lead)
     }
 
+    fn has_episodes(&self, choice: &TestChoice) -> bool {
+        self.lead_of(choice).is_some_and(|lead| lead.company == Company::Episodes)
+    }
+
     /// Whether a test had this lead, or had its faults in the episodes of another one.
     fn has(&self, choice: &TestChoice, lead: &Lead) -> bool {
-        let has_episodes = |lead: &Lead| lead.company == Company::Episodes;
         choice.lead == lead.name
-            || (has_episodes(lead)
-                && self.lead_of(choice).is_some_and(has_episodes)
+            || (lead.company == Company::Episodes
+                && self.has_episodes(choice)
                 && choice.faults.contains(&lead.faults[0]))
     }
 

@@ -246,6 +246,20 @@ fn a_fault_without_an_effect_is_tried_again_at_once_but_does_not_take_over() {
 }
 
 #[test]
+fn the_second_episodes_have_the_untested_faults_although_their_lead_has_many() {
+    let kind = space().leads.all[2].clone();
+    let lead = |name: &str, faults| Lead { name: name.to_owned(), faults: names(faults), ..kind.clone() };
+    let faults = names("kill pause delay loss duplicate reorder bandwidth replay");
+    let mut all =
+        Vec::from_iter(faults.iter().map(|name| Lead { faults: vec![name.clone()], ..lead(name, "") }));
+    all.insert(1, lead("disk:*", "disk:a disk:b disk:c disk:d disk:e disk:f"));
+    let space = TestSpace { leads: Leads { all, ..Leads::default() }, faults, ..space() };
+    let first = succeed(next(&space, &[], &[], limits()));
+    let second = next(&space, &[first], &[], limits());
+    assert_eq!((second.lead.as_str(), &second.faults[6..]), ("disk:*", &names("bandwidth replay")[..]));
+}
+
+#[test]
 fn faults_that_do_not_fit_into_one_test_all_meet_in_later_ones() {
     let mut space = space();
     let kind = space.leads.all[2].clone();
