@@ -154,8 +154,6 @@ pub(crate) struct FaultInjector<'a> {
     /// How long a stage waits for the next request of a session that has hung, and how long for that session to work
     /// again. `None` if it does not wait for sessions.
     pub session_limits: Option<(Duration, Duration)>,
-    /// Whether a session still hangs after a recovery. No further fault then begins.
-    has_stuck_session: Cell<bool>,
     /// Notified when a fault has waited in vain for the cluster to recover.
     pub missed_recovery: Notify,
     /// Whether the budget is spent, so that no further stage begins.
@@ -203,7 +201,6 @@ impl<'a> FaultInjector<'a> {
             rejoin_time: Duration::ZERO,
             has_failed_audit: Cell::new(false),
             session_limits: None,
-            has_stuck_session: Cell::new(false),
             missed_recovery: Notify::new(),
             is_out_of_time: Cell::new(false),
             failovers: AwaitedFailovers::default(),
@@ -270,7 +267,7 @@ impl<'a> FaultInjector<'a> {
             }
             let has_timed_out = self.calibration.as_ref().is_some_and(Calibration::has_timed_out);
             let is_too_late = turn == FaultStartTime::AfterEarlier && self.is_out_of_time.get();
-            let has_failed = self.has_failed_audit.get() || self.has_stuck_session.get();
+            let has_failed = self.has_failed_audit.get() || self.has_stuck_session();
             if *stop.borrow() || has_timed_out || is_too_late || has_failed {
                 break;
             }
@@ -485,7 +482,7 @@ impl<'a> FaultInjector<'a> {
         let is_series = self.nemesis.borrow().is_series(fault);
         loop {
             // The audit comes between two stages, so this stops only faults that have not begun.
-            if self.has_stuck_session.get() && !matches!(input, Input::Done(_)) {
+            if self.has_stuck_session() && !matches!(input, Input::Done(_)) {
                 input = Input::Stop;
             }
             let Step { records, next } =

@@ -3,7 +3,7 @@
 //! Nearly any further fault would close the session's connection or change the leader, and so hide the hang from the
 //! [check at the end of the run](crate::load::sessions).
 
-use ordalia_generator::Settle;
+use ordalia_generator::{Settle, Settled};
 use ordalia_history::nanos;
 use tokio::time::sleep;
 
@@ -29,16 +29,18 @@ impl FaultInjector<'_> {
                 most = hangs;
                 settle.note_progress(now_ns());
             }
-            if settle.outcome(now_ns(), false).is_some() {
-                if hangs >= STUCK_REQUESTS {
-                    tracing::warn!(
-                        "a session hangs although the cluster has recovered, so no further fault is injected"
-                    );
-                    self.has_stuck_session.set(true);
-                }
-                return;
+            match settle.outcome(now_ns(), false) {
+                None => sleep(POLL_INTERVAL).await,
+                Some(Settled::StillMoving) if hangs >= STUCK_REQUESTS => break,
+                Some(_) => return,
             }
-            sleep(POLL_INTERVAL).await;
         }
+        tracing::warn!("a session hangs although the cluster has recovered, so no further fault is injected");
+        availability.borrow_mut().sessions.has_stopped_faults = true;
+    }
+
+    /// Whether a session still hung at the end of an audit. No further fault then begins.
+    pub(super) fn has_stuck_session(&self) -> bool {
+        self.availability.is_some_and(|availability| availability.borrow().sessions.has_stopped_faults)
     }
 }

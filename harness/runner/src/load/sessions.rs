@@ -33,6 +33,8 @@ pub(crate) struct Sessions {
     served_ns: BTreeMap<Channel, u64>,
     /// The channels that were served before, and now hang.
     hanging: BTreeMap<Channel, Hang>,
+    /// Whether one of them has hung for so long that the remaining faults were left out.
+    pub has_stopped_faults: bool,
 }
 
 #[derive(Debug)]

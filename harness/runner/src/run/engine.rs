@@ -190,7 +190,14 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
             info.retries = self.load.timeouts.retry(world, info.plan.liveness()).await;
         }
         if info.probe.is_some() && info.ended_early.is_none() {
-            info.findings.extend(Box::pin(self.load.find_stuck_session(info.plan.liveness())).await);
+            match Box::pin(self.load.find_stuck_session(info.plan.liveness())).await {
+                Some(stuck) => info.findings.push(stuck),
+                None if self.load.availability.borrow().sessions.has_stopped_faults => {
+                    let why = "a session hung for longer than --liveness before it recovered, so later faults were left out";
+                    info.ended_early = Some(why.to_owned());
+                }
+                None => {}
+            }
         }
         if !self.load.timeouts.has_responses {
             info.unresponsive = world.unresponsive_to(&info.retries).await;

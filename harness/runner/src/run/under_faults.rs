@@ -145,9 +145,7 @@ impl Test<'_> {
         } else {
             injector.steady_time = (recovery_time / 8).min(Duration::from_secs(2));
             let plan = &self.settings.plan;
-            let recovery_limit =
-                Duration::from_millis(plan.system_timing().unwrap_or_default().wait_limit_ms());
-            let limits = (plan.real_client_timeout().saturating_mul(3), recovery_limit.min(plan.liveness()));
+            let limits = (plan.real_client_timeout().saturating_mul(3), plan.liveness());
             injector.session_limits = plan.randomize.then_some(limits);
         }
         injector.rejoin_time = self.rejoin_time(injector.world);

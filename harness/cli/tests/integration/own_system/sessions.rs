@@ -50,3 +50,11 @@ fn a_later_fault_does_not_get_to_repair_a_session_that_hangs() {
         "--randomize --seed 1 --faults kill --failover-time none --set recovery-time=1s --liveness 2s";
     expect_with("1000 between-restarts", flags, 1, "The session of client 1 at n1 stopped serving write");
 }
+
+#[needs("python3")]
+#[test]
+fn the_faults_continue_after_a_session_has_recovered() {
+    let flags =
+        "--randomize --seed 1 --faults kill --failover-time none --set recovery-time=1s --liveness 30s";
+    expect_with("13 between-restarts", flags, 0, "9 faults");
+}
