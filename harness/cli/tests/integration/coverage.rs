@@ -311,4 +311,5 @@ fn without_a_time_limit_a_fault_lasts_until_its_failover() {
     expect_in(directory.path(), test, 0, "a failover");
     let schedule = json(&latest(&directory.path().join("results")).join("schedule.json"));
     assert!(schedule["faults"][0]["for_ms"].as_u64().unwrap() > 6_000, "{schedule}");
+    assert!(schedule["faults"][1]["at_ms"].as_u64().unwrap() > 6_000, "{schedule}");
 }

@@ -58,11 +58,9 @@ impl TestSettings {
     }
 
     /// Returns whether a fault may outlast its planned end in order to await a failover. It may not if the user has fixed the
-    /// length of the load or of the faults, or has written the schedule.
+    /// length of the load or of the faults, or if the schedule is from a file. A replay thus has the durations of its original.
     pub(crate) fn awaits_failovers(&self) -> bool {
-        self.schedule.tail_ms.is_some()
-            && self.schedule.request.is_some()
-            && self.plan.fault_duration.is_none()
+        self.schedule.tail_ms.is_some() && self.plan.schedule.is_none() && self.plan.fault_duration.is_none()
     }
 
     /// The number of client threads.

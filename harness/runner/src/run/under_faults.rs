@@ -194,7 +194,10 @@ impl Test<'_> {
         if let Some(why) = shutdown.refusal.take() {
             self.info.ended_early.get_or_insert(why);
         }
-        let schedule = injector.nemesis.borrow().schedule();
+        let mut schedule = injector.nemesis.borrow().schedule();
+        if schedule.faults.len() == self.schedule.faults.len() {
+            restore_gaps(&mut schedule, &self.schedule);
+        }
         let has_own_length = self.schedule.tail_ms.is_some() || *shutdown.end_load.borrow();
         if has_own_length && shutdown.user_end_ms.get().is_none() {
             let latest_ms = span::in_ms(limit).min(injector.now_ms());
@@ -380,6 +383,18 @@ fn with_extended_recovery_waits(schedule: &Schedule, liveness: Duration) -> Sche
         }
     }
     extended
+}
+
+/// Postpones the stages that follow a fault that has outlasted its plan, so that a replay has the same gaps between them.
+fn restore_gaps(schedule: &mut Schedule, planned: &Schedule) {
+    let (mut delay_ms, mut overrun_ms) = (0, 0);
+    for (timed, planned) in schedule.faults.iter_mut().zip(&planned.faults) {
+        if timed.wait.is_some() {
+            delay_ms += std::mem::take(&mut overrun_ms);
+        }
+        timed.at_ms += delay_ms;
+        overrun_ms = overrun_ms.max(timed.for_ms.saturating_sub(planned.for_ms));
+    }
 }
 
 /// Returns the operations per second across a window of `(time, total completions)` samples.
