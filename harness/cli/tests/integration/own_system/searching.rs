@@ -277,3 +277,10 @@ fn the_shards_of_a_search_have_their_own_seeds_and_are_merged() {
     expect_in(here, "results merge results --junit junit.xml", 0, "2 tests");
     assert!(fs::read_to_string(here.join("junit.xml")).unwrap().contains("<testcase"));
 }
+
+#[needs("python3")]
+#[test]
+fn a_fault_for_which_the_time_limit_is_too_short_is_still_required() {
+    let command = "search python-kv.toml -t 200ms --dry-run";
+    expect_in(example().path(), command, 0, "pause faults");
+}

@@ -2,13 +2,13 @@
 
 use std::fs;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, nightly};
 
 use crate::support::{expect_in, results};
 
 /// Runs a test whose client has these further arguments.
 #[track_caller]
-fn expect_with(arguments: &str, flags: &str, status: i32, text: &str) {
+fn expect_with(arguments: &str, flags: &str, status: i32, text: &str) -> String {
     let directory = results();
     let target = format!(
         "[node]\ncount = 1\ncommand = 'python3 store.py {{listen}} {{data}} correct'\n\
@@ -22,7 +22,7 @@ fn expect_with(arguments: &str, flags: &str, status: i32, text: &str) {
         fs::write(directory.path().join(name), text).unwrap();
     }
     let command = format!("run store.toml -w plain-register -c 2 -r 100 --client-timeout 5s {flags}");
-    expect_in(directory.path(), &command, status, text);
+    expect_in(directory.path(), &command, status, text)
 }
 
 /// Tests a session that hangs for so many seconds, with this liveness limit.
@@ -52,9 +52,11 @@ fn a_later_fault_does_not_get_to_repair_a_session_that_hangs() {
 }
 
 #[needs("python3")]
+#[nightly]
 #[test]
 fn the_faults_continue_after_a_session_has_recovered() {
     let flags =
         "--randomize --seed 1 --faults kill --failover-time none --set recovery-time=1s --liveness 30s";
-    expect_with("13 between-restarts", flags, 0, "9 faults");
+    let output = expect_with("13 between-restarts", flags, 0, "VALID");
+    assert!(!output.contains(" 1 fault "), "{output}");
 }

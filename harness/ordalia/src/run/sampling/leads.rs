@@ -279,7 +279,7 @@ impl<'a> Cluster<'a> {
         let info = allowed.target.info();
         if info.site.is_here() && CLIENT_FAULTS.iter().all(|name| allowed.has_optional(name)) {
             let lead = self.lead(CLIENT_FAULTS.map(str::to_owned).into(), Company::Episodes);
-            leads.push(Lead { is_required: info.has_client_programs, ..lead });
+            leads.push(Lead { is_required: info.has_client_programs || leads.is_empty(), ..lead });
         }
         if let losses @ [_, ..] = &self.variants(&POWER_LOSSES)[..] {
             leads.push(

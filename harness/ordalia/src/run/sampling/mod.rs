@@ -101,6 +101,16 @@ impl TestSpace {
             space.faults.extend(declares_corruption(&allowed).then(|| CORRUPTION.to_owned()));
             space.variants = allowed.variants();
             space.left_out = allowed.left_out();
+            // A fault is still a goal if the time limit leaves no room for it.
+            if plan.time_limit.is_some() {
+                let unlimited = TestPlan { time_limit: None, ..plan.clone() };
+                let mut lost = ToleratedFaults::new(target.as_ref(), &entry, &unlimited).names();
+                lost.retain(|name| !space.faults.contains(name));
+                space
+                    .left_out
+                    .extend(lost.iter().map(|name| format!("{name}: the --time-limit is too short for it")));
+                space.faults.extend(lost);
+            }
         }
         let mut unsent = unsent_requests(&info, &workloads);
         if let RunnableTarget::System(system) = &entry
