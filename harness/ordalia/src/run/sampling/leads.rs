@@ -274,17 +274,17 @@ impl<'a> Cluster<'a> {
             |name| Lead { is_required: false, is_main: true, ..self.lead(vec![name], Company::Episodes) };
         let mut leads = Vec::from_iter(kinds.into_iter().map(kind));
 
+        if let losses @ [_, ..] = &self.variants(&POWER_LOSSES)[..] {
+            leads.push(
+                self.lead([&self.variants(&TRANSIENT_DISK_ERRORS), losses].concat(), Company::Episodes),
+            );
+        }
         // A proxy changes the address of a node, so it must be local. The built-in clients never retry, so without a client library
         // only the nodes are tested.
         let info = allowed.target.info();
         if info.site.is_here() && CLIENT_FAULTS.iter().all(|name| allowed.has_optional(name)) {
             let lead = self.lead(CLIENT_FAULTS.map(str::to_owned).into(), Company::Episodes);
             leads.push(Lead { is_required: info.has_client_programs || leads.is_empty(), ..lead });
-        }
-        if let losses @ [_, ..] = &self.variants(&POWER_LOSSES)[..] {
-            leads.push(
-                self.lead([&self.variants(&TRANSIENT_DISK_ERRORS), losses].concat(), Company::Episodes),
-            );
         }
         if let restarts @ [_, ..] = &self.variants(&CLEAN_RESTARTS)[..]
             && allowed.has("kill")
