@@ -31,6 +31,8 @@ const MAX_EARLY_ATTEMPTS: usize = 2;
 const MAX_FIRST_FAULTS: usize = 6;
 /// Each later test of the lead has room for one more fault, up to this number.
 const MAX_FAULTS: usize = 10;
+/// After this many milliseconds, half of the default budget, the goals that are still open go before everything else.
+const GOALS_FIRST_MS: u64 = 300_000;
 /// The time that a running test is expected to take, in milliseconds.
 const RUNNING_TEST_MS: u64 = 15_000;
 /// How much larger the share of a lead or workload is while the ledger lacks evidence that its tests ask for.
@@ -96,6 +98,11 @@ impl Planner<'_> {
         let leads = &self.space.leads.all;
         let possible =
             leads.iter().filter(|lead| lead.focus != Focus::Outage || self.limits.may_choose_times);
+        if self.spent_ms(|_| true) >= GOALS_FIRST_MS
+            && let Some(lead) = possible.clone().find(|lead| self.is_urgent(lead))
+        {
+            return lead;
+        }
         let (main, others): (Vec<_>, Vec<_>) = possible.partition(|lead| lead.is_main);
         let total_ms =
             |leads: &[&Lead]| self.spent_ms(|choice| leads.iter().any(|lead| lead.name == choice.lead));

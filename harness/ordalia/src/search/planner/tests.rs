@@ -156,6 +156,14 @@ fn the_main_lead_gets_half_of_the_time() {
 }
 
 #[test]
+fn open_goals_go_before_the_main_lead_once_half_of_the_default_budget_is_spent() {
+    let mut space = space();
+    space.leads.all[1].is_main = true;
+    let order = order(&space, 3, |name| if name == "churn" { 5 } else { 300 });
+    assert_eq!(order, ["none", "churn", "kill"]);
+}
+
+#[test]
 fn a_lead_whose_tests_take_longer_gets_fewer() {
     let order = order(&space(), 30, |name| if name == "churn" { 40 } else { 10 });
     let count = |wanted| order.iter().filter(|name| *name == wanted).count();
