@@ -26,7 +26,8 @@ impl Panic {
     /// Whether the simulator is the cause: for example, turmoil ran out of ports, or its runtime lacks a
     /// feature of a real one.
     pub(crate) fn is_of_simulator(&self) -> bool {
-        const LACKING: [&str; 3] = ["multi-threaded runtime", "signal driver", "IO is disabled"];
+        const LACKING: [&str; 4] =
+            ["multi-threaded runtime", "cannot call `block_in_place`", "signal driver", "IO is disabled"];
         self.location.as_ref().is_some_and(|location| location.contains("/turmoil-0."))
             || LACKING.iter().any(|part| self.message.contains(part))
     }
