@@ -20,7 +20,7 @@ const LINGER: Duration = Duration::from_millis(500);
 /// The faults that wait for their failover.
 #[derive(Default)]
 pub(crate) struct AwaitedFailovers {
-    /// Their IDs. None are left after one has waited in vain, because the others would only show the same.
+    /// Their IDs. None are left after one wait has timed out, because the others would only show the same.
     pub faults: RefCell<Vec<u64>>,
     /// How long each may wait beyond its planned end.
     pub patience: Duration,

@@ -149,7 +149,8 @@ impl Test<'_> {
             injector.session_limits = plan.randomize.then_some(limits);
         }
         injector.rejoin_time = self.rejoin_time(injector.world);
-        if let Some(timing) = self.settings.plan.system_timing().filter(|_| self.settings.awaits_failovers())
+        if self.settings.awaits_failovers()
+            && let Some(timing) = self.settings.plan.system_timing()
         {
             let faults = self.schedule.sole_failovers(&injector.world.groups, timing.shortest_failover_ms());
             injector.failovers =
@@ -387,7 +388,8 @@ fn with_extended_recovery_waits(schedule: &Schedule, liveness: Duration) -> Sche
 
 /// Postpones the stages that follow a fault that has outlasted its plan, so that a replay has the same gaps between them.
 fn restore_gaps(schedule: &mut Schedule, planned: &Schedule) {
-    let (mut delay_ms, mut overrun_ms) = (0, 0);
+    let mut delay_ms = 0;
+    let mut overrun_ms = 0;
     for (timed, planned) in schedule.faults.iter_mut().zip(&planned.faults) {
         if timed.wait.is_some() {
             delay_ms += std::mem::take(&mut overrun_ms);

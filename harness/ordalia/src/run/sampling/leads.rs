@@ -150,7 +150,9 @@ impl Leads {
 
     pub(super) fn new(allowed: &ToleratedFaults<'_>) -> Self {
         let cluster = Cluster::new(allowed);
-        let (mut healthy, mut episodes, presets) = (cluster.healthy(), cluster.episodes(), cluster.presets());
+        let mut healthy = cluster.healthy();
+        let mut episodes = cluster.episodes();
+        let presets = cluster.presets();
         if presets.iter().any(|preset| preset.is_main) {
             for lead in healthy.iter_mut().chain(&mut episodes) {
                 lead.is_main = false;

@@ -229,8 +229,8 @@ fn sample_faults(plan: &mut TestPlan, allowed: &ToleratedFaults<'_>, seed: u64) 
     let leads = Leads::new(allowed);
     let is_kind = |lead: &Lead| lead.company == Company::Episodes && lead.faults.len() == 1;
     let kinds = Vec::from_iter(leads.all.iter().filter(|lead| is_kind(lead)));
-    let drawn = draws.pick("lead", &kinds);
-    let has_turn = |lead: &&Lead| lead.focus != Focus::Outage && (!is_kind(lead) || drawn == Some(lead));
+    let sampled = draws.pick("lead", &kinds);
+    let has_turn = |lead: &&Lead| lead.focus != Focus::Outage && (!is_kind(lead) || sampled == Some(lead));
     let turns = Vec::from_iter(leads.all.iter().filter(has_turn));
     let lead = turns[(seed % turns.len() as u64) as usize];
     let needs = leads.with_outages(lead);

@@ -72,7 +72,10 @@ impl Planner<'_> {
     /// The largest volume, if only that can make the system compact its files, and no test has had one.
     fn volume_to_compact(&self) -> Option<Magnitude> {
         let has_had_volume = self.count(|choice| matches!(choice.magnitude, Some(Magnitude::Volume(_)))) > 0;
-        self.volume(VOLUME_BYTES.len()).filter(|_| !has_had_volume && self.lacks_compaction())
+        if has_had_volume || !self.lacks_compaction() {
+            return None;
+        }
+        self.volume(VOLUME_BYTES.len())
     }
 
     /// The next process age, unless other tests have come close to it anyway.
