@@ -281,6 +281,9 @@ fn the_shards_of_a_search_have_their_own_seeds_and_are_merged() {
 #[needs("python3")]
 #[test]
 fn a_fault_for_which_the_time_limit_is_too_short_is_still_required() {
-    let command = "search python-kv.toml -t 200ms --dry-run";
-    expect_in(example().path(), command, 0, "kill faults");
+    // The first of these seeds has no room for any fault.
+    for seed in [1, 2] {
+        let command = format!("search python-kv.toml -t 200ms --seed {seed} --dry-run");
+        expect_in(example().path(), &command, 0, "kill faults");
+    }
 }

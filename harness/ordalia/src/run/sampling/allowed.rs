@@ -43,8 +43,12 @@ impl<'a> ToleratedFaults<'a> {
 
     /// Whether a schedule can be generated from this fault alone.
     pub fn has(&self, name: &str) -> bool {
-        let alone = TestPlan { faults: Some(name.to_owned()), ..self.plan.clone() };
-        self.generator().generate(&alone, 0).is_ok()
+        self.fits(&TestPlan { faults: Some(name.to_owned()), ..self.plan.clone() }, 0)
+    }
+
+    /// Whether a seed has a schedule with the faults of a plan.
+    pub fn fits(&self, plan: &TestPlan, seed: u64) -> bool {
+        self.generator().generate(plan, seed).is_ok()
     }
 
     /// Like [`has`](Self::has), for a variant that `all` does not include, but that the target tolerates.

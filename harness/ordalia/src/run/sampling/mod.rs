@@ -241,6 +241,10 @@ fn sample_faults(plan: &mut TestPlan, allowed: &ToleratedFaults<'_>, seed: u64) 
     if !allowed.has_room(&needs, plan, seed) {
         plan.faults = Some(fault_list(&needs));
     }
+    // In a very short test, it depends on the seed whether any fault fits.
+    if plan.time_limit.is_some() && !allowed.fits(plan, seed) {
+        plan.faults = Some(fault_list([]));
+    }
 }
 
 /// Joins the names of faults into a value for `--faults`.
