@@ -103,7 +103,9 @@ fn a_liveness_finding_is_reported_from_a_run_in_real_time() {
 fn a_fix_is_verified_on_the_clock_of_its_finding() {
     for (clock, is_compressed) in [("", false), ("--compress-time 5", true)] {
         let directory = directory();
-        let run = format!("run leases.toml --flaw no-lease --failover-time 10s --faults none -t 1s {clock}");
+        // At the file's own rate, a second may pass without two clients that want the same lock.
+        let run =
+            format!("run leases.toml --flaw no-lease --failover-time 10s --faults none -t 1s -r 200 {clock}");
         expect_in(directory.path(), &run, 1, "INVALID");
         expect_in(directory.path(), "verify -j 1 --budget 5s", 1, "STILL FAILS");
         let rerun = json(&directory.path().join("results/latest/verify/latest/run.json"));
