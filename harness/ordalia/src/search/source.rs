@@ -228,6 +228,7 @@ impl<'a> TestSource<'a> {
         let running = self.running.values().map(|choice| Attempt { choice, result: None });
         let jobs = self.search.jobs as u64;
         let limits = Limits {
+            elapsed: self.budget.elapsed(),
             remaining: self.budget.remaining().unwrap_or_default(),
             nodes: self.search.first.settings().schedule.nodes,
             may_choose_times: self.search.has_open_times,

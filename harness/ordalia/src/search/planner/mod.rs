@@ -31,8 +31,6 @@ const MAX_EARLY_ATTEMPTS: usize = 2;
 const MAX_FIRST_FAULTS: usize = 6;
 /// Each later test of the lead has room for one more fault, up to this number.
 const MAX_FAULTS: usize = 10;
-/// After this many milliseconds, half of the default budget, the goals that are still open go before everything else.
-const GOALS_FIRST_MS: u64 = 300_000;
 /// The time that a running test is expected to take, in milliseconds.
 const RUNNING_TEST_MS: u64 = 15_000;
 /// How much larger the share of a lead or workload is while the ledger lacks evidence that its tests ask for.
@@ -52,6 +50,8 @@ pub(super) struct Attempt<'a> {
 
 /// What restricts the magnitudes of the next test.
 pub(super) struct Limits<'a> {
+    /// The part of the budget that is spent.
+    pub elapsed: Duration,
     /// The rest of the budget.
     pub remaining: Duration,
     /// The default size of the cluster.
@@ -98,7 +98,8 @@ impl Planner<'_> {
         let leads = &self.space.leads.all;
         let possible =
             leads.iter().filter(|lead| lead.focus != Focus::Outage || self.limits.may_choose_times);
-        if self.spent_ms(|_| true) >= GOALS_FIRST_MS
+        // In the second half of the budget, the goals that are still open go before everything else.
+        if self.limits.elapsed >= self.limits.remaining
             && let Some(lead) = possible.clone().find(|lead| self.is_urgent(lead))
         {
             return lead;

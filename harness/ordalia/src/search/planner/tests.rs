@@ -87,6 +87,7 @@ fn succeed(choice: TestChoice) -> SearchTestResult {
 
 fn limits() -> Limits<'static> {
     Limits {
+        elapsed: Duration::ZERO,
         remaining: Duration::from_secs(3_600),
         nodes: 3,
         may_choose_times: true,
@@ -156,11 +157,20 @@ fn the_main_lead_gets_half_of_the_time() {
 }
 
 #[test]
-fn open_goals_go_before_the_main_lead_once_half_of_the_default_budget_is_spent() {
+fn open_goals_go_before_the_main_lead_once_half_of_the_budget_is_spent() {
     let mut space = space();
     space.leads.all[1].is_main = true;
-    let order = order(&space, 3, |name| if name == "churn" { 5 } else { 300 });
-    assert_eq!(order, ["none", "churn", "kill"]);
+    let mut tests = Vec::new();
+    for wall_ms in [10_000, 5_000] {
+        let mut tested = succeed(next(&space, &tests, &[], limits()));
+        tested.row.wall_ms = wall_ms;
+        tests.push(tested);
+    }
+    let lead_with = |seconds| {
+        let [elapsed, remaining] = [15, seconds].map(Duration::from_secs);
+        next(&space, &tests, &[], Limits { elapsed, remaining, ..limits() }).lead
+    };
+    assert_eq!([lead_with(16), lead_with(15)], ["churn", "kill"]);
 }
 
 #[test]
