@@ -80,6 +80,7 @@ pub(super) fn support(file: &TargetFile, options: &Values) -> FaultCapabilities 
     FaultCapabilities {
         on_request: with(false),
         declared,
+        listed: FaultKind::ALL.iter().copied().filter(|kind| is_listed(*kind)).collect(),
         versions,
         custom: custom
             .map(|(name, fault)| CustomKind {

@@ -191,7 +191,9 @@ impl Ledger {
             if !entry.is_open() {
                 continue;
             }
-            if let Requirement::Planned(phrase) = &entry.requirement {
+            if let Requirement::Planned(phrase) = &entry.requirement
+                && entry.advice.is_empty()
+            {
                 planned.push(phrase.as_str());
                 continue;
             }

@@ -12,6 +12,8 @@ pub struct FaultCapabilities {
     pub on_request: Vec<FaultKind>,
     /// The kinds that the target explicitly claims to tolerate. They are used by default, and by `--faults all`.
     pub declared: Vec<FaultKind>,
+    /// The kinds that a target file names, whether or not they are possible. A search is not valid without them.
+    pub listed: Vec<FaultKind>,
     /// The version changes that the target supports.
     pub versions: UpgradeSupport,
     /// The target's custom faults.

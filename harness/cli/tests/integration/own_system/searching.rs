@@ -287,3 +287,23 @@ fn a_fault_for_which_the_time_limit_is_too_short_is_still_required() {
         expect_in(example().path(), &command, 0, "kill faults");
     }
 }
+
+#[needs("python3")]
+#[test]
+fn every_fault_that_the_target_file_lists_is_required() {
+    let directory = example();
+    let path = directory.path().join("python-kv.toml");
+    let file = fs::read_to_string(&path).unwrap();
+    for (listed, flags, goal, is_required) in [
+        ("faults = ['kill', 'client-cut']", "", "a test of client-cut:*", true),
+        ("faults.add = ['client-cut']", "", "a test of client-cut:*", true),
+        ("", "", "a test of client-cut:*", false),
+        ("faults.add = ['upgrade']", "", "upgrade faults", true),
+        ("faults = ['kill', 'loss']", "", "loss faults", true),
+        ("faults = ['kill', 'partition']", "-n 1", "partition faults", false),
+    ] {
+        fs::write(&path, format!("{listed}\n{file}")).unwrap();
+        let output = expect_in(directory.path(), &format!("search python-kv.toml {flags} --dry-run"), 0, "");
+        assert_eq!(output.contains(goal), is_required, "{listed}: {output}");
+    }
+}

@@ -7,6 +7,7 @@ use ordalia_runner::check_rotate_leaders;
 use ordalia_runner::target::Target;
 use ordalia_store::plan::TestPlan;
 
+use super::leads::CLIENT_FAULTS;
 use crate::catalog::RunnableTarget;
 use crate::run::cluster::Cluster;
 use crate::run::generator::Generator;
@@ -75,13 +76,34 @@ impl<'a> ToleratedFaults<'a> {
         by_reason.into_iter().map(|(why, names)| format!("{}: {why}", names.join(", "))).collect()
     }
 
+    /// Returns the kinds that the target file lists but that no test can have, each with the reason. Link faults are not asked for
+    /// if the user has chosen a test without links.
+    pub fn impossible(&self) -> Vec<(FaultKind, String)> {
+        let is_possible = |kind: FaultKind| match kind {
+            FaultKind::Byzantine | FaultKind::Custom => true,
+            FaultKind::ClientCut => self.has_client_faults(),
+            _ => self.kinds.contains(&kind) || (kind.is_of_links() && !self.has_links()),
+        };
+        let listed = self.target.info().support.listed.into_iter();
+        listed.filter(|kind| !is_possible(*kind)).map(|kind| (kind, self.why_left_out(kind))).collect()
+    }
+
+    /// Whether tests can have [`CLIENT_FAULTS`]. A proxy changes the address of a node, so it must be local.
+    pub fn has_client_faults(&self) -> bool {
+        self.target.info().site.is_here() && CLIENT_FAULTS.iter().all(|name| self.has_optional(name))
+    }
+
+    fn has_links(&self) -> bool {
+        !self.plan.direct && self.nodes > 1
+    }
+
     fn why_left_out(&self, kind: FaultKind) -> String {
         let info = self.target.info();
         let is_described = self.target.probes().is_some();
         if self.cluster.scope.possible.contains(&kind) && !kind.is_within(&info.fault_model.assumes) {
             return "the target assumes that these faults do not occur; see --beyond-assumptions".to_owned();
         }
-        if kind.is_of_links() && (self.plan.direct || self.nodes < 2) {
+        if kind.is_of_links() && !self.has_links() {
             return "there are no links between nodes to inject faults into".to_owned();
         }
         if lacks_packet_queue(&info, self.plan) && Injector::PacketQueue.supports(kind) {
@@ -92,6 +114,7 @@ impl<'a> ToleratedFaults<'a> {
             FaultKind::Crash if !info.site.is_here() => {
                 "crash points only work with processes that Ordalia starts locally"
             }
+            FaultKind::ClientCut => "a search injects them only into TCP connections to local nodes",
             FaultKind::Upgrade => "there is no second version to change to",
             _ if !self.cluster.scope.possible.contains(&kind) => match info.note {
                 Some(note) if kind.is_of_links() => return note,

@@ -24,7 +24,7 @@ const POWER_LOSSES: [&str; 2] = ["power-loss:all", "power-loss:growth"];
 /// The clean restarts at the moments that a restart under load does not cover.
 const CLEAN_RESTARTS: [&str; 2] = ["upgrade:idle-restart", "upgrade:early-restart"];
 /// The faults on the sockets of the clients.
-const CLIENT_FAULTS: [&str; 5] = [
+pub(super) const CLIENT_FAULTS: [&str; 5] = [
     "client-cut:lost-response",
     "client-cut:partial-response",
     "client-cut:reset",
@@ -281,12 +281,16 @@ impl<'a> Cluster<'a> {
                 self.lead([&self.variants(&TRANSIENT_DISK_ERRORS), losses].concat(), Company::Episodes),
             );
         }
-        // A proxy changes the address of a node, so it must be local. The built-in clients never retry, so without a client library
-        // only the nodes are tested.
-        let info = allowed.target.info();
-        if info.site.is_here() && CLIENT_FAULTS.iter().all(|name| allowed.has_optional(name)) {
-            let lead = self.lead(CLIENT_FAULTS.map(str::to_owned).into(), Company::Episodes);
-            leads.push(Lead { is_required: info.has_client_programs || leads.is_empty(), ..lead });
+        // The built-in clients never retry, so without a client library only the nodes are tested.
+        if allowed.has_client_faults() {
+            let info = allowed.target.info();
+            let is_required = info.has_client_programs
+                || info.support.listed.contains(&FaultKind::ClientCut)
+                || leads.is_empty();
+            leads.push(Lead {
+                is_required,
+                ..self.lead(CLIENT_FAULTS.map(str::to_owned).into(), Company::Episodes)
+            });
         }
         if let restarts @ [_, ..] = &self.variants(&CLEAN_RESTARTS)[..]
             && allowed.has("kill")

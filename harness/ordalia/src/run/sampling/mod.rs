@@ -17,7 +17,7 @@ use allowed::ToleratedFaults;
 use leads::{CORRUPTION, declares_corruption};
 pub(crate) use leads::{Company, Focus, Lead, Leads, is_weak_variant};
 use loads::{load_for, sample_load};
-use ordalia_nemesis::Schedule;
+use ordalia_nemesis::{FaultKind, Schedule};
 use ordalia_runner::placement::Site;
 use ordalia_runner::target::Target;
 use ordalia_store::plan::{LoadProfile, PreloadSize, Rate, TestPlan};
@@ -56,6 +56,8 @@ pub(crate) struct TestSpace {
     pub takes_keys: bool,
     /// The requests that the user's target file declares, but that none of the workloads sends.
     pub unsent_requests: Vec<String>,
+    /// The fault kinds that the target file lists, but that no test can have, each with the reason.
+    pub impossible_faults: Vec<(FaultKind, String)>,
     /// What no test has, grouped by reason.
     pub left_out: Vec<String>,
 }
@@ -101,6 +103,7 @@ impl TestSpace {
             space.faults.extend(declares_corruption(&allowed).then(|| CORRUPTION.to_owned()));
             space.variants = allowed.variants();
             space.left_out = allowed.left_out();
+            space.impossible_faults = allowed.impossible();
             // A fault is still a goal if the time limit leaves no room for it.
             if plan.time_limit.is_some() {
                 let unlimited = TestPlan { time_limit: None, ..plan.clone() };

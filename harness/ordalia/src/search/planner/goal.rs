@@ -22,6 +22,8 @@ pub(in crate::search) enum Goal {
     Lead(String),
     /// A declared type of request that no workload of the search sends. It cannot be reached.
     Request(String),
+    /// A kind of fault that the target file lists, and why no test can have it.
+    Impossible(String, String),
 }
 
 impl Goal {
@@ -33,23 +35,34 @@ impl Goal {
         goals.extend(workloads.map(|workload| Self::Workload(workload.name.clone())));
         goals.extend(leads.map(|lead| Self::Lead(lead.name.clone())));
         goals.extend(space.unsent_requests.iter().cloned().map(Self::Request));
+        let impossible = space.impossible_faults.iter();
+        goals.extend(impossible.map(|(kind, why)| Self::Impossible(kind.to_string(), why.clone())));
         goals
     }
 
     /// Gives the goal a row in a ledger, unless it is a fault that a test has missed. That row has better advice.
     pub fn enter(&self, tests: &[SearchTestResult], ledger: &mut Ledger) {
         if !self.is_missed_fault(ledger) {
-            ledger.require(
-                self.requirement(),
-                tests.iter().any(|tested| self.is_reached_by(tested)),
-                String::new,
-            );
+            ledger.require(self.requirement(), tests.iter().any(|tested| self.is_reached_by(tested)), || {
+                self.advice()
+            });
         }
     }
 
     /// Whether the goal keeps a search with this ledger from being valid.
     pub fn is_open(&self, ledger: &Ledger) -> bool {
         ledger.is_open(&self.requirement()) || self.is_missed_fault(ledger)
+    }
+
+    /// What to do about a goal that a longer budget would not reach.
+    fn advice(&self) -> String {
+        match self {
+            Self::Request(_) => {
+                "choose a --workload that sends them, or remove them from the file".to_owned()
+            }
+            Self::Impossible(_, why) => format!("{why}; remove them from the file, or choose the --faults"),
+            Self::Workload(_) | Self::Fault(_) | Self::Lead(_) => String::new(),
+        }
     }
 
     fn requirement(&self) -> Requirement {
@@ -68,7 +81,7 @@ impl Goal {
         }
         match self {
             Self::Workload(name) => choice.workload == *name && !choice.is_first(),
-            Self::Request(_) => false,
+            Self::Request(_) | Self::Impossible(..) => false,
             Self::Fault(name) => tested.has_effective(name),
             // A program may give a variant no opportunity. If it has declared the variant, that is a goal of its own.
             Self::Lead(name) => {
@@ -87,6 +100,7 @@ impl fmt::Display for Goal {
         match self {
             Self::Workload(name) => write!(f, "the {name} workload"),
             Self::Request(name) => write!(f, "{name} requests, which the target file declares"),
+            Self::Impossible(name, _) => write!(f, "{name} faults, which the target file lists"),
             Self::Fault(name) => write!(f, "{name} faults"),
             Self::Lead(name) => write!(f, "a test of {name}"),
         }
