@@ -6,6 +6,7 @@ pub(crate) mod clients;
 pub(crate) mod counts;
 pub(crate) mod preload;
 pub(crate) mod sessions;
+pub(crate) mod stuck_keys;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -30,6 +31,7 @@ use crate::load::availability::{Availability, RequestStatus};
 use crate::load::backoff::{Backoff, OUTAGE_PAUSE_NS};
 use crate::load::clients::{Clients, Job, TaskResult};
 use crate::load::counts::Counts;
+use crate::load::stuck_keys::HangingKeys;
 use crate::world::World;
 use crate::world::monitor::SharedView;
 use crate::world::signals::LoadSignal;
@@ -49,6 +51,7 @@ pub(crate) struct Load<'a> {
     pub(crate) routing: ClientRouting,
     pub(crate) audit: Audit<'a>,
     pub(crate) timeouts: Timeouts,
+    pub(crate) hanging_keys: HangingKeys,
     /// How long a client waits for a reply.
     pub(crate) timeout: Duration,
     /// The threads that use a longer timeout, and that timeout. Their requests can outlast a partition, which matters
@@ -279,6 +282,7 @@ impl Load<'_> {
         let latency_ns = now.saturating_sub(job.invoked_ns);
         self.audit.inspect(job, &mut completion, now);
         self.timeouts.note(self.world, job, is_handled, latency_ns);
+        self.hanging_keys.note(job, is_handled, Duration::from_nanos(latency_ns));
         if self.clients.has_programs() {
             let is_in_use = self.routing.preferred(thread) == job.node;
             let sessions = &mut self.availability.borrow_mut().sessions;

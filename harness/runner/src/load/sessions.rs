@@ -21,7 +21,7 @@ use super::clients::{Job, TaskResult};
 use crate::target::STATELESS_REQUESTS;
 
 /// A request that fails sooner has not waited for the node. Its program may just not reconnect.
-const MIN_HANG: Duration = Duration::from_millis(250);
+pub(super) const MIN_HANG: Duration = Duration::from_millis(250);
 
 /// One type of operation in a session. A program may use a separate connection for each type.
 type Channel = (Thread, NodeId, &'static str);

@@ -199,6 +199,13 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
                 None => {}
             }
         }
+        if world.is_external()
+            && info.probe.is_some()
+            && info.ended_early.is_none()
+            && info.findings.is_empty()
+        {
+            info.findings.extend(Box::pin(self.load.find_stuck_key(info.plan.liveness())).await);
+        }
         if !self.load.timeouts.has_responses {
             info.unresponsive = world.unresponsive_to(&info.retries).await;
         }

@@ -558,6 +558,7 @@ impl Test<'_> {
             routing: ClientRouting::new(world.for_clients.clone(), threads),
             audit: Audit::new(world),
             timeouts: Timeouts::new(timeout),
+            hanging_keys: Default::default(),
             invoked: 0,
             targeted: 0,
             largest_value_bytes: 0,
