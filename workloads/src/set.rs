@@ -82,12 +82,17 @@ impl Workload for Set {
         self.acknowledged().clear();
         let shape = self.settings.shape;
         self.settings.paced(generators::ops(
-            (0..).map(move |number| operation("write", number, shape.written_value(number))),
+            (shape.first_key..).map(move |number| operation("write", number, shape.written_value(number))),
         ))
     }
 
+    fn key_limit(&self, invoked: u64) -> Option<u64> {
+        Some(self.settings.shape.first_key + invoked)
+    }
+
     fn final_reads(&self, invoked: u64) -> Vec<Op> {
-        (0..invoked).map(|number| operation("read", number, Value::Null)).collect()
+        let first = self.settings.shape.first_key;
+        (first..first + invoked).map(|number| operation("read", number, Value::Null)).collect()
     }
 
     fn backlog(&self, read: &Op, result: &Value) -> FinalReadBacklog {

@@ -173,6 +173,10 @@ impl Workload for Store {
         self.settings.paced(self.keys.begin().clients(self.settings.seed, client))
     }
 
+    fn key_limit(&self, _: u64) -> Option<u64> {
+        Some(self.keys.used().end)
+    }
+
     fn final_reads(&self, _: u64) -> Vec<Op> {
         self.keys.final_reads("read")
     }

@@ -30,6 +30,9 @@ pub struct LoadShape {
     /// The number of objects in use at a time.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keys: Option<u64>,
+    /// The number of the first key, for a workload that can [continue](crate::Workload::key_limit) on a used cluster.
+    #[serde(skip)]
+    pub first_key: u64,
     /// The length of written values, in characters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub value_bytes: Option<u64>,

@@ -209,6 +209,13 @@ pub trait Workload: Send + Sync {
         &["keys"]
     }
 
+    /// Returns a number above those of all keys that the first `invoked` operations and the final phase use. The next test on the
+    /// same cluster begins there. `None` if the workload does not number its keys from [`LoadShape::first_key`], and so needs an
+    /// empty cluster.
+    fn key_limit(&self, _invoked: u64) -> Option<u64> {
+        None
+    }
+
     /// Returns true if every failed final operation is retried. Otherwise only reads are retried. If true, the
     /// final operations are also repeated while an [eventual](Checker::is_eventual) property does not hold yet.
     fn retries_final_operations(&self) -> bool {

@@ -60,6 +60,10 @@ impl Workload for Register {
         self.settings.paced(generators::ops(self.plan()))
     }
 
+    fn key_limit(&self, invoked: u64) -> Option<u64> {
+        Some(self.plan().keys_used(invoked).last().map_or(self.settings.shape.first_key, |last| last + 1))
+    }
+
     /// Reads every key that the load used.
     fn final_reads(&self, invoked: u64) -> Vec<Op> {
         let read = |key| Op { f: "read", key: Some(plan::key(key)), value: Value::Null };

@@ -67,7 +67,7 @@ impl Plan {
             rng: ChaCha8Rng::seed_from_u64(seed),
             shape,
             active: Vec::new(),
-            next_key: 0,
+            next_key: shape.first_key,
             cas_count: 0,
         };
         for _ in 0..shape.keys_or(ACTIVE_KEYS) {

@@ -52,6 +52,10 @@ impl Workload for Variant {
         Box::new(generators::map(move |op| variant.adapt(op), self.register().load()))
     }
 
+    fn key_limit(&self, invoked: u64) -> Option<u64> {
+        self.register().key_limit(invoked)
+    }
+
     fn final_reads(&self, invoked: u64) -> Vec<Op> {
         self.register().final_reads(invoked).into_iter().map(|op| self.adapt(op)).collect()
     }

@@ -21,6 +21,8 @@ const MAX_RETIRED: u64 = 256;
 /// The objects of a workload.
 #[derive(Clone)]
 pub(crate) struct Keys {
+    /// The number of the first object.
+    first: u64,
     /// The number of objects in use at a time, at least one.
     active: u64,
     /// After how many operations a thread changes to new objects, at least one.
@@ -39,7 +41,7 @@ impl Keys {
     /// Uses `active` objects at a time, each for about `operations` operations.
     pub(crate) fn new(active: u64, operations: u64, settings: &WorkloadSettings) -> Self {
         let stay = (active * operations / settings.threads.max(1) as u64).max(1);
-        Self { active, stay, newest: Arc::default() }
+        Self { first: settings.shape.first_key, active, stay, newest: Arc::default() }
     }
 
     /// Resets the objects for a new load, and returns a handle to them.
@@ -52,18 +54,18 @@ impl Keys {
     fn sample(&self, nth: u64, rng: &mut ChaCha8Rng) -> u64 {
         let generation = nth / self.stay;
         self.newest.fetch_max(generation, Ordering::Relaxed);
-        generation * self.active + rng.random_range(0..self.active)
+        self.first + generation * self.active + rng.random_range(0..self.active)
     }
 
     /// All objects that the load may have used.
     pub(crate) fn used(&self) -> Range<u64> {
-        0..(self.newest.load(Ordering::Relaxed) + 1) * self.active
+        self.first..self.first + (self.newest.load(Ordering::Relaxed) + 1) * self.active
     }
 
     /// The objects of the last two generations. Some threads may still use the older one.
     pub(crate) fn last(&self) -> Range<u64> {
-        let Range { end, .. } = self.used();
-        end.saturating_sub(2 * self.active)..end
+        let Range { start, end } = self.used();
+        end.saturating_sub(2 * self.active).max(start)..end
     }
 
     /// The operation `f` on each object that the load may have used.
@@ -112,7 +114,7 @@ impl OperationSampler {
     pub(crate) fn forget_retired<T>(&self, known: &mut BTreeMap<String, T>) {
         let Keys { active, stay, .. } = self.keys;
         if known.len() as u64 > 3 * active + MAX_RETIRED {
-            let first = (self.done / stay).saturating_sub(1) * active;
+            let first = self.keys.first + (self.done / stay).saturating_sub(1) * active;
             known.retain(|name, _| {
                 name.trim_start_matches('k').parse().is_ok_and(|number: u64| number >= first)
             });

@@ -75,6 +75,15 @@ impl Transactions {
         Self { pattern, settings, ledger: matches!(pattern, Pattern::ListAppend).then(Mutex::default) }
     }
 
+    /// The plan as it is after so many transactions.
+    fn plan_after(&self, invoked: u64) -> Plan {
+        let mut plan = Plan::new(self.pattern, &self.settings);
+        for _ in 0..invoked {
+            drop(plan.transaction());
+        }
+        plan
+    }
+
     fn ledger(&self) -> Option<MutexGuard<'_, Ledger>> {
         self.ledger.as_ref().map(|ledger| ledger.lock().unwrap_or_else(PoisonError::into_inner))
     }
@@ -132,13 +141,13 @@ impl Workload for Transactions {
         Box::new(generators::ops([]))
     }
 
+    fn key_limit(&self, invoked: u64) -> Option<u64> {
+        Some(self.plan_after(invoked).key_limit())
+    }
+
     /// Reads every key, so that the last writes have an order too.
     fn final_reads(&self, invoked: u64) -> Vec<Op> {
-        let mut plan = Plan::new(self.pattern, &self.settings);
-        for _ in 0..invoked {
-            drop(plan.transaction());
-        }
-        plan.final_reads().map(|steps| operation(&steps)).collect()
+        self.plan_after(invoked).final_reads().map(|steps| operation(&steps)).collect()
     }
 
     /// The keys of a transaction with an unknown outcome may belong to different final reads.

@@ -38,7 +38,9 @@ pub(super) struct Plan {
     rng: ChaCha8Rng,
     shape: LoadShape,
     active: Vec<ActiveKey>,
-    /// The number of keys, or groups of keys, so far. All that are in use are below it.
+    /// The number of the first key, or group of keys. No group of `long-fork` or pair of `write-skew` spans it.
+    first: u64,
+    /// The number of the next key, or group of keys. All that are in use are below it.
     keys: u64,
     turn: u64,
 }
@@ -62,13 +64,15 @@ impl Plan {
             Pattern::Scan => settings.shape.keys_or(SCANNED_KEYS).div_ceil(GROUP_KEYS),
             _ => settings.shape.keys_or(KEYS),
         };
+        let first = settings.shape.first_key.next_multiple_of(GROUP);
         Self {
             pattern,
             rng: rng(settings.seed, 0),
             shape: settings.shape,
             active: vec![ActiveKey::default(); active as usize],
-            keys: 0,
-            turn: 0,
+            first,
+            keys: first,
+            turn: first,
         }
     }
 
@@ -130,7 +134,8 @@ impl Plan {
             self.keys += 1;
             return vec![MicroOp(MicroOpType::W, (self.keys - 1).into(), 1.into())];
         }
-        let first = self.keys.saturating_sub(self.rng.random_range(1..=GROUP)) / GROUP * GROUP;
+        let first =
+            self.keys.saturating_sub(self.rng.random_range(1..=GROUP)).max(self.first) / GROUP * GROUP;
         (first..first + GROUP).map(read).collect()
     }
 
@@ -171,14 +176,19 @@ impl Plan {
         steps
     }
 
+    /// Returns a number above those of the keys used so far, and of their final reads.
+    pub fn key_limit(&self) -> u64 {
+        self.keys + FINAL_KEYS
+    }
+
     /// Returns transactions that read every key used so far.
     pub fn final_reads(&self) -> Box<dyn Iterator<Item = Vec<MicroOp>> + Send> {
         if matches!(self.pattern, Pattern::Scan) {
-            return Box::new((0..self.keys.max(1)).map(Group).map(read_group));
+            return Box::new((self.first..self.keys.max(self.first + 1)).map(Group).map(read_group));
         }
         let count = self.final_keys();
         let reads = move |first: u64| (first..first + count).map(read).collect::<Vec<_>>();
-        Box::new((0..=self.keys).step_by(count as usize).map(reads))
+        Box::new((self.first..=self.keys).step_by(count as usize).map(reads))
     }
 
     pub fn transaction(&mut self) -> Vec<MicroOp> {

@@ -176,3 +176,28 @@ fn a_workload_sends_large_values_if_and_only_if_it_declares_so() {
         assert_eq!(sends_large_values, is_declared, "{}", info.name);
     }
 }
+
+/// The numbers of the keys in a text from [`play`]: names such as `"k7"`, numeric keys, and the second parts of transaction steps.
+fn key_numbers(text: &str) -> Vec<u64> {
+    let starts = ["\"k", "\"key\":", "[\"r\",", "[\"w\",", "[\"append\","];
+    let rests = starts.into_iter().flat_map(|start| text.split(start).skip(1));
+    rests.filter_map(|rest| rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()).collect()
+}
+
+#[test]
+fn a_workload_that_can_continue_on_a_used_cluster_keeps_to_its_own_keys() {
+    let shape = LoadShape { first_key: 1_000, ..LoadShape::default() };
+    let settings = WorkloadSettings { seed: 1, threads: 2, nodes: 5, rate: Some(100.0), shape };
+    let mut continuing = Vec::new();
+    for info in ordalia_workloads::ALL {
+        let workload = (info.make)(&settings);
+        let load = play(workload.as_ref(), workload.load(), 500);
+        let Some(limit) = workload.key_limit(500) else { continue };
+        let final_reads = Box::new(ordalia_generator::generators::ops(workload.final_reads(500)));
+        let keys = key_numbers(&(load + &play(workload.as_ref(), final_reads, 500)));
+        assert!(!keys.is_empty(), "{}", info.name);
+        assert_eq!(keys.iter().find(|key| !(1_000..limit).contains(key)), None, "{}", info.name);
+        continuing.push(info.name);
+    }
+    assert!(["register", "list-append", "store", "set"].iter().all(|name| continuing.contains(name)));
+}

@@ -134,6 +134,11 @@ impl Workload for JudgedWorkload {
         self.workload.claim_of_options(options)
     }
 
+    /// A custom model or checker may expect certain keys, or a cluster without others.
+    fn key_limit(&self, _: u64) -> Option<u64> {
+        None
+    }
+
     fn least_timeout(&self) -> Duration {
         self.workload.least_timeout()
     }

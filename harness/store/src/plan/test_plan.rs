@@ -51,6 +51,7 @@ impl TestPlan {
             .map(|every_ms| Bursts { every_ms, for_ms: every_ms.div_ceil(3) });
         LoadShape {
             keys,
+            first_key: 0,
             value_bytes,
             min_value_bytes,
             max_txn_length,

@@ -79,6 +79,10 @@ impl Workload for Queue {
         self.settings.paced(self.keys.begin().clients(self.settings.seed, Client))
     }
 
+    fn key_limit(&self, _: u64) -> Option<u64> {
+        Some(self.keys.used().end)
+    }
+
     fn final_reads(&self, _: u64) -> Vec<Op> {
         self.keys.final_reads("dequeue")
     }
