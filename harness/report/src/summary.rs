@@ -10,6 +10,7 @@ use ordalia_judge::{
     CLIENTS, ClientExceptions, Coverage, FailingOperationTypes, FaultLimitations, LIVENESS, STATUS, Stats,
     StatusCheckCaveats, WriteDetails,
 };
+use ordalia_store::plan::Command;
 use ordalia_store::record::{ConfinedPath, DeterministicRunInfo, RunInfo, UNOPTIMISED_NOTE};
 
 use crate::finding::Explanation;
@@ -39,6 +40,7 @@ pub(crate) fn text(loaded: &LoadedRun, reporter: &crate::Reporter<'_>, report: &
         lines.push(format!("clock       {time}"));
         lines.push(format!("{:12}other times are on the test's clock, which stretches latencies; --compress-time 1 keeps real time", ""));
     }
+    lines.extend(earlier_tests(loaded).map(|text| format!("cluster     {text}")));
     lines.extend(loaded.info.as_ref().and_then(groups));
     // What a workload measures says more than its operations, of which it may have only a few.
     for (at, metric) in loaded.verdict.iter().flat_map(|verdict| &verdict.metrics).enumerate() {
@@ -171,6 +173,17 @@ fn tested(verdict: &TestVerdict) -> Vec<String> {
         lines.push(format!("not tested  {}", one_line(&not_tested.join("; "))));
     }
     lines
+}
+
+/// Says what the cluster had done before the run, unless it was new.
+pub(crate) fn earlier_tests(loaded: &LoadedRun) -> Option<String> {
+    let info = loaded.info.as_ref()?;
+    let served = format!("had served {} before", verdict::text::many(info.earlier_tests?.get(), "test"));
+    if info.plan.after.is_some() {
+        return Some(served);
+    }
+    let flag = Command::new(["--set", &format!("after={}", loaded.root.display())]);
+    Some(format!("{served}; the command starts a new one, unless you add {}", one_line(&flag.to_string())))
 }
 
 /// The nodes of each group, if there are several groups: `groups      app: n3 n4; db: n1; cache: n2`.

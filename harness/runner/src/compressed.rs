@@ -1,6 +1,6 @@
-//! The process in which a test runs on a compressed clock.
+//! The process in which a test runs on a compressed clock, or on a cluster that outlives it.
 //!
-//! The runner is on the clock itself, so its clients, probes, faults and history need no code of their own for it. The
+//! The runner is on such a clock itself, so its clients, probes, faults and history need no code of their own for it. The
 //! controller stays in real time, and talks to the runner over a socket.
 
 use std::fs::File;
@@ -25,18 +25,20 @@ pub(crate) fn chore_interval(interval: Duration) -> Duration {
     interval * max_rate().div_ceil(2)
 }
 
-/// Starts a runner on a clock, and returns it with the controller's end of their socket. The runner is killed when the calling
-/// thread ends. Only [`wait`] may wait for it.
+/// Starts a runner, on a clock if there is one, and returns it with the controller's end of their socket. The runner is killed
+/// when the calling thread ends. Only [`wait`] may wait for it.
 ///
 /// # Errors
 /// Fails if the program cannot be started or traced.
-pub fn spawn(mut command: Command, clock: &Clock) -> io::Result<(Child, UnixStream)> {
-    // The clock keeps one file open for each thread.
-    allow_many_files();
+pub fn spawn(mut command: Command, clock: Option<&Clock>) -> io::Result<(Child, UnixStream)> {
     let (outer, inner) = UnixStream::pair()?;
     // The terminal's signals are for the controller, which stops the test in order.
     command.stdin(OwnedFd::from(inner)).process_group(0);
-    clock.admit_runner(&mut command);
+    if let Some(clock) = clock {
+        // The clock keeps one file open for each thread.
+        allow_many_files();
+        clock.admit_runner(&mut command);
+    }
     Ok((command.spawn()?, outer))
 }
 

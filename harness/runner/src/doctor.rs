@@ -88,7 +88,7 @@ pub async fn proxies() -> Diagnosis {
 /// Tests delaying a packet between two namespaces. The calling thread remains in the test network.
 pub async fn packet_queue() -> Diagnosis {
     acquire()?;
-    let mut network = NamespaceNetwork::enter(&[ONE, TWO])?;
+    let network = NamespaceNetwork::enter(&[ONE, TWO])?;
     let link = Link { from: ONE, to: TWO };
     network.open_queue(0)?;
     // Retry, because a new interface may lose its first packets.

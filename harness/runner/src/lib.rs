@@ -49,7 +49,7 @@ pub use interactive::{
     CommandReceiver, CommandSender, InteractiveCommand, InteractiveError, InteractiveResponse,
 };
 pub use live_check::LiveCheck;
-pub use ordalia_supervisor::FilePatterns;
+pub use ordalia_supervisor::{FilePatterns, InterceptOptions};
 pub use panics::abort_tests_on_panic;
 pub use recording::controller_log::ControllerLog;
 pub use recording::recorder::Recorder;
@@ -60,6 +60,7 @@ pub use run::settings::TestSettings;
 pub use run::{RecordedTest, adopt_run, create_run, requirements, run_created, run_test};
 pub use target::builtin::BuiltInTarget;
 pub use world::PANICKED;
+pub use world::kept::{KeptCluster, SharedCluster};
 pub use world::live::LiveCluster;
 
 /// Locks a mutex, ignoring poisoning. Callers must keep the data consistent after every statement.

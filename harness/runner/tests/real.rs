@@ -233,6 +233,7 @@ fn settings(results: &Path) -> TestSettings {
         unsent_requests: Vec::new(),
         is_calibration: false,
         min_liveness: None,
+        cluster: None,
     }
 }
 

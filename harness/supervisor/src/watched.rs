@@ -21,4 +21,16 @@ pub struct InterceptOptions {
 impl InterceptOptions {
     pub(crate) const ALL: Self =
         Self { files: true, directories: true, clock: true, steps: true, stalls: true };
+
+    /// Returns the options that either of the two has.
+    #[must_use]
+    pub fn union(self, other: Self) -> Self {
+        Self {
+            files: self.files || other.files,
+            directories: self.directories || other.directories,
+            clock: self.clock || other.clock,
+            steps: self.steps || other.steps,
+            stalls: self.stalls || other.stalls,
+        }
+    }
 }

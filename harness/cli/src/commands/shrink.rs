@@ -126,6 +126,11 @@ fn show(progress: Progress<'_>, elapsed: Duration, budget: Duration) {
                  about {estimate}"
             )
         }
+        Progress::RepeatingEarlierTests => {
+            note!(
+                "the finding has not recurred on a new cluster, so each test now follows the run's earlier tests"
+            )
+        }
         Progress::Confirming => note!("trying the smallest test under native execution"),
         Progress::CheckingRegression => note!("checking that the regression test fails"),
     }

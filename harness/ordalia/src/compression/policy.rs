@@ -10,7 +10,7 @@ use ordalia_store::plan::{FailoverExpectation, TestPlan};
 use crate::Catalog;
 
 /// A system that fails over within this time gains too little to pay for the clock's overhead.
-pub(super) const SLOW_FAILOVER: Duration = Duration::from_secs(2);
+pub(crate) const SLOW_FAILOVER: Duration = Duration::from_secs(2);
 
 /// The highest rate for each second of the failover time. A sudden burst of work then seems longer by about a tenth of that time.
 const RATE_PER_SECOND: f64 = 2.0;

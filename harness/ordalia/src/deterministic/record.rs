@@ -115,7 +115,7 @@ pub(crate) fn record(
     }
     match session.failure {
         Some(failure) => Err(with_engine_hint(&failure, &session.summary.refused_calls)),
-        None => Ok(RecordedTest { directory: run, capture }),
+        None => Ok(RecordedTest { directory: run, capture, key_limit: None }),
     }
 }
 

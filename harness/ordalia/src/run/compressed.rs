@@ -1,16 +1,17 @@
-//! Puts a test on a compressed clock, and repeats it in real time if its verdict needs that.
+//! Puts a test in a guest and on a compressed clock, and repeats it in real time if its verdict needs that.
 
 use std::time::Duration;
 
 use ordalia_checker::Verdict;
 use ordalia_judge::{RunVerdict, UNCONFIRMED};
-use ordalia_runner::{ControllerLog, Observer, RecordedTest};
+use ordalia_runner::{ControllerLog, Observer, RecordedTest, lock};
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::RunDirectory;
 use tokio::sync::watch;
 
 use super::{RealTest, info_of};
-use crate::compression::{self, Compression, Outcome, Pace};
+use crate::compression::Compression;
+use crate::guest::{Guest, NoClock, Outcome, Pace};
 use crate::{Catalog, Error};
 
 impl RealTest {
@@ -37,7 +38,7 @@ impl RealTest {
         let mut test =
             self.with_plan(catalog, &TestPlan { compress_time: Some(max_rate), ..self.given().clone() })?;
         policy.note_start(max_rate);
-        test.compression = self.compression;
+        test.compression.clone_from(&self.compression);
         Ok(test)
     }
 
@@ -50,27 +51,54 @@ impl RealTest {
         self.with_settings(settings)
     }
 
-    /// Runs the test without checking it, if its clock may be compressed. Returns `None` if it is to run in real time instead.
-    pub(super) fn record_compressed(
+    /// How fast the test's clock may run. `None` for real time.
+    fn pace(&self) -> Option<Pace> {
+        let settings = self.settings();
+        match (settings.plan.compress_time, &self.compression) {
+            (Some(max_rate @ 2..), policy) => {
+                Some(Pace { max_rate, waits_for_slowness: false, is_optional: policy.is_some() })
+            }
+            (None, Some(_)) if settings.is_calibration && self.target().info().site.is_here() => {
+                Some(Pace::CALIBRATION)
+            }
+            _ => None,
+        }
+    }
+
+    /// Runs the test without checking it, if its clock may be compressed or its cluster is shared. Returns `None` if it is to run
+    /// in this process instead.
+    pub(super) fn record_in_guest(
         &self,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<Option<RecordedTest>, Error> {
-        let settings = self.settings();
-        let pace = match (settings.plan.compress_time, &self.compression) {
-            (Some(max_rate @ 2..), policy) => {
-                Pace { max_rate, waits_for_slowness: false, is_optional: policy.is_some() }
-            }
-            (None, Some(_)) if settings.is_calibration && self.target().info().site.is_here() => {
-                Pace::CALIBRATION
-            }
-            _ => return Ok(None),
+        let pace = self.pace();
+        let cluster = match &self.keeper {
+            _ if !self.earlier.is_empty() => Some(self.repeat_earlier_tests(pace, observer, interrupted)?),
+            Some(keeper) => keeper.cluster_for(self, pace)?.map(Ok),
+            None => None,
         };
-        let outcome = match self.can_be_guest() {
-            true => {
-                compression::record(self.target(), self.workload(), settings, pace, observer, interrupted)?
+        let outcome = match (cluster, pace) {
+            (Some(Ok(mut cluster)), _) => {
+                let outcome = cluster.record(self, self.settings(), pace, observer, interrupted)?;
+                *lock(&self.cluster) = matches!(outcome, Outcome::Recorded(_)).then_some(cluster);
+                outcome
             }
-            false => Outcome::Impossible("only the command line can run such a test".to_owned()),
+            (Some(Err(why)), _) => Outcome::Impossible(why),
+            (None, None) => return Ok(None),
+            _ if !self.can_be_guest() => {
+                Outcome::Impossible("only the command line can run such a test".to_owned())
+            }
+            (None, Some(own)) => match Guest::start(Some(own.max_rate))? {
+                Ok(mut guest) => guest.record(
+                    (self.target(), self.workload()),
+                    self.settings(),
+                    pace,
+                    observer,
+                    interrupted,
+                )?,
+                Err(NoClock(why)) => Outcome::Impossible(why),
+            },
         };
         match (outcome, &self.compression) {
             (Outcome::Recorded(recorded), _) => {

@@ -14,10 +14,14 @@ mod convergence;
 #[cfg(feature = "real")]
 mod cross_check;
 #[cfg(feature = "real")]
+mod earlier;
+#[cfg(feature = "real")]
 pub(crate) mod fitting;
 #[cfg(feature = "real")]
 mod generator;
 mod keep;
+#[cfg(feature = "real")]
+mod keeper;
 mod original;
 mod rate;
 #[cfg(feature = "real")]
@@ -36,8 +40,12 @@ pub(crate) use applicable::{printable, without_unused};
 #[cfg(feature = "real")]
 pub(crate) use cluster::{Cluster, default_nodes};
 #[cfg(feature = "real")]
+pub use earlier::after_earlier_tests;
+#[cfg(feature = "real")]
 pub(crate) use generator::Generator;
 pub use keep::{StoredSimRun, keep, repeat_command};
+#[cfg(feature = "real")]
+pub(crate) use keeper::Keeper;
 use ordalia_history::verdict::text::{bytes, many};
 #[cfg(feature = "real")]
 use ordalia_nemesis::{ClusterUnderTest, Schedule, generate_for};
@@ -63,8 +71,8 @@ pub(crate) use scope::real as real_scope;
 pub(crate) use scope::{check_schedule, simulated as simulated_scope};
 pub use shrinking::{fault_lines, shrink, shrink_if};
 pub use simulated::{SimTest, SimTests};
-pub(crate) use stored::target_of;
 pub use stored::{INTERACTIVE, command_for_file, info_of, plan_of, read_info, replay_plan};
+pub(crate) use stored::{plan_in, target_of};
 
 use crate::Error;
 

@@ -2,7 +2,7 @@
 
 use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use ordalia_campaign::batch::CaughtPanic;
@@ -21,11 +21,12 @@ use ordalia_store::record::{Capture, DiskFull, JudgeError, Redactor, RunDirector
 use tokio::sync::watch;
 
 use super::cluster::{Cluster, default_nodes};
-use super::fitting;
 use super::generator::Generator;
+use super::keeper::{self, Keeper};
 use super::runner::{as_usage, block_on};
 use super::sampling::sample_plan;
 use super::{ResolvedPlan, check_value_size, claim, resolve, without_unused};
+use super::{earlier, fitting};
 use crate::Catalog;
 use crate::Error;
 use crate::catalog::{RunnableTarget, WorkloadDescriptor};
@@ -55,6 +56,12 @@ pub struct RealTest {
     pub(super) extra_variables: Vec<String>,
     /// Chooses the clock, if the plan does not.
     pub(crate) compression: Option<Compression>,
+    /// Shares the cluster with other tests.
+    pub(super) keeper: Option<Keeper>,
+    /// The tests that the `after` setting puts before this one.
+    pub(super) earlier: Arc<[RealTest]>,
+    /// A shared cluster, from the end of the test until its verdict.
+    pub(super) cluster: Mutex<Option<keeper::Cluster>>,
     /// Whether the running executable can be started as a [guest](crate::guest).
     has_commands: bool,
 }
@@ -112,12 +119,15 @@ impl RealTest {
             lacks_failover: lacks_failover(&entry, given, target.as_ref(), nodes),
             is_calibration: false,
             min_liveness: None,
+            cluster: None,
         };
         let entries = (entry.clone(), Arc::clone(&workload));
         let workload = workload.with_programs(&target.info().programs, &settings.workload());
         check_test(target.as_ref(), &settings).map_err(as_usage)?;
         let note = entry.note().map(str::to_owned).or(target.info().note);
-        Ok(Self {
+        let earlier =
+            settings.plan.after.as_deref().map(|run| earlier::read(catalog, run, &settings.plan, results));
+        let test = Self {
             target,
             workload,
             entries,
@@ -129,17 +139,28 @@ impl RealTest {
             original: None,
             extra_variables: Vec::new(),
             compression: None,
+            keeper: None,
+            earlier: earlier.transpose()?.unwrap_or_default().into(),
+            cluster: Mutex::default(),
             has_commands: catalog.has_commands(),
-        })
+        };
+        match test.obstacle_to_sharing().filter(|_| !test.earlier.is_empty()) {
+            Some(why) => {
+                Err(Error::setting("after", format!("this test cannot follow others, because {why}")))
+            }
+            None => Ok(test),
+        }
     }
 
-    /// Returns this test with a different plan, keeping its results directory, its hazard consent and the policy for its clock.
+    /// Returns this test with a different plan, keeping its results directory, its hazard consent, its keeper and the policy
+    /// for its clock.
     ///
     /// # Errors
     /// Fails for the same reasons as [`RealTest::new`].
     pub fn with_plan(&self, catalog: &Catalog, plan: &TestPlan) -> Result<Self, Error> {
         let mut test = Self::new(catalog, plan, &self.results)?.stored_in(&self.settings.results);
         test.settings.allows_hazards = self.settings.allows_hazards;
+        test.keeper.clone_from(&self.keeper);
         Ok(test.compressed_by(self.compression.clone()))
     }
 
@@ -166,6 +187,9 @@ impl RealTest {
             original: None,
             extra_variables: Vec::new(),
             compression: None,
+            keeper: None,
+            earlier: Arc::clone(&self.earlier),
+            cluster: Mutex::default(),
             has_commands: self.has_commands,
         })
     }
@@ -178,6 +202,11 @@ impl RealTest {
     /// Returns the plan that the test was created from.
     pub fn given(&self) -> &TestPlan {
         &self.given
+    }
+
+    /// Returns that plan with the defaults of the target.
+    pub(super) fn declared(&self) -> TestPlan {
+        self.entries.0.with_defaults(self.given.clone())
     }
 
     /// The same test as a calibration with this schedule, which is not in its command. `min_liveness` is as in
@@ -334,7 +363,7 @@ impl RealTest {
                 .inspect(|recorded| ControllerLog::echo_stored(&recorded.directory));
         }
         let test = async || run_test(target, workload, &self.settings, observer, interrupted.clone()).await;
-        let recorded = match self.record_compressed(observer, interrupted).inspect_err(resume_panic)? {
+        let recorded = match self.record_in_guest(observer, interrupted).inspect_err(resume_panic)? {
             Some(recorded) => recorded,
             None => block_on(target, test)?.map_err(as_usage)?,
         };
@@ -431,7 +460,9 @@ impl RealTest {
     ) -> Result<(RunDirectory, RunVerdict), Error> {
         observer.phase("checking the history");
         let directory = &recorded.directory;
-        let mut verdict = self.judge_captured(directory, recorded.capture)?;
+        let judged = self.judge_captured(directory, recorded.capture);
+        self.release_cluster(directory, judged.as_ref().ok())?;
+        let mut verdict = judged?;
         ControllerLog::append(directory, self.target(), &format!("the verdict is {}", verdict.valid));
         for checked in not_valid(&verdict) {
             ControllerLog::append(directory, self.target(), &format!("{}: {}", checked.checker, checked.why));

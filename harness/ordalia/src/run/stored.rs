@@ -53,9 +53,15 @@ pub fn plan_of(info: &RunInfo) -> TestPlan {
         // The settings have already been randomized, and the run's schedule contains its faults.
         randomize: false,
         schedule_checksum: None,
+        after: None,
         beyond_assumptions: !info.beyond_assumptions.is_empty(),
         ..info.plan.without_conflicts_of("schedule")
     }
+}
+
+/// Like [`plan_of`], but if the run was told to repeat earlier tests, the plan repeats the run's own copies of them.
+pub(crate) fn plan_in(run: &RunDirectory, info: &RunInfo) -> TestPlan {
+    TestPlan { after: info.plan.after.is_some().then(|| run.root().to_owned()), ..plan_of(info) }
 }
 
 /// Returns the command that replays a run from an external [simulator](crate::catalog::Simulator) against the
@@ -86,7 +92,7 @@ pub fn replay_plan(directory: &Path) -> Result<TestPlan, Error> {
     // through the confined path.
     let schedule = directory.schedule();
     schedule.open().map_err(RecordError::at(&schedule))?;
-    let plan = TestPlan { schedule: Some(schedule.path().to_owned()), ..plan_of(&info) };
+    let plan = TestPlan { schedule: Some(schedule.path().to_owned()), ..plan_in(&directory, &info) };
     if !info.simulated {
         return Ok(plan);
     }

@@ -27,7 +27,7 @@ use ordalia_store::record::{RecordError, RunDirectory, read_fault_records, read_
 pub use read::ScriptError;
 
 use crate::Error;
-use crate::run::{info_of, plan_of};
+use crate::run::{info_of, plan_in};
 
 /// The settings of faults that have the name of a key of a step, each with its key in a script.
 const RENAMED_SETTINGS: [(&str, &str); 2] = [("after", "after-effects"), ("fault", "disk-fault")];
@@ -69,7 +69,7 @@ pub fn store(run: &RunDirectory) -> Result<Option<(Script, TestPlan)>, Error> {
     file.write(script.to_string()).map_err(RecordError::at(&file))?;
 
     // A script ends a real load by itself. Only a simulated or a deterministic test depends on its seed.
-    let mut plan = TestPlan { schedule: Some(file.path().to_owned()), ..plan_of(&info) };
+    let mut plan = TestPlan { schedule: Some(file.path().to_owned()), ..plan_in(run, &info) };
     if !info.simulated {
         plan = TestPlan {
             time_limit: None,

@@ -18,12 +18,13 @@ use tokio::sync::watch;
 use super::admission::Admission;
 use super::planner::{Attempt, Goal, Limits, Magnitude, Planner, TestChoice};
 use super::summary::SearchGoals;
+use super::tested::is_refused;
 use super::timing::learned_timing;
 use super::{Search, SearchTestResult, SearchWatcher};
 use crate::Error;
 use crate::compression::Compression;
 use crate::resume::ResumeOptions;
-use crate::run::{RealTest, TestSpace, vary_cluster};
+use crate::run::{Keeper, RealTest, TestSpace, vary_cluster};
 
 /// How many unknown runs are kept.
 const MAX_KEPT_UNKNOWN: usize = 10;
@@ -38,6 +39,7 @@ pub(super) struct TestSource<'a> {
     search: &'a Search<'a>,
     /// The test whose settings the others inherit, without a measured timing.
     untimed: RealTest,
+    keeper: Keeper,
     /// The same test with the timing that has been learned, and that timing.
     timed: Option<(RealTest, TestPlan)>,
     /// Where the runs are stored: the directory of results, or the work directory of a shard.
@@ -112,9 +114,15 @@ impl<'a> TestSource<'a> {
             _ => first_seed,
         };
         let [cancel, stop] = [(); 2].map(|()| watch::Sender::new(false));
+        let keeper = Keeper::new(&search.first, resume.directory);
         let mut source = Self {
             search,
-            untimed: search.first.with_plan(search.catalog, &plan)?.stored_in(resume.directory),
+            untimed: search
+                .first
+                .with_plan(search.catalog, &plan)?
+                .stored_in(resume.directory)
+                .kept_by(&keeper),
+            keeper,
             timed: None,
             directory: resume.directory,
             watcher,
@@ -158,6 +166,7 @@ impl<'a> TestSource<'a> {
             Batch { jobs: search.jobs, budget, is_interrupted, on_stop: &on_stop, journal: Some(&journal) };
         let ran =
             batch.run(&mut source, |test| run_test(test, budget, &stop.subscribe(), &cancel.subscribe()));
+        source.keeper.close();
         crate::results::repair_links(resume.directory)?;
         ran?;
         if let Some(failure) = source.first_failure.take() {
@@ -211,7 +220,9 @@ impl<'a> TestSource<'a> {
 
     /// The next seed that has no result. Tests that were running when an earlier process ended are run again.
     fn take_seed(&mut self) -> Option<u64> {
-        while self.planned().any(|tested| tested.seed == self.next_seed) {
+        while self.running.contains_key(&self.next_seed)
+            || self.planned().any(|tested| tested.seed == self.next_seed)
+        {
             self.next_seed = self.next_seed.wrapping_add(1);
         }
         let seed = self.next_seed;
@@ -352,7 +363,18 @@ impl Source<SearchTestResult> for TestSource<'_> {
             return self.discard(&test, ended.run.as_deref(), None).map(|()| Vec::new());
         }
 
+        // Earlier tests may have filled the store, or the system may reject higher keys. The test is repeated on an empty cluster.
         let settings = test.settings();
+        let is_used = info.as_ref().is_some_and(|info| info.earlier_tests.is_some());
+        if is_used && !is_invalid && ended.verdict.as_ref().map_or(true, is_refused) {
+            (self.watcher.note)(
+                "a test could not continue on a used cluster, so each test now gets a new one",
+            );
+            self.keeper.close();
+            self.next_seed = self.next_seed.min(settings.seed());
+            return self.discard(&test, ended.run.as_deref(), None).map(|()| Vec::new());
+        }
+
         let mut tested = SearchTestResult::new(settings.seed(), choice, span::in_ms(self.budget.elapsed()));
         tested.preload_rate = info.as_ref().and_then(|info| info.preload_rate);
         tested.key_rate = info.as_ref().and_then(|info| info.preload_key_rate);

@@ -9,8 +9,8 @@ use ordalia_campaign::{CheckerVerdict, Record, Row, not_valid};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::Finding;
 use ordalia_judge::{
-    CONTROLLER_STALLED, COVERAGE, FaultLimitations, NO_PRELOAD, Requirement, RunVerdict, STORE_FULL,
-    is_failure_to_start, may_hide_violation,
+    CONTROLLER_STALLED, COVERAGE, FaultLimitations, KIND_NEVER_SUCCEEDED, NO_PRELOAD, Requirement,
+    RunVerdict, STORE_FULL, is_failure_to_start, may_hide_violation,
 };
 use ordalia_nemesis::{Preset, RequestedFault};
 use ordalia_runner::TestSettings;
@@ -136,16 +136,14 @@ impl SearchTestResult {
 
     /// Decides whether the system has merely declined the test's magnitude. `verdict` is `None` if the test was not completed.
     pub(super) fn note_limit(&mut self, verdict: Option<&RunVerdict>) {
-        let has_finding = |kind: &str| {
-            let judgements = verdict.iter().flat_map(|verdict| verdict.checkers.values());
-            judgements.flat_map(|judgement| &judgement.findings).any(|finding| finding.kind == kind)
-        };
-        let is_full = has_finding(STORE_FULL) || has_finding(NO_PRELOAD);
+        let is_full = verdict.is_some_and(is_full);
         self.exceeds_limit = self.verdict != Verdict::Invalid
             && match self.choice.magnitude {
                 // On an overloaded machine, the writes may just have timed out.
                 Some(Magnitude::ValueProbe(size)) => {
-                    is_full || !(self.has_written(size) || has_finding(CONTROLLER_STALLED))
+                    is_full
+                        || !(self.has_written(size)
+                            || verdict.is_some_and(|verdict| has_finding(verdict, CONTROLLER_STALLED)))
                 }
                 Some(Magnitude::Values(_) | Magnitude::Volume(_) | Magnitude::Keys(_)) => is_full,
                 _ => false,
@@ -198,6 +196,20 @@ impl SearchTestResult {
             }
         }
     }
+}
+
+fn has_finding(verdict: &RunVerdict, kind: &str) -> bool {
+    verdict.checkers.values().flat_map(|judgement| &judgement.findings).any(|finding| finding.kind == kind)
+}
+
+/// Whether the system had no room for the data of a test.
+fn is_full(verdict: &RunVerdict) -> bool {
+    has_finding(verdict, STORE_FULL) || has_finding(verdict, NO_PRELOAD)
+}
+
+/// Whether the system did not take the data or the keys of a test.
+pub(super) fn is_refused(verdict: &RunVerdict) -> bool {
+    is_full(verdict) || has_finding(verdict, KIND_NEVER_SUCCEEDED)
 }
 
 impl Deref for SearchTestResult {

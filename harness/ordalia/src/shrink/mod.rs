@@ -34,7 +34,7 @@ use tokio::sync::watch;
 use trials::RealTrials;
 
 use crate::rerun::{FindingKind, RESULTS, Recurrence, Reruns, needed_runs};
-use crate::run::RealTest;
+use crate::run::{RealTest, after_earlier_tests};
 use crate::{Catalog, Error};
 
 /// The trials directory, under the run directory.
@@ -83,6 +83,8 @@ pub enum Progress<'a> {
         /// Why the trial was inconclusive, if it was.
         undecided: Option<&'a str>,
     },
+    /// The finding has not recurred on a new cluster, so each further trial begins with the tests that preceded the run on its own.
+    RepeatingEarlierTests,
     /// Shrinking has moved on to rerunning the smallest test.
     Blaming {
         /// The size of that test.
@@ -243,7 +245,20 @@ impl<'a> RunShrinker<'a> {
         let _lock = DirectoryLock::new(directory.path())?;
         let mut trials = RealTrials::open(self, directory.path().to_owned(), interrupted, on_progress)?;
         let mut strategy = Strategy::new(self.original.clone(), self.nodes);
-        trials.reruns.budget = budget.with_limit(time.mul_f64(MINIMIZING));
+        let minimizing = time.mul_f64(MINIMIZING);
+        if let Some(after) = after_earlier_tests(self.run)?.filter(|_| self.plan.after.is_none()) {
+            // New clusters get half of the time. The journal then replays their trials at no cost.
+            trials.reruns.budget = budget.with_limit(minimizing / 2);
+            match strategy.reproduce(&mut trials) {
+                Ok(true) | Err(Stop::Interrupted) => {}
+                Ok(false) | Err(Stop::OutOfTime) => {
+                    on_progress(Progress::RepeatingEarlierTests);
+                    trials.put_after(after);
+                }
+                Err(Stop::Broken(failure)) => return Err(failure),
+            }
+        }
+        trials.reruns.budget = budget.with_limit(minimizing);
         let mut stop = strategy.minimize(&mut trials).err();
         let per_round = trials.last_round.predict(Duration::from_millis(strategy.test.time_limit_ms));
         // The last round is reserved for the regression test.

@@ -102,6 +102,20 @@ impl Strategy {
         }
     }
 
+    /// Returns whether the finding recurs in one of the trials with which [`Self::minimize`] begins.
+    pub(super) fn reproduce(&self, trials: &mut dyn Trials) -> Result<bool, Stop> {
+        let guesses = self.smallest.guesses();
+        let distinct = guesses.iter().enumerate().filter(|(at, test)| !guesses[..*at].contains(test));
+        let guessed = distinct.map(|(_, test)| (test, 0));
+        let repeated = (0..IN_A_ROW).map(|number| (&self.test, FIRST_MEASURED + number));
+        for batch in Vec::from_iter(guessed.chain(repeated)).chunks(trials.jobs()) {
+            if trials.run(batch)?.into_iter().any(|outcome| outcome.failing().is_some()) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Removes faults until no smaller test fails, and then simplifies the rest.
     pub(super) fn minimize(&mut self, trials: &mut dyn Trials) -> Result<(), Stop> {
         loop {

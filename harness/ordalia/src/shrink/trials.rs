@@ -71,6 +71,8 @@ pub(super) struct RealTrials<'a> {
     has_run: bool,
     /// Whether a deterministic run's trials now use native execution.
     is_native: bool,
+    /// The run whose earlier tests now precede each trial, although they did not at first.
+    after: Option<PathBuf>,
     on_progress: &'a dyn Fn(Progress<'_>),
 }
 
@@ -111,6 +113,7 @@ impl<'a> RealTrials<'a> {
             last_round: Round::default(),
             has_run: false,
             is_native: false,
+            after: None,
             on_progress,
         })
     }
@@ -153,8 +156,18 @@ impl<'a> RealTrials<'a> {
         Ok(repeats)
     }
 
+    /// Puts the tests that have preceded a run before each further trial.
+    pub(super) fn put_after(&mut self, run: PathBuf) {
+        self.after = Some(run);
+        self.has_run = false;
+    }
+
     fn key(&self, test: &Candidate) -> String {
-        let prefix = if self.is_native { ORDINARY } else { "" };
+        let prefix = match &self.after {
+            _ if self.is_native => ORDINARY,
+            Some(_) => "after-",
+            None => "",
+        };
         format!("{prefix}{}", checksum(&serde_json::to_vec(test).unwrap_or_default()))
     }
 
@@ -176,6 +189,7 @@ impl<'a> RealTrials<'a> {
         Ok(TestPlan {
             engine: if self.is_native { Some(Engine::Native) } else { original.engine },
             schedule: Some(file.path().to_owned()),
+            after: self.after.clone().or_else(|| original.after.clone()),
             time_limit: Some(Duration::from_millis(test.time_limit_ms)),
             concurrency: Some(Concurrency::Total(test.concurrency)),
             ..original.with_seed(seed)

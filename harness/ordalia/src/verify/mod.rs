@@ -31,7 +31,7 @@ use report::{Evidence, Failure};
 use tokio::sync::watch;
 
 use crate::rerun::{FindingKind, RESULTS, Recurrence, Reruns};
-use crate::run::{RealTest, info_of, replay_plan};
+use crate::run::{RealTest, after_earlier_tests, info_of, replay_plan};
 use crate::{Catalog, Error};
 
 /// The directory of the reruns, under the run directory.
@@ -153,7 +153,8 @@ impl<'a> Verifier<'a> {
         let test_name = test.root().file_name().unwrap_or_default().to_string_lossy();
         let rates = StoredRates::read(&run.file(DIRECTORY), &test_name, shrunk);
 
-        let mut stored_plan = replay_plan(test.root())?;
+        // A pass on a new cluster shows nothing if the finding needs the tests before it. A shrunk test has them only if it does.
+        let mut stored_plan = TestPlan { after: after_earlier_tests(&test)?, ..replay_plan(test.root())? };
         // Each run has its final phase, in which a checker may find what the original has found earlier.
         let old_plan = TestPlan { fail_fast: false, ..stored_plan.clone() };
         options.retain(|name, value| old_plan.options.get(name) != Some(value));

@@ -53,6 +53,9 @@ pub(super) fn banner(loaded: &LoadedRun, finding: Option<crate::FindingSummary>)
                     " All other times are on the test's clock, so latencies are longer than in real time."
                 }
             }
+            @if let Some(text) = crate::summary::earlier_tests(loaded) {
+                p.because #cluster { "The cluster " (text) "." }
+            }
             @if let Some(determinism) = loaded.info.as_ref().and_then(|info| info.determinism.as_ref()) {
                 p.because #engine {
                     strong { "Deterministic engine, " (determinism) "." }

@@ -28,7 +28,7 @@ impl World<'_> {
     /// Fails if clients would connect through TCP proxies, but no node accepts TCP connections. Every request would then be
     /// refused, which would look like an outage.
     pub(crate) async fn check_client_proxies(&self) -> Result<(), RunError> {
-        if self.client_proxies.is_none() {
+        if self.client_proxies().is_none() {
             return Ok(());
         }
         // A readiness probe may succeed before the node listens.

@@ -25,7 +25,7 @@ const UNEXAMINED: &str = "cannot examine a data directory";
 pub(super) fn is_modified(world: &World<'_>, schedule: &Schedule) -> bool {
     let replaces_members = schedule.faults.iter().any(|timed| matches!(timed.fault, Fault::Membership(_)));
     let clears_data = replaces_members && world.target.administrator().is_some();
-    clears_data || supervised::intercept_options(schedule, world).is_some_and(|intercept| intercept.files)
+    clears_data || supervised::intercept_options(schedule, &world.info.data, world.is_external()).files
 }
 
 /// Checks that no data directory contains the target file, the run or another node's data.

@@ -45,7 +45,7 @@ use ordalia_nemesis::{
 };
 use ordalia_node::NodeId;
 use ordalia_node::byzantine::ByzantineDirective;
-use ordalia_supervisor::{Skew, SyscallFault};
+use ordalia_supervisor::{InterceptOptions, Skew, SyscallFault};
 use processes::Processes;
 pub(crate) use supervised::keeps_names;
 use tokio::sync::broadcast::error::RecvError;
@@ -82,21 +82,27 @@ pub(crate) async fn prepare(world: &mut World<'_>, settings: &TestSettings) -> R
     if has(schedule, |fault| matches!(fault, Fault::Upgrade(Upgrade { to: Some(_), .. }))) {
         upgrades::check(world).await?;
     }
-    let mut intercept = supervised::intercept_options(schedule, world);
-    if settings.plan.capture && world.info.site.is_here() {
-        // The capture needs to see the nodes' writes, so enable `steps`, which observes them without modifying files.
-        intercept.get_or_insert_default().steps = true;
+    let mut intercept = supervised::intercept_options(schedule, &world.info.data, world.is_external());
+    if let Some(cluster) = &settings.cluster {
+        assert_eq!(
+            cluster.intercept.union(intercept),
+            cluster.intercept,
+            "a shared cluster must suit its test"
+        );
+        intercept = cluster.intercept;
     }
+    // The capture needs to see the nodes' writes, so enable `steps`, which observes them without modifying files.
+    intercept.steps |= settings.plan.capture && world.info.site.is_here();
     if data::is_modified(world, schedule) {
         data::check_exclusive(world).await?;
     }
-    if intercept.is_some() {
+    world.is_supervised = intercept != InterceptOptions::default();
+    if world.is_supervised {
         // Raise the open file limit, because a supervisor keeps unsynced files open.
         allow_many_files();
-        launch_hooks.push(Box::new(move |_, launch| launch.intercept = intercept));
+        launch_hooks.push(Box::new(move |_, launch| launch.intercept = Some(intercept)));
     }
     world.launch_hooks = launch_hooks;
-    world.is_supervised = intercept.is_some();
     Ok(())
 }
 
@@ -563,7 +569,7 @@ impl<'a> FaultInjector<'a> {
     }
 
     async fn begin(&self, fault: u64, injection: &Injection) -> Outcome {
-        let in_proxies = |nodes: &[NodeId], what| match &self.world.client_proxies {
+        let in_proxies = |nodes: &[NodeId], what| match self.world.client_proxies() {
             Some(proxies) => proxies.begin(fault, nodes, what),
             None => Outcome::failed(NO_CLIENT_PROXIES),
         };
@@ -573,7 +579,7 @@ impl<'a> FaultInjector<'a> {
             Injection::Custom { name, nodes, repeats } => {
                 self.custom.begin(self.world, (fault, name, nodes), *repeats).await
             }
-            Injection::CutClients(nodes) => match &self.world.client_proxies {
+            Injection::CutClients(nodes) => match self.world.client_proxies() {
                 Some(proxies) => proxies.begin(fault, nodes, ClientFault::Cut),
                 None => self.world.network.cut_clients(fault, nodes).await,
             },
@@ -632,7 +638,7 @@ impl<'a> FaultInjector<'a> {
         match injection {
             Injection::Links { .. } => self.world.network.end(fault).await,
             Injection::CutClients(_) | Injection::ResetClients { .. } | Injection::DelayClients { .. } => {
-                match &self.world.client_proxies {
+                match self.world.client_proxies() {
                     Some(proxies) => proxies.end(fault),
                     None => self.world.network.end(fault).await,
                 }

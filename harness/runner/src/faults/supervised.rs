@@ -12,8 +12,9 @@ use tokio::time::sleep;
 
 use super::evidence;
 use super::processes::{Processes, superseded};
+use crate::TestSettings;
 use crate::placement::{MachineRequest, MachineResponse};
-use crate::target::DataFaultPolicy;
+use crate::target::{DataFaultPolicy, Target};
 use crate::world::{POLL_INTERVAL, World};
 
 /// How long to wait between blocking a node's first sync and cutting its power. Real disks can stall like this too. A
@@ -31,23 +32,32 @@ const GROWTH_TIMEOUT: Duration = Duration::from_secs(3);
 /// A sync delay long enough that the sync is still blocked when the node is killed.
 const INDEFINITE: Duration = Duration::from_hours(1);
 
-/// Returns the system calls to intercept for a schedule's faults, or `None` if the nodes need no supervisor. Built-in
-/// nodes inject clock skew and crashes themselves.
-pub(super) fn intercept_options(schedule: &Schedule, world: &World<'_>) -> Option<InterceptOptions> {
+impl TestSettings {
+    /// Returns what the nodes' supervisors must intercept for the faults of this test.
+    pub fn needed_interception(&self, target: &dyn Target) -> InterceptOptions {
+        intercept_options(&self.schedule, &target.info().data, target.probes().is_some())
+    }
+}
+
+/// Returns the system calls to intercept for a schedule's faults. Built-in nodes inject clock skew and crashes themselves.
+pub(super) fn intercept_options(
+    schedule: &Schedule,
+    data: &DataFaultPolicy,
+    is_external: bool,
+) -> InterceptOptions {
     let faults = || schedule.faults.iter().map(|timed| &timed.fault);
     let has = |effect| faults().any(|fault| fault.effects().contains(&effect));
-    let intercept = InterceptOptions {
+    InterceptOptions {
         files: has(FaultEffect::LosesUnsyncedData) || has(FaultEffect::DisturbsDisk),
         directories: faults().any(|fault| match fault {
-            Fault::PowerLoss(loss) => loses_names(loss.directories, &world.info.data),
-            Fault::Crash(crash) => crash.loses.is_some() && loses_names(None, &world.info.data),
+            Fault::PowerLoss(loss) => loses_names(loss.directories, data),
+            Fault::Crash(crash) => crash.loses.is_some() && loses_names(None, data),
             _ => false,
         }),
-        steps: world.is_external() && has(FaultEffect::InterruptsStep),
-        clock: world.is_external() && has(FaultEffect::MovesClock),
+        steps: is_external && has(FaultEffect::InterruptsStep),
+        clock: is_external && has(FaultEffect::MovesClock),
         stalls: has(FaultEffect::StallsThreads),
-    };
-    (intercept != InterceptOptions::default()).then_some(intercept)
+    }
 }
 
 /// Returns whether a power loss also discards unsynced directory entries. The fault's `directories` setting, if

@@ -15,6 +15,9 @@ use crate::blame::stopped::StoppedNodes;
 use crate::target::{Client, ClientKind};
 use crate::world::World;
 
+/// The distance between the numbers in the names of the clients of two tests on one cluster.
+const NAMES_PER_TEST: usize = 10_000;
+
 /// Returns a name for a client outside the workload. It differs from all others, because a session may be tied to it.
 pub(crate) fn helper_name() -> String {
     /// Above the number of any client thread.
@@ -84,9 +87,10 @@ impl Clients {
         let mut unstarted = BTreeSet::new();
         for thread in 0..threads {
             let (sender, receiver) = mpsc::channel(1);
-            let connect = |&node: &NodeId| {
-                (node, world.target.client(node, world.client_address(node), &format!("c{thread}")))
-            };
+            // A server may keep a session for each name, so the clients of an earlier test have other ones.
+            let name = format!("c{}", world.earlier_tests * NAMES_PER_TEST + thread);
+            let connect =
+                |&node: &NodeId| (node, world.target.client(node, world.client_address(node), &name));
             let worker = Worker {
                 thread,
                 clients: world.nodes.iter().map(connect).collect(),

@@ -25,7 +25,7 @@ use std::io;
 pub(crate) use client_proxies::{ClientFault, ClientProxies};
 pub(crate) use emulated::EmulatedNetwork;
 pub use namespaces::faults::NamespaceNetwork;
-use ordalia_nemesis::{FaultKind, Link, LinkChange, Outcome};
+use ordalia_nemesis::{FaultKind, Link, LinkChange, Outcome, Schedule};
 use ordalia_node::NodeId;
 use ordalia_store::record::LinkTotals;
 pub use proxy::faults::ProxyNetwork;
@@ -52,6 +52,14 @@ pub enum Traffic {
 pub trait Network: Send + Sync {
     /// Modifies a node's launch spec so that its processes run in this network.
     fn amend(&self, _node: NodeId, _launch: &mut LaunchSpec) {}
+
+    /// Adds what the faults of a schedule need, unless an earlier test on this network has. Called before a test begins.
+    ///
+    /// # Errors
+    /// Fails with advice if this machine lacks it.
+    fn equip(&self, _schedule: &Schedule, _seed: u64) -> io::Result<()> {
+        Ok(())
+    }
 
     /// Prepares to inject the given fault kinds. Called once all nodes have started. Fails with an explanation if this
     /// network cannot inject them.
@@ -117,7 +125,7 @@ pub trait Network: Send + Sync {
         Box::pin(async { BTreeMap::new() })
     }
 
-    /// Subscribes to traffic events, or returns `None` if unsupported. Only the first call has an effect, and events
+    /// Subscribes to traffic events, or returns `None` if unsupported. This replaces any earlier subscriber, and events
     /// may stop once the network is [healed](Self::heal).
     fn watch_traffic(&self) -> BoxedFuture<'_, io::Result<Option<mpsc::UnboundedReceiver<Traffic>>>> {
         Box::pin(async { Ok(None) })

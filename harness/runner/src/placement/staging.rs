@@ -24,6 +24,7 @@ use super::hosts::mirror::{Mirror, Tails};
 use super::hosts::protocol::{Bytes, Chunk};
 use super::janitor::{Janitor, quoted_path};
 use super::log::RESTART_MARK;
+use crate::compressed::chore_interval;
 use crate::lock;
 
 /// The interval between copies. If the controller is killed, the logs lose roughly this last interval of output.
@@ -36,7 +37,7 @@ const MAX_LINE_BYTES: u64 = 16 << 20;
 /// The minimum length of a secret to redact in JSON files. A shorter one, such as `true`, could match JSON syntax.
 pub(crate) const MIN_BYTES_IN_JSON: usize = 6;
 
-/// A private temporary directory. It is removed when it is dropped, or when this process is killed.
+/// A temporary directory. It is removed when it is dropped, or when this process is killed.
 #[derive(Debug)]
 pub struct ScratchDirectory {
     path: PathBuf,
@@ -44,15 +45,27 @@ pub struct ScratchDirectory {
 }
 
 impl ScratchDirectory {
-    /// Creates an empty directory in `$TMPDIR`.
+    /// Creates an empty, private directory in `$TMPDIR`.
     ///
     /// # Errors
     /// Fails if the directory cannot be created, or if the process that removes it cannot be started.
     pub fn new() -> io::Result<Self> {
-        let directory = tempfile::Builder::new()
-            .prefix("ordalia-")
-            .permissions(Permissions::from_mode(0o700))
-            .tempdir()?;
+        Self::create(&std::env::temp_dir(), "ordalia-", 0o700)
+    }
+
+    /// Creates an empty, hidden directory in `parent`. Like a run directory, it is open to programs that change their user.
+    ///
+    /// # Errors
+    /// Fails like [`Self::new`].
+    pub fn inside(parent: &Path) -> io::Result<Self> {
+        fs::create_dir_all(parent)?;
+        Self::create(&std::path::absolute(parent)?, ".cluster-", 0o777)
+    }
+
+    fn create(parent: &Path, prefix: &str, mode: u32) -> io::Result<Self> {
+        let permissions = Permissions::from_mode(mode);
+        let directory =
+            tempfile::Builder::new().prefix(prefix).permissions(permissions).tempdir_in(parent)?;
         let janitor = Janitor::start(Path::new("/"))?;
         let path = quoted_path(directory.path())?;
         // Retry once, because `rm` fails if a directory is read-only or a dying node creates another file.
@@ -66,13 +79,11 @@ impl ScratchDirectory {
     }
 }
 
-/// Continuously copies logs from a staging directory to a run directory. Dropping it flushes the copies and removes the
-/// staging directory.
+/// Continuously copies logs from a staging directory to a run directory. Dropping it flushes the copies.
 pub struct Staging {
     copier: Arc<Mutex<LogCopier>>,
     stop: mpsc::Sender<()>,
     thread: Option<JoinHandle<()>>,
-    _directory: ScratchDirectory,
 }
 
 impl Staging {
@@ -80,17 +91,21 @@ impl Staging {
     ///
     /// # Errors
     /// Fails if no thread can be started.
-    pub fn start(directory: ScratchDirectory, run: &Path, redactor: &Redactor) -> io::Result<Self> {
-        let copier = Arc::new(Mutex::new(LogCopier::new(directory.path(), run, redactor)));
+    pub fn start(directory: &Path, run: &Path, redactor: &Redactor) -> io::Result<Self> {
+        let copier = Arc::new(Mutex::new(LogCopier::new(directory, run, redactor)));
         let shared = Arc::clone(&copier);
         let (stop, stopped) = mpsc::channel();
         let thread = thread::Builder::new().name("redactor".to_owned()).spawn(move || {
             let mut delay = COPY_INTERVAL;
             while stopped.recv_timeout(delay) == Err(RecvTimeoutError::Timeout) {
-                delay = if lock(&shared).advance() { Duration::from_millis(1) } else { COPY_INTERVAL };
+                delay = if lock(&shared).advance() {
+                    Duration::from_millis(1)
+                } else {
+                    chore_interval(COPY_INTERVAL)
+                };
             }
         })?;
-        Ok(Self { copier, stop, thread: Some(thread), _directory: directory })
+        Ok(Self { copier, stop, thread: Some(thread) })
     }
 
     /// Copies any remaining log output. Call this after the programs have exited.

@@ -96,6 +96,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         let Load { world, view, .. } = self.load;
         Box::pin(self.test.load_under_faults(world, &mut self.load, view)).await?;
         self.test.has_healed.send_replace(true);
+        self.test.invoked = self.load.invoked;
         self.test.note_interrupt();
         self.test.info.targeted_read_count = self.test.info.plan.targeted_reads.then_some(self.load.targeted);
         self.test.info.largest_value_bytes = Some(self.load.largest_value_bytes);

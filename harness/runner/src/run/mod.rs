@@ -13,6 +13,7 @@ mod wrap_up;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
 use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::path::Path;
 use std::sync::Arc;
@@ -52,10 +53,9 @@ use crate::world::cluster_network::has_router;
 use crate::world::monitor::{Monitor, SharedView, sample_log_sizes};
 use crate::world::stability::wait_until_stable;
 use crate::world::{POLL_INTERVAL, World};
-use crate::{ControllerLog, LiveCheck, Recorder, RunError, TestSettings, panics};
+use crate::{ControllerLog, KeptCluster, LiveCheck, Recorder, RunError, TestSettings, panics};
 
-/// How long nodes may take to shut down before they are killed.
-const STOP_GRACE: Duration = Duration::from_secs(2);
+/// Replaces [`TestSettings::STOP_GRACE`] if the user is waiting.
 const STOP_GRACE_AFTER_INTERRUPT: Duration = Duration::from_millis(300);
 
 /// A running test's inputs and accumulated results.
@@ -74,6 +74,12 @@ struct Test<'a> {
     live_check: Option<watch::Receiver<LiveCheck>>,
     /// How long the preload has tried in vain to get its first write accepted.
     refused_preload: Duration,
+    /// The keys that were written before the load, by this test or by the first one on its cluster.
+    preloaded: Vec<u64>,
+    /// The number of operations in the load phase.
+    invoked: u64,
+    /// See [`RecordedTest::key_limit`].
+    key_limit: Option<u64>,
     /// Becomes true once all scheduled faults have been healed.
     has_healed: watch::Sender<bool>,
     /// The outage that was found if the cluster failed to recover between two faults. Like a violation from the live check,
@@ -88,6 +94,8 @@ pub struct RecordedTest {
     pub directory: RunDirectory,
     /// The traffic and the file operations, which the directory has only with `--capture`. `None` if there was no load.
     pub capture: Option<Capture>,
+    /// Present if a [shared](TestSettings::cluster) cluster still runs: a number above those of all keys used so far.
+    pub key_limit: Option<u64>,
 }
 
 /// Runs one test against real processes and records it. To obtain the verdict, call
@@ -113,15 +121,17 @@ pub async fn run_test(
     interrupt: watch::Receiver<bool>,
 ) -> Result<RecordedTest, RunError> {
     let run = create_run(target, workload, settings)?;
-    Box::pin(run_created(target, workload, settings, run, observer, interrupt)).await
+    Box::pin(run_created(target, workload, settings, run, &mut None, observer, interrupt)).await
 }
 
-/// Like [`run_test`], for a run that exists already.
-pub async fn run_created(
-    target: &dyn Target,
+/// Like [`run_test`], for a run that exists already. If the test [shares its cluster](TestSettings::cluster), it continues
+/// on the `kept` one, if any, and leaves its cluster there if that is still healthy.
+pub async fn run_created<'t>(
+    target: &'t dyn Target,
     workload: &dyn Workload,
     settings: &TestSettings,
     (directory, info): (RunDirectory, RunInfo),
+    kept: &mut Option<KeptCluster<'t>>,
     observer: &dyn Observer,
     interrupt: watch::Receiver<bool>,
 ) -> Result<RecordedTest, RunError> {
@@ -157,11 +167,14 @@ pub async fn run_created(
         interrupt,
         live_check: None,
         refused_preload: Duration::ZERO,
+        preloaded: Vec::new(),
+        invoked: 0,
+        key_limit: None,
         has_healed: watch::Sender::default(),
         outage: watch::Sender::default(),
     };
     // After a panic, dropping the world has already stopped the nodes and undone the faults.
-    let (outcome, panic) = match AssertUnwindSafe(test.run(&log)).catch_unwind().await {
+    let (outcome, panic) = match AssertUnwindSafe(test.run(target, kept, &log)).catch_unwind().await {
         Ok(outcome) => (panics::check().and(outcome), None),
         Err(panic) => {
             (panics::check().and(Err(RunError::Internal("the controller panicked".to_owned()))), Some(panic))
@@ -181,7 +194,7 @@ pub async fn run_created(
     }
     outcome?;
     written.and(compacted)?;
-    Ok(RecordedTest { directory: test.directory, capture: test.capture })
+    Ok(RecordedTest { directory: test.directory, capture: test.capture, key_limit: test.key_limit })
 }
 
 /// Starts the controller log with what a reader needs in order to interpret it.
@@ -246,8 +259,13 @@ fn preparation_error(target: &dyn Target, why: BoxError) -> RunError {
 
 impl Test<'_> {
     /// Runs the whole test, including setup and cleanup.
-    async fn run(&mut self, log: &ControllerLog) -> Result<(), RunError> {
-        self.observer.phase(if self.is_adopted() {
+    async fn run<'t>(
+        &mut self,
+        target: &'t dyn Target,
+        kept: &mut Option<KeptCluster<'t>>,
+        log: &ControllerLog,
+    ) -> Result<(), RunError> {
+        self.observer.phase(if self.is_adopted() || kept.is_some() {
             "connecting to the cluster"
         } else {
             "starting the cluster"
@@ -255,32 +273,60 @@ impl Test<'_> {
         let events = ServiceEvents::default();
         let service = self.start_service(&events).await?;
         let url = service.as_ref().map(|server| format!("http://{}", server.address()));
-        // Creating the world also builds the target, which can take minutes, so allow it to be interrupted.
-        let mut world = tokio::select! {
-            biased;
-            () = wrap_up::interrupted(self.interrupt.clone()) => {
-                self.note_interrupt();
-                return self.end_without_load(Vec::new());
+        let mut world = match kept.take() {
+            Some(KeptCluster { mut world, preloaded }) => {
+                world.continue_with(self.settings, &self.directory).await?;
+                self.preloaded = preloaded;
+                self.info.earlier_tests = NonZeroUsize::new(world.earlier_tests);
+                world
             }
-            world = World::new(self.target, self.settings, &self.directory, url.as_deref()) => world?,
+            // Creating the world also builds the target, which can take minutes, so allow it to be interrupted.
+            None => tokio::select! {
+                biased;
+                () = wrap_up::interrupted(self.interrupt.clone()) => {
+                    self.note_interrupt();
+                    return self.end_without_load(Vec::new());
+                }
+                world = World::new(target, self.settings, &self.directory, url.as_deref()) => world?,
+            },
         };
         log.set_redactor(world.redactor.clone());
         self.observer.secrets(self.target.inspector().secrets());
         let outcome = Box::pin(self.run_in(&mut world, service, &events)).await;
 
         // A failure to clean up does not affect what was recorded, so it is only a note.
-        if let Err(error) = world.placement.release().await {
+        if self.key_limit.is_none()
+            && let Err(error) = world.placement.release().await
+        {
             self.observer.note(&error.to_string());
         }
-        // With a staging directory, the nodes' data is in $TMPDIR. Check whether that disk is full now, before dropping
-        // the world frees the space.
-        if world.staging.is_some() {
-            let room = DiskFull::check(&std::env::temp_dir());
-            room.map_err(|full| RunError::Target(TargetError::other(full)))?;
+        // A staging directory may be on another disk. Check whether that is full now, before dropping the world frees the space.
+        if world.output.is_staged() {
+            DiskFull::check(world.output.path())
+                .map_err(|full| RunError::Target(TargetError::other(full)))?;
         } else if !world.redactor.is_empty() {
             redact_logs(self.directory.root(), &world.redactor).map_err(recording(self.directory.root()))?;
         }
-        outcome
+        outcome?;
+        if self.key_limit.is_some() {
+            world.end_test();
+            *kept = Some(KeptCluster { world, preloaded: std::mem::take(&mut self.preloaded) });
+        }
+        Ok(())
+    }
+
+    /// Whether a later test may use the cluster, as far as the runner can tell. The verdict must allow it too.
+    fn may_keep(&self, world: &World<'_>) -> bool {
+        let info = &self.info;
+        self.settings.cluster.is_some()
+            && !self.settings.has_lasting_fault()
+            && !*self.interrupt.borrow()
+            && !self.observer.is_out_of_time()
+            && info.heal.as_ref().is_some_and(|heal| heal.problems.is_empty())
+            && info.ended_early.is_none()
+            && info.live_violation.is_none()
+            && info.preload_error.is_none()
+            && world.can_be_kept()
     }
 
     /// True if the system was already running before the test, so that the test neither starts nor stops it.
@@ -288,7 +334,7 @@ impl Test<'_> {
         self.info.placed.as_ref().is_some_and(|placed| placed.kind == PlacementKind::Running)
     }
 
-    /// Starts the nodes, runs the phases, and stops the nodes.
+    /// Starts the nodes, runs the phases, and stops the nodes. A shared cluster may need neither the start nor the stop.
     async fn run_in(
         &mut self,
         world: &mut World<'_>,
@@ -311,11 +357,11 @@ impl Test<'_> {
             started => started?,
         }
         crate::faults::check_cluster(world, &self.settings.schedule).await?;
-        let preloaded = tokio::select! {
+        tokio::select! {
             biased;
             never = world.watch_for_compaction() => match never {},
             preloaded = Box::pin(self.preload(world)) => preloaded?,
-        };
+        }
         let clients = self.start_clients(world).await;
         self.fit_schedule(world).await?;
 
@@ -338,7 +384,7 @@ impl Test<'_> {
         self.start_live_check(&path)?;
 
         // Defer any error until the end, so that the nodes are still stopped and the record is completed.
-        let outcome = self.run_phases(world, clients, &recorder, &preloaded).await;
+        let outcome = self.run_phases(world, clients, &recorder).await;
         let violation = self.live_check.take().and_then(|check| check.borrow().violation.clone());
         self.info.live_violation = violation.or(self.outage.send_replace(None));
         if let Some(stalls) = stalls {
@@ -351,7 +397,10 @@ impl Test<'_> {
         recorder.sync().map_err(recording(&path))?;
         self.record_exits(world, &recorder).await;
 
-        self.observer.phase(if self.is_adopted() {
+        if outcome.is_ok() && self.may_keep(world) {
+            self.key_limit = self.workload.key_limit(self.invoked);
+        }
+        self.observer.phase(if self.is_adopted() || self.key_limit.is_some() {
             "leaving the cluster as it is"
         } else {
             "stopping the cluster"
@@ -360,21 +409,26 @@ impl Test<'_> {
         if self.node_events.end_ns.is_none() {
             self.end_records(world, &recorder).await?;
         }
-        let grace = if *self.interrupt.borrow() { STOP_GRACE_AFTER_INTERRUPT } else { STOP_GRACE };
-        world.placement.stop_all(grace).await?;
+        let grace =
+            if *self.interrupt.borrow() { STOP_GRACE_AFTER_INTERRUPT } else { TestSettings::STOP_GRACE };
+        if self.key_limit.is_none() {
+            world.placement.stop_all(grace).await?;
+        }
         world.check_clocks()?;
         drop(service);
         recorder.sync().map_err(recording(&path))?;
 
         // Collect the events and assertions that the nodes have written.
-        if let Some(staging) = &world.staging {
-            staging.flush().map_err(recording(self.directory.root()))?;
-        }
+        world.output.flush().map_err(recording(self.directory.root()))?;
         merge_node_events(&self.directory, &self.info.deaths)?;
-        // Redact the assertions as they are read. A deterministic run has no staging step that would have done so.
+        // Read the assertions where the nodes have written them, because the copies lack the marks of shared files.
+        let written = if world.output.is_staged() {
+            &RunDirectory::adopt(world.output.path())
+        } else {
+            &self.directory
+        };
         let redactor = world.redactor.for_data(MIN_BYTES_IN_JSON);
-        let (assertions, violated) =
-            read_assertions(&self.directory, self.info.nodes, recorder.now_ns(), &redactor)?;
+        let (assertions, violated) = read_assertions(written, self.info.nodes, recorder.now_ns(), &redactor)?;
         self.info.assertions = assertions;
         self.info.findings.extend(violated);
         outcome
@@ -399,6 +453,9 @@ impl Test<'_> {
     }
 
     async fn start_cluster(&mut self, world: &mut World<'_>) -> Result<(), RunError> {
+        if world.earlier_tests > 0 {
+            return Ok(());
+        }
         Box::pin(self.crash_first_start(world)).await;
         let begun = std::time::Instant::now();
         world.reset().await?;
@@ -473,7 +530,7 @@ impl Test<'_> {
         self.node_events.end_ns = Some(recorder.close());
         write_json(&self.directory.node_events_json(), &self.node_events)?;
         self.info.traffic = self.target.inspector().traffic();
-        write_json(&self.directory.links(), &world.network.totals())?;
+        write_json(&self.directory.links(), &world.link_totals())?;
         let mut capture = world.take_capture(self.node_events.load_start_ns).await;
         if self.settings.plan.is_deterministic() {
             capture.leave_in(&ConfinedPath::new(self.directory.root()))?;
@@ -521,14 +578,12 @@ impl Test<'_> {
         Ok(Some(server))
     }
 
-    /// Runs the load, heal, final and probe phases, then reads back the `preloaded` keys. Monitors the nodes
-    /// throughout.
+    /// Runs the load, heal, final and probe phases, then reads back the preloaded keys. Monitors the nodes throughout.
     async fn run_phases(
         &mut self,
         world: &World<'_>,
         clients: Clients,
         recorder: &Arc<Recorder>,
-        preloaded: &[u64],
     ) -> Result<(), RunError> {
         let counts = RefCell::default();
         let availability = RefCell::default();
@@ -579,7 +634,7 @@ impl Test<'_> {
             let mut engine = ProcessEngine::new(self, load);
             Driver::new(&mut engine, workload, &schedule, groups, election_timeout).run().await?;
             drop(engine);
-            self.read_preload(world, preloaded).await?;
+            self.read_preload(world).await?;
             self.check_stability(world).await;
             Ok(())
         });

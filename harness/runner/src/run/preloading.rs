@@ -24,12 +24,27 @@ const SAMPLED_KEYS: usize = 8;
 const READERS: usize = 8;
 
 impl Test<'_> {
-    /// Writes the preload that the plan requests, if any. Returns the keys whose writes were acknowledged.
-    pub(super) async fn preload(&mut self, world: &World<'_>) -> Result<Vec<u64>, RunError> {
-        let plan = &self.settings.plan;
-        if !plan.has_preload() {
-            return Ok(Vec::new());
+    /// Writes the preload that the plan requests, unless the cluster has it from an earlier test.
+    pub(super) async fn preload(&mut self, world: &World<'_>) -> Result<(), RunError> {
+        if !self.settings.plan.has_preload() {
+            return Ok(());
         }
+        if world.earlier_tests == 0 {
+            self.preloaded = self.load_data(world).await?;
+        }
+        if self.info.preload_error.is_none() && world.for_clients.len() > 1 {
+            let timeout = self.preload_timeout();
+            tokio::select! {
+                biased;
+                Ok(_) = self.interrupt.wait_for(|is_interrupted| *is_interrupted) => {}
+                () = wait_for_replicas(world, &self.preloaded, timeout) => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the keys whose writes were acknowledged.
+    async fn load_data(&mut self, world: &World<'_>) -> Result<Vec<u64>, RunError> {
         self.observer.phase("loading data");
         let preloader = Preloader::new(world, self.preload_timeout());
         let mut interrupt = self.interrupt.clone();
@@ -52,16 +67,7 @@ impl Test<'_> {
             }
             self.info.preload_error = Some(error.to_string());
         }
-        let numbers = preloader.into_acknowledged();
-        if self.info.preload_error.is_none() && world.for_clients.len() > 1 {
-            let timeout = self.preload_timeout();
-            tokio::select! {
-                biased;
-                Ok(_) = self.interrupt.wait_for(|is_interrupted| *is_interrupted) => {}
-                () = wait_for_replicas(world, &numbers, timeout) => {}
-            }
-        }
-        Ok(numbers)
+        Ok(preloader.into_acknowledged())
     }
 
     async fn write_preload(&mut self, preloader: &Preloader<'_>) -> Result<(), PreloadError> {
@@ -96,14 +102,14 @@ impl Test<'_> {
         Ok(())
     }
 
-    /// Reads back the given preloaded keys, unless the run ended early or the cluster did not recover.
-    pub(super) async fn read_preload(&mut self, world: &World<'_>, numbers: &[u64]) -> Result<(), RunError> {
+    /// Reads back the preloaded keys, unless the run ended early or the cluster did not recover.
+    pub(super) async fn read_preload(&mut self, world: &World<'_>) -> Result<(), RunError> {
         let has_recovered = self.info.heal.as_ref().is_some_and(|heal| heal.problems.is_empty());
         let is_silent = self.info.final_reads.as_ref().is_some_and(|reads| {
             reads.nodes.iter().all(|node| node.served == 0 && node.behind == 0)
                 && reads.nodes.iter().any(|node| node.unread + node.refused > 0)
         });
-        if numbers.is_empty() || !has_recovered || is_silent || self.info.ended_early.is_some() {
+        if self.preloaded.is_empty() || !has_recovered || is_silent || self.info.ended_early.is_some() {
             return Ok(());
         }
         self.observer.phase("reading the preloaded data");
@@ -121,7 +127,7 @@ impl Test<'_> {
         tokio::select! {
             biased;
             Ok(_) = self.interrupt.wait_for(|is_interrupted| *is_interrupted) => {}
-            check = settings.run(numbers, readers) => {
+            check = settings.run(&self.preloaded, readers) => {
                 self.info.preload_check = Some(PreloadCheck { allows_loss, ..check });
             }
         }

@@ -3,10 +3,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use ordalia_generator::WorkloadSettings;
+use ordalia_generator::{LoadShape, WorkloadSettings};
 use ordalia_nemesis::Schedule;
 use ordalia_store::plan::TestPlan;
 use serde::{Deserialize, Serialize};
+
+use crate::SharedCluster;
 
 /// All settings of one test.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -38,6 +40,9 @@ pub struct TestSettings {
     /// has recovered, the limit is reduced in proportion to the time taken so far, but not below this value.
     #[serde(default)]
     pub min_liveness: Option<Duration>,
+    /// Present if the cluster may have served earlier tests, and stays up for later ones if it is healthy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster: Option<SharedCluster>,
 }
 
 impl TestSettings {
@@ -48,12 +53,13 @@ impl TestSettings {
 
     /// Returns the test's workload settings.
     pub fn workload(&self) -> WorkloadSettings {
+        let first_key = self.cluster.as_ref().map_or(0, |cluster| cluster.first_key);
         WorkloadSettings {
             seed: self.seed(),
             threads: self.threads(),
             nodes: self.schedule.nodes,
             rate: self.plan.real_rate().0,
-            shape: self.plan.load_shape(),
+            shape: LoadShape { first_key, ..self.plan.load_shape() },
         }
     }
 
@@ -67,6 +73,9 @@ impl TestSettings {
     pub(crate) fn threads(&self) -> usize {
         self.plan.real_concurrency().total(self.schedule.nodes)
     }
+
+    /// How long nodes may take to shut down before they are killed.
+    pub(crate) const STOP_GRACE: Duration = Duration::from_secs(2);
 
     /// How long to wait for a leader before starting the load.
     pub(crate) const SETTLE_LIMIT: Duration = Duration::from_secs(10);

@@ -68,15 +68,7 @@ impl ClusterNetwork {
         // Otherwise, packets pass through a router that connects the network namespaces.
         if has_router {
             let failed = RunError::system("cannot create the network namespaces; see `ordalia doctor`");
-            let mut network = NamespaceNetwork::enter(&nodes).map_err(failed)?;
-            if settings.schedule.faults.iter().any(|timed| Injector::PacketQueue.supports(timed.fault.kind()))
-            {
-                network.open_queue(settings.seed()).map_err(|why| RunError::Settings(why.to_string()))?;
-            } else if settings.schedule.has_rounds() {
-                // Partition rounds use the packet queue to hold packets. If it is unavailable, they drop the packets
-                // instead, so ignore the error.
-                let _ = network.open_queue(settings.seed());
-            }
+            let network = NamespaceNetwork::enter(&nodes).map_err(failed)?;
             return Ok(Self { addresses, peers, network: Arc::new(network) });
         }
 
@@ -91,18 +83,13 @@ impl ClusterNetwork {
         Ok(Self { addresses, peers, network: Arc::new(ProxyNetwork::new(proxies, wiring)) })
     }
 
-    /// Opens a client proxy in front of each node, if a scheduled fault or the traffic capture needs one.
+    /// Opens a client proxy in front of each node, if this test needs them or a later one on its cluster may.
     pub fn open_client_proxies(
         &self,
         target: &dyn Target,
         settings: &TestSettings,
     ) -> Result<Option<ClientProxies>, RunError> {
-        let has_router = has_router(target, settings);
-        let needs_proxies = |timed: &TimedFault| match &timed.fault {
-            Fault::ClientCut(cut) => !cut.is_block() || !has_router,
-            _ => false,
-        };
-        if !settings.plan.capture && !settings.schedule.faults.iter().any(needs_proxies) {
+        if settings.cluster.is_none() && !needs_client_proxies(target, settings) {
             return Ok(None);
         }
         allow_many_files();
@@ -119,6 +106,16 @@ impl ClusterNetwork {
         let neighbours = |node| target.layout().neighbours(node, &nodes).into_iter().filter_map(reached);
         nodes.iter().map(|&node| (node, neighbours(node).collect())).collect()
     }
+}
+
+/// Whether a scheduled fault or the traffic capture needs the clients to connect through proxies.
+pub(super) fn needs_client_proxies(target: &dyn Target, settings: &TestSettings) -> bool {
+    let has_router = has_router(target, settings);
+    let needs_proxies = |timed: &TimedFault| match &timed.fault {
+        Fault::ClientCut(cut) => !cut.is_block() || !has_router,
+        _ => false,
+    };
+    settings.plan.capture || settings.schedule.faults.iter().any(needs_proxies)
 }
 
 /// Returns a node's peer address, given the address of its first port.

@@ -49,6 +49,11 @@ impl Deaths {
         lock(&self.starting).remove(&node);
     }
 
+    /// Call this when the recorded exits have become part of a run.
+    pub(super) fn forget_recorded(&self) {
+        lock(&self.recorded).clear();
+    }
+
     fn may_exit(&self, node: NodeId) -> bool {
         lock(&self.after_disk_error).contains(&node)
     }

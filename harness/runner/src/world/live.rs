@@ -108,7 +108,7 @@ impl<'t> LiveCluster<'t> {
         timeout: Duration,
     ) -> Result<Reply, RunError> {
         const FAULT: u64 = 0;
-        let proxies = self.0.client_proxies.as_ref();
+        let proxies = self.0.client_proxies();
         self.pause(node).await?;
         let reset = async {
             tokio::time::sleep(wait).await;

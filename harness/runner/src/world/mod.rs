@@ -12,6 +12,7 @@ mod hazards;
 pub(crate) mod heal;
 mod hints;
 pub(crate) mod holds;
+pub(crate) mod kept;
 pub(crate) mod live;
 pub(crate) mod monitor;
 mod output;
@@ -35,19 +36,19 @@ use ordalia_deterministic::Host;
 use ordalia_driver::FollowerCapabilities;
 use ordalia_nemesis::{ClusterView, Version};
 use ordalia_node::{NodeGroup, NodeId};
-use ordalia_store::record::{DiskTotals, Redactor, RunDirectory, inherited_secrets};
+use ordalia_store::record::{DiskTotals, LinkTotals, Redactor, RunDirectory, inherited_secrets};
 use tokio::sync::{Notify, watch};
 use tokio::time::sleep;
 
 use crate::blame::stopped::StoppedNodes;
 use crate::network::{ClientProxies, Network, TrafficCapture};
 use crate::placement::{
-    LaunchHook, LaunchSpec, MachineRequest, Placement, PlacementError, Site, Staging, StartEvidence,
+    LaunchHook, LaunchSpec, MachineRequest, Placement, PlacementError, Site, StartEvidence,
 };
 use crate::target::{
     CachedConnection, ClientKind, CompanionHandle, NodeEnvironment, Target, TargetError, TargetInfo,
 };
-use crate::world::cluster_network::ClusterNetwork;
+use crate::world::cluster_network::{ClusterNetwork, needs_client_proxies};
 use crate::world::damages::DamageTracker;
 use crate::world::deaths::Deaths;
 use crate::world::disks::DiskCounts;
@@ -83,8 +84,12 @@ pub(crate) struct World<'t> {
     /// The nodes that serve clients.
     pub(crate) for_clients: Vec<NodeId>,
     pub(crate) network: Arc<dyn Network>,
-    /// The proxies between the clients and the nodes. Present only if a client fault or the traffic capture needs them.
-    pub(crate) client_proxies: Option<ClientProxies>,
+    /// The proxies between the clients and the nodes, and whether the current test's clients use them.
+    client_proxies: Option<ClientProxies>,
+    uses_client_proxies: bool,
+    /// The number of earlier tests on this cluster, and what its links have carried in them.
+    pub(crate) earlier_tests: usize,
+    earlier_totals: Vec<LinkTotals>,
     pub(crate) traffic: TrafficCapture,
     /// Whether `traffic` includes the links between nodes.
     pub(crate) has_peer_traffic: bool,
@@ -128,8 +133,8 @@ pub(crate) struct World<'t> {
     pub(crate) placement: Arc<dyn Placement>,
     /// Redacts program output that is quoted in messages.
     pub(crate) redactor: Redactor,
-    /// Present if the nodes write outside the run directory. Dropped last, when all logs are complete.
-    pub(crate) staging: Option<Staging>,
+    /// Dropped last, when all logs are complete.
+    pub(crate) output: OutputDirectory,
 }
 
 /// Keeps the load paused until it is dropped.
@@ -151,9 +156,9 @@ impl<'t> World<'t> {
     ) -> Result<Self, RunError> {
         let nodes = NodeId::all(settings.schedule.nodes);
         settings.check_consent(target, &[])?;
-        // The controller builds the target for a guest: the engine's processes cannot write outside the run directory, and
-        // a compressed clock would show wrong file times.
-        if !settings.plan.is_deterministic() && !settings.plan.is_compressed() {
+        // The controller builds the target for a guest: the engine's processes cannot write outside the run directory, a
+        // compressed clock would show wrong file times, and a build must not replace the programs of other guests.
+        if !settings.plan.is_deterministic() && !settings.plan.is_compressed() && settings.cluster.is_none() {
             target.setup().build(directory.root()).await.map_err(RunError::Target)?;
         }
         // Read the info after the build, which determines the files that remote hosts need.
@@ -162,7 +167,7 @@ impl<'t> World<'t> {
         let output = OutputDirectory::new(target, settings, directory)?;
         let records = nodes.iter().map(|node| (*node, output.node(*node))).collect();
         let opened = Box::pin(info.site.open(target, output.path(), &records)).await;
-        let mut placement = opened.map_err(|error| output.abandon(target, error))?;
+        let mut placement = opened.map_err(|error| output.abandon(target, directory, error))?;
         let cluster_network = ClusterNetwork::open(target, settings, placement.as_mut())?;
         let placement = Arc::<dyn Placement>::from(placement);
         let client_proxies = cluster_network.open_client_proxies(target, settings)?;
@@ -187,7 +192,6 @@ impl<'t> World<'t> {
             .map_err(not_started)?;
         let inherited = inherited_secrets(std::env::vars_os());
         let redactor = Redactor::new(target.inspector().secrets().into_iter().chain(inherited));
-        let staging = output.publish(&redactor)?;
         let launches = environments
             .iter()
             .map(|environment| (environment.node, target.launch_spec(environment)))
@@ -198,7 +202,7 @@ impl<'t> World<'t> {
         let electing = NodeGroup::electing(&groups).into_iter();
         let electing = electing.filter_map(|node| Some((node, *addresses.get(&node)?))).collect();
         let for_clients = NodeGroup::for_clients(&groups);
-        let world = Self {
+        let mut world = Self {
             target,
             info,
             groups,
@@ -210,6 +214,9 @@ impl<'t> World<'t> {
             addresses,
             network,
             client_proxies,
+            uses_client_proxies: false,
+            earlier_tests: 0,
+            earlier_totals: Vec::new(),
             traffic,
             has_peer_traffic,
             disks: DiskCounts::default(),
@@ -240,10 +247,28 @@ impl<'t> World<'t> {
             placement,
             _companion: companion,
             redactor,
-            staging,
+            output,
         };
+        world.begin_test(settings, directory)?;
         world.claim_data(settings).await?;
         Ok(world)
+    }
+
+    /// Prepares the network for a test, and directs the records to its run.
+    fn begin_test(&mut self, settings: &TestSettings, run: &RunDirectory) -> Result<(), RunError> {
+        self.output.publish(run, &self.redactor)?;
+        self.seed = settings.seed();
+        self.uses_client_proxies = needs_client_proxies(self.target, settings);
+        self.network.equip(&settings.schedule, self.seed).map_err(|why| RunError::Settings(why.to_string()))
+    }
+
+    /// Returns each link's traffic in the current test, or nothing if the network does not count messages.
+    pub(crate) fn link_totals(&self) -> Vec<LinkTotals> {
+        let mut totals = self.network.totals();
+        for (total, earlier) in totals.iter_mut().zip(&self.earlier_totals) {
+            total.subtract(earlier);
+        }
+        totals
     }
 
     /// Stops the clients from invoking new operations. Operations in flight complete as usual.
@@ -252,9 +277,14 @@ impl<'t> World<'t> {
         LoadPause(&self.load_pauses)
     }
 
+    /// The proxies through which the workload's clients connect, if a client fault or the traffic capture needs them.
+    pub(crate) fn client_proxies(&self) -> Option<&ClientProxies> {
+        self.client_proxies.as_ref().filter(|_| self.uses_client_proxies)
+    }
+
     /// The address at which the workload's clients reach a node.
     pub(crate) fn client_address(&self, node: NodeId) -> SocketAddr {
-        self.client_proxies.as_ref().map_or(self.addresses[&node], |proxies| proxies.address(node))
+        self.client_proxies().map_or(self.addresses[&node], |proxies| proxies.address(node))
     }
 
     /// Tells the proxies that a node may have opened or closed its port.

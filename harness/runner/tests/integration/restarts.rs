@@ -117,6 +117,7 @@ pub fn settings(results: &Path, schedule: Schedule) -> TestSettings {
         unsent_requests: Vec::new(),
         is_calibration: false,
         min_liveness: None,
+        cluster: None,
     }
 }
 

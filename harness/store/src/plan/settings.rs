@@ -160,6 +160,10 @@ settings! {
     schedule: Option<PathBuf> = values::path,
         SettingSpec::value("schedule", "FILE", HelpSection::Faults).excludes(&["faults", "fault-interval", "fault-duration", "byzantine-nodes"]);
 
+    /// Before the test, repeat the tests that preceded this stored run on its cluster.
+    after: Option<PathBuf> = values::path,
+        SettingSpec::value("after", "RUN", HelpSection::Test).only(Engine::REAL).advanced();
+
     /// Number of nodes affected by a Byzantine fault.
     byzantine_nodes: Option<u16> = values::nodes,
         SettingSpec::value("byzantine-nodes", "NUMBER", HelpSection::Faults).default("as many as the target tolerates, or one more with --beyond-assumptions").advanced();

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::num::NonZeroUsize;
 
 use ordalia_history::verdict::{Budget, Finding, Interval};
 use ordalia_node::{Assertions, NodeId};
@@ -204,6 +205,9 @@ pub struct RunInfo {
     /// Present if the run was made on a compressed clock.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub compressed_time: Option<crate::record::CompressedTime>,
+    /// The number of tests that the cluster had served before this one. Their settings are in the run's `earlier` directory.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub earlier_tests: Option<NonZeroUsize>,
     /// The time from the start of the first node until the cluster worked, in milliseconds. Absent in the simulator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start_ms: Option<u64>,

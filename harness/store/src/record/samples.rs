@@ -65,6 +65,17 @@ pub struct LinkTotals {
     pub connections: u64,
 }
 
+impl LinkTotals {
+    /// Leaves only what the link has carried since an earlier reading.
+    pub fn subtract(&mut self, earlier: &Self) {
+        self.messages -= earlier.messages;
+        self.bytes -= earlier.bytes;
+        self.dropped -= earlier.dropped;
+        self.duplicated -= earlier.duplicated;
+        self.connections -= earlier.connections;
+    }
+}
+
 /// The number of fsync calls of a node: an element of `disks.json`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiskTotals {

@@ -102,7 +102,7 @@ pub(crate) fn is_inherited() -> bool {
     *IS_INHERITED
 }
 
-/// Returns the highest rate that this process's clock may now have. It is 1 until the clock is accelerated.
+/// Returns the highest rate that this process's clock may now have.
 pub fn max_rate() -> u32 {
     if is_inherited() { request(Request::Probe, 0).map_or(1, |rate| rate.max(1) as u32) } else { 1 }
 }

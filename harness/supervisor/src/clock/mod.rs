@@ -126,8 +126,8 @@ impl Inner {
 }
 
 impl Clock {
-    /// Starts a clock that never runs more than `max_rate` times as fast as real time. It keeps to real time until it is
-    /// [accelerated](Self::accelerate).
+    /// Starts a clock that never runs more than `max_rate` times as fast as real time. It keeps to real time until its
+    /// [limit](Self::limit_rate) is raised.
     ///
     /// # Errors
     /// Fails if this machine cannot have such a clock.
@@ -177,9 +177,10 @@ impl Clock {
         entrance::admit(command, &self.inner, Arc::clone(&self.loader_filter));
     }
 
-    /// Lets the clock run faster than real time from now on.
-    pub fn accelerate(&self) {
-        lock(&self.inner.pace).is_released = true;
+    /// Lets the clock run up to `rate` times as fast as real time from now on, but no faster than it was started for.
+    pub fn limit_rate(&self, rate: u64) {
+        let max_rate = self.inner.timeline().max_rate.load(Relaxed);
+        lock(&self.inner.pace).limit = max_rate.min(rate.clamp(1, 1_000) as i64 * RATE_UNIT);
     }
 
     /// Returns how far the clock is ahead of real time.

@@ -29,15 +29,15 @@ pub(super) struct Pace {
     /// The average share for which the busiest node would be busy at the rate 1.
     demand: f64,
     was_saturated: bool,
-    /// Whether the rate may exceed 1.
-    pub is_released: bool,
+    /// The highest rate for now, in [`RATE_UNIT`]s. It never exceeds that of the timeline.
+    pub limit: i64,
     /// The real time before which the rate is 1.
     held_until_ns: i64,
 }
 
 impl Pace {
     pub fn new() -> Self {
-        Self { rate: 1.0, demand: 0.0, was_saturated: false, is_released: false, held_until_ns: 0 }
+        Self { rate: 1.0, demand: 0.0, was_saturated: false, limit: RATE_UNIT, held_until_ns: 0 }
     }
 
     fn hold(&mut self, span_ns: i64) {
@@ -45,9 +45,8 @@ impl Pace {
     }
 
     /// The highest rate that is allowed at this real time.
-    fn ceiling(&self, now_ns: i64, max_rate: i64) -> f64 {
-        let limit = if self.is_released && now_ns >= self.held_until_ns { max_rate } else { RATE_UNIT };
-        limit as f64 / RATE_UNIT as f64
+    fn ceiling(&self, now_ns: i64) -> f64 {
+        if now_ns >= self.held_until_ns { self.limit as f64 / RATE_UNIT as f64 } else { 1.0 }
     }
 
     /// Returns the next rate in [`RATE_UNIT`]s, given the share of the last tick for which the busiest node was busy.
@@ -72,9 +71,7 @@ impl Inner {
 
     fn set_rate(&self, share: f64) {
         let mut pace = lock(&self.pace);
-        let max_rate =
-            if lock(&self.escape).is_some() { RATE_UNIT } else { self.timeline().max_rate.load(Relaxed) };
-        let ceiling = pace.ceiling(real_ns(), max_rate);
+        let ceiling = if lock(&self.escape).is_some() { 1.0 } else { pace.ceiling(real_ns()) };
         self.timeline().set_rate(pace.adapt(share, ceiling));
     }
 
@@ -83,9 +80,12 @@ impl Inner {
         let mut last_tick_ns = real_ns();
         while !self.is_over.load(Relaxed) {
             let elapsed_ns = real_ns() - last_tick_ns;
-            // Until the clock is released, measuring only forgets the threads that have exited.
-            let tick_ns =
-                if lock(&self.pace).is_released || !self.is_compressed() { TICK_NS } else { 10 * TICK_NS };
+            // While the clock keeps to real time, measuring only forgets the threads that have exited.
+            let tick_ns = if lock(&self.pace).limit > RATE_UNIT || !self.is_compressed() {
+                TICK_NS
+            } else {
+                10 * TICK_NS
+            };
             if elapsed_ns >= tick_ns {
                 last_tick_ns += elapsed_ns;
                 let share = lock(&self.load).measure(elapsed_ns);
@@ -128,9 +128,9 @@ mod tests {
 
     #[test]
     fn a_hold_keeps_real_time_until_it_ends() {
-        let mut pace = Pace { is_released: true, ..Pace::new() };
+        let mut pace = Pace { limit: 20 * RATE_UNIT, ..Pace::new() };
         pace.hold(TICK_NS);
-        let ceilings = [-1, 0].map(|offset_ns| pace.ceiling(pace.held_until_ns + offset_ns, 20 * RATE_UNIT));
+        let ceilings = [-1, 0].map(|offset_ns| pace.ceiling(pace.held_until_ns + offset_ns));
         assert_eq!(ceilings, [1.0, 20.0]);
     }
 }

@@ -325,8 +325,7 @@ impl Tracer {
             },
             _ if request == Request::Unwatched as u64 => self.escape(tracee, Escape::Exhausted),
             _ if request == Request::Hold as u64 => self.clock.hold(value),
-            _ if !lock(&self.clock.pace).is_released => return 1,
-            _ => return self.clock.timeline().max_rate.load(Relaxed) / RATE_UNIT,
+            _ => return lock(&self.clock.pace).limit / RATE_UNIT,
         }
         0
     }

@@ -13,7 +13,7 @@ use crate::machine::{IMPORTS, PYTHON, output_of};
 /// Runs a Python script on a fast clock, after that has got a minute ahead of real time. Returns its output.
 fn run(script: &str) -> (String, Clock) {
     let clock = Clock::start(200).unwrap();
-    clock.accelerate();
+    clock.limit_rate(u64::MAX);
     let directory = tempfile::tempdir().unwrap();
     let mut command = Command::new(PYTHON.as_str());
     command.args(["-ISc", &format!("{IMPORTS}time.sleep(100)\n{script}")]).current_dir(&directory);

@@ -44,7 +44,7 @@ fn conforms(words: &[&str]) {
     }
     assert!(clock.ahead().is_zero());
 
-    clock.accelerate();
+    clock.limit_rate(u64::MAX);
     let (waits, real_ms) = waits(words, COMPRESSED_MS, &clock);
     for (name, ms) in &waits {
         assert!((COMPRESSED_MS - ROUNDING_MS..8 * COMPRESSED_MS).contains(ms), "{name} took {ms} ms");

@@ -133,6 +133,10 @@ fn replayed_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<
         setting.copy(&mut plan, &given);
     }
     plan.options.extend(given.options);
+    // The finding may need the tests before it. These flags ask for a cluster that cannot serve several tests.
+    if plan.after.is_none() && !plan.capture && !plan.is_deterministic() && plan.hosts.is_empty() {
+        plan.after = ordalia::run::after_earlier_tests(&RunDirectory::open(directory)?)?;
+    }
 
     args.common.target.check_is(&plan.target, catalog.default_target())?;
     consent::ask_unless_made_here(catalog, directory, &plan, args.processes.yes || args.common.dry_run)?;

@@ -6,11 +6,17 @@ MODE is "correct", or one of these:
 - "crash-large": aborts on a large value.
 - "skip-oldest": skips the oldest record of its log when it restarts.
 - "hang": accepts connections after a restart, but never responds.
+- "stuck-key": never responds to writes to its first key, except for the first one.
+- "slow-key": the same, until the node is four seconds old.
+- "wears-out": acknowledges but drops writes once its keys have numbers more than 500 apart, as those of two tests do.
+- "fills-up": is out of space from then on.
 """
 
 import os
+import re
 import sys
 import threading
+import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 address, data, mode = sys.argv[1:]
@@ -22,6 +28,12 @@ records = [line[:-1].split(" ", 1) for line in log if line.endswith("\n")]
 values = dict(records[1:] if mode == "skip-oldest" else records)
 if mode == "hang" and is_restart:
     lock.acquire()
+started = time.monotonic()
+
+
+def is_worn(path):
+    numbers = [int(re.search(r"\d+$", key)[0]) for key in [path, *values]]
+    return max(numbers) - min(numbers) > 500
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -49,7 +61,14 @@ class Handler(BaseHTTPRequestHandler):
             os.abort()
         if mode == "read-only" or (length > 2000 and mode == "refuse-large"):
             return self.respond(503)
+        is_blocked = mode == "stuck-key" or (mode == "slow-key" and time.monotonic() < started + 4)
+        if is_blocked and self.path == next(iter(values), None):
+            threading.Event().wait()
         with lock:
+            if mode == "wears-out" and is_worn(self.path):
+                return self.respond(200)
+            if mode == "fills-up" and is_worn(self.path):
+                return self.respond(507, "no space left on device")
             print(self.path, value, file=log, flush=True)
             values[self.path] = value
             self.respond(200)

@@ -19,6 +19,7 @@ mod fixes;
 mod full_disk;
 mod gossip_glomers;
 mod impostors;
+mod kept_clusters;
 mod lock_library;
 mod maelstrom;
 mod operations;

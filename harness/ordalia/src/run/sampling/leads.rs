@@ -230,7 +230,12 @@ impl<'a> Cluster<'a> {
         let elects = self.allowed.cluster.under_test.groups.iter().any(|group| group.elects);
         let is_main = self.allowed.nodes == 1 || (!elects && self.slowest <= MAX_DENSE_TIME);
         let lead = |faults| Lead { is_main, ..self.lead(faults, Company::Nothing) };
-        events.into_iter().chain([self.variants(&[STALLS])]).map(lead).collect()
+        // Stalls need a cluster of their own. Without them, a slow system can begin on the one that is already running.
+        let stalls = self.variants(&[STALLS]);
+        let begins_plainly = !is_main && self.slowest > MAX_DENSE_TIME && !stalls.is_empty();
+        let first =
+            events.map(lead).or(begins_plainly.then(|| Lead { is_required: false, ..lead(Vec::new()) }));
+        first.into_iter().chain([lead(stalls)]).collect()
     }
 
     /// The presets that suit the cluster. A slow system would take minutes to follow the dense ones.

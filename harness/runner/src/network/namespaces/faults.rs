@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::Mutex;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
-use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, Outcome};
+use ordalia_nemesis::{CutMode, Injector, Link, LinkChange, LinkState, Outcome, Schedule};
 use ordalia_node::NodeId;
 use ordalia_supervisor::clock::hold_real_time;
 use tokio::sync::mpsc;
@@ -33,7 +33,7 @@ const TCP_RECOVERY: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub struct NamespaceNetwork {
     router: Router,
-    queue: Option<PacketQueue>,
+    queue: OnceLock<PacketQueue>,
     links: Vec<Link>,
     faults: PacketFaults,
     /// The rules installed in the router. A missing entry means [`Rule::Pass`].
@@ -56,7 +56,7 @@ impl NamespaceNetwork {
         let links = pairs.filter(|link| link.from != link.to).collect();
         Ok(Self {
             router: Router::enter(nodes)?,
-            queue: None,
+            queue: OnceLock::new(),
             links,
             faults: PacketFaults::default(),
             rules: Mutex::default(),
@@ -71,13 +71,17 @@ impl NamespaceNetwork {
     /// # Errors
     /// Fails if iptables is not installed or the kernel does not support packet queues. The error suggests a
     /// fix.
-    pub fn open_queue(&mut self, seed: u64) -> io::Result<()> {
+    pub fn open_queue(&self, seed: u64) -> io::Result<()> {
+        if self.queue.get().is_some() {
+            return Ok(());
+        }
         // Use iptables, because nft's `queue` statement requires an extra module that some kernels lack.
         let rule =
             format!("-A FORWARD -m mark --mark {QUEUED} -j NFQUEUE --queue-num {QUEUED} --queue-bypass");
         run("iptables-nft", &Vec::from_iter(rule.split(' ')), "").map_err(queue_error)?;
         let addresses = self.links.iter().map(|link| (link.from, address(link.from))).collect();
-        self.queue = Some(PacketQueue::open(seed, &addresses)?);
+        let queue = PacketQueue::open(seed, &addresses)?;
+        self.queue.get_or_init(|| queue);
         Ok(())
     }
 
@@ -87,7 +91,7 @@ impl NamespaceNetwork {
     }
 
     fn rule(&self, path: &Path, state: LinkState) -> Rule {
-        let (Some(queue), Some(link)) = (&self.queue, link(path)) else { return Rule::new(state) };
+        let (Some(queue), Some(link)) = (self.queue.get(), link(path)) else { return Rule::new(state) };
         if state.cut.is_none() && (self.is_watched.load(Relaxed) || queue.is_holding(link)) {
             return Rule::Queue(state.loss);
         }
@@ -98,7 +102,7 @@ impl NamespaceNetwork {
 impl PacketRules for NamespaceNetwork {
     fn set<'a>(&'a self, states: &'a [(Path, LinkState)]) -> BoxedFuture<'a, io::Result<()>> {
         Box::pin(async move {
-            if let Some(queue) = &self.queue {
+            if let Some(queue) = self.queue.get() {
                 let link_states = states.iter().filter_map(|(path, state)| Some((link(path)?, *state)));
                 for (link, state) in link_states {
                     queue.set(link, state);
@@ -128,18 +132,30 @@ impl PacketRules for NamespaceNetwork {
 
     fn shaped<'a>(&'a self, links: &'a [Link]) -> BoxedFuture<'a, io::Result<Vec<ShaperStats>>> {
         let read_counts =
-            |link: &Link| self.queue.as_ref().map_or(Ok(ShaperStats::default()), |queue| queue.shaped(*link));
+            |link: &Link| self.queue.get().map_or(Ok(ShaperStats::default()), |queue| queue.shaped(*link));
         Box::pin(std::future::ready(links.iter().map(read_counts).collect()))
     }
 
     fn holding_queue(&self) -> Option<&PacketQueue> {
-        self.queue.as_ref()
+        self.queue.get()
     }
 }
 
 impl Network for NamespaceNetwork {
     fn amend(&self, node: NodeId, launch: &mut LaunchSpec) {
         launch.network_namespace = self.router.namespace(node);
+    }
+
+    fn equip(&self, schedule: &Schedule, seed: u64) -> io::Result<()> {
+        if schedule.faults.iter().any(|timed| Injector::PacketQueue.supports(timed.fault.kind())) {
+            return self.open_queue(seed);
+        }
+        if schedule.has_rounds() {
+            // Partition rounds use the packet queue to hold packets. If it is unavailable, they drop the packets
+            // instead, so ignore the error.
+            let _ = self.open_queue(seed);
+        }
+        Ok(())
     }
 
     fn change_links<'a>(
@@ -181,7 +197,7 @@ impl Network for NamespaceNetwork {
 
     fn watch_traffic(&self) -> BoxedFuture<'_, io::Result<Option<mpsc::UnboundedReceiver<Traffic>>>> {
         Box::pin(async {
-            let Some(queue) = &self.queue else { return Ok(None) };
+            let Some(queue) = self.queue.get() else { return Ok(None) };
             self.is_watched.store(true, Relaxed);
             self.faults.refresh(self, &Vec::from_iter(self.links.iter().map(path))).await?;
             Ok(Some(queue.watch_traffic()))
@@ -199,7 +215,7 @@ impl Network for NamespaceNetwork {
         // Stop routing everything through the queue: `broken_links` blocks the thread that serves it, so queued test
         // packets would never arrive.
         self.is_watched.store(false, Relaxed);
-        if let Some(queue) = &self.queue {
+        if let Some(queue) = self.queue.get() {
             for link in &self.links {
                 queue.hold(*link, None);
             }

@@ -37,7 +37,7 @@ struct Shared {
     /// The packets that cuts are holding back, per link. Packets pass through the link's shaper before they get here.
     holds: Mutex<BTreeMap<Link, Hold>>,
     /// Receives an event for each packet that carries data.
-    watcher: OnceLock<mpsc::UnboundedSender<Traffic>>,
+    watcher: Mutex<Option<mpsc::UnboundedSender<Traffic>>>,
     seed: u64,
     /// The time origin for shapers and holds.
     opened: Instant,
@@ -58,7 +58,7 @@ impl PacketQueue {
         let shared = Arc::new(Shared {
             shapers: Mutex::default(),
             holds: Mutex::default(),
-            watcher: OnceLock::new(),
+            watcher: Mutex::default(),
             seed,
             opened: Instant::now(),
             nodes,
@@ -95,10 +95,10 @@ impl PacketQueue {
         Ok(lock(&self.shared.holds).get(&link).map_or(0, |hold| hold.count))
     }
 
-    /// Subscribes to events for queued packets that carry data. Only the first call has an effect.
+    /// Subscribes to events for queued packets that carry data, in place of any earlier subscriber.
     pub(crate) fn watch_traffic(&self) -> mpsc::UnboundedReceiver<Traffic> {
         let (sender, receiver) = mpsc::unbounded_channel();
-        self.shared.watcher.get_or_init(|| sender);
+        *lock(&self.shared.watcher) = Some(sender);
         receiver
     }
 
@@ -182,7 +182,7 @@ impl Shared {
 
     /// Reports a packet to the watcher, unless it is a TCP segment with no payload.
     fn report(&self, packet: &Packet, traffic: Traffic) {
-        if let Some(watcher) = self.watcher.get()
+        if let Some(watcher) = &*lock(&self.watcher)
             && (packet.stream_bytes() > 0 || segment::flow(&packet.bytes).is_none())
         {
             // The receiver is dropped when the workload ends.

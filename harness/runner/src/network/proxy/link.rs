@@ -95,7 +95,7 @@ pub(crate) struct Direction {
     /// Set only if traffic is being captured.
     pub log: OnceLock<TrafficLog>,
     /// Set only if traffic is being watched.
-    pub tap: OnceLock<Tap>,
+    pub tap: Mutex<Option<Tap>>,
     rng: Mutex<ChaCha8Rng>,
     bucket: Mutex<Option<Bucket>>,
 }
@@ -116,7 +116,7 @@ impl Direction {
             counters: Counters::default(),
             is_stream: AtomicBool::new(false),
             log: OnceLock::new(),
-            tap: OnceLock::new(),
+            tap: Mutex::default(),
             rng: Mutex::new(rng),
             bucket: Mutex::new(None),
         }
@@ -125,7 +125,7 @@ impl Direction {
     /// Counts bytes that were read from the sender.
     pub fn note_offer(&self, bytes: &[u8]) {
         self.counters.offered.add(count_messages(bytes), bytes.len());
-        if let Some(tap) = self.tap.get() {
+        if let Some(tap) = &*lock(&self.tap) {
             let _ = tap.events.send(Traffic::Sent(tap.from));
         }
     }
@@ -137,7 +137,7 @@ impl Direction {
             return;
         }
         self.capture(bytes, ports, waited);
-        if let Some(tap) = self.tap.get() {
+        if let Some(tap) = &*lock(&self.tap) {
             let _ = tap.events.send(Traffic::Received(tap.to));
         }
     }

@@ -13,6 +13,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
+use crate::lock;
 use crate::network::proxy::close_reason::CloseReason;
 use crate::network::proxy::link::{self, Link, Tap};
 use crate::network::proxy::listener::Listener;
@@ -240,12 +241,12 @@ impl Proxies {
         Ok(())
     }
 
-    /// Subscribes to traffic events. Only the first call has an effect.
+    /// Subscribes to traffic events, in place of any earlier subscriber.
     pub fn watch_traffic(&self) -> mpsc::UnboundedReceiver<Traffic> {
         let (events, receiver) = mpsc::unbounded_channel();
         for (&(from, to), entry) in &self.links {
-            entry.link.requests.tap.get_or_init(|| Tap { from, to, events: events.clone() });
-            entry.link.responses.tap.get_or_init(|| Tap { from: to, to: from, events: events.clone() });
+            *lock(&entry.link.requests.tap) = Some(Tap { from, to, events: events.clone() });
+            *lock(&entry.link.responses.tap) = Some(Tap { from: to, to: from, events: events.clone() });
         }
         receiver
     }

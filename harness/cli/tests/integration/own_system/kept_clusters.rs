@@ -1,0 +1,121 @@
+//! Tests of a search that follow each other on one cluster, and keys that block in a healthy one.
+
+use std::fs;
+use std::path::Path;
+
+use ordalia_tiers::{needs, nightly};
+use tempfile::TempDir;
+
+use crate::support::{assert_same_verdict_again, expect_in, json, results};
+
+/// `starts` gets a line whenever the node starts.
+const TARGET: &str = r#"
+[defaults]
+workload = "plain-register"
+faults = "none"
+time-limit = "1s"
+rate = 200
+preload = "none"
+
+[options.mode]
+default = "correct"
+
+[node]
+count = 1
+command = "sh -c 'echo $$ >>starts; exec python3 store.py {listen} {data} {mode}'"
+
+[client]
+protocol = "http"
+
+[requests]
+read = { method = "GET", path = "/{key}" }
+write = { method = "PUT", path = "/{key}", body = "{value}" }
+
+[errors]
+absent = [404]
+"#;
+
+const SEARCH: &str = "search store.toml --seeds 0..3 --jobs 1";
+
+fn store() -> TempDir {
+    let directory = results();
+    fs::write(directory.path().join("store.toml"), TARGET).unwrap();
+    fs::write(directory.path().join("store.py"), include_str!("log_store.py")).unwrap();
+    directory
+}
+
+/// Returns how often the node has started, and asserts that nothing of it remains.
+#[track_caller]
+fn starts_after_cleanup(here: &Path) -> usize {
+    let starts = fs::read_to_string(here.join("starts")).unwrap();
+    let is_own =
+        |pid: &str| fs::read_link(format!("/proc/{pid}/cwd")).is_ok_and(|directory| directory == here);
+    assert!(!starts.lines().any(is_own), "a node is still running");
+    for entry in fs::read_dir(here.join("results")).unwrap() {
+        let name = entry.unwrap().file_name();
+        assert!(!name.to_string_lossy().starts_with(".cluster"), "{name:?} remains");
+    }
+    starts.lines().count()
+}
+
+#[needs("python3")]
+#[test]
+fn the_tests_of_a_search_share_a_cluster_unless_the_user_limits_the_keys() {
+    for (flags, starts) in [("", 1), ("--set max-writes-per-key=1000", 3)] {
+        let directory = store();
+        expect_in(directory.path(), &format!("{SEARCH} {flags}"), 0, "no violation in 3 tests");
+        assert_eq!(starts_after_cleanup(directory.path()), starts, "{flags}");
+    }
+}
+
+#[needs("python3")]
+#[test]
+fn a_finding_that_needs_the_earlier_tests_is_reproduced_with_them() {
+    let directory = store();
+    let here = directory.path();
+    expect_in(here, &format!("{SEARCH} --mode wears-out"), 1, "INVALID");
+    assert_eq!(starts_after_cleanup(here), 1);
+    let run = fs::canonicalize(here.join("results/latest")).unwrap();
+    assert_eq!(json(&run.join("run.json"))["earlier_tests"], 1);
+    assert!(fs::metadata(run.join("nodes/n1/data/log")).unwrap().len() > 0);
+    assert_same_verdict_again(&run);
+
+    let replay = format!("run --replay {}", run.display());
+    expect_in(here, &replay, 1, "INVALID");
+    // A capture needs a new cluster.
+    expect_in(here, &format!("{replay} --capture"), 0, "VALID");
+    expect_in(here, &format!("verify {} -j 1 --budget 5s", run.display()), 1, "STILL FAILS");
+    starts_after_cleanup(here);
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
+fn the_shrinker_repeats_the_earlier_tests_if_new_clusters_pass() {
+    let directory = store();
+    expect_in(directory.path(), &format!("{SEARCH} --mode wears-out"), 1, "INVALID");
+    expect_in(directory.path(), "shrink --budget 40s", 1, "each test now follows the run's earlier tests");
+}
+
+#[needs("python3")]
+#[test]
+fn a_store_that_earlier_tests_have_filled_is_replaced() {
+    let directory = store();
+    let output = expect_in(
+        directory.path(),
+        &format!("{SEARCH} --mode fills-up --liveness 1s"),
+        0,
+        "no violation in 3 tests",
+    );
+    assert!(output.contains("each test now gets a new one"), "{output}");
+    assert_eq!(starts_after_cleanup(directory.path()), 3);
+}
+
+#[needs("python3")]
+#[test]
+fn a_key_that_accepts_no_writes_is_a_violation_unless_it_recovers_in_time() {
+    let run = "run store.toml -t 2s -c 8 --keys 4 --client-timeout 300ms --seed 1";
+    let why = "no node responded to a write";
+    expect_in(store().path(), &format!("{run} --mode stuck-key --liveness 1s"), 1, why);
+    expect_in(store().path(), &format!("{run} --mode slow-key --liveness 30s"), 0, "VALID");
+}
