@@ -47,6 +47,7 @@ use ordalia_node::NodeId;
 use ordalia_node::byzantine::ByzantineDirective;
 use ordalia_supervisor::{InterceptOptions, Skew, SyscallFault};
 use processes::Processes;
+pub(crate) use sessions::SessionLimits;
 pub(crate) use supervised::keeps_names;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{Notify, broadcast, watch};
@@ -157,9 +158,8 @@ pub(crate) struct FaultInjector<'a> {
     /// Whether the cluster failed the recovery check that precedes a series of rounds. If so, the verdict is already
     /// decided, and the remaining faults are skipped so that each does not wait for recovery again.
     pub has_failed_audit: Cell<bool>,
-    /// How long a stage waits for the next request of a session that has hung, and how long for that session to work
-    /// again. `None` if it does not wait for sessions.
-    pub session_limits: Option<(Duration, Duration)>,
+    /// `None` if a stage does not wait for sessions that have hung.
+    pub session_limits: Option<SessionLimits>,
     /// Notified when a fault has waited in vain for the cluster to recover.
     pub missed_recovery: Notify,
     /// Whether the budget is spent, so that no further stage begins.

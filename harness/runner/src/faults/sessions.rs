@@ -3,6 +3,8 @@
 //! Nearly any further fault would close the session's connection or change the leader, and so hide the hang from the
 //! [check at the end of the run](crate::load::sessions).
 
+use std::time::Duration;
+
 use ordalia_generator::{Settle, Settled};
 use ordalia_history::nanos;
 use tokio::time::sleep;
@@ -13,15 +15,22 @@ use crate::world::POLL_INTERVAL;
 /// A session is taken to be stuck if it still hangs at the end of the wait, and at least this many of its requests have.
 const STUCK_REQUESTS: usize = 3;
 
+/// How long a stage waits for a session that has hung.
+#[derive(Clone, Copy)]
+pub(crate) struct SessionLimits {
+    pub next_request: Duration,
+    pub recovery: Duration,
+}
+
 impl FaultInjector<'_> {
     /// Waits until the load has shown whether the sessions that hung during the last faults work again. Those faults were healed
     /// at `since_ns`.
     pub(super) async fn audit_sessions(&self, since_ns: u64) {
-        let Some((availability, (patience, cap))) = self.availability.zip(self.session_limits) else {
+        let Some((availability, limits)) = self.availability.zip(self.session_limits) else {
             return;
         };
         let now_ns = || nanos(self.start.elapsed());
-        let mut settle = Settle::new(now_ns(), nanos(patience)).with_cap(nanos(cap));
+        let mut settle = Settle::new(now_ns(), nanos(limits.next_request)).with_cap(nanos(limits.recovery));
         let mut most = 0;
         loop {
             let Some(hangs) = availability.borrow().sessions.hangs_since(since_ns) else { return };

@@ -15,7 +15,7 @@ use tokio::sync::watch;
 use tokio::time::{interval, timeout};
 
 use super::{Test, recording};
-use crate::faults::{AwaitedFailovers, Calibration, FaultInjector};
+use crate::faults::{AwaitedFailovers, Calibration, FaultInjector, SessionLimits};
 use crate::interactive::{InteractiveCalls, InteractiveFaults};
 use crate::load::Load;
 use crate::load::counts::Counts;
@@ -145,7 +145,10 @@ impl Test<'_> {
         } else {
             injector.steady_time = (recovery_time / 8).min(Duration::from_secs(2));
             let plan = &self.settings.plan;
-            let limits = (plan.real_client_timeout().saturating_mul(3), plan.liveness());
+            let limits = SessionLimits {
+                next_request: plan.real_client_timeout().saturating_mul(3),
+                recovery: plan.liveness(),
+            };
             injector.session_limits = plan.randomize.then_some(limits);
         }
         injector.rejoin_time = self.rejoin_time(injector.world);
