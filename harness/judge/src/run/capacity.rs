@@ -10,6 +10,9 @@ use super::probe::KIND_NOT_RECOVERED;
 /// The [`LIVENESS`](crate::LIVENESS) finding kind for a store that has run out of space.
 pub const STORE_FULL: &str = "store-full";
 
+/// The finding kind for a used cluster that has no room for the keys of a test, or does not know them.
+pub const KEYS_REFUSED: &str = "keys-refused";
+
 /// The standard errors for a lack of space, each as its code and its text, and the phrases that common stores use for
 /// their own size limits.
 const PHRASES: [&str; 9] = [
@@ -56,7 +59,8 @@ pub(super) fn excuse_full_store(info: &RunInfo, schedule: &Schedule, liveness: &
     liveness.valid = liveness.findings.iter().map(|finding| finding.valid).max().unwrap_or(Verdict::Valid);
 }
 
-fn means_full(error: &OpError) -> bool {
+/// Returns whether an error reports a lack of space.
+pub fn means_full(error: &OpError) -> bool {
     let text = error.to_string().to_lowercase();
     let has_any = |phrases: &[&str]| phrases.iter().any(|phrase| text.contains(phrase));
     let is_at_limit = has_any(&LIMITS) && has_any(&["exceed", "reached", "over quota"]);

@@ -17,6 +17,8 @@ use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_EXCEPTION, HealInfo, Phase,
 pub(super) const NOT_SETTLED: &str = "not-settled";
 /// The finding kind for a cluster that became ready only after the liveness limit.
 pub(super) const SETTLED_LATE: &str = "settled-late";
+/// The finding kind for a used cluster that no longer serves a write of the previous test.
+pub const WRITES_STOPPED: &str = "writes-stopped";
 
 /// Judges whether the cluster recovered within the time limit after the last heal.
 pub(super) fn judge_liveness(

@@ -32,7 +32,7 @@ mod weaker_claims;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use blame::{CONTROLLER_STALLED, withdraw_unconverged};
-pub use capacity::STORE_FULL;
+pub use capacity::{KEYS_REFUSED, STORE_FULL, means_full};
 pub use clients::ClientExceptions;
 pub use completion::is_failure_to_start;
 pub use compression::UNCONFIRMED;
@@ -40,6 +40,7 @@ pub use directory::{find_outage, judge_captured, judge_directory};
 pub use faults::FaultLimitations;
 use final_phase::FinalPhase;
 pub(crate) use final_phase::{advise_on_unread, required_reads};
+pub use liveness::WRITES_STOPPED;
 pub use names::{ASSERTIONS, CLIENTS, JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY, RESPONSES, STATUS};
 use ordalia_history::verdict::{
     Budget, Checker, Finding, History, Judgement, Metric, MetricInputs, OperationSource, TestVerdict,
@@ -50,7 +51,7 @@ use ordalia_node::Assertions;
 pub use power_loss::PowerLoss;
 pub(crate) use power_loss::torn_writes;
 pub use preload::NO_PRELOAD;
-pub use probe::{FailingOperationTypes, KIND_NEVER_SUCCEEDED, has_refusing_node};
+pub use probe::{FailingOperationTypes, has_refusing_node};
 pub use recorded_run::RecordedRun;
 pub(crate) use recorded_run::StreamedRun;
 pub use status::StatusCheckCaveats;

@@ -22,8 +22,6 @@ pub(super) const ERROR_LENGTH: usize = 120;
 
 /// The finding kind for an operation type that succeeded earlier, but fails on every node in the probe.
 pub(super) const KIND_NOT_RECOVERED: &str = "kind-not-recovered";
-/// The finding kind for an operation type that has failed throughout a run.
-pub const KIND_NEVER_SUCCEEDED: &str = "kind-never-succeeded";
 
 /// The finding kind for a node that served requests earlier, but not in the probe.
 pub(super) const NODE_NOT_RECOVERED: &str = "node-not-recovered";
@@ -118,9 +116,8 @@ fn judge_kind(
                 last
             ),
         ),
-        None => {
-            judgement.unknown(KIND_NEVER_SUCCEEDED, message!("no {kind} operation ever succeeded: {}", tried))
-        }
+        None => judgement
+            .unknown("kind-never-succeeded", message!("no {kind} operation ever succeeded: {}", tried)),
     }
 }
 

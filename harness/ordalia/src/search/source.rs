@@ -366,7 +366,7 @@ impl Source<SearchTestResult> for TestSource<'_> {
         // Earlier tests may have filled the store, or the system may reject higher keys. The test is repeated on an empty cluster.
         let settings = test.settings();
         let is_used = info.as_ref().is_some_and(|info| info.earlier_tests.is_some());
-        if is_used && !is_invalid && ended.verdict.as_ref().map_or(true, is_refused) {
+        if is_used && !is_invalid && ended.verdict.as_ref().is_ok_and(is_refused) {
             (self.watcher.note)(
                 "a test could not continue on a used cluster, so each test now gets a new one",
             );

@@ -9,8 +9,8 @@ use ordalia_campaign::{CheckerVerdict, Record, Row, not_valid};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::Finding;
 use ordalia_judge::{
-    CONTROLLER_STALLED, COVERAGE, FaultLimitations, KIND_NEVER_SUCCEEDED, NO_PRELOAD, Requirement,
-    RunVerdict, STORE_FULL, is_failure_to_start, may_hide_violation,
+    CONTROLLER_STALLED, COVERAGE, FaultLimitations, KEYS_REFUSED, NO_PRELOAD, Requirement, RunVerdict,
+    STORE_FULL, is_failure_to_start, may_hide_violation,
 };
 use ordalia_nemesis::{Preset, RequestedFault};
 use ordalia_runner::TestSettings;
@@ -209,7 +209,7 @@ fn is_full(verdict: &RunVerdict) -> bool {
 
 /// Whether the system did not take the data or the keys of a test.
 pub(super) fn is_refused(verdict: &RunVerdict) -> bool {
-    is_full(verdict) || has_finding(verdict, KIND_NEVER_SUCCEEDED)
+    is_full(verdict) || has_finding(verdict, KEYS_REFUSED)
 }
 
 impl Deref for SearchTestResult {

@@ -2,11 +2,11 @@
 
 pub(crate) mod availability;
 pub(crate) mod backoff;
+pub(crate) mod blocked_writes;
 pub(crate) mod clients;
 pub(crate) mod counts;
 pub(crate) mod preload;
 pub(crate) mod sessions;
-pub(crate) mod stuck_keys;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -29,9 +29,9 @@ use crate::blame::audit::Audit;
 use crate::blame::timeouts::Timeouts;
 use crate::load::availability::{Availability, RequestStatus};
 use crate::load::backoff::{Backoff, OUTAGE_PAUSE_NS};
+use crate::load::blocked_writes::NotedWrites;
 use crate::load::clients::{Clients, Job, TaskResult};
 use crate::load::counts::Counts;
-use crate::load::stuck_keys::HangingKeys;
 use crate::world::World;
 use crate::world::monitor::SharedView;
 use crate::world::signals::LoadSignal;
@@ -51,7 +51,7 @@ pub(crate) struct Load<'a> {
     pub(crate) routing: ClientRouting,
     pub(crate) audit: Audit<'a>,
     pub(crate) timeouts: Timeouts,
-    pub(crate) hanging_keys: HangingKeys,
+    pub(crate) writes: NotedWrites,
     /// How long a client waits for a reply.
     pub(crate) timeout: Duration,
     /// The threads that use a longer timeout, and that timeout. Their requests can outlast a partition, which matters
@@ -282,7 +282,7 @@ impl Load<'_> {
         let latency_ns = now.saturating_sub(job.invoked_ns);
         self.audit.inspect(job, &mut completion, now);
         self.timeouts.note(self.world, job, is_handled, latency_ns);
-        self.hanging_keys.note(job, is_handled, Duration::from_nanos(latency_ns));
+        self.writes.note(job, is_handled, Duration::from_nanos(latency_ns));
         if self.clients.has_programs() {
             let is_in_use = self.routing.preferred(thread) == job.node;
             let sessions = &mut self.availability.borrow_mut().sessions;
@@ -298,6 +298,7 @@ impl Load<'_> {
             RequestStatus::Responded
         };
         if matches!(status, RequestStatus::Acknowledged) {
+            self.writes.note_acknowledged(&job.request);
             self.world.trigger_events.fire(TimedFault::ACKNOWLEDGED, job.node, job.invoked_ns);
             let largest = job.request.values().map(longest_string).max().unwrap_or(0);
             self.largest_value_bytes = self.largest_value_bytes.max(largest);

@@ -97,6 +97,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         Box::pin(self.test.load_under_faults(world, &mut self.load, view)).await?;
         self.test.has_healed.send_replace(true);
         self.test.invoked = self.load.invoked;
+        self.test.acknowledged = self.load.writes.acknowledged.take();
         self.test.note_interrupt();
         self.test.info.targeted_read_count = self.test.info.plan.targeted_reads.then_some(self.load.targeted);
         self.test.info.largest_value_bytes = Some(self.load.largest_value_bytes);
@@ -200,12 +201,17 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
                 None => {}
             }
         }
-        if world.is_external()
-            && info.probe.is_some()
-            && info.ended_early.is_none()
-            && info.findings.is_empty()
+        let patience = info.plan.liveness();
+        if let Some(probe) = info
+            .probe
+            .as_ref()
+            .filter(|_| world.is_external() && info.ended_early.is_none() && info.findings.is_empty())
         {
-            info.findings.extend(Box::pin(self.load.find_stuck_key(info.plan.liveness())).await);
+            let stuck = Box::pin(self.load.find_stuck_key(probe, patience)).await;
+            info.findings.extend(stuck);
+        }
+        if !*self.test.interrupt.borrow() && info.live_violation.is_none() && info.deaths.is_empty() {
+            info.findings.extend(Box::pin(self.load.explain_missing_writes(patience)).await);
         }
         if !self.load.timeouts.has_responses {
             info.unresponsive = world.unresponsive_to(&info.retries).await;

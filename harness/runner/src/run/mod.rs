@@ -26,6 +26,7 @@ use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::{FinalReadResults, NodeFinalReads};
 use ordalia_judge::LIVENESS;
 use ordalia_nemesis::Schedule;
+use ordalia_node::Body;
 use ordalia_node::BoxError;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{
@@ -41,6 +42,7 @@ use crate::blame::timeouts::Timeouts;
 use crate::faults::first_start::{self, FirstStartReport};
 use crate::load::Load;
 use crate::load::backoff::Backoff;
+use crate::load::blocked_writes::NotedWrites;
 use crate::load::clients::Clients;
 use crate::placement::{MIN_BYTES_IN_JSON, redact_logs};
 use crate::recording::journal::Journal;
@@ -76,6 +78,8 @@ struct Test<'a> {
     refused_preload: Duration,
     /// The keys that were written before the load, by this test or by the first one on its cluster.
     preloaded: Vec<u64>,
+    /// A write that the cluster has acknowledged: in the previous test until the load begins, and then in this one.
+    acknowledged: Option<Body>,
     /// The number of operations in the load phase.
     invoked: u64,
     /// See [`RecordedTest::key_limit`].
@@ -168,6 +172,7 @@ pub async fn run_created<'t>(
         live_check: None,
         refused_preload: Duration::ZERO,
         preloaded: Vec::new(),
+        acknowledged: None,
         invoked: 0,
         key_limit: None,
         has_healed: watch::Sender::default(),
@@ -274,9 +279,10 @@ impl Test<'_> {
         let service = self.start_service(&events).await?;
         let url = service.as_ref().map(|server| format!("http://{}", server.address()));
         let mut world = match kept.take() {
-            Some(KeptCluster { mut world, preloaded }) => {
+            Some(KeptCluster { mut world, preloaded, acknowledged }) => {
                 world.continue_with(self.settings, &self.directory).await?;
                 self.preloaded = preloaded;
+                self.acknowledged = acknowledged;
                 self.info.earlier_tests = NonZeroUsize::new(world.earlier_tests);
                 world
             }
@@ -310,7 +316,11 @@ impl Test<'_> {
         outcome?;
         if self.key_limit.is_some() {
             world.end_test();
-            *kept = Some(KeptCluster { world, preloaded: std::mem::take(&mut self.preloaded) });
+            *kept = Some(KeptCluster {
+                world,
+                preloaded: std::mem::take(&mut self.preloaded),
+                acknowledged: self.acknowledged.take(),
+            });
         }
         Ok(())
     }
@@ -613,7 +623,7 @@ impl Test<'_> {
             routing: ClientRouting::new(world.for_clients.clone(), threads),
             audit: Audit::new(world),
             timeouts: Timeouts::new(timeout),
-            hanging_keys: Default::default(),
+            writes: NotedWrites::after(self.acknowledged.take()),
             invoked: 0,
             targeted: 0,
             largest_value_bytes: 0,

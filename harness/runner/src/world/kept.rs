@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::atomic::Ordering::Relaxed;
 
 use ordalia_history::FaultEffect;
+use ordalia_node::Body;
 use ordalia_store::record::RunDirectory;
 use ordalia_supervisor::InterceptOptions;
 use serde::{Deserialize, Serialize};
@@ -40,6 +41,8 @@ pub struct KeptCluster<'t> {
     pub(crate) world: World<'t>,
     /// The keys that its first test has preloaded. Every later test reads them back too.
     pub(crate) preloaded: Vec<u64>,
+    /// A write that its last test has had acknowledged.
+    pub(crate) acknowledged: Option<Body>,
 }
 
 impl KeptCluster<'_> {

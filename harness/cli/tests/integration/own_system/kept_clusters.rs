@@ -1,4 +1,4 @@
-//! Tests of a search that follow each other on one cluster, and keys that block in a healthy one.
+//! Tests of a search that follow each other on one cluster.
 
 use std::fs;
 use std::path::Path;
@@ -37,7 +37,7 @@ absent = [404]
 
 const SEARCH: &str = "search store.toml --seeds 0..3 --jobs 1";
 
-fn store() -> TempDir {
+pub(super) fn store() -> TempDir {
     let directory = results();
     fs::write(directory.path().join("store.toml"), TARGET).unwrap();
     fs::write(directory.path().join("store.py"), include_str!("log_store.py")).unwrap();
@@ -113,9 +113,7 @@ fn a_store_that_earlier_tests_have_filled_is_replaced() {
 
 #[needs("python3")]
 #[test]
-fn a_key_that_accepts_no_writes_is_a_violation_unless_it_recovers_in_time() {
-    let run = "run store.toml -t 2s -c 8 --keys 4 --client-timeout 300ms --seed 1";
-    let why = "no node responded to a write";
-    expect_in(store().path(), &format!("{run} --mode stuck-key --liveness 1s"), 1, why);
-    expect_in(store().path(), &format!("{run} --mode slow-key --liveness 30s"), 0, "VALID");
+fn a_used_cluster_that_stops_accepting_writes_is_a_violation() {
+    let search = format!("{SEARCH} --mode breaks --liveness 1s");
+    expect_in(store().path(), &search, 1, "that it had accepted in the test before");
 }

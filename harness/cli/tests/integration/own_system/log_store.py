@@ -10,6 +10,8 @@ MODE is "correct", or one of these:
 - "slow-key": the same, until the node is four seconds old.
 - "wears-out": acknowledges but drops writes once its keys have numbers more than 500 apart, as those of two tests do.
 - "fills-up": is out of space from then on.
+- "breaks": responds with an error to every write from then on.
+- "sluggish-key": takes two seconds for each write to its first key, except for the first one.
 """
 
 import os
@@ -64,7 +66,12 @@ class Handler(BaseHTTPRequestHandler):
         is_blocked = mode == "stuck-key" or (mode == "slow-key" and time.monotonic() < started + 4)
         if is_blocked and self.path == next(iter(values), None):
             threading.Event().wait()
+        if mode == "sluggish-key" and self.path == next(iter(values), None):
+            time.sleep(2)
         with lock:
+            if mode == "breaks" and is_worn(self.path):
+                values["/broken/0"] = values["/broken/9999"] = ""
+                return self.respond(503)
             if mode == "wears-out" and is_worn(self.path):
                 return self.respond(200)
             if mode == "fills-up" and is_worn(self.path):

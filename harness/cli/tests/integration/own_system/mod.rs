@@ -33,6 +33,7 @@ mod roles;
 mod searching;
 mod sessions;
 mod status;
+mod stuck_keys;
 mod survivable_faults;
 mod systems;
 mod versions;

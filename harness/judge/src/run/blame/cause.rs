@@ -225,8 +225,10 @@ impl<'a> CauseEvidence<'a> {
         // A retry that also times out does not prove a hang, because timed-out requests pile up in a slow server. Blame
         // the node only if the timeout is known to have been long enough before: either this request type received a
         // response earlier, or another type did and now times out as well.
-        let has_stopped =
-            self.has_response(&op.f) || at_node().any(|retry| !retry.answered && self.has_response(&retry.f));
+        // On a used cluster, the previous test may show that.
+        let has_stopped = self.info.findings.iter().any(|finding| finding.kind == crate::WRITES_STOPPED)
+            || self.has_response(&op.f)
+            || at_node().any(|retry| !retry.answered && self.has_response(&retry.f));
         (is_slow || !has_stopped).then_some(Cause::ShortTimeout)
     }
 
