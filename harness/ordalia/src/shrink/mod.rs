@@ -14,6 +14,7 @@ mod trials;
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -287,7 +288,9 @@ impl<'a> RunShrinker<'a> {
             Some(Stop::Interrupted) => ShrinkStopReason::Interrupted,
             Some(Stop::Broken(failure)) => return Err(failure),
         };
-        let (run, experiment) = self.store(&strategy, native, directory.path())?;
+        let follows_tests = trials.after.is_some() || self.plan.after.is_some();
+        let earlier_tests = crate::run::info_of(self.run)?.earlier_tests.filter(|_| follows_tests);
+        let (run, experiment) = self.store(&strategy, native, earlier_tests, directory.path())?;
         let before = (&self.original.test).into();
         let after = (&strategy.test).into();
         let faults = self.original.test.faults.iter();
@@ -351,6 +354,7 @@ impl<'a> RunShrinker<'a> {
         &self,
         strategy: &Strategy,
         native: Option<ReproductionCounts>,
+        earlier_tests: Option<NonZeroUsize>,
         directory: &Path,
     ) -> Result<(PathBuf, ShrinkExperiment), Error> {
         let Strategy { smallest, test, repeats, controls, .. } = strategy;
@@ -368,6 +372,7 @@ impl<'a> RunShrinker<'a> {
             concurrency: test.concurrency,
             faults: smallest.test.faults.iter().enumerate().map(control).collect(),
             rotate_leaders: self.plan.rotate_leaders,
+            earlier_tests,
             repeats: *repeats,
             native,
             smallest: None,

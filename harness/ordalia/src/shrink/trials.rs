@@ -72,7 +72,7 @@ pub(super) struct RealTrials<'a> {
     /// Whether a deterministic run's trials now use native execution.
     is_native: bool,
     /// The run whose earlier tests now precede each trial, although they did not at first.
-    after: Option<PathBuf>,
+    pub(super) after: Option<PathBuf>,
     on_progress: &'a dyn Fn(Progress<'_>),
 }
 

@@ -2,6 +2,7 @@
 //! faults.
 
 use std::fmt;
+use std::num::NonZeroUsize;
 
 use ordalia_history::verdict::text::many;
 use serde::{Deserialize, Serialize};
@@ -53,6 +54,9 @@ pub struct ShrinkExperiment {
     /// Whether every rerun ended with the partitions used to rotate the leader, which may also be a cause.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub rotate_leaders: bool,
+    /// The number of tests that preceded every rerun on its cluster. They were not minimized, and may also be a cause.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub earlier_tests: Option<NonZeroUsize>,
     /// Reruns of the minimized test with all of its faults, excluding the run that led to its selection.
     pub repeats: ReproductionCounts,
     /// Native reruns of the minimized test, if the other runs used the deterministic engine. These guard
@@ -105,6 +109,7 @@ impl ShrinkExperiment {
         let controls = self.faults.iter().filter(|fault| fault.without.decided() > 0);
         match &self.faults[..] {
             [] if self.rotate_leaders => write!(f, "with no faults other than {ROTATION}"),
+            [] if self.earlier_tests.is_some() => f.write_str("without a fault of its own"),
             [] => f.write_str("without any fault"),
             [fault] => {
                 write!(f, "with just this {}", fault.kind)?;
@@ -151,6 +156,13 @@ impl fmt::Display for ShrinkExperiment {
                 }
                 if self.rotate_leaders && !self.faults.is_empty() {
                     write!(f, ". All of these runs also included {ROTATION}")?;
+                }
+                if let Some(count) = self.earlier_tests {
+                    let tests = many(count.get(), "earlier test");
+                    write!(
+                        f,
+                        ". Each run followed {tests} on its cluster, whose load and faults were not shrunk"
+                    )?;
                 }
             }
         }
@@ -221,6 +233,7 @@ mod tests {
                 concurrency: 1,
                 faults,
                 rotate_leaders: false,
+                earlier_tests: None,
                 repeats,
                 native: None,
                 smallest: None,

@@ -94,7 +94,7 @@ fn a_finding_that_needs_the_earlier_tests_is_reproduced_with_them() {
 fn the_shrinker_repeats_the_earlier_tests_if_new_clusters_pass() {
     let directory = store();
     expect_in(directory.path(), &format!("{SEARCH} --mode wears-out"), 1, "INVALID");
-    expect_in(directory.path(), "shrink --budget 40s", 1, "each test now follows the run's earlier tests");
+    expect_in(directory.path(), "shrink --budget 40s", 1, "Each run followed 1 earlier test");
 }
 
 #[needs("python3")]
