@@ -7,6 +7,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use ordalia_checker::Verdict;
 use ordalia_judge::RunVerdict;
@@ -204,6 +205,15 @@ impl RealTest {
     pub(crate) fn kept_by(mut self, keeper: &Keeper) -> Self {
         self.keeper = Some(keeper.clone());
         self
+    }
+
+    /// The sum of the time limits of this test and of those that it repeats first.
+    pub(crate) fn load_time(&self) -> Duration {
+        self.earlier
+            .iter()
+            .chain([self])
+            .map(|test| test.settings().plan.time_limit())
+            .fold(Duration::ZERO, Duration::saturating_add)
     }
 
     /// Returns why this test needs a cluster of its own, if it does.

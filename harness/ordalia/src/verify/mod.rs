@@ -224,7 +224,7 @@ impl<'a> Verifier<'a> {
         let _lock = DirectoryLock::new(directory.path())?;
 
         let time = budget.saturating_sub(SHUTDOWN_TIME).max(budget / 2);
-        let first_test = self.plan.time_limit().saturating_mul(2).saturating_add(FIRST_TEST_OVERHEAD);
+        let first_test = first.load_time().saturating_mul(2).saturating_add(FIRST_TEST_OVERHEAD);
         let mut budget = TimeBudget::new(Some(time));
         // A system that hangs could otherwise overrun the budget by minutes.
         budget.cutoff = Some(time.max(first_test));
@@ -338,7 +338,7 @@ impl<'a> Verifier<'a> {
         {
             return Ok(());
         }
-        let plan = TestPlan { capture: true, ..self.plan.clone() };
+        let plan = TestPlan { capture: true, after: None, ..self.plan.clone() };
         let mut captured = None;
         reruns.without_limit().run_batch([((), plan)].into_iter(), |(), ran, _| {
             ran.map(|ran| captured = ran).map(ControlFlow::Continue)
