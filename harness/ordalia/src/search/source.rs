@@ -138,6 +138,14 @@ impl<'a> TestSource<'a> {
             stopped: stop.subscribe(),
         };
 
+        for goal in &source.expected.goals {
+            if let Some(advice) = goal.advice() {
+                (watcher.note)(&format!(
+                    "this search cannot be valid, because it cannot test {goal}: {advice}"
+                ));
+            }
+        }
+
         if source.untimed.needs_calibration(search.catalog) && !source.is_decided() {
             if learned_timing(&source.tests).is_none()
                 && let Some(tested) =

@@ -118,6 +118,12 @@ impl<'a> ToleratedFaults<'a> {
             FaultKind::Upgrade => "there is no second version to change to",
             _ if !self.cluster.scope.possible.contains(&kind) => match info.note {
                 Some(note) if kind.is_of_links() => return note,
+                _ if info.support.listed.contains(&kind) && kind.is_of_links() => {
+                    "the target's `network` cannot inject them"
+                }
+                _ if info.support.listed.contains(&kind) => {
+                    "they cannot be injected into this target's nodes"
+                }
                 _ => {
                     "not supported by this target and its network, or not listed in `faults` in the \
                      target file"

@@ -44,7 +44,7 @@ impl Goal {
     pub fn enter(&self, tests: &[SearchTestResult], ledger: &mut Ledger) {
         if !self.is_missed_fault(ledger) {
             ledger.require(self.requirement(), tests.iter().any(|tested| self.is_reached_by(tested)), || {
-                self.advice()
+                self.advice().unwrap_or_default()
             });
         }
     }
@@ -54,14 +54,16 @@ impl Goal {
         ledger.is_open(&self.requirement()) || self.is_missed_fault(ledger)
     }
 
-    /// What to do about a goal that a longer budget would not reach.
-    fn advice(&self) -> String {
+    /// What to do about a goal that no test can reach. `None` for any other goal.
+    pub fn advice(&self) -> Option<String> {
         match self {
             Self::Request(_) => {
-                "choose a --workload that sends them, or remove them from the file".to_owned()
+                Some("choose a --workload that sends them, or remove them from the file".to_owned())
             }
-            Self::Impossible(_, why) => format!("{why}; remove them from the file, or choose the --faults"),
-            Self::Workload(_) | Self::Fault(_) | Self::Lead(_) => String::new(),
+            Self::Impossible(_, why) => {
+                Some(format!("{why}; remove them from the file, or choose the --faults"))
+            }
+            Self::Workload(_) | Self::Fault(_) | Self::Lead(_) => None,
         }
     }
 
@@ -102,6 +104,7 @@ impl fmt::Display for Goal {
             Self::Request(name) => write!(f, "{name} requests, which the target file declares"),
             Self::Impossible(name, _) => write!(f, "{name} faults, which the target file lists"),
             Self::Fault(name) => write!(f, "{name} faults"),
+            Self::Lead(name) if name == "none" => write!(f, "a test without faults"),
             Self::Lead(name) => write!(f, "a test of {name}"),
         }
     }
