@@ -10,7 +10,6 @@ use ordalia_judge::{
     CLIENTS, ClientExceptions, Coverage, FailingOperationTypes, FaultLimitations, LIVENESS, STATUS, Stats,
     StatusCheckCaveats, WriteDetails,
 };
-use ordalia_store::plan::Command;
 use ordalia_store::record::{ConfinedPath, DeterministicRunInfo, RunInfo, UNOPTIMISED_NOTE};
 
 use crate::finding::Explanation;
@@ -177,13 +176,8 @@ fn tested(verdict: &TestVerdict) -> Vec<String> {
 
 /// Says what the cluster had done before the run, unless it was new.
 pub(crate) fn earlier_tests(loaded: &LoadedRun) -> Option<String> {
-    let info = loaded.info.as_ref()?;
-    let served = format!("had served {} before", verdict::text::many(info.earlier_tests?.get(), "test"));
-    if info.plan.after.is_some() {
-        return Some(served);
-    }
-    let flag = Command::new(["--set", &format!("after={}", loaded.root.display())]);
-    Some(format!("{served}; the command starts a new one, unless you add {}", one_line(&flag.to_string())))
+    let tests = verdict::text::many(loaded.info.as_ref()?.earlier_tests?.get(), "test");
+    Some(format!("had served {tests} before; the command to reproduce the run repeats that first"))
 }
 
 /// The nodes of each group, if there are several groups: `groups      app: n3 n4; db: n1; cache: n2`.

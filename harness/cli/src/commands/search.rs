@@ -167,7 +167,14 @@ fn show(tests: &[SearchTestResult]) {
     } else {
         format!("{}{why}", last.verdict)
     };
-    note!("{} · test {} · seed {} · {} · {outcome}", after(last), tests.len(), last.seed, last.choice,);
+    let cluster = if last.earlier_tests.is_some() { " · kept cluster" } else { "" };
+    note!(
+        "{} · test {} · seed {} · {}{cluster} · {outcome}",
+        after(last),
+        tests.len(),
+        last.seed,
+        last.choice
+    );
     if let (true, Some(run)) = (last.is_failure_to_start, &last.run) {
         note!("a node could not start; see {}. The search goes on with the other guarantees", run.display());
     }

@@ -132,13 +132,14 @@ impl Guest {
                 Received::Message(GuestMessage::Kept(key_limit)) if !is_stopping => {
                     return Ok(Some(key_limit));
                 }
+                // The observer knows the directory already.
+                Received::Nothing | Received::Message(GuestMessage::Directory(_)) => {}
                 Received::Message(message) => {
                     if let (GuestMessage::Progress(progress), Some(pacer)) = (&message, &mut pacer) {
                         pacer.note(progress);
                     }
                     failure = message.deliver(observer, |text| text).or(failure);
                 }
-                Received::Nothing => {}
                 Received::End => break,
             }
             if observer.is_out_of_time() && !std::mem::replace(&mut is_out_of_time, true) {

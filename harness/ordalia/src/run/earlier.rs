@@ -3,7 +3,7 @@
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use ordalia_store::plan::TestPlan;
+use ordalia_store::plan::{Command, TestPlan};
 use ordalia_store::record::{ConfinedPath, RecordError, RunDirectory};
 
 use super::{RealTest, info_of, plan_of, read_info};
@@ -37,7 +37,14 @@ impl EarlierTests {
         Ok(())
     }
 
-    pub fn store_in(&self, run: &RunDirectory) -> Result<(), RecordError> {
+    /// Stores the tests in the run that has followed them, and makes its command repeat them.
+    pub fn store_in(&self, run: &RunDirectory) -> Result<(), Error> {
+        let mut info = info_of(run)?;
+        if !self.0.is_empty() && info.plan.after.is_none() {
+            info.command +=
+                &format!(" {}", Command::new(["--set", &format!("after={}", run.root().display())]));
+            run.write_info(&info)?;
+        }
         for (number, [settings, schedule]) in (1..).zip(&self.0) {
             let directory = directory(run, number);
             let write = || {

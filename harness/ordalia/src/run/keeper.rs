@@ -221,8 +221,10 @@ impl RealTest {
         let TestSettings { plan, schedule, .. } = self.settings();
         let info = self.target().info();
         let is_external = self.target().probes().is_some() && !info.skips_calibration;
-        if !self.can_be_guest() || plan.is_deterministic() || plan.capture {
-            Some("it needs the command line and the native engine, without --capture")
+        if !self.can_be_guest() {
+            Some("only the command line can keep a cluster")
+        } else if plan.is_deterministic() || plan.capture {
+            Some("the deterministic engine and --capture need a new cluster")
         } else if !is_external
             || !info.site.is_here()
             || !self.target().setup().custom_data(schedule.nodes).is_empty()

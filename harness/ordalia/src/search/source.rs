@@ -386,6 +386,7 @@ impl Source<SearchTestResult> for TestSource<'_> {
         let mut tested = SearchTestResult::new(settings.seed(), choice, span::in_ms(self.budget.elapsed()));
         tested.preload_rate = info.as_ref().and_then(|info| info.preload_rate);
         tested.key_rate = info.as_ref().and_then(|info| info.preload_key_rate);
+        tested.earlier_tests = info.as_ref().and_then(|info| info.earlier_tests);
         tested.is_compressed = settings.plan.is_compressed();
         match ended.verdict {
             Ok(verdict) => {
@@ -411,12 +412,14 @@ impl Source<SearchTestResult> for TestSource<'_> {
             }
         }
 
-        tested.row.reproduce = info.map_or_else(|| settings.command.clone(), |info| info.command);
         tested.row.wall_ms = span::in_ms(ended.time);
 
         let unknown_before = self.tests.iter().filter(|earlier| earlier.is_inconclusive()).count();
         let is_kept =
             self.has_new_finding(&tested) || (tested.is_inconclusive() && unknown_before < MAX_KEPT_UNKNOWN);
+        // The command of a run on a used cluster refers to the run itself.
+        let own_command = info.filter(|_| is_kept || !is_used).map(|info| info.command);
+        tested.row.reproduce = own_command.unwrap_or_else(|| settings.command.clone());
         if is_kept {
             tested.run = ended.run;
         } else {

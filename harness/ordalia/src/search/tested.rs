@@ -1,6 +1,7 @@
 //! One test of a search: a line of its journal, and of the result of a shard.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
 use std::ops::Deref;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -56,6 +57,9 @@ pub struct SearchTestResult {
     /// The same for the small keys of a preload, in keys per second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_rate: Option<u64>,
+    /// The number of tests that its cluster had served before. Absent if the cluster was new.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub earlier_tests: Option<NonZeroUsize>,
     /// Whether the test ran on a compressed clock.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_compressed: bool,
@@ -83,6 +87,7 @@ impl SearchTestResult {
             is_failure_to_start: false,
             preload_rate: None,
             key_rate: None,
+            earlier_tests: None,
             is_compressed: false,
             timing: None,
             is_hopeless: false,

@@ -410,11 +410,13 @@ impl Test<'_> {
         if outcome.is_ok() && self.may_keep(world) {
             self.key_limit = self.workload.key_limit(self.invoked);
         }
-        self.observer.phase(if self.is_adopted() || self.key_limit.is_some() {
-            "leaving the cluster as it is"
-        } else {
-            "stopping the cluster"
-        });
+        if self.key_limit.is_none() {
+            self.observer.phase(if self.is_adopted() {
+                "leaving the cluster as it is"
+            } else {
+                "stopping the cluster"
+            });
+        }
         // The history is still open if a violation or an error has ended the phases early.
         if self.node_events.end_ns.is_none() {
             self.end_records(world, &recorder).await?;

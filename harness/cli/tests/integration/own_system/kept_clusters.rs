@@ -73,13 +73,15 @@ fn the_tests_of_a_search_share_a_cluster_unless_the_user_limits_the_keys() {
 fn a_finding_that_needs_the_earlier_tests_is_reproduced_with_them() {
     let directory = store();
     let here = directory.path();
-    expect_in(here, &format!("{SEARCH} --mode wears-out"), 1, "INVALID");
+    let output = expect_in(here, &format!("{SEARCH} --mode wears-out"), 1, "kept cluster · invalid");
     assert_eq!(starts_after_cleanup(here), 1);
     let run = fs::canonicalize(here.join("results/latest")).unwrap();
     assert_eq!(json(&run.join("run.json"))["earlier_tests"], 1);
     assert!(fs::metadata(run.join("nodes/n1/data/log")).unwrap().len() > 0);
     assert_same_verdict_again(&run);
 
+    let (_, printed) = output.split_once("to reproduce: ordalia ").unwrap();
+    expect_in(here, printed.lines().next().unwrap(), 1, "INVALID");
     let replay = format!("run --replay {}", run.display());
     expect_in(here, &replay, 1, "INVALID");
     // A capture needs a new cluster.
