@@ -194,8 +194,8 @@ pub(crate) fn failed_failover(attempts: &[FailoverAttempt]) -> Option<Finding> {
         Outage::Silence => "unreachable",
     };
     let why = message!(
-        "{} was {state} for {} from {}, but no other node took over, although all of them were up and \
-         connected; if a failover may take that long, raise --failover-time",
+        "{} was {state} for {} from {}, but no other node took over and accepted writes, although all of them \
+         were up and connected; if a failover may take that long, raise --failover-time",
         node(&failed.node.to_string()),
         span(failed.waited_ns),
         at(failed.start_ns)

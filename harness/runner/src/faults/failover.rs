@@ -24,6 +24,8 @@ pub(crate) struct AwaitedFailovers {
     pub faults: RefCell<Vec<u64>>,
     /// How long each may wait beyond its planned end.
     pub patience: Duration,
+    /// Whether no fault follows a wait that has timed out.
+    pub is_miss_final: bool,
 }
 
 impl FaultInjector<'_> {
@@ -39,6 +41,7 @@ impl FaultInjector<'_> {
             sleep(LINGER).await;
         } else {
             self.failovers.faults.take();
+            self.has_failed.set(self.has_failed.get() || self.failovers.is_miss_final);
         }
         self.nemesis.borrow_mut().set_end(fault, self.now_ms());
     }

@@ -155,9 +155,9 @@ pub(crate) struct FaultInjector<'a> {
     pub steady_time: Duration,
     /// How long recovery waits for a node that accepted writes before the first fault but no longer does.
     pub rejoin_time: Duration,
-    /// Whether the cluster failed the recovery check that precedes a series of rounds. If so, the verdict is already
-    /// decided, and the remaining faults are skipped so that each does not wait for recovery again.
-    pub has_failed_audit: Cell<bool>,
+    /// Whether the cluster has failed the recovery check before a series of rounds, or has not failed over. If so, the verdict is
+    /// already decided, and the remaining faults are skipped so that each does not wait again.
+    pub has_failed: Cell<bool>,
     /// `None` if a stage does not wait for sessions that have hung.
     pub session_limits: Option<SessionLimits>,
     /// Notified when a fault has waited in vain for the cluster to recover.
@@ -205,7 +205,7 @@ impl<'a> FaultInjector<'a> {
             start: start.into(),
             steady_time: Duration::ZERO,
             rejoin_time: Duration::ZERO,
-            has_failed_audit: Cell::new(false),
+            has_failed: Cell::new(false),
             session_limits: None,
             missed_recovery: Notify::new(),
             is_out_of_time: Cell::new(false),
@@ -273,7 +273,7 @@ impl<'a> FaultInjector<'a> {
             }
             let has_timed_out = self.calibration.as_ref().is_some_and(Calibration::has_timed_out);
             let is_too_late = turn == FaultStartTime::AfterEarlier && self.is_out_of_time.get();
-            let has_failed = self.has_failed_audit.get() || self.has_stuck_session();
+            let has_failed = self.has_failed.get() || self.has_stuck_session();
             if *stop.borrow() || has_timed_out || is_too_late || has_failed {
                 break;
             }

@@ -16,7 +16,7 @@ impl FaultInjector<'_> {
             && self.world.groups.iter().any(|group| group.followers_refuse);
         let rejoin_time = if may_refuse { self.rejoin_time } else { Duration::MAX };
         let has_recovered = self.prepare_stage(series, since_ns, rejoin_time).await;
-        self.has_failed_audit.set(!has_recovered);
+        self.has_failed.set(!has_recovered);
         has_recovered
     }
 

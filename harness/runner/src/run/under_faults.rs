@@ -156,8 +156,15 @@ impl Test<'_> {
             && let Some(timing) = self.settings.plan.system_timing()
         {
             let faults = self.schedule.sole_failovers(&injector.world.groups, timing.shortest_failover_ms());
-            injector.failovers =
-                AwaitedFailovers { faults: faults.into(), patience: failover_limit(&self.info) };
+            // Only a quorum with a known leader is certain to owe a failover.
+            let plan = &self.settings.plan;
+            let is_miss_final =
+                plan.fail_fast && plan.randomize && self.info.has_leader && self.info.nodes >= 3;
+            injector.failovers = AwaitedFailovers {
+                faults: faults.into(),
+                patience: failover_limit(&self.info),
+                is_miss_final,
+            };
         }
     }
 
@@ -229,7 +236,7 @@ impl Test<'_> {
         shutdown: &Shutdown,
     ) -> std::io::Result<()> {
         injector.run(shutdown.stop_faults.subscribe()).await?;
-        if injector.has_failed_audit.get()
+        if injector.has_failed.get()
             && self.settings.plan.fail_fast
             && let Some(outage) = self.find_outage(recorder).await?
         {
