@@ -209,7 +209,7 @@ pub trait Workload: Send + Sync {
         &["keys"]
     }
 
-    /// Returns a number above those of all keys that the first `invoked` operations and the final phase use. The next test on the
+    /// Returns an upper bound for the keys that the first `invoked` operations and the final phase use. The next test on the
     /// same cluster begins there. `None` if the workload does not number its keys from [`LoadShape::first_key`], and so needs an
     /// empty cluster.
     fn key_limit(&self, _invoked: u64) -> Option<u64> {

@@ -176,7 +176,7 @@ impl Plan {
         steps
     }
 
-    /// Returns a number above those of the keys used so far, and of their final reads.
+    /// Returns an upper bound for the keys used so far, and for their final reads.
     pub fn key_limit(&self) -> u64 {
         self.keys + FINAL_KEYS
     }

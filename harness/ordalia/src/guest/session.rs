@@ -32,7 +32,7 @@ pub(crate) struct Pace {
 }
 
 impl Pace {
-    /// Later failovers are compared with those of the calibration, so it gets only half of the highest rate.
+    /// Later failovers are compared with the calibration's, so it gets only half of the highest rate.
     pub const CALIBRATION: Self =
         Self { max_rate: TestPlan::MAX_CLOCK_RATE / 2, waits_for_slowness: true, is_optional: true };
 }

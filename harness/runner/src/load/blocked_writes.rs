@@ -70,7 +70,7 @@ impl NotedWrites {
     }
 
     pub(super) fn note_acknowledged(&mut self, request: &Body) {
-        // A repeated `cas` would be answered without a write.
+        // A repeated `cas` would get a response without writing.
         if self.acknowledged.is_none()
             && STATELESS_REQUESTS.contains(&request.kind())
             && request.kind() != "cas"

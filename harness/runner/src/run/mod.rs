@@ -98,7 +98,7 @@ pub struct RecordedTest {
     pub directory: RunDirectory,
     /// The traffic and the file operations, which the directory has only with `--capture`. `None` if there was no load.
     pub capture: Option<Capture>,
-    /// Present if a [shared](TestSettings::cluster) cluster still runs: a number above those of all keys used so far.
+    /// Present if a [shared](TestSettings::cluster) cluster still runs: an upper bound for the keys used so far.
     pub key_limit: Option<u64>,
 }
 

@@ -28,7 +28,7 @@ const LASTING_EFFECTS: [FaultEffect; 5] = [
 /// The settings of a cluster that several tests share.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SharedCluster {
-    /// Where the nodes keep their files. Its layout is that of a run directory.
+    /// Where the nodes keep their files. It has the layout of a run directory.
     pub directory: PathBuf,
     /// What the supervisors intercept. A running process cannot be given more.
     pub intercept: InterceptOptions,

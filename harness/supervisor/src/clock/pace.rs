@@ -29,7 +29,7 @@ pub(super) struct Pace {
     /// The average share for which the busiest node would be busy at the rate 1.
     demand: f64,
     was_saturated: bool,
-    /// The highest rate for now, in [`RATE_UNIT`]s. It never exceeds that of the timeline.
+    /// The highest rate for now, in [`RATE_UNIT`]s. It never exceeds the timeline's rate.
     pub limit: i64,
     /// The real time before which the rate is 1.
     held_until_ns: i64,

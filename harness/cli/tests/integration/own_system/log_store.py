@@ -8,7 +8,7 @@ MODE is "correct", or one of these:
 - "hang": accepts connections after a restart, but never responds.
 - "stuck-key": never responds to writes to its first key, except for the first one.
 - "slow-key": the same, until the node is four seconds old.
-- "wears-out": acknowledges but drops writes once its keys have numbers more than 500 apart, as those of two tests do.
+- "wears-out": acknowledges but drops writes once its keys have numbers more than 500 apart, which takes two tests.
 - "fills-up": is out of space from then on.
 - "breaks": responds with an error to every write from then on.
 - "sluggish-key": takes two seconds for each write to its first key, except for the first one.
