@@ -84,7 +84,7 @@ impl RealTest {
                 *lock(&self.cluster) = matches!(outcome, Outcome::Recorded(_)).then_some(cluster);
                 outcome
             }
-            (Some(Err(why)), _) => Outcome::Impossible(why),
+            (Some(Err(NoClock(why))), _) => Outcome::Impossible(why),
             (None, None) => return Ok(None),
             _ if !self.can_be_guest() => {
                 Outcome::Impossible("only the command line can run such a test".to_owned())

@@ -243,14 +243,14 @@ impl RealTest {
         pace: Option<Pace>,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<Result<Cluster, String>, Error> {
+    ) -> Result<Result<Cluster, NoClock>, Error> {
         let own = self.settings();
         let needs =
             self.earlier.iter().chain([self]).map(|test| test.settings().needed_interception(test.target()));
         let intercept = needs.fold(InterceptOptions::default(), InterceptOptions::union);
         let mut cluster = match Cluster::start(self, intercept, pace, &own.results)? {
             Ok(cluster) => cluster,
-            Err(NoClock(why)) => return Ok(Err(why)),
+            impossible => return Ok(impossible),
         };
         let results = ScratchDirectory::inside(&own.results)?;
         for (number, test) in (1..).zip(self.earlier.iter()) {
@@ -260,7 +260,7 @@ impl RealTest {
             if let Outcome::Impossible(why) =
                 cluster.record(test, &settings, pace, &NoopObserver, interrupted)?
             {
-                return Ok(Err(why));
+                return Ok(Err(NoClock(why)));
             }
             if cluster.first_key.is_none() {
                 let command = &test.settings().command;
