@@ -43,7 +43,9 @@ pub use fault::selection::NodeSelection;
 pub use generate::group_fault::GroupFault;
 pub use generate::presets::Preset;
 pub use generate::selection::{FaultSelection, FaultSelectionError};
-pub use generate::{GuaranteedFaults, RequiredLoadTime, generate, generate_for, needed_ms};
+pub use generate::{
+    FirstEpisodes, GuaranteedFaults, RequiredLoadTime, UnknownTimes, generate, generate_for, needed_ms,
+};
 pub use injection::evidence::Evidence;
 pub use injection::evidence::disk::{ActivitySinceError, DamageSite, LostData};
 pub use injection::evidence::item::{AffectedNodes, EvidenceItem, LinkMessageCounts, LinkPacketCounts};
@@ -63,7 +65,7 @@ pub use round::{PlayedRound, Round, RoundPart, Series};
 pub use schedule::check::{CorruptionLimitError, SizeMismatch, ValidationError};
 pub use schedule::file::ScheduleError;
 pub use schedule::heal_trigger::HealTrigger;
-pub use schedule::request::{FaultRequest, MAX_SUSPECTS, Outage, PossibleLeader, RequestedFault};
+pub use schedule::request::{FaultRequest, Outage, PossibleLeader, RequestedFault};
 pub use schedule::wait::{RecoveryWaitOutcome, WaitCondition};
 pub use schedule::{Schedule, TimedFault};
 pub use steps::{ScriptStep, StepError, StepStart};

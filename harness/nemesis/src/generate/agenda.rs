@@ -292,11 +292,11 @@ fn further_lengths(removals: &[Removal], timing: &SystemTiming, rng: &mut Rng) -
 
 /// A table row that can remove the leader from the cluster.
 #[derive(Clone, Copy)]
-struct Removal {
-    kind: FaultKind,
-    row: TableRow,
+pub(super) struct Removal {
+    pub kind: FaultKind,
+    pub row: TableRow,
     /// True if the row picks arbitrary nodes, so the fault must be retargeted at the leader.
-    needs_retarget: bool,
+    pub needs_retarget: bool,
 }
 
 impl Removal {
@@ -308,7 +308,7 @@ impl Removal {
 
 /// Returns one row per kind that can remove the leader. If the target identifies no leader, the row removes a single
 /// serving node instead.
-fn removals(cluster: &ClusterUnderTest, table: &FaultTable) -> Vec<Removal> {
+pub(super) fn removals(cluster: &ClusterUnderTest, table: &FaultTable) -> Vec<Removal> {
     let serving = NodeGroup::for_clients(&cluster.groups);
     let has_leader = cluster.has_leader();
     let selects = |row: &TableRow, selection: NodeSelection| match row.group {

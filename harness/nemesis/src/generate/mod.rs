@@ -39,6 +39,7 @@ use crate::generate::rng::Rng;
 use crate::{ClusterUnderTest, FaultSelection, Preset, Schedule};
 
 pub use agenda::GuaranteedFaults;
+pub use episodes::{FirstEpisodes, UnknownTimes};
 
 /// Generates a schedule for a load phase of `duration_ms` and a cluster of `nodes` nodes.
 ///

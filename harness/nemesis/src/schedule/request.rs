@@ -13,7 +13,7 @@ use crate::{Fault, FaultKind, Injection, Role, Roles, Schedule, TimedFault, Wait
 
 /// If a target does not identify its leader, nodes are taken down one at a time to force a failover. This is the
 /// maximum number of nodes to try.
-pub const MAX_SUSPECTS: usize = 7;
+pub(crate) const MAX_SUSPECTS: usize = 7;
 
 /// What a generated schedule is meant to test.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,9 +2,8 @@
 //! over and recover, and what rate it sustains. Test timings are [derived from these
 //! measurements](crate::run).
 //!
-//! # A calibration is a scripted run
-//! It uses the test's workload and clients. It injects only faults that the test requests, and
-//! heals each as soon as the system reacts. All measurements come from the run's records. The run is kept
+//! # A calibration is a run of the first episodes
+//! It uses the test's workload and clients, and [`FirstEpisodes`] of the test's faults. All measurements come from the run's records. The run is kept
 //! under `calibration/` in the results directory, alongside the cached timings.
 //!
 //! # A declared setting skips only its own measurement
@@ -20,8 +19,6 @@
 
 mod cache;
 mod publishing;
-mod requested;
-mod script;
 mod timing;
 mod watcher;
 
@@ -31,7 +28,7 @@ use std::time::Duration;
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::one_line;
 use ordalia_judge::{LIVENESS, REQUIRED_AVAILABILITY, RunVerdict, STORE_FULL, has_refusing_node};
-use ordalia_nemesis::{FaultSelection, Schedule};
+use ordalia_nemesis::{FaultSelection, FirstEpisodes, Schedule, UnknownTimes};
 use ordalia_runner::placement::Site;
 use ordalia_runner::{ControllerLog, Observer, lock};
 use ordalia_store::plan::{FailoverExpectation, PreloadSize, Rate, TestPlan, span};
@@ -39,8 +36,6 @@ use ordalia_store::record::{ExitReason, RunDirectory, RunInfo, last_lines};
 use tokio::sync::watch;
 
 use self::cache::Cache;
-use self::requested::RequestedFaults;
-use self::script::Goal;
 use self::timing::{Measurements, Problem};
 pub use self::timing::{lines, slowest, with_timing};
 pub(crate) use self::timing::{rounded, without_timing};
@@ -116,16 +111,16 @@ impl RealTest {
         let plan = &self.settings().plan;
         let lacks_preload =
             plan.preload.is_none() && self.calibration_plan(catalog).is_ok_and(|plan| plan.preload.is_some());
-        self.goal() == Goal::Nothing && plan.first_write_time.is_some() && !lacks_preload
+        self.unknown_times() == UnknownTimes::Nothing && plan.first_write_time.is_some() && !lacks_preload
     }
 
     /// What the faults of this test's calibration still have to measure.
-    fn goal(&self) -> Goal {
+    fn unknown_times(&self) -> UnknownTimes {
         let plan = &self.settings().plan;
         match (plan.failover_time, plan.recovery_time) {
-            (None, _) => Goal::Failover,
-            (Some(_), None) => Goal::Recovery,
-            (Some(_), Some(_)) => Goal::Nothing,
+            (None, _) => UnknownTimes::Failover,
+            (Some(_), None) => UnknownTimes::Recovery,
+            (Some(_), Some(_)) => UnknownTimes::Nothing,
         }
     }
 
@@ -237,7 +232,7 @@ impl RealTest {
         interrupted: &watch::Receiver<bool>,
     ) -> Result<Calibration, Error> {
         self.check_consent()?;
-        let calibration = self.measure_for(self.goal(), catalog, observer, interrupted)?;
+        let calibration = self.measure_for(self.unknown_times(), catalog, observer, interrupted)?;
         let timing = &calibration.run.timing;
         if timing.failover_time.is_some() && !calibration.is_hopeless {
             let remark = if calibration.lacks_failover {
@@ -265,7 +260,7 @@ impl RealTest {
     ) -> Result<Calibration, Error> {
         let has_no_failover = self.settings().plan.failover_time == Some(FailoverExpectation::Never);
         self.measure_for(
-            if has_no_failover { Goal::Recovery } else { Goal::Failover },
+            if has_no_failover { UnknownTimes::Recovery } else { UnknownTimes::Failover },
             catalog,
             observer,
             interrupted,
@@ -274,13 +269,13 @@ impl RealTest {
 
     fn measure_for(
         &self,
-        goal: Goal,
+        unknown: UnknownTimes,
         catalog: &Catalog,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<Calibration, Error> {
         let mut plan = self.calibration_plan(catalog)?;
-        if goal == Goal::Failover {
+        if unknown == UnknownTimes::Failover {
             observer.note(&format!(
                 "calibrating, waiting up to {} per failover; set `failover-time` to skip these waits in a test",
                 span::text(self.calibration_limit())
@@ -289,7 +284,7 @@ impl RealTest {
             observer.note("calibrating without a failover, because `failover-time` is set");
         }
 
-        if goal == Goal::Failover
+        if unknown == UnknownTimes::Failover
             && plan.rate.and_then(|rate| rate.0).is_some_and(|rate| rate < MIN_PRECISE_RATE)
         {
             observer.note(
@@ -298,7 +293,7 @@ impl RealTest {
             );
         }
 
-        let (mut run, mut verdict) = self.run_calibration(goal, catalog, &plan, observer, interrupted)?;
+        let (mut run, mut verdict) = self.run_calibration(unknown, catalog, &plan, observer, interrupted)?;
         // The preload may have filled the store, so the next attempt has a new cluster.
         let info = info_of(&run)?;
         if let Some(why) = preload_problem(&info, &verdict)
@@ -308,7 +303,7 @@ impl RealTest {
         {
             observer.note(&format!("no large values will be tested, because {}", one_line(&why)));
             plan.preload = Some(PreloadSize(0));
-            (run, verdict) = self.run_calibration(goal, catalog, &plan, observer, interrupted)?;
+            (run, verdict) = self.run_calibration(unknown, catalog, &plan, observer, interrupted)?;
         }
         if *interrupted.borrow() && verdict.valid != Verdict::Invalid {
             return Err(anyhow::anyhow!("the calibration was interrupted").into());
@@ -318,10 +313,10 @@ impl RealTest {
             timing::read(&run)?;
         if timing.failover_time.is_some() {
             timing.preload = plan.preload;
-            if goal != Goal::Failover {
+            if unknown != UnknownTimes::Failover {
                 timing::adopt_declared_failover(&mut timing, &self.settings().plan);
             }
-            if goal == Goal::Nothing {
+            if unknown == UnknownTimes::Nothing {
                 timing.recovery_time = self.settings().plan.recovery_time;
             }
         }
@@ -362,25 +357,23 @@ impl RealTest {
     /// # Errors
     /// Fails if the target does not support the test's faults.
     pub fn calibration_schedule(&self) -> Result<Schedule, Error> {
-        self.schedule_for(self.goal())
+        self.schedule_for(self.unknown_times())
     }
 
-    fn schedule_for(&self, goal: Goal) -> Result<Schedule, Error> {
-        let groups = self.target().layout().groups(self.settings().schedule.nodes);
-        let limits = script::Limits { failover: self.calibration_limit(), recovery: self.recovery_limit() };
-        let schedule =
-            script::schedule(&groups, &self.requested()?, goal, limits, self.settings().plan.randomize);
-        Ok(schedule.map_err(anyhow::Error::from)?)
-    }
-
-    /// The faults that the test requests by its script or its list of faults, or that its search may sample.
-    fn requested(&self) -> Result<RequestedFaults, Error> {
+    /// Generates the episodes from the test's script or its list of faults, or from the faults that its search may sample.
+    fn schedule_for(&self, unknown: UnknownTimes) -> Result<Schedule, Error> {
         let settings = self.settings();
         let nodes = settings.schedule.nodes;
-        let groups = self.target().layout().groups(nodes);
-        let is_running = matches!(self.target().info().site, Site::Running(_));
+        let episodes = FirstEpisodes {
+            groups: &self.target().layout().groups(nodes),
+            unknown,
+            failover_limit_ms: span::in_ms(self.calibration_limit()),
+            recovery_limit_ms: span::in_ms(self.recovery_limit()),
+            is_exact: matches!(self.target().info().site, Site::Running(_)),
+            is_randomized: settings.plan.randomize,
+        };
         if settings.plan.schedule.is_some() {
-            return Ok(RequestedFaults::from_script(&settings.schedule, &groups, is_running));
+            return Ok(episodes.for_script(&settings.schedule));
         }
 
         let names = settings.plan.faults.as_deref().unwrap_or("none");
@@ -390,11 +383,7 @@ impl RealTest {
         }
         let selection =
             FaultSelection::parse_for(if settings.has_sampled_kinds { "all" } else { names }, &scope);
-        Ok(RequestedFaults::from_selection(
-            &selection.map_err(|error| wrong_faults(&error))?,
-            &groups,
-            is_running,
-        ))
+        Ok(episodes.for_selection(&selection.map_err(|error| wrong_faults(&error))?))
     }
 
     /// The longest wait for a failover.
@@ -463,7 +452,7 @@ impl RealTest {
     /// Runs and judges one calibration.
     fn run_calibration(
         &self,
-        goal: Goal,
+        unknown: UnknownTimes,
         catalog: &Catalog,
         plan: &TestPlan,
         observer: &dyn Observer,
@@ -476,7 +465,7 @@ impl RealTest {
         let shortest_liveness = plan.liveness.is_none().then_some(least);
         let plan = TestPlan {
             faults: Some("none".to_owned()),
-            // The script ends the load long before this.
+            // The episodes end the load long before this.
             time_limit: Some(limit.saturating_mul(20)),
             client_timeout: Some(timeout),
             long_timeout: Some(timeout.max(self.calibration_limit() / 3)),
@@ -489,7 +478,7 @@ impl RealTest {
             ..plan.clone()
         };
         let test = self.with_plan(catalog, &plan)?.stored_in(&self.settings().results.join(DIRECTORY));
-        test.calibrating(self.schedule_for(goal)?, shortest_liveness)
+        test.calibrating(self.schedule_for(unknown)?, shortest_liveness)
             .run(&Watcher::new(observer), interrupted)
     }
 }

@@ -7,13 +7,12 @@ use ordalia_history::verdict::OperationSource;
 use ordalia_history::verdict::only_reads;
 use ordalia_history::verdict::text::duration;
 use ordalia_history::{FaultPhase, Outcome, Process, nanos};
-use ordalia_nemesis::{FaultRecord, Injection, Schedule, TimedFault};
+use ordalia_nemesis::{FaultRecord, FirstEpisodes, Injection, Schedule, TimedFault};
 use ordalia_node::{NodeGroup, NodeId};
 use ordalia_store::plan::{FailoverExpectation, HelpSection, PreloadSize, SETTINGS, Setting, TestPlan, span};
 use ordalia_store::record::{RunDirectory, RunInfo, StoredHistory, read_fault_records, read_json};
 use serde::Deserialize;
 
-use super::script::{CALM_MS, GAP_MS};
 use crate::run::info_of;
 use crate::{Catalog, Error};
 
@@ -104,7 +103,7 @@ pub(super) fn read(run: &RunDirectory) -> Result<Measurements, Error> {
     // Measure the rate at the end of the fault-free period, once connections are open and caches are warm.
     let load_end_ns = info.phases.first().map_or(0, |load| load.end_ns);
     let calm_end_ns = records.first().map_or(load_end_ns, |record| record.time);
-    let window_ns = CALM_MS * NANOS_PER_MS * 3 / 4;
+    let window_ns = FirstEpisodes::CALM_MS * NANOS_PER_MS * 3 / 4;
     let window = calm_end_ns.saturating_sub(window_ns)..calm_end_ns;
     let rate_of = |times_ns: &[u64]| {
         let count = times_ns.iter().filter(|time_ns| window.contains(time_ns)).count();
@@ -160,7 +159,8 @@ fn from_faults(
         // The next fault has waited for the recovery. After the last one, the end of the load has.
         let next = records.iter().find(|record| record.fault == timed.id + 1);
         let waited = next.and_then(|next| next.evidence.recovery_wait());
-        let last_wait_end_ns = info.load_duration_ms().saturating_sub(GAP_MS).saturating_mul(NANOS_PER_MS);
+        let last_wait_end_ns =
+            info.load_duration_ms().saturating_sub(FirstEpisodes::GAP_MS).saturating_mul(NANOS_PER_MS);
         let recovered_ns = waited.map_or(last_wait_end_ns, |waited| waited.waited_until_ns);
         recovery_ns = recovery_ns.max(Some(recovered_ns.saturating_sub(heal.time)));
         // The two ends of the wait are rounded differently.

@@ -2,7 +2,10 @@
 //!
 //! Each fault is a [`Step`]: a row of the fault table, a victim, a start event and an end event. The [forms](Form) take
 //! turns. Within a form, the generator draws a few episodes, and keeps the one that adds the most coverage per unit of time.
+//!
+//! Their lengths follow from the timing of the system, which the [first] episodes measure.
 
+mod first;
 #[cfg(test)]
 mod tests;
 
@@ -11,6 +14,8 @@ use std::ops::Range;
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{NodeGroup, NodeId};
+
+pub use first::{FirstEpisodes, UnknownTimes};
 
 use super::agenda::REMOVING_KINDS;
 use super::pacing::Pacing;
@@ -184,9 +189,7 @@ impl<'a> Episodes<'a> {
     }
 
     fn actions(&self, table: &FaultTable) -> Vec<Action> {
-        let listed =
-            table.listed_kinds().flat_map(|kind| table.rows_of(kind).iter().map(move |row| (kind, *row)));
-        listed.chain(self.implied.iter().copied()).collect()
+        [listed_actions(table), self.implied.clone()].concat()
     }
 
     /// Generates the next episode. Returns nothing if none fits into the `window`.
@@ -483,6 +486,10 @@ impl Step {
 
 fn fails_over(cluster: &ClusterUnderTest, timing: &SystemTiming) -> bool {
     timing.failover_ms.is_some() && NodeGroup::is_replicated(&cluster.groups)
+}
+
+fn listed_actions(table: &FaultTable) -> Vec<Action> {
+    table.listed_kinds().flat_map(|kind| table.rows_of(kind).iter().map(move |row| (kind, *row))).collect()
 }
 
 /// A kind without a variant also stands for faults on each role, and a partition for the cut of a busy link.
