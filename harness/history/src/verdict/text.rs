@@ -149,6 +149,11 @@ pub fn shorten(text: &str, max_chars: usize) -> String {
     one_line(&text.chars().take(max_chars.saturating_sub(1)).chain(['…']).collect::<String>())
 }
 
+/// Shortens an error that a finding or a note quotes.
+pub fn quoted_error(error: &str) -> String {
+    shorten(error, 120)
+}
+
 /// Previews the start of a message or a file in at most `max_chars` characters. Each run of bytes that are not printable ASCII
 /// becomes one `·`.
 pub fn payload(bytes: &[u8], max_chars: usize) -> String {

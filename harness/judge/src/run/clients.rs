@@ -7,13 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use ordalia_history::verdict::details::Details;
-use ordalia_history::verdict::text::{many, one_line, shorten};
+use ordalia_history::verdict::text::{many, quoted_error};
 use ordalia_history::verdict::wording::{describe, key_prefix, wrong};
 use ordalia_history::verdict::{Judgement, OperationSource, Verdict, message};
 use ordalia_history::{Name, Operation, Process};
 use serde::{Deserialize, Serialize};
 
-use super::probe::ERROR_LENGTH;
 use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_CONNECTION, CLIENT_EXCEPTION};
 
 /// The exceptions raised by client programs. The [`CLIENTS`](crate::CLIENTS) judgement includes these details
@@ -155,7 +154,7 @@ fn exception_type(op: &Operation) -> String {
 
 fn error_text(op: &Operation) -> String {
     let text = op.error.as_ref().and_then(|error| error.text.as_deref()).unwrap_or_default();
-    shorten(&one_line(text), ERROR_LENGTH)
+    quoted_error(text)
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use std::collections::HashMap;
 
 use ordalia_history::verdict::details::VerdictCaveat;
-use ordalia_history::verdict::text::{count, many, one_line, shorten};
+use ordalia_history::verdict::text::{count, many, quoted_error};
 use ordalia_history::verdict::wording::{listed, node};
 use ordalia_history::verdict::{
     Finding, Judgement, NodeFinalReads, ReplicaDivergence, Verdict, message, objects_shown,
@@ -14,8 +14,6 @@ use ordalia_history::{Operation, Outcome, Value};
 
 use ordalia_store::plan::span;
 use ordalia_store::record::{EventualWait, Phase, Programs, RunInfo};
-
-use super::probe::ERROR_LENGTH;
 
 /// A summary of the client operations in the final phase. Times are in nanoseconds since the start of the load.
 #[derive(Default)]
@@ -114,7 +112,7 @@ pub(crate) fn advise_on_unread(info: &RunInfo, reads: &NodeFinalReads) -> String
     } else {
         "see its log, because it may have lost that data"
     };
-    format!("{shortfall} ({}); {change}", shorten(&one_line(&error.to_string()), ERROR_LENGTH))
+    format!("{shortfall} ({}); {change}", quoted_error(&error.to_string()))
 }
 
 /// Returns an unknown finding if the final reads were abandoned, or stopped while they were still making progress.

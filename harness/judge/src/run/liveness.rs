@@ -1,14 +1,14 @@
 //! Liveness: after all faults are healed, the cluster must make progress again.
 
 use ordalia_history::Operation;
-use ordalia_history::verdict::text::{many, one_line, shorten};
+use ordalia_history::verdict::text::{many, quoted_error};
 use ordalia_history::verdict::wording::{describe, key_prefix, listed, span};
 use ordalia_history::verdict::{Finding, Judgement, Message, OperationSource, Verdict, message};
 use ordalia_node::ErrorCode;
 
 use super::final_phase::{FinalPhase, judge_convergence};
 use super::names::LIVENESS;
-use super::probe::{ERROR_LENGTH, judge_probe};
+use super::probe::judge_probe;
 use super::unreadable_data::judge_unreadable;
 use crate::coverage::FINAL_READ_FAILED;
 use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_EXCEPTION, HealInfo, Phase, Programs, RunInfo};
@@ -159,7 +159,7 @@ fn describe_no_response(waited_ms: u64, last: Option<&Operation>) -> Message {
     if let Some(last) = last
         && let Some(error) = &last.error
     {
-        let error = shorten(&one_line(&error.to_string()), ERROR_LENGTH);
+        let error = quoted_error(&error.to_string());
         why.push(message!("; the last attempt was the {} ({error})", describe(last)));
     }
     why

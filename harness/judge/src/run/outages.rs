@@ -4,13 +4,12 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use ordalia_history::verdict::text::{many, one_line, shorten};
+use ordalia_history::verdict::text::{many, quoted_error};
 use ordalia_history::verdict::wording::{at, describe, span};
 use ordalia_history::verdict::{Interval, Judgement, Message, OperationSource, message, only_reads};
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome};
 use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION, Programs};
 
-use super::probe::ERROR_LENGTH;
 use super::recorded_run::StreamedRun;
 
 /// The minimum number of failed writes that proves an outage.
@@ -104,7 +103,7 @@ impl UnservedWrites {
     /// Describes the outage in a sentence that starts with `what`.
     fn explain(&self, what: &str) -> Message {
         let error = self.last.error.as_ref().map(ToString::to_string).unwrap_or_default();
-        let error = shorten(&one_line(&error), ERROR_LENGTH);
+        let error = quoted_error(&error);
         let attempts = many(self.count, "attempt");
         message!(
             "{what} in the {} after {}, although all faults were healed by then: {attempts} failed, and the \

@@ -1,12 +1,11 @@
 //! Checks that the data written before the load phase survived the faults.
 
 use ordalia_history::verdict::details::VerdictCaveat;
-use ordalia_history::verdict::text::{count, many, one_line, shorten};
+use ordalia_history::verdict::text::{count, many, quoted_error};
 use ordalia_history::verdict::wording::node;
 use ordalia_history::verdict::{Judgement, Verdict, message};
 use ordalia_store::record::{PreloadCheck, PreloadKeys, PreloadReads, RunInfo};
 
-use super::probe::ERROR_LENGTH;
 use crate::LossCount;
 
 /// The finding kind for a preload that the system rejected.
@@ -88,7 +87,7 @@ fn judge_reads(check: &PreloadCheck, judgement: &mut Judgement) {
 
 /// Describes a node's last error, and what to change.
 fn advice(reads: &PreloadReads) -> String {
-    let error = shorten(&one_line(reads.last_error.as_deref().unwrap_or("no response")), ERROR_LENGTH);
+    let error = quoted_error(reads.last_error.as_deref().unwrap_or("no response"));
     format!(
         " ({error}); if the system needs more time, use a longer --liveness, and if its client cannot read large values, use --preload none"
     )

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_history::verdict::details::Details;
-use ordalia_history::verdict::text::{many, one_line, shorten};
+use ordalia_history::verdict::text::{many, quoted_error};
 use ordalia_history::verdict::wording::{at, describe, listed, node, span};
 use ordalia_history::verdict::{
     Judgement, LivenessProbeOutcomes, LivenessProbeResults, MULTI_KEY_TXN, Message, NodeLivenessResults,
@@ -16,9 +16,6 @@ use ordalia_history::verdict::{
 use ordalia_history::{Operation, Outcome};
 use ordalia_store::record::RunInfo;
 use serde::{Deserialize, Serialize};
-
-/// The maximum length of a quoted error, in characters.
-pub(super) const ERROR_LENGTH: usize = 120;
 
 /// The finding kind for an operation type that succeeded earlier, but fails on every node in the probe.
 pub(super) const KIND_NOT_RECOVERED: &str = "kind-not-recovered";
@@ -220,8 +217,7 @@ fn sent_to(node: &NodeLivenessResults, kind: Option<&str>) -> impl Fn(&Operation
 
 /// Describes failed attempts, as in `31 attempts in 30.0 s failed (timeout: …)`.
 fn failures(attempts: &LivenessProbeOutcomes, probe: &LivenessProbeResults) -> Message {
-    let error =
-        attempts.last_error.as_ref().map(|error| shorten(&one_line(&error.to_string()), ERROR_LENGTH));
+    let error = attempts.last_error.as_ref().map(|error| quoted_error(&error.to_string()));
     let count = many(attempts.failed(), "attempt");
     let error = error.map(|text| format!(" ({text})")).unwrap_or_default();
     message!("{count} in {} failed{error}", span(probe.took_ns))

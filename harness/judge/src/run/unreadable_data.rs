@@ -6,7 +6,7 @@
 
 use std::collections::HashSet;
 
-use ordalia_history::verdict::text::{many, one_line, shorten};
+use ordalia_history::verdict::text::{many, quoted_error};
 use ordalia_history::verdict::wording::{describe, key_prefix};
 use ordalia_history::verdict::{Judgement, OperationSource, is_read_step, message, only_reads};
 use ordalia_history::{Operation, Outcome, Value};
@@ -14,7 +14,6 @@ use ordalia_node::ErrorCode;
 use ordalia_store::record::{Programs, RunInfo};
 
 use super::final_phase::{FinalPhase, still_arriving};
-use super::probe::ERROR_LENGTH;
 
 /// The errors that a node returns for a well-formed request. Timeouts are excluded, because a large read may just be
 /// slow.
@@ -49,7 +48,7 @@ pub(super) fn judge_unreadable(
         return;
     };
     let error = last.error.as_ref().expect("an overdue read failed with a node's error");
-    let error = shorten(&one_line(&error.to_string()), ERROR_LENGTH);
+    let error = quoted_error(&error.to_string());
     let attempts = many(*attempts, "attempt");
     let why = message!(
         "{}acknowledged data stayed unreadable after all faults were healed, although other final reads \

@@ -3,45 +3,82 @@
 //! A leaked lock, or a shard without a leader, blocks the writes to some keys only, and any other key confirms a node in the
 //! probe. And if a used cluster accepts no write at all, only a write that it has accepted before shows whether it has failed.
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use ordalia_generator::{Reply, Settle};
-use ordalia_history::verdict::text::{one_line, shorten};
+use ordalia_generator::Reply;
+use ordalia_history::OpError;
+use ordalia_history::verdict::text::quoted_error;
 use ordalia_history::verdict::wording::{key_prefix, span};
 use ordalia_history::verdict::{Finding, LivenessProbeResults, Verdict, message, only_reads};
-use ordalia_history::{OpError, nanos};
-use ordalia_judge::{KEYS_REFUSED, LIVENESS, WRITES_STOPPED, means_full};
-use ordalia_node::{Body, NodeId};
-use tokio::time::{Instant, sleep_until};
+use ordalia_judge::{KEYS_REFUSED, LIVENESS, STORE_FULL, WRITES_STOPPED, means_full};
+use ordalia_node::{Body, NodeId, Value};
+use tokio::time::Instant;
 
 use super::clients::Job;
-use super::sessions::MIN_HANG;
+use super::repeated::{LastingFailure, MIN_HANG, keeps_failing};
 use super::{Load, longest_string};
 use crate::target::STATELESS_REQUESTS;
 
 /// The requests on one key that hold nothing between two calls, so that nothing in the test itself can block them.
 const PLAIN_WRITES: [&str; 4] = ["add", "cas", "delete", "write"];
-/// The most keys that are remembered. Those with the fewest hangs are forgotten first.
+/// The most keys that are remembered for each way to fail. The ones with the fewest failures are forgotten first.
 const MAX_KEYS: usize = 64;
-/// The most keys that are tried again. Every outage leaves some keys whose last write has hung.
+/// The most of them that are tried again. Every outage leaves some keys whose last write has failed.
 const MAX_REPEATED_KEYS: usize = 4;
 /// A system may reject longer values, in bytes, in any way it likes.
 const MAX_VALUE_BYTES: u64 = 4_000;
-/// The maximum length of a quoted error, in characters.
-const ERROR_LENGTH: usize = 120;
+/// A key that refuses writes must have accepted this many, because a system may know only some keys, or let each be written once.
+const MIN_OVERWRITES: u64 = 2;
+/// A key is tried again after this many refusals in a row. A follower or a conflict explains fewer.
+const MIN_REFUSALS: usize = 3;
+/// The most keys whose accepted writes are counted. The count then starts over.
+const MAX_COUNTED_KEYS: usize = 10_000;
 
 /// The writes that may have to be repeated.
 #[derive(Debug, Default)]
 pub(crate) struct NotedWrites {
-    /// For each key whose latest write has hung, that write and the number of hangs in a row. The most hangs come first, and
-    /// then the latest.
-    hanging: Vec<(Job, usize)>,
+    hanging: FailingKeys,
+    refusing: FailingKeys,
+    /// How many `write` requests each key has accepted.
+    overwrites: HashMap<Value, u64>,
+    /// The number of acknowledged writes to any key.
+    acknowledgements: u64,
+    /// Whether a write has failed for lack of space before any was acknowledged.
+    has_begun_full: bool,
     /// A write that this test has had acknowledged.
     pub acknowledged: Option<Body>,
     /// The same for the previous test on the cluster.
     earlier: Option<Body>,
+}
+
+/// The keys whose latest writes have failed in one way. The most failures come first, and then the latest.
+#[derive(Debug, Default)]
+struct FailingKeys(Vec<FailingKey>);
+
+#[derive(Debug)]
+struct FailingKey {
+    /// The latest write.
+    job: Job,
+    /// The number of failures in a row.
+    failures: usize,
+    /// The number of acknowledged writes to any key at the latest one.
+    acknowledgements: u64,
+}
+
+impl FailingKeys {
+    fn take(&mut self, job: &Job) -> Option<FailingKey> {
+        let is_same = |known: &FailingKey| (&known.job.op.key, known.job.op.f) == (&job.op.key, job.op.f);
+        self.0.iter().position(is_same).map(|index| self.0.remove(index))
+    }
+
+    fn insert(&mut self, key: FailingKey) {
+        let index = self.0.partition_point(|other| other.failures > key.failures);
+        self.0.insert(index, key);
+        self.0.truncate(MAX_KEYS);
+    }
 }
 
 impl NotedWrites {
@@ -50,26 +87,43 @@ impl NotedWrites {
     }
 
     pub(super) fn note(&mut self, job: &Job, is_handled: bool, latency: Duration) {
-        let has_hung = !is_handled && latency >= MIN_HANG.min(job.timeout);
-        if !has_hung && (!is_handled || self.hanging.is_empty()) {
+        let Some(key) = &job.op.key else { return };
+        if !PLAIN_WRITES.contains(&job.request.kind()) || only_reads(job.op.f, &job.op.value) {
             return;
         }
-        if job.op.key.is_none()
-            || !PLAIN_WRITES.contains(&job.request.kind())
-            || only_reads(job.op.f, &job.op.value)
-        {
+        if is_handled {
+            self.hanging.take(job);
+            self.refusing.take(job);
             return;
         }
-        let is_same = |(known, _): &(Job, usize)| (&known.op.key, known.op.f) == (&job.op.key, job.op.f);
-        let hangs = 1 + self.hanging.iter().position(is_same).map_or(0, |index| self.hanging.remove(index).1);
-        if has_hung && job.request.values().all(|value| longest_string(value) <= MAX_VALUE_BYTES) {
-            let index = self.hanging.partition_point(|(_, others)| *others > hangs);
-            self.hanging.insert(index, (job.clone(), hangs));
-            self.hanging.truncate(MAX_KEYS);
+
+        let acknowledgements = self.acknowledgements;
+        if latency >= MIN_HANG.min(job.timeout) {
+            let failures = 1 + self.hanging.take(job).map_or(0, |known| known.failures);
+            self.hanging.insert(FailingKey { job: job.clone(), failures, acknowledgements });
+        } else if job.request.kind() == "write" && self.overwrites.get(key) >= Some(&MIN_OVERWRITES) {
+            // During an outage, every key refuses its writes. A refusal counts only if another key has accepted one meanwhile.
+            let failures = match self.refusing.take(job) {
+                Some(known) => known.failures + usize::from(known.acknowledgements < acknowledgements),
+                None => 1,
+            };
+            self.refusing.insert(FailingKey { job: job.clone(), failures, acknowledgements });
         }
     }
 
-    pub(super) fn note_acknowledged(&mut self, request: &Body) {
+    pub(super) fn note_error(&mut self, error: &OpError) {
+        self.has_begun_full |= self.acknowledgements == 0 && means_full(error);
+    }
+
+    pub(super) fn note_acknowledged(&mut self, job: &Job) {
+        let request = &job.request;
+        self.acknowledgements += 1;
+        if let (Some(key), "write") = (&job.op.key, request.kind()) {
+            if self.overwrites.len() >= MAX_COUNTED_KEYS {
+                self.overwrites.clear();
+            }
+            *self.overwrites.entry(key.clone()).or_default() += 1;
+        }
         // A repeated `cas` would get a response without writing.
         if self.acknowledged.is_none()
             && STATELESS_REQUESTS.contains(&request.kind())
@@ -87,25 +141,46 @@ struct Failure {
     has_hung: bool,
 }
 
+impl Failure {
+    fn has_room(&self) -> bool {
+        !means_full(&self.error)
+    }
+}
+
+fn stuck_key(job: &Job, failure: &LastingFailure<Failure>) -> Finding {
+    let why = message!(
+        "{}after all faults were healed, no node served a {} for {} ({}), although other keys accepted one",
+        key_prefix(job.op.key.as_ref()),
+        job.op.f,
+        span(failure.time_ns),
+        quoted_error(&failure.last.error.to_string())
+    );
+    Finding::violation(LIVENESS, "stuck-key", why)
+}
+
 impl Load<'_> {
-    /// Returns a violation if the writes to some key hang for `patience`, although the probe's have succeeded.
+    /// Returns a violation if the writes to some key fail for `patience`, although the probe's have succeeded.
     pub(crate) async fn find_stuck_key(
         &self,
         probe: &LivenessProbeResults,
         patience: Duration,
     ) -> Option<Finding> {
-        let is_served = |job: &&Job| probe.nodes.iter().any(|node| node.served(job.op.f));
-        for job in self.writes.hanging.iter().map(|(job, _)| job).filter(is_served).take(MAX_REPEATED_KEYS) {
-            if let Some((time_ns, error)) =
-                self.keeps_failing(&job.request, patience, |failure| failure.has_hung).await
-            {
-                let why = message!(
-                    "{}after all faults were healed, no node served a {} for {} ({error}), although other keys accepted one",
-                    key_prefix(job.op.key.as_ref()),
-                    job.op.f,
-                    span(time_ns)
-                );
-                return Some(Finding::violation(LIVENESS, "stuck-key", why));
+        let is_suspect = |key: &FailingKey, max_bytes| {
+            probe.nodes.iter().any(|node| node.served(key.job.op.f))
+                && key.job.request.values().all(|value| longest_string(value) <= max_bytes)
+        };
+        let hanging = self.writes.hanging.0.iter().filter(|key| is_suspect(key, MAX_VALUE_BYTES));
+        for key in hanging.take(MAX_REPEATED_KEYS) {
+            if let Some(failure) = self.repeat(&key.job.request, patience, |failure| failure.has_hung).await {
+                return Some(stuck_key(&key.job, &failure));
+            }
+        }
+
+        let accepted_bytes = MAX_VALUE_BYTES.min(self.largest_value_bytes);
+        let refusing = self.writes.refusing.0.iter().take_while(|key| key.failures >= MIN_REFUSALS);
+        for key in refusing.filter(|key| is_suspect(key, accepted_bytes)).take(MAX_REPEATED_KEYS) {
+            if let Some(failure) = self.repeat(&key.job.request, patience, Failure::has_room).await {
+                return Some(stuck_key(&key.job, &failure));
             }
         }
         None
@@ -115,43 +190,41 @@ impl Load<'_> {
     pub(crate) async fn explain_missing_writes(&self, patience: Duration) -> Option<Finding> {
         let earlier =
             self.writes.earlier.as_ref().filter(|_| !self.availability.borrow().has_write_since(0))?;
-        let Some((time_ns, error)) =
-            self.keeps_failing(earlier, patience, |failure| !means_full(&failure.error)).await
-        else {
-            let why = "the cluster is full, or accepts only the keys of the earlier tests";
-            return Some(Finding {
-                property: LIVENESS.to_owned(),
-                ..Finding::new(Verdict::Unknown, KEYS_REFUSED, why)
-            });
+        let unknown = |kind, why| Finding {
+            property: LIVENESS.to_owned(),
+            ..Finding::new(Verdict::Unknown, kind, why)
+        };
+        if self.writes.has_begun_full {
+            return Some(unknown(STORE_FULL, "the earlier tests have filled the store"));
+        }
+        let Some(failure) = self.repeat(earlier, patience, Failure::has_room).await else {
+            let why = "the cluster accepts only the keys of the earlier tests; if it limits its keys by design, set \
+                 max-writes-per-key, which gives each test a new cluster";
+            return Some(unknown(KEYS_REFUSED, why));
         };
         let why = message!(
-            "the cluster accepted no write in this test, and for {} no node served one that it had accepted in the test before ({error})",
-            span(time_ns)
+            "the cluster accepted no write in this test, and for {} no node served one that it had accepted in the test before ({})",
+            span(failure.time_ns),
+            quoted_error(&failure.last.error.to_string())
         );
         Some(Finding::violation(LIVENESS, WRITES_STOPPED, why))
     }
 
-    /// Repeats a request for `patience`, as long as it fails in a way that `counts`. Returns the time and the last error if it
-    /// always has. Each attempt may take twice as long as the one before, so that a slow write is not taken for a blocked one.
-    async fn keeps_failing(
+    /// Repeats a request for `patience`, as long as it fails in a way that `counts`. Each attempt may take twice as long as the
+    /// one before, so that a slow write is not taken for a blocked one.
+    async fn repeat(
         &self,
         request: &Body,
         patience: Duration,
         counts: impl Fn(&Failure) -> bool,
-    ) -> Option<(u64, String)> {
-        let start = Instant::now();
-        let now_ns = || nanos(start.elapsed());
-        let settle = Settle::new(0, nanos(patience));
+    ) -> Option<LastingFailure<Failure>> {
         let mut timeout = self.timeout;
-        loop {
-            let begun_ns = now_ns();
-            let failure = self.fails_everywhere(request, timeout).await.filter(&counts)?;
-            if settle.outcome(begun_ns, false).is_some() {
-                return Some((now_ns(), shorten(&one_line(&failure.error.to_string()), ERROR_LENGTH)));
-            }
+        let attempt = async || {
+            let failure = self.fails_everywhere(request, timeout).await;
             timeout = timeout.saturating_mul(2).min(patience).max(self.timeout);
-            sleep_until(start + Duration::from_nanos(settle.retry_ns(now_ns()))).await;
-        }
+            failure.filter(&counts)
+        };
+        keeps_failing(patience, attempt).await
     }
 
     /// Sends a request in a new session at every node. The history is closed, so it is not recorded.

@@ -6,6 +6,7 @@ pub(crate) mod blocked_writes;
 pub(crate) mod clients;
 pub(crate) mod counts;
 pub(crate) mod preload;
+mod repeated;
 pub(crate) mod sessions;
 
 use std::cell::RefCell;
@@ -283,6 +284,9 @@ impl Load<'_> {
         self.audit.inspect(job, &mut completion, now);
         self.timeouts.note(self.world, job, is_handled, latency_ns);
         self.writes.note(job, is_handled, Duration::from_nanos(latency_ns));
+        if let Some(error) = &completion.error {
+            self.writes.note_error(error);
+        }
         if self.clients.has_programs() {
             let is_in_use = self.routing.preferred(thread) == job.node;
             let sessions = &mut self.availability.borrow_mut().sessions;
@@ -298,7 +302,7 @@ impl Load<'_> {
             RequestStatus::Responded
         };
         if matches!(status, RequestStatus::Acknowledged) {
-            self.writes.note_acknowledged(&job.request);
+            self.writes.note_acknowledged(job);
             self.world.trigger_events.fire(TimedFault::ACKNOWLEDGED, job.node, job.invoked_ns);
             let largest = job.request.values().map(longest_string).max().unwrap_or(0);
             self.largest_value_bytes = self.largest_value_bytes.max(largest);

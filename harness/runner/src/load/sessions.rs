@@ -7,21 +7,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ordalia_generator::{Reply, Settle, Thread};
-use ordalia_history::nanos;
+use ordalia_generator::{Reply, Thread};
 use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::wording::{node, span};
 use ordalia_history::verdict::{Finding, message};
 use ordalia_judge::LIVENESS;
 use ordalia_node::NodeId;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::Instant;
 
 use super::Load;
 use super::clients::{Job, TaskResult};
+use super::repeated::{MIN_HANG, keeps_failing};
 use crate::target::STATELESS_REQUESTS;
-
-/// A request that fails sooner has not waited for the node. Its program may just not reconnect.
-pub(super) const MIN_HANG: Duration = Duration::from_millis(250);
 
 /// One type of operation in a session. A program may use a separate connection for each type.
 type Channel = (Thread, NodeId, &'static str);
@@ -107,32 +104,18 @@ impl Load<'_> {
     }
 
     async fn wait_for_session(&mut self, thread: Thread, job: &Job, patience: Duration) -> Option<Finding> {
-        let start = Instant::now();
-        let now_ns = || nanos(start.elapsed());
-        let settle = Settle::new(0, nanos(patience));
-        let mut attempts = 1_u64;
-        loop {
-            let begun_ns = now_ns();
-            if !self.hangs(thread, job).await {
-                return None;
-            }
-            attempts += 1;
-            if settle.outcome(begun_ns, false).is_some() {
-                break;
-            }
-            sleep_until(start + Duration::from_nanos(settle.retry_ns(now_ns()))).await;
-        }
+        let failure = keeps_failing(patience, async || self.hangs(thread, job).await.then_some(())).await?;
         // The node may have failed in the meantime, or have recovered just now.
         if !self.serves_new_session(job).await || !self.hangs(thread, job).await {
             return None;
         }
         let f = job.op.f;
-        let attempts = many(attempts + 1, "attempt");
+        let attempts = many(failure.attempts + 2, "attempt");
         let why = message!(
             "the session of client {thread} at {} stopped serving {f} requests: after all faults were healed, {attempts} in {} \
              hung, while a new session got a response to the same request",
             node(&job.node.to_string()),
-            span(now_ns())
+            span(failure.time_ns)
         );
         Some(Finding::violation(LIVENESS, "stuck-session", why))
     }

@@ -7,13 +7,17 @@ MODE is "correct", or one of these:
 - "skip-oldest": skips the oldest record of its log when it restarts.
 - "hang": accepts connections after a restart, but never responds.
 - "stuck-key": never responds to writes to its first key, except for the first one.
-- "slow-key": the same, until the node is four seconds old.
+- "broken-key": responds with an error to the writes to its first key, once that has had five.
+- "write-once": the same, once that has had one.
+- "slow-key": like "stuck-key", until the node is four seconds old.
 - "wears-out": acknowledges but drops writes once its keys have numbers more than 500 apart, which takes two tests.
 - "fills-up": is out of space from then on.
+- "closes": refuses new keys once their numbers are more than 1,500 apart, which takes three tests.
 - "breaks": responds with an error to every write from then on.
 - "sluggish-key": takes two seconds for each write to its first key, except for the first one.
 """
 
+import collections
 import os
 import re
 import sys
@@ -31,11 +35,12 @@ values = dict(records[1:] if mode == "skip-oldest" else records)
 if mode == "hang" and is_restart:
     lock.acquire()
 started = time.monotonic()
+writes = collections.Counter()
 
 
-def is_worn(path):
+def is_worn(path, span=500):
     numbers = [int(re.search(r"\d+$", key)[0]) for key in [path, *values]]
-    return max(numbers) - min(numbers) > 500
+    return max(numbers) - min(numbers) > span
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -69,6 +74,11 @@ class Handler(BaseHTTPRequestHandler):
         if mode == "sluggish-key" and self.path == next(iter(values), None):
             time.sleep(2)
         with lock:
+            is_first = self.path == next(iter(values), None)
+            if is_first and writes[self.path] >= {"broken-key": 5, "write-once": 1}.get(mode, float("inf")):
+                return self.respond(503)
+            if mode == "closes" and self.path not in values and is_worn(self.path, 1500):
+                return self.respond(503)
             if mode == "breaks" and is_worn(self.path):
                 values["/broken/0"] = values["/broken/9999"] = ""
                 return self.respond(503)
@@ -78,6 +88,7 @@ class Handler(BaseHTTPRequestHandler):
                 return self.respond(507, "no space left on device")
             print(self.path, value, file=log, flush=True)
             values[self.path] = value
+            writes[self.path] += 1
             self.respond(200)
 
 

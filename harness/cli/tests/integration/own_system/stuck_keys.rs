@@ -1,4 +1,4 @@
-//! A key whose writes hang, although its node serves the other keys.
+//! A key whose writes fail, although its node serves the other keys.
 
 use ordalia_tiers::needs;
 
@@ -27,5 +27,14 @@ fn a_key_that_takes_many_client_timeouts_is_not_stuck() {
     let run =
         "run store.toml -c 8 --keys 4 --client-timeout 100ms --seed 1 --mode sluggish-key --liveness 10s";
     let (status, output) = command_in(store().path(), run);
+    assert!(status == 0 || status == 2, "{output}");
+}
+
+#[needs("python3")]
+#[test]
+fn a_key_that_starts_to_refuse_its_writes_is_a_violation_unless_it_never_took_a_second_one() {
+    let run = "run store.toml -t 2s --keys 4 --liveness 1s --seed 1";
+    expect_in(store().path(), &format!("{run} --mode broken-key"), 1, "no node served a write");
+    let (status, output) = command_in(store().path(), &format!("{run} --mode write-once"));
     assert!(status == 0 || status == 2, "{output}");
 }
