@@ -1,23 +1,23 @@
 //! Ends a test whose system refuses every write. No fault could put data at risk, and every later wait would time out.
+//! Nodes that refuse while others serve may recover, so they only get a note.
 
 use std::cell::RefCell;
 use std::future::pending;
 use std::time::Duration;
 
-use ordalia_history::verdict::text::{one_line, shorten};
+use ordalia_history::verdict::text::quoted_error;
 use ordalia_store::plan::span;
 use tokio::time::{Instant, sleep};
 
 use super::Test;
 use crate::load::availability::Availability;
-use crate::world::POLL_INTERVAL;
+use crate::lock;
+use crate::world::{POLL_INTERVAL, World};
 
 /// After this time without a write, the user is told what the nodes respond.
 pub(super) const FIRST_WRITE_NOTICE: Duration = Duration::from_secs(5);
 /// How long a new cluster may take to form. No timing covers that, because a calibration's preload waits for it.
 const WARM_UP_LIMIT: Duration = Duration::from_secs(120);
-/// The maximum length of a quoted error, in characters.
-const ERROR_LENGTH: usize = 120;
 
 impl Test<'_> {
     /// Returns how long a started cluster may take to accept a write, or `None` if nothing is known about its speed. A cluster
@@ -35,9 +35,29 @@ impl Test<'_> {
     pub(super) fn note_missing_write(&self, error: &str, limit: Duration) {
         self.observer.note(&format!(
             "the system has accepted no write yet ({}); waiting up to {}",
-            shorten(&one_line(error), ERROR_LENGTH),
+            quoted_error(error),
             span::text(Duration::from_secs(limit.as_secs()))
         ));
+    }
+
+    /// Tells the user at a calibration's first fault if nodes refuse every request, although the target does not allow that.
+    pub(super) async fn note_refusing_nodes(&self, world: &World<'_>) {
+        if !self.settings.is_calibration || world.groups.iter().any(|group| group.followers_refuse) {
+            return;
+        }
+        let refusing = loop {
+            if let Some(refusing) = lock(&world.followers).refusing(&world.for_clients) {
+                break refusing;
+            }
+            sleep(POLL_INTERVAL).await;
+        };
+        if !refusing.is_empty() {
+            let names = Vec::from_iter(refusing.iter().map(ToString::to_string)).join(", ");
+            self.observer.note(&format!(
+                "no request has succeeded at {names} so far, so the test may not pass; if only the leader serves, set \
+                 followers_refuse = true in [client]"
+            ));
+        }
     }
 
     /// Returns why the test must end, once every write has failed for the [limit](Self::first_write_limit).
@@ -53,7 +73,7 @@ impl Test<'_> {
                     return format!(
                         "the system refused every write for {} ({}); if it needs longer to start, set first-write-time",
                         span::text(Duration::from_secs(waited.as_secs())),
-                        shorten(&one_line(&error), ERROR_LENGTH)
+                        quoted_error(&error)
                     );
                 }
                 if waited >= FIRST_WRITE_NOTICE && !std::mem::replace(&mut has_noted, true) {

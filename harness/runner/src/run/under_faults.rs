@@ -129,7 +129,7 @@ impl Test<'_> {
         let reporting = self.report_progress(&recorder, counts, &injector, view);
         tokio::select! {
             biased;
-            _ = async { tokio::join!(biased; interrupting, reporting) } => {}
+            _ = async { tokio::join!(biased; interrupting, reporting, self.note_refusing_nodes(world)) } => {}
             outcome = async { tokio::try_join!(biased; faulting, serving, loading) } => outcome.map(drop)?,
         }
 

@@ -50,6 +50,15 @@ impl Followers {
         self.is_frozen = true;
     }
 
+    /// Returns those `nodes` that served nothing before the first fault, although another node did. `None` until that fault.
+    pub(crate) fn refusing(&self, nodes: &[NodeId]) -> Option<Vec<NodeId>> {
+        let has_failures = self.reads.has_failures || self.writes.has_failures;
+        let has_served =
+            |node: &NodeId| self.reads.serving.contains(node) || self.writes.serving.contains(node);
+        self.is_frozen
+            .then(|| nodes.iter().copied().filter(|node| has_failures && !has_served(node)).collect())
+    }
+
     /// Returns the kinds of request that all of `nodes` have served.
     pub(crate) fn service(&self, nodes: &[NodeId]) -> FollowerCapabilities {
         let reads = self.reads.are_served_by(nodes);
@@ -94,6 +103,15 @@ mod tests {
             followers.service(&NodeId::all(2)),
             FollowerCapabilities { reads: true, whole_load: false }
         );
+    }
+
+    #[test]
+    fn a_node_that_serves_nothing_is_named_at_the_first_fault() {
+        let mut followers = forwarding();
+        followers.note(NodeId::new(3), false, false);
+        assert_eq!(followers.refusing(&NodeId::all(3)), None);
+        followers.freeze();
+        assert_eq!(followers.refusing(&NodeId::all(3)), Some(vec![NodeId::new(3)]));
     }
 
     #[test]
