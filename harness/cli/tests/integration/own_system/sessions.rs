@@ -58,5 +58,5 @@ fn the_faults_continue_after_a_session_has_recovered() {
     let flags =
         "--randomize --seed 1 --faults kill --failover-time none --set recovery-time=1s --liveness 30s";
     let output = expect_with("13 between-restarts", flags, 0, "VALID");
-    assert!(!output.contains(" 1 fault "), "{output}");
+    assert!(!output.contains("operations, 1 fault"), "{output}");
 }
