@@ -10,7 +10,7 @@ use super::probe::KIND_NOT_RECOVERED;
 /// The [`LIVENESS`](crate::LIVENESS) finding kind for a store that has run out of space.
 pub const STORE_FULL: &str = "store-full";
 
-/// The finding kind for a used cluster that has no room for the keys of a test, or does not know them.
+/// The finding kind for a used cluster that refuses the keys of a test, but still accepts earlier ones.
 pub const KEYS_REFUSED: &str = "keys-refused";
 
 /// The standard errors for a lack of space, each as its code and its text, and the phrases that common stores use for

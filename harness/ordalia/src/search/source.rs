@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use ordalia_campaign::batch::{Batch, Earlier, Source, StopReason, TimeBudget};
+use ordalia_campaign::batch::{Batch, BatchJournal, Earlier, Source, StopReason, TimeBudget};
 use ordalia_campaign::{CheckerVerdict, Row, not_valid};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
-use ordalia_judge::RunVerdict;
+use ordalia_judge::{KEYS_REFUSED, RunVerdict};
 use ordalia_runner::{ControllerLog, Observer, lock};
 use ordalia_store::plan::{TestPlan, span};
 use ordalia_store::record::{DiskFull, RunDirectory, RunInfo, has_room_for};
@@ -18,7 +18,7 @@ use tokio::sync::watch;
 use super::admission::Admission;
 use super::planner::{Attempt, Goal, Limits, Magnitude, Planner, TestChoice};
 use super::summary::SearchGoals;
-use super::tested::is_refused;
+use super::tested::{has_finding, is_full};
 use super::timing::learned_timing;
 use super::{Search, SearchTestResult, SearchWatcher};
 use crate::Error;
@@ -40,6 +40,8 @@ pub(super) struct TestSource<'a> {
     /// The test whose settings the others inherit, without a measured timing.
     untimed: RealTest,
     keeper: Keeper,
+    /// Why later tests no longer share their clusters.
+    sharing_limit: Option<&'static str>,
     /// The same test with the timing that has been learned, and that timing.
     timed: Option<(RealTest, TestPlan)>,
     /// Where the runs are stored: the directory of results, or the work directory of a shard.
@@ -123,6 +125,7 @@ impl<'a> TestSource<'a> {
                 .stored_in(resume.directory)
                 .kept_by(&keeper),
             keeper,
+            sharing_limit: None,
             timed: None,
             directory: resume.directory,
             watcher,
@@ -138,28 +141,8 @@ impl<'a> TestSource<'a> {
             stopped: stop.subscribe(),
         };
 
-        for goal in &source.expected.goals {
-            if let Some(advice) = goal.advice() {
-                (watcher.note)(&format!(
-                    "this search cannot be valid, because it cannot test {goal}: {advice}"
-                ));
-            }
-        }
-
-        if source.untimed.needs_calibration(search.catalog) && !source.is_decided() {
-            if learned_timing(&source.tests).is_none()
-                && let Some(tested) =
-                    search.run_first_episodes(&source.untimed, next_seed, budget, watcher)?
-            {
-                journal.push([tested.clone()]);
-                source.tests.push(tested);
-                (watcher.on_test)(&source.tests);
-            }
-            // Only a search that continues needs the timing, so only then must it suit the user's settings.
-            if !source.is_decided() {
-                source.adopt_timing()?;
-            }
-        }
+        source.note_impossible_goals();
+        source.learn_timing(&journal)?;
 
         let on_stop = |reason| {
             if reason == StopReason::Cancelled {
@@ -187,7 +170,35 @@ impl<'a> TestSource<'a> {
         } else if !is_interrupted() {
             journal.note_exhausted(search.time)?;
         }
+        source.expected.left_out.extend(source.sharing_limit.map(|why| format!("kept clusters: {why}")));
         Ok((source.tests, source.expected))
+    }
+
+    fn note_impossible_goals(&self) {
+        for goal in &self.expected.goals {
+            if let Some(advice) = goal.advice() {
+                (self.watcher.note)(&format!(
+                    "this search cannot be valid, because it cannot test {goal}: {advice}"
+                ));
+            }
+        }
+    }
+
+    /// Runs the first episodes, unless the timing is known.
+    fn learn_timing(&mut self, journal: &BatchJournal<SearchTestResult, ()>) -> Result<(), Error> {
+        if !self.untimed.needs_calibration(self.search.catalog) || self.is_decided() {
+            return Ok(());
+        }
+        if learned_timing(&self.tests).is_none()
+            && let Some(tested) =
+                self.search.run_first_episodes(&self.untimed, self.next_seed, self.budget, self.watcher)?
+        {
+            journal.push([tested.clone()]);
+            self.tests.push(tested);
+            (self.watcher.on_test)(&self.tests);
+        }
+        // Only a search that continues needs the timing, so only then must it suit the user's settings.
+        if self.is_decided() { Ok(()) } else { self.adopt_timing() }
     }
 
     fn first(&self) -> &RealTest {
@@ -291,6 +302,31 @@ impl<'a> TestSource<'a> {
         Ok((test, TestChoice { workload, faults, magnitude, is_replaced: true, ..wanted }))
     }
 
+    /// Returns the limit of the system that explains why a used cluster has refused the data of a test.
+    fn limit_of_used_cluster(&self, verdict: &RunVerdict) -> Option<&'static str> {
+        if is_full(verdict) {
+            return Some("earlier tests had filled a used cluster");
+        }
+        // A system that has accepted the keys of one later test knows such keys, so the test stays unknown.
+        let knows_keys =
+            self.tests.iter().any(|tested| tested.earlier_tests.is_some() && !tested.is_inconclusive());
+        (has_finding(verdict, KEYS_REFUSED) && !knows_keys)
+            .then_some("a used cluster accepted only the keys of its first test")
+    }
+
+    /// Lets the number of concurrent tests follow the load of the machine.
+    fn note_load(&mut self, was_overloaded: bool) {
+        let Some(admission) = &mut self.admission else { return };
+        if !was_overloaded {
+            admission.note_calm();
+        } else if let Some(limit) = admission.note_overload(self.running.len()) {
+            let tests = many(limit, "test");
+            (self.watcher.note)(&format!(
+                "the machine was overloaded; now running at most {tests} at a time"
+            ));
+        }
+    }
+
     fn show_clock_notes(&self) {
         for note in self.search.first.compression.iter().flat_map(Compression::take_notes) {
             (self.watcher.note)(&note);
@@ -342,16 +378,7 @@ impl Source<SearchTestResult> for TestSource<'_> {
     fn finish(&mut self, test: Self::Test, ended: FinishedTest) -> Result<Vec<SearchTestResult>, Error> {
         let info = ended.run.as_deref().and_then(read_info);
         self.show_clock_notes();
-        if let Some(admission) = &mut self.admission {
-            if !info.as_ref().is_some_and(RunInfo::was_overloaded) {
-                admission.note_calm();
-            } else if let Some(limit) = admission.note_overload(self.running.len()) {
-                let tests = many(limit, "test");
-                (self.watcher.note)(&format!(
-                    "the machine was overloaded; now running at most {tests} at a time"
-                ));
-            }
-        }
+        self.note_load(info.as_ref().is_some_and(RunInfo::was_overloaded));
         let choice = self.running.remove(&test.settings().seed()).expect("every job is noted when it starts");
         if let Some(run) = ended.run.as_deref().and_then(|run| RunDirectory::open(run).ok()) {
             ControllerLog::append(
@@ -371,13 +398,16 @@ impl Source<SearchTestResult> for TestSource<'_> {
             return self.discard(&test, ended.run.as_deref(), None).map(|()| Vec::new());
         }
 
-        // Earlier tests may have filled the store, or the system may reject higher keys. The test is repeated on an empty cluster.
+        // The test is repeated on an empty cluster.
         let settings = test.settings();
         let is_used = info.as_ref().is_some_and(|info| info.earlier_tests.is_some());
-        if is_used && !is_invalid && ended.verdict.as_ref().is_ok_and(is_refused) {
-            (self.watcher.note)(
-                "a test could not continue on a used cluster, so each test now gets a new one",
-            );
+        if is_used
+            && !is_invalid
+            && let Some(why) =
+                ended.verdict.as_ref().ok().and_then(|verdict| self.limit_of_used_cluster(verdict))
+        {
+            (self.watcher.note)(&format!("{why}, so each test now gets a new one"));
+            self.sharing_limit = Some(why);
             self.keeper.close();
             self.next_seed = self.next_seed.min(settings.seed());
             return self.discard(&test, ended.run.as_deref(), None).map(|()| Vec::new());

@@ -10,8 +10,8 @@ use ordalia_campaign::{CheckerVerdict, Record, Row, not_valid};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::Finding;
 use ordalia_judge::{
-    CONTROLLER_STALLED, COVERAGE, FaultLimitations, KEYS_REFUSED, NO_PRELOAD, Requirement, RunVerdict,
-    STORE_FULL, is_failure_to_start, may_hide_violation,
+    CONTROLLER_STALLED, COVERAGE, FaultLimitations, NO_PRELOAD, Requirement, RunVerdict, STORE_FULL,
+    is_failure_to_start, may_hide_violation,
 };
 use ordalia_nemesis::{Preset, RequestedFault};
 use ordalia_runner::TestSettings;
@@ -203,18 +203,13 @@ impl SearchTestResult {
     }
 }
 
-fn has_finding(verdict: &RunVerdict, kind: &str) -> bool {
+pub(super) fn has_finding(verdict: &RunVerdict, kind: &str) -> bool {
     verdict.checkers.values().flat_map(|judgement| &judgement.findings).any(|finding| finding.kind == kind)
 }
 
 /// Whether the system had no room for the data of a test.
-fn is_full(verdict: &RunVerdict) -> bool {
+pub(super) fn is_full(verdict: &RunVerdict) -> bool {
     has_finding(verdict, STORE_FULL) || has_finding(verdict, NO_PRELOAD)
-}
-
-/// Whether the system did not take the data or the keys of a test.
-pub(super) fn is_refused(verdict: &RunVerdict) -> bool {
-    is_full(verdict) || has_finding(verdict, KEYS_REFUSED)
 }
 
 impl Deref for SearchTestResult {

@@ -110,7 +110,15 @@ fn a_store_that_earlier_tests_have_filled_is_replaced() {
         "no violation in 3 tests",
     );
     assert!(output.contains("each test now gets a new one"), "{output}");
+    assert!(output.contains("kept clusters: earlier tests had filled"), "{output}");
     assert_eq!(starts_after_cleanup(directory.path()), 3);
+}
+
+#[needs("python3")]
+#[test]
+fn a_used_cluster_that_stops_accepting_new_keys_is_no_pass() {
+    let search = format!("{SEARCH} --mode closes --liveness 1s");
+    expect_in(store().path(), &search, 2, "kept cluster · unknown");
 }
 
 #[needs("python3")]
