@@ -13,6 +13,7 @@ use ordalia_nemesis::{
 use ordalia_node::NodeGroup;
 use ordalia_store::plan::{Rate, TestPlan, ValueSize, span};
 
+use super::sampling::is_about_contention;
 use crate::Error;
 use crate::script::Script;
 
@@ -308,8 +309,10 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, workload: &dyn Wor
     if given.rate.is_none() {
         let mut rate = plan.real_rate().0.unwrap_or(f64::MAX);
         rate = rate.min((OPERATIONS / plan.time_limit().as_secs_f64()).max(MIN_LONG_RATE));
-        // Half of what the system can do leaves it room to catch up after a fault.
-        if let Some(sustained) = plan.sustained_rate {
+        // Half of what the system can do leaves it room to catch up after a fault, but few requests then overlap.
+        if let Some(sustained) = plan.sustained_rate
+            && !is_about_contention(plan)
+        {
             rate = rate.min((sustained as f64 / 2.0).max(MIN_RATE));
         }
         // A compressed clock averages about half of its highest rate. The load then keeps its rate in real time.
@@ -424,6 +427,13 @@ mod tests {
     #[test]
     fn the_rate_is_half_of_what_the_system_sustains() {
         assert_eq!(fitted(&slow_system(&[])).rate, Some(Rate(Some(45.0))));
+    }
+
+    #[test]
+    fn a_search_for_races_saturates_the_system() {
+        let rate = |faults| fitted(&TestPlan { randomize: true, ..slow_system(&[("faults", faults)]) }).rate;
+        let [races, kills] = ["pause:thread", "kill"].map(|faults| rate(faults).unwrap().0.unwrap());
+        assert!(races > 90.0 && kills == 45.0, "{races} {kills}");
     }
 
     #[test]

@@ -57,6 +57,11 @@ const BLACKOUT_LOAD: LoadProfile =
 /// Races need no fault, but operations that overlap.
 const CONTENTION_LOAD: LoadProfile = LoadProfile { rates: &[1_000], ..HOT_LOAD };
 
+/// Whether a test looks for races between requests in a healthy cluster.
+pub(in crate::run) fn is_about_contention(plan: &TestPlan) -> bool {
+    plan.randomize && matches!(plan.faults.as_deref(), Some("none" | STALLS))
+}
+
 /// Chooses the load for the faults of a plan.
 pub(super) fn load_for(
     plan: &TestPlan,
@@ -119,8 +124,7 @@ pub(super) fn sample_load(
 /// Scales the number of keys for a workload with these requests. On a few keys, a store with locks runs one transaction at a
 /// time and aborts the others, so a fault would catch hardly any in flight. Without faults, conflicts are the point of the test.
 fn keys_for(keys: u64, plan: &TestPlan, requests: &[String]) -> u64 {
-    let has_faults = !matches!(plan.faults.as_deref(), Some("none" | STALLS));
-    if has_faults && requests.iter().any(|request| request == "txn") {
+    if !is_about_contention(plan) && requests.iter().any(|request| request == "txn") {
         (keys * KEYS_PER_TRANSACTION).min(MAX_TRANSACTION_KEYS)
     } else {
         keys
@@ -149,7 +153,7 @@ mod tests {
     #[test]
     fn transactions_get_more_keys_unless_the_test_is_about_contention() {
         let keys = |faults: &str, request: &str| {
-            let plan = TestPlan { faults: Some(faults.to_owned()), ..TestPlan::default() };
+            let plan = TestPlan { faults: Some(faults.to_owned()), randomize: true, ..TestPlan::default() };
             keys_for(2, &plan, &[request.to_owned()])
         };
         assert_eq!([keys("churn", "txn"), keys("churn", "write"), keys(STALLS, "txn")], [8, 2, 2]);

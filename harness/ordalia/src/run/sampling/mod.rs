@@ -16,6 +16,7 @@ use std::time::Duration;
 use allowed::ToleratedFaults;
 use leads::{CORRUPTION, declares_corruption};
 pub(crate) use leads::{Company, Focus, Lead, Leads, is_weak_variant};
+pub(super) use loads::is_about_contention;
 use loads::{load_for, sample_load};
 use ordalia_nemesis::{FaultKind, Schedule};
 use ordalia_runner::placement::Site;
