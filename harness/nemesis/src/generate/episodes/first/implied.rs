@@ -16,6 +16,14 @@ pub(super) enum Victims {
     Nodes(Vec<NodeId>),
 }
 
+impl Victims {
+    /// Returns the nodes that the fault may hit.
+    pub(super) fn candidates(self) -> Vec<NodeId> {
+        let (Self::Leader(nodes) | Self::Nodes(nodes)) = self;
+        nodes
+    }
+}
+
 pub(super) fn victims(timed: &TimedFault, groups: &[NodeGroup]) -> Victims {
     if timed.fault.role() == Some(Role::Leader) {
         return Victims::Leader(NodeGroup::electing_for(groups, timed.group.as_deref()));

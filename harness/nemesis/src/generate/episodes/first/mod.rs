@@ -15,8 +15,8 @@ use crate::generate::rng::Rng;
 use crate::moves::{SingleFaults, Span};
 use crate::schedule::request::MAX_SUSPECTS;
 use crate::{
-    ClusterUnderTest, CutMode, Fault, FaultSelection, HealTrigger, NodeSelection, Role, Schedule, Targets,
-    TimedFault, UnsyncedDataLoss, WaitCondition,
+    ClusterUnderTest, CutMode, Fault, FaultSelection, HealTrigger, NodeSelection, Outage, Role, Schedule,
+    Targets, TimedFault, UnsyncedDataLoss, WaitCondition,
 };
 
 /// How long a node stays down if only its recovery is measured.
@@ -118,12 +118,14 @@ impl Generator<'_> {
     fn force_failovers(&mut self) {
         let groups = self.settings.groups;
         let others = NodeGroup::with_other_leaders(groups);
-        let mut main = agenda::removals(self.cluster, self.singles.table());
-        main.retain(|removal| removal.row.group.is_none_or(|(index, _)| !others.contains(&&groups[index])));
         if NodeGroup::is_replicated(groups) && self.cluster.has_leader() {
+            let mut main = agenda::removals(self.cluster, self.singles.table());
+            main.retain(|removal| {
+                removal.row.group.is_none_or(|(index, _)| !others.contains(&&groups[index]))
+            });
             self.remove_leader(&distinct(&main), others.is_empty());
         } else if NodeGroup::is_replicated(groups) {
-            self.remove_in_turn(&distinct(&main));
+            self.remove_in_turn();
         }
 
         for (index, _) in groups.iter().enumerate().filter(|(_, group)| others.contains(group)) {
@@ -145,36 +147,33 @@ impl Generator<'_> {
     /// Removes a leader in each way, until it has a successor. That may claim leadership long before it serves, so one fault lasts
     /// until another node serves. This shows nothing unless the leader `is_sole`, because the leaders of other shards serve at once.
     fn remove_leader(&mut self, mut removals: &[Removal], is_sole: bool) {
-        let leader = Targets::Role(Role::Leader);
         if is_sole && let [first, others @ ..] = removals {
-            self.remove(*first, &leader, TimedFault::SERVED);
+            self.remove(*first, TimedFault::SERVED);
             // An election after a silence is the slower one, so a second crash would add nothing.
             if first.kind.crashes() && !others.is_empty() {
                 removals = others;
             }
         }
         for removal in removals {
-            self.remove(*removal, &leader, TimedFault::NEW_LEADER);
+            self.remove(*removal, TimedFault::NEW_LEADER);
         }
     }
 
     /// Removes the nodes of a system without a known leader in turn, because any of them may be the leader.
-    fn remove_in_turn(&mut self, removals: &[Removal]) {
+    fn remove_in_turn(&mut self) {
         let serving = NodeGroup::for_clients(self.settings.groups);
-        let (crashes, silences): (Vec<_>, Vec<_>) =
-            removals.iter().partition(|removal| removal.kind.crashes());
-        self.remove_node(&crashes, serving[0]);
+        self.remove_node(Outage::Crash, serving[0]);
         // Either of two nodes may be the follower now. The other one is killed next, because a follower that has just restarted
         // may need longer to take over.
         let is_pair = self.cluster.size() == 2;
         if is_pair {
             self.restart(&serving[..1]);
-            self.remove_node(&crashes, serving[1]);
+            self.remove_node(Outage::Crash, serving[1]);
         }
         // A partition of two nodes does not say which of them is away.
         for &node in serving.iter().take(if is_pair { 1 } else { MAX_SUSPECTS }) {
-            if !self.remove_node(&silences, node) && node != serving[0] {
-                self.remove_node(&crashes, node);
+            if !self.remove_node(Outage::Silence, node) && node != serving[0] {
+                self.remove_node(Outage::Crash, node);
             } else if node == serving[1] {
                 // A follower may need longer to rejoin than a leader. This node was just replaced, so it is a follower, unless
                 // it always takes the lead back. In that case, the first node was a follower when it was killed.
@@ -183,27 +182,33 @@ impl Generator<'_> {
         }
     }
 
-    /// Removes a node in the first possible way, until another one serves. Returns false if there is none.
-    fn remove_node(&mut self, removals: &[Removal], node: NodeId) -> bool {
-        removals.iter().any(|removal| self.remove(*removal, &Targets::Nodes(vec![node]), TimedFault::SERVED))
-    }
-
-    fn remove(&mut self, removal: Removal, targets: &Targets, event: &str) -> bool {
-        let Some(timed) = self.make((removal.kind, removal.row), targets) else { return false };
-        let for_ms = self.settings.failover_limit_ms;
-        self.faults.push(TimedFault { for_ms, ..timed }.until(HealTrigger::new(event)));
+    /// Removes a node until another one serves. Returns false if the test has no such fault.
+    fn remove_node(&mut self, outage: Outage, node: NodeId) -> bool {
+        let Some(timed) = self.make_for(outage, &[node]) else { return false };
+        self.push_until(timed, TimedFault::SERVED);
         true
     }
 
-    /// Restarts the nodes whose recovery no failover shows. Another role may take longer than the one that serves the clients.
+    fn remove(&mut self, removal: Removal, event: &str) {
+        if let Some(timed) = self.make((removal.kind, removal.row), &Targets::Role(Role::Leader)) {
+            self.push_until(timed, event);
+        }
+    }
+
+    fn push_until(&mut self, timed: TimedFault, event: &str) {
+        let for_ms = self.settings.failover_limit_ms;
+        self.faults.push(TimedFault { for_ms, ..timed }.until(HealTrigger::new(event)));
+    }
+
+    /// Restarts the roles whose recovery no failover has shown.
     fn restart_roles(&mut self) {
         let groups = self.settings.groups;
-        let has_failed_over =
-            self.settings.unknown == UnknownTimes::Failover && NodeGroup::is_replicated(groups);
+        let crashes = self.faults.iter().filter(|timed| timed.outage() == Some(Outage::Crash));
+        let crashed = Vec::from_iter(crashes.flat_map(|timed| implied::victims(timed, groups).candidates()));
         for group in groups {
             if !group.takes_clients {
                 self.restart(&group.nodes);
-            } else if !has_failed_over {
+            } else if !group.nodes.iter().any(|node| crashed.contains(node)) {
                 // The other replicas stay up, as they do during a failover. At least one of two nodes is a follower.
                 for node in group.nodes.iter().take(2) {
                     self.restart(&[*node]);
@@ -217,18 +222,19 @@ impl Generator<'_> {
 
     /// Kills these nodes for a moment, or only the first one if they may not be down together.
     fn restart(&mut self, nodes: &[NodeId]) {
-        for nodes in [nodes, &nodes[..nodes.len().min(1)]] {
-            for kind in agenda::REMOVING_KINDS.into_iter().filter(|kind| kind.crashes()) {
-                let action =
-                    self.actions.iter().find(|action| action.0 == kind && self.can_hit(action, nodes));
-                if let Some(&action) = action
-                    && let Some(timed) = self.make(action, &Targets::Nodes(nodes.to_vec()))
-                {
-                    self.faults.push(timed);
-                    return;
-                }
-            }
-        }
+        let first = &nodes[..nodes.len().min(1)];
+        let timed = self.make_for(Outage::Crash, nodes).or_else(|| self.make_for(Outage::Crash, first));
+        self.faults.extend(timed);
+    }
+
+    /// Makes a brief outage of exactly these nodes, with the first kind that can cause it.
+    fn make_for(&mut self, outage: Outage, nodes: &[NodeId]) -> Option<TimedFault> {
+        let is_crash = outage == Outage::Crash;
+        agenda::REMOVING_KINDS.into_iter().filter(|kind| kind.crashes() == is_crash).find_map(|kind| {
+            let action =
+                *self.actions.iter().find(|action| action.0 == kind && self.can_hit(action, nodes))?;
+            self.make(action, &Targets::Nodes(nodes.to_vec()))
+        })
     }
 
     /// Repeats the first restart right after acknowledgements. Without replicas, one such kill can lose a write.
@@ -238,7 +244,7 @@ impl Generator<'_> {
         self.faults.extend(std::iter::repeat_n(timed.on(TimedFault::ACKNOWLEDGED, 0), ACKNOWLEDGED_RESTARTS));
     }
 
-    /// Whether an action that ends processes could select exactly these nodes.
+    /// Whether an action could select exactly these nodes.
     fn can_hit(&self, (_, row): &Action, nodes: &[NodeId]) -> bool {
         let (candidates, selection) = match row.group {
             Some((index, selection)) => (self.settings.groups[index].nodes.clone(), Some(selection)),
@@ -269,8 +275,13 @@ impl Generator<'_> {
             _ => {}
         }
         let groups = self.settings.groups;
+        let shape = |timed: &TimedFault| match &timed.fault {
+            Fault::Partition(partition) => Some(partition.shape),
+            _ => None,
+        };
         let is_same = |own: &TimedFault| {
-            own.fault.kind() == kind && implied::victims(own, groups) == implied::victims(&timed, groups)
+            (own.fault.kind(), shape(own)) == (kind, shape(&timed))
+                && implied::victims(own, groups) == implied::victims(&timed, groups)
         };
         self.script.is_none_or(|script| script.faults.iter().any(is_same)).then_some(timed)
     }

@@ -95,6 +95,19 @@ fn only_requested_roles_are_hit() {
 }
 
 #[test]
+fn a_role_that_serves_clients_is_measured_whichever_role_fails_over() {
+    let nodes = NodeId::all(5);
+    let proxies = NodeGroup { takes_clients: true, ..NodeGroup::new("proxy", nodes[3..].to_vec()) };
+    let database = NodeGroup::new("db", nodes[..3].to_vec());
+    let electing = [NodeGroup { elects: true, ..database.clone() }, proxies.clone()];
+    assert_eq!(for_list(&electing, "kill:proxy", false), ["kill n4", "kill n5"]);
+    assert!(for_list(&electing, "kill", false).contains(&"kill n4".to_owned()));
+
+    let serving = [NodeGroup { takes_clients: true, ..database }, proxies];
+    assert_eq!(for_script(&serving, "kill", 4, false), ["kill n4", "kill n5"]);
+}
+
+#[test]
 fn a_kill_of_all_nodes_allows_no_failover() {
     assert_eq!(for_list(&with_cache(), "kill:all", false), ["kill n1 n2 n3 n4"]);
 }
