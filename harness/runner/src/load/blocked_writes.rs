@@ -14,7 +14,7 @@ use ordalia_history::verdict::text::quoted_error;
 use ordalia_history::verdict::wording::{key_prefix, span};
 use ordalia_history::verdict::{Finding, LivenessProbeResults, Verdict, message, only_reads};
 use ordalia_judge::{KEYS_REFUSED, LIVENESS, STORE_FULL, WRITES_STOPPED, means_full};
-use ordalia_node::{Body, NodeId, Value};
+use ordalia_node::{Body, ErrorCode, NodeId, Value};
 use tokio::time::Instant;
 
 use super::clients::Job;
@@ -28,7 +28,7 @@ const PLAIN_WRITES: [&str; 4] = ["add", "cas", "delete", "write"];
 const MAX_KEYS: usize = 64;
 /// The most of them that are tried again. Every outage leaves some keys whose last write has failed.
 const MAX_REPEATED_KEYS: usize = 4;
-/// A system may reject longer values, in bytes, in any way it likes.
+/// A system may keep longer values, in bytes, waiting for good instead of rejecting them.
 const MAX_VALUE_BYTES: u64 = 4_000;
 /// A key that refuses writes must have accepted this many, because a system may know only some keys, or let each be written once.
 const MIN_OVERWRITES: u64 = 2;
@@ -42,8 +42,7 @@ const MAX_COUNTED_KEYS: usize = 10_000;
 pub(crate) struct NotedWrites {
     hanging: FailingKeys,
     refusing: FailingKeys,
-    /// How many `write` requests each key has accepted.
-    overwrites: HashMap<Value, u64>,
+    overwrites: HashMap<Value, Overwrites>,
     /// The number of acknowledged writes to any key.
     acknowledgements: u64,
     /// Whether a write has failed for lack of space before any was acknowledged.
@@ -54,7 +53,15 @@ pub(crate) struct NotedWrites {
     earlier: Option<Body>,
 }
 
-/// The keys whose latest writes have failed in one way. The most failures come first, and then the latest.
+/// The `write` requests that a key has accepted.
+#[derive(Debug, Default)]
+struct Overwrites {
+    count: u64,
+    /// The length of the latest value. A store that is nearly full may refuse a longer one in any words.
+    value_bytes: u64,
+}
+
+/// The keys whose latest writes have failed in one way. The most suspect ones come first, and then the latest.
 #[derive(Debug, Default)]
 struct FailingKeys(Vec<FailingKey>);
 
@@ -64,7 +71,9 @@ struct FailingKey {
     job: Job,
     /// The number of failures in a row.
     failures: usize,
-    /// The number of acknowledged writes to any key at the latest one.
+    /// How many of them followed a write that another key accepted. During an outage, every key fails.
+    lone_failures: usize,
+    /// The number of acknowledged writes to any key at the latest failure.
     acknowledgements: u64,
 }
 
@@ -74,11 +83,26 @@ impl FailingKeys {
         self.0.iter().position(is_same).map(|index| self.0.remove(index))
     }
 
-    fn insert(&mut self, key: FailingKey) {
-        let index = self.0.partition_point(|other| other.failures > key.failures);
+    fn add_failure(&mut self, job: &Job, acknowledgements: u64) {
+        let mut key = FailingKey { job: job.clone(), failures: 1, lone_failures: 0, acknowledgements };
+        if let Some(known) = self.take(job) {
+            key.failures += known.failures;
+            key.lone_failures = known.lone_failures + usize::from(known.acknowledgements < acknowledgements);
+        }
+        let rank = |key: &FailingKey| (key.lone_failures, key.failures);
+        let index = self.0.partition_point(|other| rank(other) > rank(&key));
         self.0.insert(index, key);
         self.0.truncate(MAX_KEYS);
     }
+}
+
+/// Whether a node has carried out a request. A conflict that lasts in an idle cluster is a leaked lock.
+pub(super) fn is_served(reply: &Reply) -> bool {
+    reply.is_handled() && !matches!(reply, Reply::Refused(refusal) if refusal.code == ErrorCode::TxnConflict)
+}
+
+fn value_bytes(request: &Body) -> u64 {
+    request.values().map(longest_string).max().unwrap_or(0)
 }
 
 impl NotedWrites {
@@ -86,28 +110,25 @@ impl NotedWrites {
         Self { earlier, ..Self::default() }
     }
 
-    pub(super) fn note(&mut self, job: &Job, is_handled: bool, latency: Duration) {
+    pub(super) fn note(&mut self, job: &Job, is_served: bool, latency: Duration) {
         let Some(key) = &job.op.key else { return };
         if !PLAIN_WRITES.contains(&job.request.kind()) || only_reads(job.op.f, &job.op.value) {
             return;
         }
-        if is_handled {
+        if is_served {
             self.hanging.take(job);
             self.refusing.take(job);
             return;
         }
 
-        let acknowledgements = self.acknowledgements;
-        if latency >= MIN_HANG.min(job.timeout) {
-            let failures = 1 + self.hanging.take(job).map_or(0, |known| known.failures);
-            self.hanging.insert(FailingKey { job: job.clone(), failures, acknowledgements });
-        } else if job.request.kind() == "write" && self.overwrites.get(key) >= Some(&MIN_OVERWRITES) {
-            // During an outage, every key refuses its writes. A refusal counts only if another key has accepted one meanwhile.
-            let failures = match self.refusing.take(job) {
-                Some(known) => known.failures + usize::from(known.acknowledgements < acknowledgements),
-                None => 1,
-            };
-            self.refusing.insert(FailingKey { job: job.clone(), failures, acknowledgements });
+        let value_bytes = value_bytes(&job.request);
+        if latency >= MIN_HANG.min(job.timeout) && value_bytes <= MAX_VALUE_BYTES {
+            self.hanging.add_failure(job, self.acknowledgements);
+        }
+        let has_accepted_such =
+            |accepted: &Overwrites| accepted.count >= MIN_OVERWRITES && value_bytes <= accepted.value_bytes;
+        if job.request.kind() == "write" && self.overwrites.get(key).is_some_and(has_accepted_such) {
+            self.refusing.add_failure(job, self.acknowledgements);
         }
     }
 
@@ -122,7 +143,8 @@ impl NotedWrites {
             if self.overwrites.len() >= MAX_COUNTED_KEYS {
                 self.overwrites.clear();
             }
-            *self.overwrites.entry(key.clone()).or_default() += 1;
+            let accepted = self.overwrites.entry(key.clone()).or_default();
+            *accepted = Overwrites { count: accepted.count + 1, value_bytes: value_bytes(request) };
         }
         // A repeated `cas` would get a response without writing.
         if self.acknowledged.is_none()
@@ -147,9 +169,9 @@ impl Failure {
     }
 }
 
-fn stuck_key(job: &Job, failure: &LastingFailure<Failure>) -> Finding {
+fn stuck_key(job: &Job, failure: &LastingFailure<Failure>, advice: &str) -> Finding {
     let why = message!(
-        "{}after all faults were healed, no node served a {} for {} ({}), although other keys accepted one",
+        "{}after all faults were healed, no node served a {} for {} ({}), although other keys accepted one{advice}",
         key_prefix(job.op.key.as_ref()),
         job.op.f,
         span(failure.time_ns),
@@ -165,22 +187,18 @@ impl Load<'_> {
         probe: &LivenessProbeResults,
         patience: Duration,
     ) -> Option<Finding> {
-        let is_suspect = |key: &FailingKey, max_bytes| {
-            probe.nodes.iter().any(|node| node.served(key.job.op.f))
-                && key.job.request.values().all(|value| longest_string(value) <= max_bytes)
-        };
-        let hanging = self.writes.hanging.0.iter().filter(|key| is_suspect(key, MAX_VALUE_BYTES));
-        for key in hanging.take(MAX_REPEATED_KEYS) {
+        let is_suspect = |key: &&FailingKey| probe.nodes.iter().any(|node| node.served(key.job.op.f));
+        for key in self.writes.hanging.0.iter().filter(is_suspect).take(MAX_REPEATED_KEYS) {
             if let Some(failure) = self.repeat(&key.job.request, patience, |failure| failure.has_hung).await {
-                return Some(stuck_key(&key.job, &failure));
+                return Some(stuck_key(&key.job, &failure, ""));
             }
         }
 
-        let accepted_bytes = MAX_VALUE_BYTES.min(self.largest_value_bytes);
-        let refusing = self.writes.refusing.0.iter().take_while(|key| key.failures >= MIN_REFUSALS);
-        for key in refusing.filter(|key| is_suspect(key, accepted_bytes)).take(MAX_REPEATED_KEYS) {
+        let refusing = self.writes.refusing.0.iter().filter(|key| key.failures >= MIN_REFUSALS);
+        for key in refusing.filter(is_suspect).take(MAX_REPEATED_KEYS) {
             if let Some(failure) = self.repeat(&key.job.request, patience, Failure::has_room).await {
-                return Some(stuck_key(&key.job, &failure));
+                let advice = "; if the system limits the writes to a key by design, set max-writes-per-key";
+                return Some(stuck_key(&key.job, &failure, advice));
             }
         }
         None
@@ -235,7 +253,7 @@ impl Load<'_> {
         let mut error = None;
         while let Some(reply) = replies.next().await {
             error = match reply {
-                _ if reply.is_handled() => return None,
+                _ if is_served(&reply) => return None,
                 Reply::Refused(refusal) => Some(OpError::with_text(refusal.code.name(), refusal.text)),
                 Reply::NotSent(error) | Reply::Lost(error) => Some(error),
                 Reply::Response(_) => unreachable!("a response is handled"),

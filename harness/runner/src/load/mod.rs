@@ -279,11 +279,12 @@ impl Load<'_> {
             backoff.note_end(job.node, job.invoked_ns, now, is_handled);
         }
 
+        let is_served = blocked_writes::is_served(&reply);
         let mut completion = self.workload.complete(&job.op, &job.request, reply);
         let latency_ns = now.saturating_sub(job.invoked_ns);
         self.audit.inspect(job, &mut completion, now);
         self.timeouts.note(self.world, job, is_handled, latency_ns);
-        self.writes.note(job, is_handled, Duration::from_nanos(latency_ns));
+        self.writes.note(job, is_served, Duration::from_nanos(latency_ns));
         if let Some(error) = &completion.error {
             self.writes.note_error(error);
         }

@@ -33,6 +33,7 @@ write = { method = "PUT", path = "/{key}", body = "{value}" }
 
 [errors]
 absent = [404]
+conflict = [409]
 "#;
 
 const SEARCH: &str = "search store.toml --seeds 0..3 --jobs 1";

@@ -9,6 +9,8 @@ MODE is "correct", or one of these:
 - "stuck-key": never responds to writes to its first key, except for the first one.
 - "broken-key": responds with an error to the writes to its first key, once that has had five.
 - "write-once": the same, once that has had one.
+- "locked-key": like "broken-key", with a conflict as the error.
+- "tight-key": responds with an error if the value of its first key would grow, once that has had five writes.
 - "slow-key": like "stuck-key", until the node is four seconds old.
 - "wears-out": acknowledges but drops writes once its keys have numbers more than 500 apart, which takes two tests.
 - "fills-up": is out of space from then on.
@@ -76,6 +78,10 @@ class Handler(BaseHTTPRequestHandler):
         with lock:
             is_first = self.path == next(iter(values), None)
             if is_first and writes[self.path] >= {"broken-key": 5, "write-once": 1}.get(mode, float("inf")):
+                return self.respond(503)
+            if is_first and writes[self.path] >= 5 and mode == "locked-key":
+                return self.respond(409)
+            if is_first and writes[self.path] >= 5 and mode == "tight-key" and length > len(values[self.path]):
                 return self.respond(503)
             if mode == "closes" and self.path not in values and is_worn(self.path, 1500):
                 return self.respond(503)

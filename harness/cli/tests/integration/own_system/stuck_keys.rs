@@ -32,9 +32,21 @@ fn a_key_that_takes_many_client_timeouts_is_not_stuck() {
 
 #[needs("python3")]
 #[test]
-fn a_key_that_starts_to_refuse_its_writes_is_a_violation_unless_it_never_took_a_second_one() {
-    let run = "run store.toml -t 2s --keys 4 --liveness 1s --seed 1";
-    expect_in(store().path(), &format!("{run} --mode broken-key"), 1, "no node served a write");
-    let (status, output) = command_in(store().path(), &format!("{run} --mode write-once"));
-    assert!(status == 0 || status == 2, "{output}");
+fn a_key_that_starts_to_refuse_its_writes_is_a_violation() {
+    for flags in ["--mode broken-key --keys 1", "--mode locked-key --keys 4"] {
+        let run = format!("run store.toml -t 2s --liveness 1s --seed 1 {flags}");
+        expect_in(store().path(), &run, 1, "no node served a write");
+    }
+}
+
+#[needs("python3")]
+#[test]
+fn a_key_may_refuse_a_second_write_or_a_longer_value() {
+    for mode in ["write-once", "tight-key"] {
+        let run = format!(
+            "run store.toml -t 2s --keys 4 --value-size 200..600 --liveness 1s --seed 1 --mode {mode}"
+        );
+        let (status, output) = command_in(store().path(), &run);
+        assert!(status == 0 || status == 2, "{output}");
+    }
 }
