@@ -38,6 +38,9 @@ pub struct TestChoice {
     /// What is larger than usual in this test.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub magnitude: Option<Magnitude>,
+    /// The length of the load, if it is longer than the faults need.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub load_seconds: Option<u64>,
     /// Whether the load is so light that the system is idle most of the time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_quiet: bool,
@@ -101,6 +104,9 @@ impl TestChoice {
         }
 
         let first_write = plan.first_write_time.unwrap_or_default();
+        if let Some(seconds) = self.load_seconds {
+            plan.time_limit = Some(first_write.saturating_add(Duration::from_secs(seconds)));
+        }
         match self.magnitude {
             None => {}
             Some(Magnitude::Values(size)) => {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use ordalia_judge::Requirement;
 
 use super::{MAX_EARLY_ATTEMPTS, Magnitude, Planner};
+use crate::run::fitting::RANDOMIZED_TIME_LIMIT;
 use crate::run::{Focus, Lead};
 use crate::search::SearchTestResult;
 
@@ -134,8 +135,19 @@ impl Planner<'_> {
             return None;
         }
         let rate = self.median_rate(|tested| tested.key_rate);
-        let keys = rate.map_or(FIRST_KEYS, |rate| rate.max(1) * self.affordable(&KEY_SECONDS, level));
+        // The load may take as long again.
+        let seconds = self.affordable(&KEY_SECONDS.map(|seconds| 2 * seconds), level) / 2;
+        let keys = rate.map_or(FIRST_KEYS, |rate| rate.max(1) * seconds);
         Some(Magnitude::Keys(keys.next_multiple_of(100)))
+    }
+
+    /// Returns the length of a load that is worth its preload, if that is longer than usual. Other leads have the length of their
+    /// episodes, but administrative operations can be repeated for any time.
+    pub(super) fn load_seconds(&self, lead: &Lead, magnitude: Option<Magnitude>) -> Option<u64> {
+        let Some(Magnitude::Keys(keys)) = magnitude else { return None };
+        let seconds = keys / self.median_rate(|tested| tested.key_rate)?.max(1);
+        let is_open = lead.focus == Focus::Maintenance && self.limits.may_choose_times;
+        (is_open && seconds > RANDOMIZED_TIME_LIMIT.as_secs()).then_some(seconds)
     }
 
     /// The median rate of the preloads so far. Most of them are brief, so their rates vary widely.

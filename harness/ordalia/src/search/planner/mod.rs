@@ -86,6 +86,7 @@ impl Planner<'_> {
             workload,
             faults: self.faults(lead),
             magnitude,
+            load_seconds: self.load_seconds(lead, magnitude),
             // Keepalives, long polls and idle timeouts act only on connections that wait, so every other outage hits an idle system.
             is_quiet: lead.focus == Focus::Outage && self.attempts_of(lead).count().is_multiple_of(2),
             has_small_preload: lead.focus == Focus::Elections && self.limits.may_choose_volume,
@@ -114,7 +115,10 @@ impl Planner<'_> {
         };
         let lead = if is_main { main } else { others }.into_iter().min_by_key(|lead| {
             let weight = self.open_weight(|choice, row| choice.lead == lead.name && !row.is_per_workload());
-            let spent_ms = self.spent_ms(|choice| self.has(choice, lead));
+            // The first test of administrative operations only shows how many keys the second can have.
+            let is_sizing =
+                lead.focus == Focus::Maintenance && lead.is_main && self.attempts_of(lead).count() < 2;
+            let spent_ms = if is_sizing { 0 } else { self.spent_ms(|choice| self.has(choice, lead)) };
             (spent_ms > 0 && !self.is_urgent(lead), spent_ms.div_ceil(weight))
         });
         lead.expect("every space has a lead that is always possible")
@@ -122,9 +126,7 @@ impl Planner<'_> {
 
     /// Whether a lead is required and has not been run successfully, or is a fault that has never taken effect.
     fn is_urgent(&self, lead: &Lead) -> bool {
-        // The first test only shows how many keys the second can have.
-        (lead.focus == Focus::Maintenance && lead.is_main && self.attempts_of(lead).count() < 2)
-            || self.is_due(&Goal::Lead(lead.name.clone()), |choice| choice.lead == lead.name)
+        self.is_due(&Goal::Lead(lead.name.clone()), |choice| choice.lead == lead.name)
             || lead.faults.iter().any(|fault| self.is_untested(fault))
     }
 

@@ -426,4 +426,6 @@ fn an_administrative_operation_meets_the_most_keys_in_every_other_test() {
         tests.push(SearchTestResult { key_rate: Some(2_000), ..succeed(choice) });
     }
     assert_eq!(magnitudes(&tests), [500, 60_000, 6_000].map(Magnitude::Keys));
+    let loads = Vec::from_iter(tests.iter().map(|tested| tested.choice.load_seconds));
+    assert_eq!(loads, [None, Some(30), None]);
 }
