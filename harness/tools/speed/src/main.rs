@@ -1,5 +1,5 @@
 //! Benchmarks `ordalia check` against other checkers and writes the tables in `results/measurements/checking.md`.
-//! See `harness/docs/appendix/checking.md` for usage.
+//! See `results/measurements/README.md` for usage.
 //!
 //! | module | purpose |
 //! |---|---|
