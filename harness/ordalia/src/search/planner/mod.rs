@@ -99,8 +99,11 @@ impl Planner<'_> {
         let leads = &self.space.leads.all;
         let possible =
             leads.iter().filter(|lead| lead.focus != Focus::Outage || self.limits.may_choose_times);
-        // In the second half of the budget, the goals that are still open go before everything else.
+        // In the second half of the budget, the goals that are still open go before everything else. Rounds keep their share,
+        // because only they find most bugs in elections, and a cluster that suits them is quick enough for the other tests too.
+        let has_main_rounds = leads.iter().any(|lead| lead.is_main && lead.focus == Focus::Elections);
         if self.limits.elapsed >= self.limits.remaining
+            && !has_main_rounds
             && let Some(lead) = possible.clone().find(|lead| self.is_urgent(lead))
         {
             return lead;

@@ -429,3 +429,24 @@ fn an_administrative_operation_meets_the_most_keys_in_every_other_test() {
     let loads = Vec::from_iter(tests.iter().map(|tested| tested.choice.load_seconds));
     assert_eq!(loads, [None, Some(30), None]);
 }
+
+#[test]
+fn rounds_keep_half_of_a_short_budget() {
+    let mut space = space();
+    let rounds = Lead {
+        name: "rounds".to_owned(),
+        faults: names("rounds"),
+        focus: Focus::Elections,
+        is_main: true,
+        ..space.leads.all[1].clone()
+    };
+    space.leads.all.push(rounds);
+    let late =
+        || Limits { elapsed: Duration::from_secs(100), remaining: Duration::from_secs(80), ..limits() };
+    let mut tests = Vec::new();
+    for _ in 0..6 {
+        tests.push(succeed(next(&space, &tests, &[], late())));
+    }
+    let leads = Vec::from_iter(tests.iter().map(|tested| tested.choice.lead.as_str()));
+    assert!(leads.chunks(2).all(|pair| pair.contains(&"rounds")), "{leads:?}");
+}
