@@ -1,5 +1,5 @@
 //! Benchmarks `ordalia check` against other checkers and writes the tables in `results/measurements/checking.md`.
-//! See `results/measurements/README.md` for usage.
+//! See that page for usage.
 //!
 //! | module | purpose |
 //! |---|---|
