@@ -64,8 +64,15 @@ pub fn means_full(error: &OpError) -> bool {
     let text = error.to_string().to_lowercase();
     let has_any = |phrases: &[&str]| phrases.iter().any(|phrase| text.contains(phrase));
     let is_at_limit = has_any(&LIMITS) && has_any(&["exceed", "reached", "over quota"]);
-    let has_full = text.split(|letter: char| !letter.is_alphabetic()).any(|word| word == "full");
-    has_any(&PHRASES) || (is_at_limit || has_full) && !has_any(&OTHER_SUBJECTS)
+    has_any(&PHRASES) || (is_at_limit || says_full(&text)) && !has_any(&OTHER_SUBJECTS)
+}
+
+/// Returns whether a lowercase text calls something full. In "run a full repair", the word describes the next one instead.
+fn says_full(text: &str) -> bool {
+    let ends_clause = |clause: &str| clause.split_whitespace().next_back() == Some("full");
+    let mut clauses = text.split(|letter: char| !letter.is_alphabetic() && letter != ' ');
+    let subjects = ["is", "are", "was", "disk", "storage", "store", "database", "db"];
+    clauses.any(ends_clause) || subjects.iter().any(|subject| text.contains(&format!("{subject} full ")))
 }
 
 #[cfg(test)]
@@ -109,6 +116,8 @@ mod tests {
             r#"HTTP 507 {"error": "E42"}"#,
             "HTTP 500 storage limit reached",
             "Disk quota exceeded",
+            "SQLITE_FULL",
+            "disk full on node 2",
         ] {
             assert_eq!(verdict(message), Verdict::Unknown, "{message}");
         }
@@ -123,6 +132,7 @@ mod tests {
             "HTTP 500",
             "full resync in progress",
             "not fully started",
+            "run a full repair",
         ] {
             assert_eq!(verdict(message), Verdict::Invalid, "{message}");
         }
