@@ -88,18 +88,15 @@ pub(super) fn harmless(line: &str) -> String {
     format::shorten(line.trim(), MAX_CHARACTERS).replace(is_bidirectional, " ")
 }
 
-/// The last lines before a crash. If a stack trace has pushed the reason out of those, that line replaces the first one.
+/// The lines from the reason for a crash on, or else the last ones. The frames of a stack trace often mention the panic too, so
+/// the reason is the first fatal line of the last incarnation.
 fn last_words(tail: &[String]) -> Vec<String> {
-    let mut earlier =
-        Vec::from_iter(tail.iter().filter(|line| !line.trim().is_empty()).map(|line| readable(line)));
-    let mut last = earlier.split_off(earlier.len().saturating_sub(LINES_BEFORE_CRASH));
-    let is_fatal = |line: &String| alarm_rank(line) == Some(0);
-    if !last.iter().any(is_fatal)
-        && let Some(reason) = earlier.into_iter().rfind(is_fatal)
-    {
-        last[0] = reason;
-    }
-    last
+    let incarnation = tail.rsplit(|line| line.starts_with("--- ordalia:")).next().unwrap_or_default();
+    let lines = incarnation.iter().filter(|line| !line.trim().is_empty());
+    let lines = Vec::from_iter(lines.map(|line| readable(line)));
+    let reason = lines.iter().position(|line| alarm_rank(line) == Some(0));
+    let start = reason.unwrap_or(lines.len().saturating_sub(LINES_BEFORE_CRASH));
+    lines.into_iter().skip(start).take(LINES_BEFORE_CRASH).collect()
 }
 
 /// The most alarming of `lines` whose form is not among the `usual` ones, in their original order.
@@ -194,7 +191,8 @@ mod tests {
 
     #[test]
     fn a_stack_trace_does_not_hide_the_reason_for_a_crash() {
-        assert_eq!(last_words(&lines("ok|panic: gap|a|b||c|d")), ["panic: gap", "b", "c", "d"]);
+        assert_eq!(last_words(&lines("ok|panic: gap|a||b|c|log.Panicf()|d")), ["panic: gap", "a", "b", "c"]);
+        assert_eq!(last_words(&lines("fatal: old|--- ordalia: started again|a|b")), ["a", "b"]);
     }
 
     #[test]

@@ -40,8 +40,16 @@ fn ends_in_newline(file: &mut File) -> io::Result<bool> {
 /// Returns the last lines of a log, oldest first, replacing invalid UTF-8. Omits backtrace frames, which would
 /// otherwise push out the error message that precedes them.
 pub(crate) fn tail(path: &Path, lines: usize) -> io::Result<Vec<String>> {
-    let mut tail = last_lines(&ConfinedPath::new(path), u64::MAX, usize::MAX).map_err(io::Error::other)?;
-    tail.retain(|line| !is_frame(line));
+    let mut tail = Vec::new();
+    for line in last_lines(&ConfinedPath::new(path), u64::MAX, usize::MAX).map_err(io::Error::other)? {
+        if is_go_location(&line) {
+            tail.pop();
+        } else if !is_frame(&line) && !(line.starts_with("goroutine ") && line.ends_with("]:")) {
+            tail.push(line);
+        }
+    }
+    // An empty line separates the stacks of Go's threads.
+    tail.dedup_by(|line, previous| line.is_empty() && previous.is_empty());
     Ok(tail.split_off(tail.len().saturating_sub(lines)))
 }
 
@@ -53,6 +61,11 @@ fn is_frame(line: &str) -> bool {
     let is_indented = text.len() < line.len();
     is_indented
         && (text.starts_with("at ") || text.split_once(": ").is_some_and(|(start, _)| is_number(start)))
+}
+
+/// Returns whether a line is the second of a Go frame (`\t/src/main.go:3 +0x1d`), which follows the name of its function.
+fn is_go_location(line: &str) -> bool {
+    line.starts_with('\t') && [".go:", ".s:"].iter().any(|extension| line.contains(extension))
 }
 
 #[cfg(test)]
@@ -72,6 +85,15 @@ mod tests {
         fs::write(&path, log).unwrap();
         assert_eq!(tail(&path, 3).unwrap()[1..], ["no leader", "stack backtrace:"]);
         assert!(!is_frame("12: an ordinary line") && !is_frame("  12 entries: all there"));
+    }
+
+    #[test]
+    fn tail_omits_the_stacks_of_goroutines() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("log");
+        let stack = "\ngoroutine 7 [running]:\nraft.(*log).commitTo(0x1)\n\t/src/log.go:237 +0x1d\n";
+        fs::write(&path, format!("panic: tocommit(9) is out of range\n{}", stack.repeat(20))).unwrap();
+        assert_eq!(tail(&path, 3).unwrap(), ["panic: tocommit(9) is out of range", ""]);
     }
 
     #[test]
