@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_history::verdict::details::LinearizabilityFailureKinds;
 use ordalia_history::verdict::{Judgement, LinearizabilityFailure, TestVerdict, Verdict};
 use ordalia_judge::{CONTROLLER_STALLED, COVERAGE, violation_size};
 use serde::{Deserialize, Serialize};
@@ -75,9 +74,6 @@ impl CheckerVerdict {
                 checked.kinds.insert(finding.kind.clone());
             }
         }
-        if let Some(LinearizabilityFailureKinds { failure_kinds }) = judgement.get() {
-            checked.kinds.extend(failure_kinds);
-        }
         // This is the kind of all further failures, and of those without a simple explanation. It names no defect.
         checked.kinds.remove(LinearizabilityFailure::UNEXPLAINED);
         if let Some(main) = judgement.main_finding().filter(|main| main.valid == Verdict::Invalid) {
@@ -96,6 +92,24 @@ pub fn not_valid(verdict: &TestVerdict) -> Vec<CheckerVerdict> {
         judgements.map(|(checker, judgement)| CheckerVerdict::from_judgement(checker, judgement)).collect();
     not_valid.sort_by_key(|checked| (std::cmp::Reverse(checked.verdict), checked.checker == COVERAGE));
     not_valid
+}
+
+/// Like [`not_valid`], but with a separate entry for each kind of violation.
+pub fn not_valid_by_kind(verdict: &TestVerdict) -> Vec<CheckerVerdict> {
+    let mut split = Vec::new();
+    for checked in not_valid(verdict) {
+        if checked.verdict != Verdict::Invalid || checked.kinds.len() < 2 {
+            split.push(checked);
+            continue;
+        }
+        let judgement = &verdict.checkers[&checked.checker];
+        for kind in judgement.kinds().into_iter().filter(|kind| checked.kinds.contains(*kind)) {
+            let mut part = judgement.clone();
+            part.findings.retain(|finding| finding.kind == kind);
+            split.push(CheckerVerdict::from_judgement(&checked.checker, &part));
+        }
+    }
+    split
 }
 
 /// Returns the link target for a stored run, given the checker with the worst verdict. This is the run's

@@ -54,7 +54,7 @@ mod work;
 
 pub use catalog::PlanCatalog;
 pub use cell::{Cell, Job};
-pub use checker_verdict::{CheckerVerdict, Diagnosis, HARNESS, link_to_run, not_valid};
+pub use checker_verdict::{CheckerVerdict, Diagnosis, HARNESS, link_to_run, not_valid, not_valid_by_kind};
 pub use detection::FirstDetection;
 pub use directory::{CampaignDirectory, StoredCampaign};
 pub use distinct::DistinctFinding;

@@ -17,6 +17,8 @@ pub(crate) struct Violation<'a> {
     pub key: Option<Value>,
     /// The operation that cannot be linearized.
     pub failing: Option<&'a Operation>,
+    /// The operation whose effect it should have seen.
+    pub missed: Option<&'a Operation>,
     /// The results that would have been legal.
     pub legal: Vec<String>,
     /// The possible states of the object before the failing operation.
@@ -44,6 +46,10 @@ impl<'a> Violation<'a> {
         Some(Self {
             key: failure.key,
             failing: loaded.operation(failure.operation.at.invoke_index),
+            missed: judgement.findings.iter().find_map(|finding| {
+                let is_first = finding.facts.wrong == Some(failure.operation.at.invoke_index);
+                loaded.operation(finding.facts.missed.filter(|_| is_first)?)
+            }),
             legal: texts(failure.legal),
             states: texts(failure.states),
             order: failure.linearized.iter().filter_map(|index| loaded.operation(*index)).collect(),

@@ -165,7 +165,6 @@ impl<M: Model> Aftermath<'_, M> {
 #[cfg(test)]
 mod tests {
     use ordalia_history::verdict::Judgement;
-    use ordalia_history::verdict::details::LinearizabilityFailureKinds;
     use ordalia_history::{OpError, Operation, Process, Value};
 
     use super::*;
@@ -207,12 +206,19 @@ mod tests {
     }
 
     #[test]
-    fn a_stale_read_does_not_hide_a_later_value_that_was_never_written() {
-        let kinds = |last| {
-            let judgement = judge(&format!("n1 write 1, n1 write 2, n2 read 1, n1 read 2, n1 read {last}"));
-            judgement.get().map(|LinearizabilityFailureKinds { failure_kinds }| failure_kinds.join(" "))
-        };
-        assert_eq!([kinds(9), kinds(1)], [Some("never-written stale-read".to_owned()), None]);
+    fn a_stale_read_does_not_hide_another_defect_of_its_key() {
+        let kinds =
+            |rest| judge(&format!("n1 write 1, n1 write 2, n2 read 1, n1 read 2, {rest}")).kinds().join(" ");
+        assert_eq!(kinds("n1 read 9"), "stale-read never-written");
+        assert_eq!(kinds("n1 write 3, n1 read 2, n2 read 2"), "stale-read lost-write");
+        assert_eq!(kinds("n1 write 3, n2 read 2, n1 read 3"), "stale-read");
+    }
+
+    #[test]
+    fn an_update_that_ignores_its_condition_is_no_evidence_of_a_loss() {
+        let kinds = |rest| judge(&format!("n1 write 1, n1 write 2, n1 cas [1,3], {rest}")).kinds().join(" ");
+        assert_eq!(kinds("n1 cas [9,4]"), "never-written");
+        assert_eq!(kinds("n1 cas [9,4], n1 read 3, n2 read 3"), "never-written lost-write");
     }
 
     #[test]

@@ -2,12 +2,11 @@
 //!
 //! This module is compiled for each model, so it only collects facts. `explain` turns them into words.
 
-use std::collections::HashSet;
-
 use ordalia_history::verdict::Message;
 use ordalia_history::{Operation, Operations, Outcome, Value};
 
 use super::aftermath::{Aftermath, Anomaly};
+use super::later::suspicious_calls;
 use super::overwritten::{OverwriteProof, overwritten};
 use super::partition::KeyHistory;
 use super::{Counterexample, Model, ParsedOp};
@@ -39,8 +38,10 @@ pub(super) struct Diagnosis<'a> {
     pub cause: Cause<'a>,
     /// If there is no specific cause, as for a refused cas: what is wrong with one of the next observations.
     pub sequel: Option<Cause<'a>>,
-    /// True if a later call observed a state that no operation has tried to produce. That is a defect of its own.
-    pub has_later_garbage: bool,
+    /// Whether the stuck call is an update that depends on the state, such as a cas.
+    pub is_update: bool,
+    /// Later calls that are wrong whatever the order, and may show other defects.
+    pub later: Vec<Diagnosis<'a>>,
 }
 
 /// The most specific reason why a call cannot be placed. `state` is the text of the state that the call observed.
@@ -85,19 +86,37 @@ impl<'a> Diagnosis<'a> {
         } else {
             None
         };
+        let explain = |call| Some(Self::of_call(model, key, call, misread(model, key, operations, call)?));
         Self {
-            stuck,
             prefix: &counterexample.prefix,
-            claim: model.claim(op, &key.values),
-            observed: model.observes(op).and_then(|state| model.state_value(&state, &key.values)),
             states,
             state_values,
             has_all_states: counterexample.has_all_states,
             legal,
             setter: setter(model, key, counterexample),
-            cause,
             sequel,
-            has_later_garbage: has_later_garbage(model, key, operations, stuck),
+            later: suspicious_calls(model, &key.history, stuck).into_iter().filter_map(explain).collect(),
+            ..Self::of_call(model, key, stuck, cause)
+        }
+    }
+
+    /// The facts that do not depend on an order of the earlier calls.
+    fn of_call<M: Model>(model: &M, key: &KeyHistory<M>, stuck: usize, cause: Cause<'a>) -> Self {
+        let op = &key.history.calls[stuck].op;
+        Self {
+            stuck,
+            prefix: &[],
+            claim: model.claim(op, &key.values),
+            observed: model.observes(op).and_then(|state| model.state_value(&state, &key.values)),
+            states: Vec::new(),
+            state_values: Vec::new(),
+            has_all_states: false,
+            legal: Vec::new(),
+            setter: None,
+            cause,
+            sequel: None,
+            is_update: !model.is_observation(op),
+            later: Vec::new(),
         }
     }
 }
@@ -111,23 +130,6 @@ fn setter<M: Model>(
     let state = counterexample.states.first()?;
     let produces_state = |call: &usize| model.produces(&key.history.calls[*call].op).as_ref() == Some(state);
     counterexample.prefix.iter().copied().rfind(produces_state)
-}
-
-/// Whether a call after the stuck one observed a state that no operation has tried to produce.
-fn has_later_garbage<M: Model>(
-    model: &M,
-    key: &KeyHistory<M>,
-    operations: Operations<'_>,
-    stuck: usize,
-) -> bool {
-    let calls = &key.history.calls;
-    let mut known = HashSet::<_>::from_iter(calls.iter().filter_map(|call| model.produces(&call.op)));
-    known.insert(key.history.init.clone());
-    let mut is_new = |call: &usize| model.observes(&calls[*call].op).is_some_and(|state| known.insert(state));
-    let observers = (stuck + 1..calls.len()).filter(|call| calls[*call].complete.is_some() && is_new(call));
-    observers.take(MAX_OBSERVATIONS).any(|call| {
-        matches!(misread(model, key, operations, call), Some(Cause::NeverWritten { failed: None, .. }))
-    })
 }
 
 /// Explains the first wrong observation among the few that follow the stuck call.

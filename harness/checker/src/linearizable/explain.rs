@@ -1,7 +1,9 @@
 //! Explains in words why a history is not linearizable.
 
 use ordalia_history::verdict::details::{CitedOperation, OperationRef};
-use ordalia_history::verdict::wording::{actor, at_event, events, expected, found, key_prefix, span, wrong};
+use ordalia_history::verdict::wording::{
+    actor, at_event, events, expected, found, key_prefix, missed, span, wrong,
+};
 use ordalia_history::verdict::{Finding, Message, Verdict, message};
 use ordalia_history::{Operation, Operations};
 
@@ -30,6 +32,14 @@ impl<'a> FailureContext<'a> {
         self.operations.at(self.key.sources()[call])
     }
 
+    /// The call whose effect the stuck one should have seen.
+    pub(super) fn witness(&self) -> Option<usize> {
+        match self.diagnosis.cause {
+            Cause::Overwritten { proof, .. } => Some(proof.last),
+            _ => self.diagnosis.setter,
+        }
+    }
+
     /// The explanation of the failure.
     pub(super) fn failure(&self) -> LinearizabilityFailure {
         LinearizabilityFailure {
@@ -37,7 +47,7 @@ impl<'a> FailureContext<'a> {
             shown: self.key.show(self.diagnosis.stuck),
             states: self.diagnosis.states.clone(),
             legal: self.diagnosis.legal.clone(),
-            setter: self.diagnosis.setter.map(|call| self.key.sources()[call]),
+            setter: self.witness().map(|call| self.key.sources()[call]),
             window_ns: self.window(),
         }
     }
@@ -151,20 +161,24 @@ impl<'a> FailureContext<'a> {
     }
 
     fn overwritten(&self, text: &str, proof: OverwriteProof, by_write: bool) -> Message {
-        let OverwriteProof { by, after } = proof;
+        let OverwriteProof { after, last, is_direct, .. } = proof;
         let stuck = self.stuck();
-        let newer = self.operation(by);
+        let newer = self.operation(last);
         let earlier = between(newer.completed_ns.unwrap_or(newer.invoked_ns), stuck.invoked_ns);
         let completed = at_event(newer.complete_index.unwrap_or(newer.invoke_index));
-        let how = if by_write { "by" } else { "before" };
+        let how = match (by_write, is_direct) {
+            (true, true) => "by",
+            (true, false) => "at the latest by",
+            (false, _) => "before",
+        };
         let message = message!(
             "the value {text} had been overwritten {how} {}, which completed{} {} before this {} began",
-            self.named(by),
+            self.named(last),
             completed,
             earlier,
             &stuck.f
         );
-        message.with(after.map(|call| events(self.operation(call))))
+        message.with([missed(newer)]).with(after.map(|call| events(self.operation(call))))
     }
 
     fn every_order(&self) -> Message {
@@ -181,7 +195,8 @@ impl<'a> FailureContext<'a> {
         let setter = self.diagnosis.setter.map(|call| {
             let outcome =
                 if self.key.interval(call).complete.is_some() { "" } else { ", whose outcome is unknown" };
-            message!(", after {}{}{outcome}", self.named(call), events(self.operation(call)))
+            let operation = self.operation(call);
+            message!(", after {}{}{outcome}", self.named(call), events(operation)).with([missed(operation)])
         });
         let setter = setter.unwrap_or_default();
         if self.diagnosis.has_all_states {
@@ -206,11 +221,7 @@ impl<'a> FailureContext<'a> {
     pub(super) fn window(&self) -> (u64, u64) {
         let stuck = self.stuck();
         let end = stuck.completed_ns.unwrap_or(stuck.invoked_ns);
-        let witness = match self.diagnosis.cause {
-            Cause::Overwritten { proof, .. } => Some(proof.by),
-            _ => self.diagnosis.setter,
-        };
-        let witness = witness.map(|call| self.operation(call).invoked_ns);
+        let witness = self.witness().map(|call| self.operation(call).invoked_ns);
         let start = witness.map_or(stuck.invoked_ns, |witness| witness.min(stuck.invoked_ns));
         let margin = ((end - start.min(end)) / 10).max(MIN_MARGIN_NS);
         (start.saturating_sub(margin), end.saturating_add(margin))

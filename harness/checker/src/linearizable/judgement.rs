@@ -2,16 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ordalia_history::verdict::Finding;
 use ordalia_history::verdict::details::{
-    FirstNonlinearizablePoint, KeyCounts, LinearizabilityFailureKinds, NonlinearizablePointContext,
-    OperationCount,
+    FirstNonlinearizablePoint, KeyCounts, NonlinearizablePointContext, OperationCount,
 };
-use ordalia_history::verdict::{Finding, MessagePart, text};
 use ordalia_history::{Operations, Value};
 use serde_json::json;
 
 use super::explain::FailureContext;
 use super::history::peak_concurrency;
+use super::kinds::{Explained, reconcile};
 use super::partition::sorted_by;
 use super::searched::SearchedKey;
 use super::{BudgetLimit, Call, LinearizabilityFailure, SearchStopPosition};
@@ -50,30 +50,7 @@ pub(super) fn conclude(
         judgement.observed_nothing(reason);
     }
     let failing = failing(keys);
-    let mut failures = vec![None; keys.len()];
-    let mut kinds = BTreeSet::new();
-    // The first failure is explained last, because the others may show its kind.
-    for &at in failing.iter().take(MAX_EXPLAINED).rev() {
-        let key = &*keys[at];
-        let diagnosis = key.diagnose(operations).expect("a failing key has a counterexample");
-        let context = FailureContext { object, key, operations, diagnosis };
-        let mut failure = context.failure();
-        if at == failing[0] {
-            infer_loss(&mut failure.finding, &failures);
-            judgement.add(failure.finding.clone());
-            let names = Vec::from_iter(failing.iter().map(|at| keys[*at].key()));
-            explain_first(&context, &names, judgement);
-        }
-        kinds.insert(failure.finding.kind.clone());
-        if context.diagnosis.has_later_garbage {
-            kinds.insert(LinearizabilityFailure::NEVER_WRITTEN.to_owned());
-        }
-        failures[at] = Some(failure);
-    }
-    // Only the first failure is a finding. The other kinds are a detail, so that a new defect cannot hide behind a known one.
-    if kinds.len() > 1 {
-        judgement.set(&LinearizabilityFailureKinds { failure_kinds: Vec::from_iter(kinds) });
-    }
+    let failures = explain(object, operations, keys, &failing, judgement);
     let mut counts = KeyCounts {
         keys_checked: keys.len() as u64,
         keys_observed: observed as u64,
@@ -92,27 +69,51 @@ pub(super) fn conclude(
     failures
 }
 
-/// Turns a stale read into a lost write if another key lost a write at the same time. A busy key is often overwritten before its
-/// own history can show the difference.
-fn infer_loss(finding: &mut Finding, others: &[Option<LinearizabilityFailure>]) {
-    let (LinearizabilityFailure::STALE_READ, Some(own)) = (finding.kind.as_str(), finding.facts.interval)
-    else {
-        return;
-    };
-    for LinearizabilityFailure { finding: other, .. } in others.iter().flatten() {
-        let (Some(interval), Some(key)) = (other.facts.interval, &other.facts.key) else { continue };
-        if other.kind == LinearizabilityFailure::LOST_WRITE
-            && interval.start_ns <= own.end_ns
-            && own.start_ns <= interval.end_ns
+/// Adds the first failure as a finding, and the first of each other kind, so that a new defect cannot hide behind a known one.
+///
+/// Returns one entry for each key.
+fn explain(
+    object: &'static str,
+    operations: Operations<'_>,
+    keys: &Keys<'_>,
+    failing: &[usize],
+    judgement: &mut Judgement,
+) -> Vec<Option<LinearizabilityFailure>> {
+    let mut failures = vec![None; keys.len()];
+    let mut firsts = Vec::new();
+    let mut later = Vec::new();
+    for &at in failing.iter().take(MAX_EXPLAINED) {
+        let key = &*keys[at];
+        let mut diagnosis = key.diagnose(operations).expect("a failing key has a counterexample");
+        for diagnosis in std::mem::take(&mut diagnosis.later) {
+            later.push(Explained::new(&FailureContext { object, key, operations, diagnosis }));
+        }
+        let context = FailureContext { object, key, operations, diagnosis };
+        if firsts.is_empty() {
+            describe(&context, &Vec::from_iter(failing.iter().map(|at| keys[*at].key())), judgement);
+        }
+        firsts.push(Explained::new(&context));
+        failures[at] = Some(context.failure());
+    }
+
+    let explained_keys = firsts.len();
+    firsts.append(&mut later);
+    let mut kinds = BTreeSet::from([LinearizabilityFailure::UNEXPLAINED.to_owned()]);
+    for (position, finding) in reconcile(firsts).into_iter().enumerate() {
+        if position < explained_keys
+            && let Some(failure) = &mut failures[failing[position]]
         {
-            finding.kind.clone_from(&other.kind);
-            finding.message.push(MessagePart::Text(format!(
-                "; key {} shows that writes were lost at that time",
-                text::value(key)
-            )));
-            return;
+            failure.finding.clone_from(&finding);
+        }
+        if kinds.insert(finding.kind.clone()) || position == 0 {
+            judgement.add(finding);
+        }
+        if position == 0 && failing.len() > 1 {
+            let others = failing[1..].iter().map(|at| keys[*at].key());
+            judgement.broken(LinearizabilityFailure::UNEXPLAINED, also_failing(others));
         }
     }
+    failures
 }
 
 /// The positions of the keys that fail, ordered by the time of their failure.
@@ -128,15 +129,7 @@ fn failing(keys: &Keys<'_>) -> Vec<usize> {
 /// The maximum number of failures to explain.
 pub(super) const MAX_EXPLAINED: usize = 50;
 
-/// Explains the first failure in time. `failing` lists its key, and then the other keys that fail.
-fn explain_first(context: &FailureContext<'_>, failing: &[&Option<Value>], judgement: &mut Judgement) {
-    if failing.len() > 1 {
-        judgement.broken(LinearizabilityFailure::UNEXPLAINED, also_failing(failing[1..].iter().copied()));
-    }
-    describe(context, failing, judgement);
-}
-
-/// Adds the details of the first failure.
+/// Adds the details of the first failure. `failing` lists its key, and then the other keys that fail.
 fn describe(context: &FailureContext<'_>, failing: &[&Option<Value>], judgement: &mut Judgement) {
     let diagnosis = &context.diagnosis;
     let last = &diagnosis.prefix[diagnosis.prefix.len().saturating_sub(MAX_PREFIX)..];
@@ -153,7 +146,10 @@ fn describe(context: &FailureContext<'_>, failing: &[&Option<Value>], judgement:
     judgement.set(&NonlinearizablePointContext {
         shown: context.key.show(diagnosis.stuck),
         key_operations: context.key.completed() as u64,
-        since: diagnosis.setter.map(|call| context.mention(call)),
+        since: diagnosis
+            .setter
+            .filter(|call| context.witness() == Some(*call))
+            .map(|call| context.mention(call)),
         concurrent: concurrent.iter().take(MAX_CONCURRENT).map(|call| context.mention(*call)).collect(),
         concurrent_count: concurrent.len() as u64,
     });

@@ -21,6 +21,8 @@ mod frontier;
 pub(crate) mod guides;
 mod history;
 mod judgement;
+mod kinds;
+mod later;
 mod locate;
 mod model;
 pub(crate) mod model_info;

@@ -10,6 +10,10 @@ pub(super) struct OverwriteProof {
     pub by: usize,
     /// The call that shows that the state was there before `by`: its write, or a read of it. Absent for the initial state.
     pub after: Option<usize>,
+    /// The last such call to begin. The stale call has missed its state, so the finding names this one.
+    pub last: usize,
+    /// Whether no other write can have come between the stale state and `last`.
+    pub is_direct: bool,
 }
 
 /// Proves that the state which the call `stale` observed had been overwritten, if a few calls show this.
@@ -59,7 +63,21 @@ impl<M: Model> Search<'_, M> {
                 latest = Some((found, Some(call)));
             }
         }
-        latest.map(|(other, after)| OverwriteProof { by: other.call, after })
+        let (first, after) = latest?;
+        let last = others.last()?;
+        let is_direct = !self.has_write_between(after, last);
+        Some(OverwriteProof { by: first.call, after, last: last.call, is_direct })
+    }
+
+    /// Whether a write of a third state may have taken effect after the call `after`, and before `last`.
+    fn has_write_between(&self, after: Option<usize>, last: &OtherStateCall) -> bool {
+        let start = after.map(|call| self.history.calls[call].invoke);
+        self.history.calls.iter().enumerate().any(|(position, call)| {
+            let may_be_between =
+                call.invoke < last.complete && call.complete.is_none_or(|end| Some(end) > start);
+            let writes_other = || self.model.produces(&call.op).is_some_and(|state| state != *self.state);
+            position != last.call && may_be_between && writes_other()
+        })
     }
 
     /// The calls that show another state and completed before the stale call began, in order of invocation.
@@ -144,10 +162,10 @@ mod tests {
     }
 
     #[test]
-    fn two_writes_and_the_read_show_a_stale_read() {
+    fn the_write_of_the_value_the_last_write_and_the_read_show_a_stale_read() {
         let writes = (1..=4).map(|value| operation("write", value, 2 * value, Some(2 * value + 1)));
         let history: Vec<_> = writes.chain([operation("read", 2, 20, Some(21))]).collect();
-        assert_eq!(found(&history), ("stale-read".to_owned(), vec![4, 6, 20]));
+        assert_eq!(found(&history), ("stale-read".to_owned(), vec![4, 8, 20]));
     }
 
     #[test]
@@ -159,7 +177,22 @@ mod tests {
             operation("write", 3, 5, Some(6)),
             operation("read", 1, 7, Some(8)),
         ];
-        assert_eq!(found(&history), ("stale-read".to_owned(), vec![1, 3, 7]));
+        assert_eq!(found(&history), ("stale-read".to_owned(), vec![1, 5, 7]));
+    }
+
+    #[test]
+    fn a_write_is_called_the_overwriter_only_if_no_other_can_have_come_first() {
+        let sentence = |other: &[Operation]| {
+            let last = [operation("write", 3, 4, Some(5)), operation("read", 1, 6, Some(7))];
+            let operations = [&[operation("write", 1, 0, Some(1))], other, &last].concat();
+            let seen = HistoryView { events: &[], operations: operations.as_slice().into() };
+            let checker = Linearizable::new(Register::with_cas(Value::Null));
+            let finding = checker.judge(&seen, &Budget::default()).findings.remove(0);
+            assert_eq!(finding.facts.missed, Some(4));
+            finding.sentence()
+        };
+        assert!(sentence(&[]).contains("overwritten by write 3"));
+        assert!(sentence(&[operation("write", 2, 2, None)]).contains("overwritten at the latest by write 3"));
     }
 
     #[test]

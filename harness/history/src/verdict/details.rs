@@ -121,15 +121,6 @@ pub struct KeyCounts {
 
 impl Details for KeyCounts {}
 
-/// The kinds of failure explained by a linearizability check. Present only if there is more than one kind.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct LinearizabilityFailureKinds {
-    /// Distinct kinds of findings, such as `stale-read`.
-    pub failure_kinds: Vec<String>,
-}
-
-impl Details for LinearizabilityFailureKinds {}
-
 /// The earliest point at which a history stops being linearizable.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct FirstNonlinearizablePoint {

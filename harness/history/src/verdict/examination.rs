@@ -54,7 +54,7 @@ pub struct LinearizabilityFailure {
     pub states: Vec<String>,
     /// The results that would have been legal.
     pub legal: Vec<String>,
-    /// The position of the operation that produced the first entry in `states`.
+    /// The position of the operation that the finding calls missed, or else of the one that produced the first entry in `states`.
     pub setter: Option<usize>,
     /// The time window that shows the failure, in nanoseconds.
     pub window_ns: (u64, u64),

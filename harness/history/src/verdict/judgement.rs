@@ -81,9 +81,9 @@ impl Judgement {
         self
     }
 
-    /// Returns the finding that explains the verdict, which is the first finding of the same severity.
+    /// Returns the finding that explains the verdict: the first of the same severity, preferably one that is not accepted.
     pub fn main_finding(&self) -> Option<&Finding> {
-        self.findings.iter().find(|finding| finding.valid == self.valid).or(self.findings.first())
+        self.findings.iter().min_by_key(|finding| (finding.valid != self.valid, finding.accepted))
     }
 
     /// Returns the findings as human-readable sentences. Duplicate sentences and text common to all findings

@@ -81,6 +81,13 @@ impl LinearizabilityVisualization {
         for key in self.keys.iter_mut().filter(|key| key.key == shrunk.proof.key) {
             key.core.clone_from(&shrunk.proof.operations);
             key.minimal.clone_from(&shrunk.shown().operations);
+            // A failure can have several proofs, and the one that is shown must have the operation that the finding names.
+            let failure = key.failure.as_ref().filter(|failure| failure.finding.facts.missed.is_some());
+            if let Some(missed) = failure.and_then(|failure| failure.setter)
+                && let Err(position) = key.core.binary_search(&missed)
+            {
+                key.core.insert(position, missed);
+            }
         }
     }
 

@@ -78,6 +78,14 @@ pub fn wrong(operation: &Operation) -> Message {
     message
 }
 
+/// Cites, without any text, the operation whose effect the incorrect one should have seen.
+pub fn missed(operation: &Operation) -> Message {
+    let mut message = Message::default();
+    message.facts.add_operation(operation);
+    message.facts.missed = Some(operation.invoke_index);
+    message
+}
+
 /// Cites an event by its history index: `event 7`.
 pub fn event(index: u64) -> Message {
     Message::new(MessagePart::Event(index))

@@ -123,8 +123,8 @@ pub(super) fn sample_values(history: &dyn OperationSource, info: &RunInfo) -> Ve
     sample.into()
 }
 
-/// Returns the value to trace, and its write if the finding cites it. Prefers the value that the finding expected to
-/// see. Otherwise, takes the value from the latest cited operation other than the offending one, since that operation's
+/// Returns the value to trace, and its write if the finding cites it. Prefers the value that the finding missed, or
+/// expected to see. Otherwise, takes the value from the latest cited operation other than the offending one, since that operation's
 /// effect is the one that is missing or unexpected.
 fn choose<'a>(
     finding: &'a Finding,
@@ -138,6 +138,11 @@ fn choose<'a>(
         && let Some(key_value) = written(wrong).last()
     {
         return Some((Some(wrong), *key_value));
+    }
+
+    let missed = cited.iter().find(|operation| Some(operation.invoke_index) == finding.facts.missed);
+    if let Some(chosen) = missed.and_then(|operation| value_of(operation)) {
+        return Some(chosen);
     }
 
     let is_expected = |key_value: &KeyValue<'_>| {
@@ -155,7 +160,11 @@ fn choose<'a>(
     }
 
     let others = cited.iter().filter(|operation| !is_wrong(operation));
-    let operation = others.max_by_key(|operation| operation.invoke_index).or(cited.first())?;
+    value_of(others.max_by_key(|operation| operation.invoke_index).or(cited.first())?)
+}
+
+/// Returns the value that an operation wrote, with that operation, or else the value that it read.
+fn value_of(operation: &Operation) -> Option<(Option<&Operation>, KeyValue<'_>)> {
     if let Some(key_value) = written(operation).last() {
         return Some((Some(operation), *key_value));
     }

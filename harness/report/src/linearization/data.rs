@@ -46,6 +46,8 @@ struct Key {
     ordered: usize,
     stuck: i64,
     setter: i64,
+    /// The setter, if the finding says that its effect was missed.
+    missed: i64,
     initial: i64,
     sentence: String,
     shown: String,
@@ -152,6 +154,7 @@ impl Key {
             ordered: key.order.len(),
             stuck: position(key.stuck),
             setter: position(failure.and_then(|failure| failure.setter)),
+            missed: position(failure.and_then(|failure| failure.finding.facts.missed.and(failure.setter))),
             initial: initial.map_or(-1, |text| texts.number(text.as_str())),
             sentence: failure.map_or_else(String::new, |failure| page.reason(&failure.finding)),
             shown: failure.map_or_else(String::new, |failure| format::abridge(&failure.shown, 200)),

@@ -121,23 +121,21 @@ fn facts(page: &LinearizationPage<'_>, key: Option<&KeyVisualization>) -> Markup
         return html! {};
     };
     let stuck = key.stuck.and_then(|at| page.operations.get(at));
-    let setter = failure.setter.and_then(|at| Some((text_of(key, at)?, page.operations.get(at)?)));
+    let missed = failure.setter.filter(|_| failure.finding.facts.missed.is_some());
+    let missed = missed.and_then(|at| Some((text_of(key, at)?, page.operations.get(at)?)));
     html! {
         dl.facts #facts {
             @if let Some(stuck) = stuck {
                 div { dt { "Cannot be linearized" } dd { strong.bad { (brief(&failure.shown)) } " " (by(page, stuck)) } }
             }
+            @if let Some((text, missed)) = missed {
+                div { dt { "Missed operation" } dd { (brief(text)) " " (by(page, missed)) } }
+            }
             @if !failure.legal.is_empty() {
                 div { dt { "Legal results" } dd { (several(&failure.legal)) } }
             }
             @if !failure.states.is_empty() {
-                div {
-                    dt { "State of the " (page.visualization.object) }
-                    dd {
-                        (several(&failure.states))
-                        @if let Some((text, setter)) = setter { ", since " (brief(text)) " " (by(page, setter)) }
-                    }
-                }
+                div { dt { "State of the " (page.visualization.object) } dd { (several(&failure.states)) } }
             }
         }
     }

@@ -102,6 +102,7 @@ class Timeline extends Picture {
     }
     this.order.sort((a, b) => this.c.position[a] - this.c.position[b]);
     this.core = new Set(this.found.core);
+    this.choose(-1);
     this.arrange();
     this.goFailure();
     showKey(this);
@@ -155,9 +156,7 @@ class Timeline extends Picture {
     if (stuck >= 0) {
       b = Number.isNaN(to[stuck]) ? end : to[stuck];
       a = Math.min(from[stuck], this.at[Math.max(0, this.at.length - 12)] ?? from[stuck]);
-      // The cause must be in the picture: the operation that set the state, and the one that the reason names.
-      const event = Number(/\(event (\d+)\)/.exec(this.found.sentence)?.[1]);
-      a = Math.min(a, from[this.found.setter] ?? a, from[this.own.find((op) => this.eventNumber(this.events.to[op]) === event)] ?? a);
+      a = Math.min(a, from[this.found.setter] ?? a);
       b += (b - a) * 0.14;
     } else {
       a = this.own.length ? from[this.own[0]] : 0;
@@ -243,8 +242,8 @@ class Timeline extends Picture {
       let reached = -1;
       for (; i < row.length && from[row[i]] <= this.b; i++) {
         const x1 = this.x(from[row[i]]), x2 = this.x(this.barEnd(row, i));
-        // Skip bars within a pixel that is already painted, except the failing operation.
-        if (x2 < GUTTER || (x2 < reached + 0.7 && row[i] !== this.found.stuck)) continue;
+        // Skip bars within a pixel that is already painted, except the failing operation and the one that it missed.
+        if (x2 < GUTTER || (x2 < reached + 0.7 && row[i] !== this.found.stuck && row[i] !== this.found.missed)) continue;
         const left = Math.max(x1, GUTTER - 6);
         this.paintBar(row[i], left, Math.min(Math.max(x2, left + 1.5), this.width + 6), i + 1 < row.length ? this.x(from[row[i + 1]]) : this.width);
         reached = x2;
@@ -272,9 +271,13 @@ class Timeline extends Picture {
       g.fillStyle = colour;
       g.fillRect(x1, y, 2.5, height);
     }
-    if (op === this.hover) {
+    if (op === this.hover || op === this.chosen) {
       g.strokeStyle = ink.text;
       g.lineWidth = 1.5;
+      g.stroke();
+    } else if (op === this.found.missed) {
+      g.strokeStyle = ink.bad;
+      g.lineWidth = 2;
       g.stroke();
     }
     if (this.step >= 20 && x2 - x1 < 2 * this.measure(this.text(c.text[op])) + 30 && next - x2 > (x2 - x1) / 2) {
@@ -317,7 +320,7 @@ class Timeline extends Picture {
     for (let i = low; i < high; i++) {
       if (!this.isShown(this.order[i])) continue;
       g.beginPath();
-      g.arc(this.x(this.at[i]), this.y(this.order[i]) + height / 2, this.order[i] === this.hover ? 5.5 : 3.8, 0, 7);
+      g.arc(this.x(this.at[i]), this.y(this.order[i]) + height / 2, this.order[i] === this.chosen ? 5.5 : 3.8, 0, 7);
       g.fillStyle = ink.surface;
       g.fill();
       g.strokeStyle = ink.text;
@@ -456,6 +459,7 @@ class Timeline extends Picture {
     if (this.data.keys.length > 1) facts.push(["key", this.data.keys[c.key[op]]?.name ?? ""]);
     if (position) facts.push(["position", `${thousands(position)} in the linearization`]);
     if (c.state[op] >= 0) facts.push(["state after", this.text(c.state[op])]);
+    if (op === this.found.missed) facts.push(["verdict", "the failing operation should have seen its effect"]);
     if (op === this.found.stuck) {
       facts.push(["position", "none: it cannot be linearized"]);
       if (this.found.legal.length) facts.push(["legal results", this.found.legal.join(" or ")]);
@@ -466,14 +470,19 @@ class Timeline extends Picture {
   /** Steps through the linearization. */
   walk(by) {
     if (!this.order.length) return;
-    const here = this.rank.get(this.hover);
+    const here = this.rank.get(this.chosen);
     const middle = first(this.at.length, (i) => this.at[i] >= (this.a + this.b) / 2);
     const to = Math.max(0, Math.min(this.order.length - 1, here === undefined ? middle : here + by));
-    this.hover = this.order[to];
     if (this.at[to] < this.a || this.at[to] > this.b) this.look(this.at[to] - (this.b - this.a) / 2, this.at[to] + (this.b - this.a) / 2);
-    const facts = this.facts(this.hover).map(([name, text]) => `${name} ${text}`).join(", ");
-    $("status").textContent = `${this.text(this.c.text[this.hover])}: ${facts}`;
+    this.choose(this.order[to]);
     this.draw();
+  }
+
+  /** Selects an operation, and describes it in the status line; -1 for none. */
+  choose(op) {
+    this.chosen = op;
+    const facts = op < 0 ? [] : this.facts(op).map(([name, text]) => `${name} ${text}`);
+    $("status").textContent = op < 0 ? "" : `${this.text(this.c.text[op])}: ${facts.join(", ")}`;
   }
 
   toggle(flag) {

@@ -89,6 +89,7 @@ function listColours(timeline) {
   if (drawn.some(isGrey)) add("failed: no effect", timeline.ink.fail);
   if (drawn.some((op) => c.outcome[op] === 2)) add("outcome unknown", timeline.ink.muted, "fades");
   if (found.stuck >= 0) add("cannot be linearized", timeline.ink.bad);
+  if (found.missed >= 0) add("missed operation", timeline.ink.bad, "outlined");
   add("linearization point", timeline.ink.text, "point");
 }
 
@@ -108,8 +109,13 @@ function showTip(timeline, op, event) {
 function listen(timeline) {
   const { canvas, overview } = timeline;
   const position = (event) => { const box = event.target.getBoundingClientRect(); return [event.clientX - box.left, event.clientY - box.top]; };
-  let held = null;
-  canvas.addEventListener("pointerdown", (event) => { held = event.clientX; canvas.setPointerCapture(event.pointerId); canvas.classList.add("dragged"); });
+  let held = null, pressed = 0;
+  canvas.addEventListener("click", (event) => {
+    if (Math.abs(event.clientX - pressed) > 3) return;
+    timeline.choose(timeline.under(...position(event)));
+    timeline.draw();
+  });
+  canvas.addEventListener("pointerdown", (event) => { held = pressed = event.clientX; canvas.setPointerCapture(event.pointerId); canvas.classList.add("dragged"); });
   canvas.addEventListener("pointerup", () => { held = null; canvas.classList.remove("dragged"); });
   canvas.addEventListener("pointercancel", () => { held = null; canvas.classList.remove("dragged"); });
   canvas.addEventListener("pointermove", (event) => {
@@ -133,7 +139,8 @@ function listen(timeline) {
   overview.addEventListener("pointermove", (event) => { if (event.buttons) centre(event); });
 
   const actions = {
-    failure: () => timeline.goFailure(), all: () => timeline.look(timeline.axis.start, timeline.axis.end),
+    failure: () => { timeline.choose(timeline.found.stuck); timeline.goFailure(); },
+    all: () => timeline.look(timeline.axis.start, timeline.axis.end),
     in: () => timeline.zoom(0.6), out: () => timeline.zoom(1 / 0.6),
     axis: () => timeline.toggle("axis"), core: () => timeline.toggle("core"), others: () => timeline.toggle("others"),
     left: () => timeline.pan(-0.2), right: () => timeline.pan(0.2), next: () => timeline.walk(1), previous: () => timeline.walk(-1),
@@ -144,8 +151,8 @@ function listen(timeline) {
     if (buttons.some((button) => button.dataset.do === name && button.hidden)) return;
     actions[name]();
     listColours(timeline);
-    const pressed = { core: timeline.flags.core, others: timeline.flags.others, axis: timeline.axis === timeline.events };
-    for (const button of buttons) if (button.dataset.do in pressed) button.setAttribute("aria-pressed", String(pressed[button.dataset.do]));
+    const states = { core: timeline.flags.core, others: timeline.flags.others, axis: timeline.axis === timeline.events };
+    for (const button of buttons) if (button.dataset.do in states) button.setAttribute("aria-pressed", String(states[button.dataset.do]));
   };
   for (const button of buttons) button.addEventListener("click", () => run(button.dataset.do));
   document.addEventListener("keydown", (event) => {

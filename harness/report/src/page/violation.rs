@@ -1,7 +1,7 @@
 //! The operation that cannot be linearized, the results that would have been legal, and the longest linearization.
 
 use maud::{Markup, html};
-use ordalia_history::Operation;
+use ordalia_history::{Operation, Outcome};
 
 use crate::format;
 use crate::load::LoadedRun;
@@ -21,6 +21,9 @@ pub(super) fn section(loaded: &LoadedRun) -> Markup {
                 @if let Some(key) = &violation.key { (fact("Key", &html! { code { (format::value(key)) } })) }
                 @if let Some(failing) = violation.failing {
                     (fact("Cannot be linearized", &describe(loaded, failing)))
+                }
+                @if let Some(missed) = violation.missed {
+                    (fact("Missed operation", &html! { (text(missed)) " by " (loaded.names().actor(missed)) }))
                 }
                 @if !violation.states.is_empty() {
                     (fact("Preceding state", &html! { code { (violation.states.join(" or ")) } }))
@@ -47,6 +50,12 @@ pub(super) fn section(loaded: &LoadedRun) -> Markup {
     }
 }
 
+/// An operation as text. A linearization contains a failed one only for what its refusal says about the state.
+fn text(operation: &Operation) -> String {
+    let rejected = if operation.outcome == Outcome::Fail { "rejected " } else { "" };
+    format!("{rejected}{}", format::operation(operation))
+}
+
 /// An entry of the list of facts.
 fn fact(name: &str, text: &Markup) -> Markup {
     html! { div { dt { (name) } dd { (text) } } }
@@ -55,7 +64,7 @@ fn fact(name: &str, text: &Markup) -> Markup {
 /// An operation with its process, node, events and times.
 fn describe(loaded: &LoadedRun, operation: &Operation) -> Markup {
     html! {
-        strong.bad { (format::operation(operation)) }
+        strong.bad { (text(operation)) }
         " by " (loaded.names().actor(operation))
         ", events " (operation.invoke_index)
         @if let Some(index) = operation.complete_index { " to " (index) }
@@ -94,7 +103,7 @@ fn order(loaded: &LoadedRun, violation: &Violation<'_>) -> Markup {
                 @for operation in &violation.order[from..] {
                     tr {
                         td.number { @if let Some(position) = violation.position(operation) { (format::count(position)) } }
-                        td { code { (format::operation(operation)) } }
+                        td { code { (text(operation)) } }
                         td.number { (loaded.names().client(operation.process)) }
                         td { (operation.node.as_deref().unwrap_or("–")) }
                         @if !loaded.lacks_times { (time_cells(operation)) }
@@ -103,7 +112,7 @@ fn order(loaded: &LoadedRun, violation: &Violation<'_>) -> Markup {
                 @if let Some(failing) = violation.failing {
                     tr.bad {
                         td.number { "✕" }
-                        td { code { (format::operation(failing)) } }
+                        td { code { (text(failing)) } }
                         td.number { (loaded.names().client(failing.process)) }
                         td { (failing.node.as_deref().unwrap_or("–")) }
                         @if !loaded.lacks_times { (time_cells(failing)) }

@@ -24,6 +24,9 @@ pub struct FindingEvidence {
     /// The cited operation whose result is incorrect. Absent if no single operation is at fault.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wrong: Option<u64>,
+    /// The cited operation whose effect the incorrect one should have seen.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missed: Option<u64>,
     /// The names of the nodes that the finding concerns, or that served its operations.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<String>,
@@ -85,6 +88,7 @@ impl FindingEvidence {
             self.add_time(end_ns);
         }
         self.wrong = self.wrong.or(other.wrong);
+        self.missed = self.missed.or(other.missed);
         self.key = self.key.take().or(other.key);
     }
 }

@@ -49,6 +49,9 @@ pub struct Finding {
     /// is expected.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub beyond_assumptions: Vec<String>,
+    /// Whether the baseline of the search that made this run accepts the violation.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accepted: bool,
     /// The number of clients in the run: process `p` is client `p` modulo this number. Absent for a
     /// standalone history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -121,7 +124,8 @@ impl Finding {
     /// their position after sorting.
     pub fn renumber(&mut self, numbering: &EventNumbering) {
         let renumber = |index: &mut u64| *index = numbering.number(*index);
-        self.facts.operations.iter_mut().chain(&mut self.facts.wrong).for_each(renumber);
+        let FindingEvidence { operations, wrong, missed, .. } = &mut self.facts;
+        operations.iter_mut().chain(wrong).chain(missed).for_each(renumber);
         for part in &mut self.message {
             match part {
                 MessagePart::Events { invoke, complete } => {

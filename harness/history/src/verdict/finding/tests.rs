@@ -43,6 +43,7 @@ fn the_arguments_of_a_message_become_the_facts_of_its_finding() {
     let facts = FindingEvidence {
         operations: vec![8, 4],
         wrong: Some(8),
+        missed: None,
         nodes: vec!["n2".to_owned(), "n1".to_owned()],
         key: Some(json!("k")),
         interval: Some(Interval { start_ns: 40, end_ns: 90 }),
