@@ -1,5 +1,6 @@
 //! The built-in models. Each module defines one sequential specification and its command-line registry entry.
 
+mod bank;
 mod buffer;
 mod counter;
 mod fenced_lock;
@@ -57,6 +58,7 @@ pub static MODELS: &[ModelInfo] = &[
     unordered_queue::INFO,
     stack::INFO,
     counter::INFO,
+    bank::INFO,
     kv::INFO,
     kv::APPEND_INFO,
     multi_register::INFO,

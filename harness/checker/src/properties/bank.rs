@@ -10,7 +10,7 @@
 //! negative ones. A violation means that a read observed part of a transfer (violating snapshot isolation),
 //! or that a transfer was only partially applied.
 //!
-//! Not checked: which transfer was responsible. A lost transfer does not change the total.
+//! Not checked: which transfer was responsible. A lost transfer does not change the total; the `bank` model finds it.
 
 use std::collections::BTreeMap;
 
@@ -218,7 +218,8 @@ fn part(operation: &Operation) -> Result<Option<RawBalances>, Message> {
     }
 }
 
-fn balances(value: &Value) -> Option<RawBalances> {
+/// Reads balances from a map, a list of pairs or a list of numbers. Returns `None` for any other value.
+pub(crate) fn balances(value: &Value) -> Option<RawBalances> {
     let number = |value: &Value| match value {
         Value::Null => Some(None),
         other => other.as_i64().map(|balance| Some(i128::from(balance))),

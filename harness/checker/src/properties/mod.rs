@@ -24,6 +24,7 @@ mod unique_ids;
 mod watch;
 
 pub use bank::Bank;
+pub(crate) use bank::balances;
 pub use causal_reverse::CausalReverse;
 pub use convergence::Convergence;
 pub use counter::Counter;

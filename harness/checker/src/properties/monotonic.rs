@@ -5,7 +5,7 @@
 //! Assumes: `add`, `insert`, `increment` or `write` store a number that is greater than all before it. The
 //! number is in the completion, or in the argument. `read` completes with the greatest number so far, or with
 //! the list of all numbers in the order of the database; nil and the empty list are less than all numbers.
-//! Each key is checked alone.
+//! `generate` completes with a new number, as for `unique-ids`. Each key is checked alone.
 //!
 //! An operation must see at least the number that each earlier operation saw: first within each process, then
 //! over all processes in real time. The numbers in a list must increase. A violation means that time goes
@@ -53,7 +53,9 @@ impl Checker for Monotonic {
         let mut reads = 0;
         for key_ops in by_key(&history.operations) {
             let observations = observations(&key_ops, &mut findings);
-            reads += observations.iter().filter(|(operation, _)| operation.f == "read").count();
+            let count = |f: &str| observations.iter().filter(|(operation, _)| operation.f == f).count();
+            // A generated number is checked against the previous one.
+            reads += count("read") + count("generate").saturating_sub(1);
             self.judge(key_ops.key, &observations, &mut findings);
         }
         if reads == 0 {
@@ -89,7 +91,7 @@ fn observations<'a>(key_ops: &KeyOperations<'a>, findings: &mut FindingCollector
             Err(found) => findings.unknown("unsupported", || {
                 let event = operation.invoke_index;
                 message!(
-                    "{}: monotonic expected add, insert, increment, write or read with integers, found {}",
+                    "{}: monotonic expected add, insert, increment, write, generate or read with integers, found {}",
                     wording::event(event),
                     found
                 )
@@ -102,7 +104,7 @@ fn observations<'a>(key_ops: &KeyOperations<'a>, findings: &mut FindingCollector
 /// The numbers that an operation saw, in order; `None` if it shows nothing.
 fn observation(operation: &Operation) -> Result<Option<Vec<i128>>, Message> {
     let value = match operation.f.as_str() {
-        "read" => &operation.output,
+        "read" | "generate" => &operation.output,
         "add" | "insert" | "increment" | "write" if operation.output.is_i64() => &operation.output,
         "add" | "insert" | "increment" | "write" => &operation.input,
         other => return Err(message!("{other:?}")),

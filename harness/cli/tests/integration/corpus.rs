@@ -257,6 +257,17 @@ fn histories_with_ranges_of_keys_have_the_expected_verdicts() {
 
 #[needs_variable("ORDALIA_CORPUS")]
 #[test]
+fn banks_timestamps_and_lost_writes_are_explained() {
+    let directory = corpus().join("releases-2/histories");
+    let expect = |command, status, text| support::expect_in(&directory, command, status, text);
+    expect("check stale-bank.jsonl", 0, "valid");
+    expect("check stale-bank.jsonl --checker linearizable", 1, r#"{"0": 70, "1": 130}"#);
+    expect("check timestamps.jsonl --checker monotonic,unique-ids", 1, "saw 11");
+    expect("check last-write.jsonl", 1, "by write 2");
+}
+
+#[needs_variable("ORDALIA_CORPUS")]
+#[test]
 fn the_histories_of_elle_get_a_full_answer() {
     let expect = |command, status, text| support::expect_in(&corpus().join("elle"), command, status, text);
     expect("check paper-example.edn --level read-committed", 0, "valid");

@@ -10,13 +10,14 @@ use ordalia_history::{ImportOptions, Operation, Operations, Outcome, Value};
 use crate::Error;
 
 /// Models, and the operations whose arguments they do not look at. The reads of all other models name what they read.
-const OF_MODELS: [(&[&str], &[&str]); 7] = [
+const OF_MODELS: [(&[&str], &[&str]); 8] = [
     (
         &["register", "cas-register", "versioned-register", "versioned-kv", "revision-register", "counter"],
         &["read", "get", "get-with-version"],
     ),
     (&["kv", "kv-append"], &["read", "get", "delete"]),
     (&["set"], &["read", "contains"]),
+    (&["bank"], &["read"]),
     (&["fifo-queue", "unordered-queue", "stack"], &["dequeue", "pop"]),
     (&["mutex"], &["acquire", "release"]),
     (&["fenced-lock", "lease"], &["acquire"]),
