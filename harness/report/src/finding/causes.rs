@@ -19,11 +19,9 @@ const DIRECTORY_HINT: &str = "Only a sync of the directory makes a rename or a r
     system for that, set `directories = false` under [power_loss] in the target file.";
 
 impl<'a> Explanation<'a> {
-    /// The faults that began before the finding was evident, and had an effect. A skipped fault has no duration.
-    fn earlier_faults(&self) -> Vec<&'a FaultWindow> {
-        let is_earlier =
-            |fault: &&FaultWindow| fault.start_ns <= self.end_ns && fault.end_ns != Some(fault.start_ns);
-        self.all_faults().with_effect(self.loaded.windows.iter().filter(is_earlier).collect())
+    /// The faults that began before the finding was evident, and had an effect.
+    pub(super) fn earlier_faults(&self) -> Vec<&'a FaultWindow> {
+        self.all_faults().until(self.end_ns)
     }
 
     /// What the suspected power loss has discarded, with one line for each node. Empty if no power loss is suspected.
@@ -222,10 +220,13 @@ impl<'a> Explanation<'a> {
         if let Some((last, healed_ns)) =
             earlier.iter().filter_map(|fault| Some((fault, fault.end_ns?))).max_by_key(|(_, ns)| *ns)
         {
-            let gap = self.loaded.span(self.start_ns.saturating_sub(healed_ns));
+            let gap = self.loaded.span(self.end_ns.saturating_sub(healed_ns));
+            let which = match earlier.len() {
+                1 => "The only earlier fault may have had a lasting effect; it",
+                _ => "An earlier one may have had a lasting effect; the last",
+            };
             return format!(
-                "No fault identified, and none was active at the time. An earlier one may have had a lasting effect; the last \
-                 was healed {gap} before: {}.",
+                "No fault was active at the time. {which} was healed {gap} before the violation: {}.",
                 self.clause(last)
             );
         }
@@ -311,10 +312,11 @@ fn explain(evidence: FaultEvidence) -> &'static str {
         FaultEvidence::StoppedHolders => "No other node had the value.",
         FaultEvidence::ConfinedValue => "It kept the value from at least half of the nodes.",
         FaultEvidence::IsolatedReader => "It kept the newer value from the node that was read.",
-        FaultEvidence::DiscardedData => "It discarded unsynced data after the value was last seen.",
-        FaultEvidence::FollowedLastRead => "It is the only fault since the value was last read.",
+        FaultEvidence::DamagedFile => "The node later truncated the file with the value, while it recovered.",
         FaultEvidence::HitFailedNode => "The node failed before it had recovered.",
         FaultEvidence::StalledOperation => "The operation stalled meanwhile.",
+        FaultEvidence::OnlyFault => "It is the only fault before the finding.",
+        FaultEvidence::OnlyKind => "No other kind of fault preceded the finding.",
     }
 }
 

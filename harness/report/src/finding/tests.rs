@@ -117,11 +117,12 @@ proptest! {
 }
 
 #[test]
-fn a_stale_read_has_three_operations_and_only_the_fault_between_them_as_context() {
+fn a_stale_read_has_three_operations_and_only_the_fault_between_them_as_suspect() {
     let loaded = &violations("k", ["old", "new"])[1];
     let found = Explanation::new(loaded).unwrap();
     assert_eq!(Vec::from_iter(found.core.iter().map(|one| one.invoke_index)), [2, 6, 8]);
-    assert_eq!((found.finding.facts.wrong, &found.finding.faults[..]), (Some(8), &[][..]));
+    assert_eq!((found.finding.facts.wrong, &found.finding.faults[..]), (Some(8), &[1][..]));
+    assert_eq!(found.finding.facts.missed, Some(6));
     assert_eq!(
         (&found.finding.facts.found[0], &found.finding.facts.expected[0]),
         (&json!("old"), &json!("new"))
@@ -145,7 +146,7 @@ fn a_kill_before_a_lost_write_is_not_named() {
     let loaded = &violations("k", ["lost", "kept"])[2];
     let cause = Explanation::new(loaded).unwrap().cause();
     assert!(
-        cause.starts_with("No fault identified, and none was active") && cause.contains("100 ms before"),
+        cause.contains("The only earlier fault") && cause.contains("600 ms before the violation"),
         "{cause}"
     );
 }

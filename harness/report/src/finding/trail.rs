@@ -162,7 +162,7 @@ impl Explanation<'_> {
     }
 
     /// The suspects, and then the first faults that were active during the write or at the node that missed it, or that ended a
-    /// process with the value.
+    /// process with the value or disturbed its disk.
     fn fault_lines(&self, trail: &Trail) -> Vec<TrailLine> {
         let write = &trail.followed.write;
         let is_related = |fault: &&FaultWindow| {
@@ -183,7 +183,13 @@ impl Explanation<'_> {
         let lost_ns = discard.filter(|_| trail.keepers().is_empty()).map_or(u64::MAX, |step| step.time_ns);
         let related =
             self.candidates().into_iter().filter(|fault| fault.start_ns <= lost_ns).filter(is_related);
-        let faults = suspects.chain(related).filter(|fault| seen.insert(fault.fault));
+        // A disk error can damage a file long before the value is written to it.
+        let holders = trail.holders(u64::MAX);
+        let disk_errors = self.earlier_faults().into_iter().rev().filter(|fault| {
+            let hits_holder = holders.iter().any(|node| fault.nodes.contains(&node.to_string()));
+            fault.has(FaultEffect::DisturbsDisk) && hits_holder && fault.start_ns <= lost_ns
+        });
+        let faults = suspects.chain(related).chain(disk_errors).filter(|fault| seen.insert(fault.fault));
         let line = |fault: &FaultWindow| {
             let until = fault.end_ns.map(|end_ns| format!(" (until {})", format::time(end_ns)));
             TrailLine::new(

@@ -1,9 +1,9 @@
 //! Identifies the faults that probably caused a finding.
 //!
 //! Timing alone is rarely evidence, because faults are active for much of a test. A suspect fault must normally have
-//! affected the finding's value, the node that failed, or an operation that stalled. As a last resort, a kill or a
-//! partition is suspected if it is the only fault since the value was last read. Many findings therefore have no
-//! suspect, and only shrinking can reveal which faults they require.
+//! affected the finding's value, the node that failed, or an operation that stalled. As a last resort, a fault is
+//! suspected if no other kind preceded the finding. Many findings therefore have no suspect, and only an experiment can
+//! reveal which faults they require.
 
 #[cfg(test)]
 mod tests;
@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 
 use ordalia_history::verdict::Finding;
 use ordalia_history::{FaultEffect, FaultPhase, FaultWindow, Operation};
-use ordalia_nemesis::{FaultRecord, Injection, Link, LinkChange};
+use ordalia_nemesis::{FaultRecord, Injection, Link};
 use ordalia_node::NodeId;
 use serde::Deserialize;
 
@@ -25,10 +25,6 @@ const RECOVERY_NS: u64 = 1_000_000_000;
 
 /// The minimum overlap with a fault for an operation to count as stalled by it.
 const STALL_NS: u64 = 100_000_000;
-
-/// The maximum number of sequential messages that one operation plausibly waits for. This limits how much latency a
-/// network delay can explain.
-const MAX_MESSAGE_DELAYS: u64 = 16;
 
 /// A run's faults, as candidate causes for a finding.
 #[derive(Clone, Copy, Debug)]
@@ -65,14 +61,16 @@ pub enum FaultEvidence {
     ConfinedValue,
     /// The fault prevented the value from reaching the node that later missed it.
     IsolatedReader,
-    /// The fault hit a majority of the nodes and discarded unsynced data after the value was last seen.
-    DiscardedData,
-    /// The fault is the only one between the last read that returned the value and the read that missed it.
-    FollowedLastRead,
+    /// A node truncated the value while it recovered, and this disk fault had hit the node before the value was written.
+    DamagedFile,
     /// A node failed during the fault, or while recovering from it.
     HitFailedNode,
     /// One of the finding's operations stalled on an affected node during the fault.
     StalledOperation,
+    /// No other fault took effect before the finding.
+    OnlyFault,
+    /// No other kind of fault took effect before the finding.
+    OnlyKind,
 }
 
 impl<'a> SuspectFaults<'a> {
@@ -90,19 +88,39 @@ impl<'a> SuspectFaults<'a> {
                 .collect();
         }
         let candidates = self.candidates(finding);
-        if cited.is_empty() {
-            return Vec::from_iter(suspect_for_failed_node(&candidates, finding));
-        }
         let wrong =
             cited.iter().copied().find(|operation| Some(operation.invoke_index) == finding.facts.wrong);
         let from_trail = trail.map(|trail| {
             trail_analysis::TrailAnalysis { faults: *self, candidates: &candidates, finding, wrong, trail }
                 .suspects()
         });
-        match from_trail {
-            Some(suspects) if !suspects.is_empty() => suspects,
-            _ => Vec::from_iter(self.suspect_for_stalled_operation(&candidates, cited)),
+        if let Some(suspects) = from_trail.filter(|suspects| !suspects.is_empty()) {
+            return suspects;
         }
+        let suspect = match cited {
+            [] => suspect_for_failed_node(&candidates, finding),
+            _ => self.suspect_for_stalled_operation(&candidates, cited),
+        };
+        Vec::from_iter(suspect.or_else(|| self.only_kind(&candidates, finding)))
+    }
+
+    /// Returns the faults that took effect, and began no later than `time_ns`. A skipped fault has no duration.
+    pub fn until(&self, time_ns: u64) -> Vec<&'a FaultWindow> {
+        let is_earlier =
+            |fault: &&FaultWindow| fault.start_ns <= time_ns && fault.end_ns != Some(fault.start_ns);
+        self.with_effect(self.windows.iter().filter(is_earlier).collect())
+    }
+
+    /// Returns the candidate that is nearest to the start of the finding, if all earlier faults are of its kind.
+    fn only_kind(&self, candidates: &[&'a FaultWindow], finding: &Finding) -> Option<Suspect<'a>> {
+        let interval = finding.facts.interval;
+        let is_open = |fault: &&&FaultWindow| {
+            interval.is_some_and(|interval| fault.overlaps(interval.start_ns, u64::MAX))
+        };
+        let fault = *candidates.iter().find(is_open).or(candidates.last())?;
+        let earlier = self.until(finding.time_ns().unwrap_or(u64::MAX));
+        let evidence = if earlier.len() == 1 { FaultEvidence::OnlyFault } else { FaultEvidence::OnlyKind };
+        earlier.iter().all(|other| other.kind == fault.kind).then_some(Suspect { fault, evidence })
     }
 
     /// Returns the faults that took effect, and whose timing is consistent with causing the finding.
@@ -112,7 +130,7 @@ impl<'a> SuspectFaults<'a> {
 
     /// Removes the faults recorded as ineffective. If no record says either way, a fault is kept only if it has no
     /// `Healed` record.
-    pub fn with_effect(&self, mut faults: Vec<&'a FaultWindow>) -> Vec<&'a FaultWindow> {
+    fn with_effect(&self, mut faults: Vec<&'a FaultWindow>) -> Vec<&'a FaultWindow> {
         let effects = recorded_effects(self.records);
         faults.retain(|fault| {
             let is_unknown = || !self.records_of(fault).any(|record| record.phase == FaultPhase::Healed);
@@ -149,19 +167,8 @@ impl<'a> SuspectFaults<'a> {
         2 * outgoing.max(incoming) >= usize::from(self.nodes)
     }
 
-    /// Returns whether a fault can explain why an operation took `duration_ns`. Small network delays, clock skew and
-    /// duplicated messages cannot.
-    fn can_stall(&self, fault: &FaultWindow, duration_ns: u64) -> bool {
-        match self.injection_of(fault) {
-            Some(Injection::Links { change: LinkChange::Delay { delay_ms, .. }, .. }) => {
-                delay_ms.saturating_mul(1_000_000 * MAX_MESSAGE_DELAYS) >= duration_ns
-            }
-            _ => !fault.has(FaultEffect::MovesClock) && !fault.has(FaultEffect::DuplicatesMessages),
-        }
-    }
-
-    /// Returns the only fault that could have stalled a cited operation: it affected that operation's node, can explain
-    /// the latency, and covered at least half of the operation and at least `STALL_NS`.
+    /// Returns the only fault that could have stalled a cited operation: it affected that operation's node, and
+    /// covered at least half of the operation and at least `STALL_NS`.
     fn suspect_for_stalled_operation(
         &self,
         candidates: &[&'a FaultWindow],
@@ -176,7 +183,7 @@ impl<'a> SuspectFaults<'a> {
                 .saturating_sub(operation.invoked_ns.max(fault.start_ns));
             let duration_ns = completed_ns.saturating_sub(operation.invoked_ns);
             let is_covered = covered_ns >= STALL_NS && covered_ns >= duration_ns / 2;
-            is_covered && self.can_stall(fault, duration_ns) && self.affects(fault, node)
+            is_covered && can_stall(fault) && self.affects(fault, node)
         };
         let stalling =
             candidates.iter().filter(|fault| cited.iter().any(|operation| has_stalled(fault, operation)));
@@ -194,6 +201,12 @@ fn suspect_for_failed_node<'a>(candidates: &[&'a FaultWindow], finding: &Finding
         disturbs_state && is_hit && fault.overlaps(time_ns.saturating_sub(RECOVERY_NS), time_ns)
     })?;
     Some(Suspect { fault, evidence: FaultEvidence::HitFailedNode })
+}
+
+/// Returns whether a fault can hold up an operation. A delay is left out, because it is often only the background of a test.
+fn can_stall(fault: &FaultWindow) -> bool {
+    let harmless = [FaultEffect::MovesClock, FaultEffect::DuplicatesMessages, FaultEffect::DelaysMessages];
+    !harmless.into_iter().any(|effect| fault.has(effect))
 }
 
 /// The nodes that a fault targets.

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use ordalia_history::verdict::LinearizabilityFailure;
-use ordalia_nemesis::CutMode;
+use ordalia_nemesis::{CutMode, LinkChange};
 use ordalia_store::record::FileOperation;
 use serde_json::{Value, json};
 
@@ -24,7 +24,8 @@ impl Faults {
         nodes: &[&str],
         [resolved, evidence]: [Value; 2],
     ) -> Self {
-        let both = json!({"fault": self.windows.len(), "kind": "", "label": "", "nodes": nodes, "effects": effects,
+        let kind = format!("{effects:?}");
+        let both = json!({"fault": self.windows.len(), "kind": kind, "label": "", "nodes": nodes, "effects": effects,
             "start_ns": span.start, "end_ns": span.end, "time": span.start, "phase": "started",
             "resolved": resolved, "evidence": evidence});
         self.windows.push(FaultWindow::deserialize(&both).unwrap());
@@ -58,7 +59,19 @@ impl Faults {
         self.add(span, &[FaultEffect::CutsLinks], &[], [json!(cut), Value::Null])
     }
 
+    /// The suspects, unless they rest only on the absence of other faults.
     fn suspects(
+        &self,
+        finding: &Finding,
+        cited: &[&Operation],
+        trail: Option<&Trail>,
+    ) -> Vec<(u64, FaultEvidence)> {
+        let mut suspects = self.all_suspects(finding, cited, trail);
+        suspects.retain(|(_, why)| ![FaultEvidence::OnlyFault, FaultEvidence::OnlyKind].contains(why));
+        suspects
+    }
+
+    fn all_suspects(
         &self,
         finding: &Finding,
         cited: &[&Operation],
@@ -85,8 +98,15 @@ fn with_visible_traffic() -> Scenario {
 }
 
 #[test]
-fn timing_alone_does_not_make_a_fault_suspect() {
-    assert_eq!(Faults::default().kill(120..200, &["n1"]).suspects_in(&Scenario::default()), []);
+fn timing_alone_makes_a_fault_suspect_only_if_no_other_kind_preceded_the_finding() {
+    let scenario = Scenario::default();
+    let suspects = |faults: Faults| {
+        faults.all_suspects(&scenario.finding(), &[&scenario.write, &scenario.read], Some(&scenario.trail()))
+    };
+    let one = || Faults::default().kill(120..200, &["n1"]);
+    assert_eq!(suspects(one()), [(0, FaultEvidence::OnlyFault)]);
+    assert_eq!(suspects(one().kill(300..400, &["n2"])), [(0, FaultEvidence::OnlyKind)]);
+    assert_eq!(suspects(one().isolate(300..400, 3)), []);
 }
 
 #[test]
@@ -116,16 +136,14 @@ fn discarded_copy_is_ignored_if_the_node_synced_another() {
 }
 
 #[test]
-fn a_sync_after_the_restart_does_not_excuse_a_power_loss() {
-    let suspects = |synced_ns| {
-        let scenario = Scenario::default().store(102, 1, VALUE).file(
-            synced_ns,
-            1,
-            FileOperation::Sync { has_failed: false },
-        );
-        Faults::default().power_loss(500..600, ALL, 7).suspects_in(&scenario)
+fn an_earlier_disk_fault_is_suspected_if_a_recovery_truncated_the_value() {
+    let suspects = |truncated_ns| {
+        let truncation = FileOperation::Truncate(0);
+        let scenario = Scenario::default().store(102, 1, VALUE).file(truncated_ns, 1, truncation);
+        let faults = Faults::default().add(10..20, &[FaultEffect::DisturbsDisk], &["n1"], Default::default());
+        faults.kill(500..600, &["n1"]).suspects_in(&scenario)
     };
-    assert_eq!([suspects(590), suspects(103)], [vec![(0, FaultEvidence::DiscardedData)], vec![]]);
+    assert_eq!([suspects(590), suspects(300)], [vec![(0, FaultEvidence::DamagedFile)], vec![]]);
 }
 
 #[test]
@@ -134,13 +152,6 @@ fn disk_fault_that_failed_the_sync_is_suspected() {
         Scenario::default().store(102, 1, VALUE).file(103, 1, FileOperation::Sync { has_failed: true });
     let faults = Faults::default().add(50..150, &[FaultEffect::DisturbsDisk], &["n1"], Default::default());
     assert_eq!(faults.suspects_in(&scenario), [(0, FaultEvidence::FailedToStoreValue)]);
-}
-
-#[test]
-fn without_a_capture_the_first_majority_data_loss_is_suspected() {
-    let faults = Faults::default().power_loss(200..250, &["n1"], 7).power_loss(300..350, ALL, 0);
-    let faults = faults.power_loss(400..450, ALL, 7).power_loss(500..550, ALL, 7);
-    assert_eq!(faults.suspects_in(&Scenario::default()), [(2, FaultEvidence::DiscardedData)]);
 }
 
 #[test]
@@ -166,17 +177,14 @@ fn stale_read_is_attributed_to_the_fault_that_isolated_the_reader() {
 }
 
 #[test]
-fn stale_read_is_attributed_to_a_delay_only_if_it_is_long_enough() {
+fn a_delay_in_the_background_is_not_suspected() {
     let read = operation("read", "n2", 5_000_000, Value::Null);
     let scenario = Scenario { kind: LinearizabilityFailure::STALE_READ, read, ..with_visible_traffic() };
-    let suspects = |delay_ms| {
-        let links = vec![Link { from: NodeId::new(1), to: NodeId::new(2) }];
-        let delay = json!(Injection::Links { links, change: LinkChange::Delay { delay_ms, jitter_ms: 0 } });
-        Faults::default()
-            .add(0..u64::MAX, &[FaultEffect::DelaysMessages], &[], [delay, Value::Null])
-            .suspects_in(&scenario)
-    };
-    assert_eq!([suspects(6), suspects(4)], [vec![(0, FaultEvidence::IsolatedReader)], vec![]]);
+    let links = vec![Link { from: NodeId::new(1), to: NodeId::new(2) }];
+    let delay = json!(Injection::Links { links, change: LinkChange::Delay { delay_ms: 10, jitter_ms: 0 } });
+    let faults =
+        Faults::default().add(0..u64::MAX, &[FaultEffect::DelaysMessages], &[], [delay, Value::Null]);
+    assert_eq!(faults.suspects_in(&scenario), []);
 }
 
 #[test]
@@ -192,10 +200,10 @@ fn a_stale_read_is_attributed_to_the_power_loss_that_discarded_the_newer_value()
 
 #[test]
 fn fault_before_the_last_successful_read_is_not_suspected() {
-    let scenario =
-        Scenario { between: vec![operation("read", "n2", 400, json!(7_000_017))], ..Scenario::default() };
+    let between = vec![operation("read", "n1", 400, json!(7_000_017))];
+    let scenario = Scenario { between, ..with_visible_traffic() };
     let faults = Faults::default().kill(200..300, ALL).kill(500..600, ALL);
-    assert_eq!(faults.suspects_in(&scenario), [(1, FaultEvidence::FollowedLastRead)]);
+    assert_eq!(faults.suspects_in(&scenario), [(1, FaultEvidence::StoppedHolders)]);
 }
 
 #[test]

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use ordalia_history::verdict::{Finding, LinearizabilityFailure};
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome};
-use ordalia_nemesis::{Injection, Link, LinkChange};
+use ordalia_nemesis::Link;
 use ordalia_node::NodeId;
 
-use super::{FaultEvidence, Suspect, SuspectFaults, node_of, only, victims};
-use crate::{PowerLoss, Trail, TrailEvent, Visibility};
+use super::{FaultEvidence, RECOVERY_NS, Suspect, SuspectFaults, node_of, victims};
+use crate::{Trail, TrailEvent, Visibility};
 
 /// How long a node may take to catch up after a fault ends.
 const CATCH_UP_NS: u64 = 100_000_000;
@@ -40,6 +40,7 @@ impl<'a> TrailAnalysis<'a, '_> {
 
         let direct = [
             suspect(FaultEvidence::FailedToStoreValue, self.failing_store()),
+            suspect(FaultEvidence::DamagedFile, self.damaging_file()),
             suspect(FaultEvidence::DiscardedValue, self.discarding_value()),
             suspect(FaultEvidence::ConfinedValue, self.confining_value()),
         ];
@@ -47,10 +48,7 @@ impl<'a> TrailAnalysis<'a, '_> {
         suspects.dedup_by_key(|suspect| suspect.fault.fault);
         // After a stale read, the value may still exist, so only direct evidence of its loss counts.
         if suspects.is_empty() && !is_stale {
-            let circumstantial = suspect(FaultEvidence::StoppedHolders, self.stopping_holders())
-                .or_else(|| suspect(FaultEvidence::DiscardedData, self.discarding_data()))
-                .or_else(|| suspect(FaultEvidence::FollowedLastRead, self.following_last_read()));
-            suspects.extend(circumstantial);
+            suspects.extend(suspect(FaultEvidence::StoppedHolders, self.stopping_holders()));
         }
         suspects
     }
@@ -88,6 +86,24 @@ impl<'a> TrailAnalysis<'a, '_> {
         self.at_step(|event| matches!(event, TrailEvent::WriteFailed(_) | TrailEvent::SyncFailed(_)))
     }
 
+    /// Returns the last disk fault before the write, if its node truncated the value during a restart. A recovery usually stops
+    /// at the first damaged record.
+    fn damaging_file(&self) -> Option<&'a FaultWindow> {
+        let step = self.trail.steps.iter().rfind(|step| matches!(step.event, TrailEvent::Truncated(_)))?;
+        let hits = |fault: &FaultWindow, effect| fault.has(effect) && victims(fault).contains(&step.node);
+        let is_restarting = self.candidates.iter().any(|fault| {
+            hits(fault, FaultEffect::EndsProcess)
+                && fault.overlaps(step.time_ns.saturating_sub(RECOVERY_NS), step.time_ns)
+        });
+        let mut keepers = self.trail.keepers();
+        keepers.remove(&step.node);
+        if !is_restarting || self.is_majority(keepers.len()) {
+            return None;
+        }
+        let earlier = self.faults.until(self.trail.followed.completed_ns());
+        earlier.into_iter().rfind(|fault| hits(fault, FaultEffect::DisturbsDisk))
+    }
+
     fn discarding_value(&self) -> Option<&'a FaultWindow> {
         self.at_step(|event| matches!(event, TrailEvent::Discarded { .. }))
     }
@@ -103,16 +119,6 @@ impl<'a> TrailAnalysis<'a, '_> {
         let is_changed =
             |from: &NodeId| receivers.iter().all(|to| links.contains(&Link { from: *from, to: *to }));
         !senders.is_empty() && !receivers.is_empty() && senders.iter().all(is_changed)
-    }
-
-    /// Returns whether a network fault blocks messages, or delays them for at least `duration_ns`.
-    fn holds_messages(&self, fault: &FaultWindow, duration_ns: u64) -> bool {
-        match self.faults.injection_of(fault) {
-            Some(Injection::Links { change: LinkChange::Delay { delay_ms, .. }, .. }) => {
-                delay_ms.saturating_mul(1_000_000) >= duration_ns
-            }
-            _ => fault.has(FaultEffect::CutsLinks),
-        }
     }
 
     /// Returns a partition that kept an acknowledged value from at least half of the nodes.
@@ -148,8 +154,7 @@ impl<'a> TrailAnalysis<'a, '_> {
             let hits_reader = self.faults.affects(fault, reader)
                 || self.separates(fault, &[writer].into(), &[reader].into());
             let is_recent = fault.overlaps(read.invoked_ns.saturating_sub(CATCH_UP_NS), u64::MAX);
-            let blocks = fault.has(FaultEffect::KeepsDown)
-                || self.holds_messages(fault, read.invoked_ns.saturating_sub(followed.write.invoked_ns));
+            let blocks = fault.has(FaultEffect::KeepsDown) || fault.has(FaultEffect::CutsLinks);
             let is_isolated = match self.trail.traffic {
                 // Ignore `has_arrived` for a pause, because a paused node's kernel still receives the bytes.
                 _ if fault.has(FaultEffect::Pauses) => is_recent,
@@ -180,26 +185,5 @@ impl<'a> TrailAnalysis<'a, '_> {
                 && self.trail.holders(u64::MAX).is_subset(&victims(fault))
         });
         fault.filter(|_| knows_holders && is_unstored)
-    }
-
-    /// Returns the first power loss that hit a majority and discarded data, unless the value was synced before it.
-    /// Later power losses are irrelevant, because anything that survives the first is durable.
-    fn discarding_data(&self) -> Option<&'a FaultWindow> {
-        let mut discarding = self.since_last_seen().filter(|fault| {
-            let losses = PowerLoss::all(self.faults.records_of(fault));
-            self.is_majority(losses.len())
-                && losses.iter().any(|loss| loss.lost.bytes > 0 || loss.lost.names > 0)
-        });
-        let first = discarding.next()?;
-        let is_synced = |event: &TrailEvent| matches!(event, TrailEvent::Written { synced_ns: Some(synced_ns), .. } if *synced_ns < first.start_ns);
-        let was_synced = self.trail.steps.iter().any(|step| is_synced(&step.event));
-        (!was_synced).then_some(first)
-    }
-
-    /// Returns the only fault since the value was last read, if it is a kill or a partition.
-    fn following_last_read(&self) -> Option<&'a FaultWindow> {
-        self.trail.followed.last_read.as_ref()?;
-        only(self.since_last_seen())
-            .filter(|fault| fault.has(FaultEffect::EndsProcess) || fault.has(FaultEffect::CutsLinks))
     }
 }
