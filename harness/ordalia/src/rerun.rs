@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use ordalia_campaign::batch::{Batch, TimeBudget};
 use ordalia_campaign::{CheckerVerdict, not_valid};
 use ordalia_checker::{TestVerdict, Verdict};
-use ordalia_history::verdict::{Finding, Judgement, LinearizabilityFailure};
+use ordalia_history::verdict::{Finding, LinearizabilityFailure};
 use ordalia_judge::{Coverage, Requirement};
 use ordalia_report::FindingSummary;
 use ordalia_runner::NoopObserver;
@@ -40,6 +40,9 @@ pub struct FindingKind {
     pub checker: String,
     /// The kind of anomaly, such as `stale-read`.
     pub kind: String,
+    /// The checker's other kinds in that run that a baseline accepts. They never count as this finding.
+    #[serde(skip)]
+    pub(crate) accepted: Vec<String>,
 }
 
 /// What a run says about an earlier finding.
@@ -78,8 +81,10 @@ impl FindingKind {
                 verdict.valid
             )));
         };
-        let main = verdict.checkers.get(&checker).and_then(Judgement::main_finding);
-        Ok(Self { kind: main.map(|finding| finding.kind.clone()).unwrap_or_default(), checker })
+        let judgement = &verdict.checkers[&checker];
+        let kind = judgement.main_finding().map(|finding| finding.kind.clone()).unwrap_or_default();
+        let accepted = judgement.findings.iter().filter(|finding| finding.accepted && finding.kind != kind);
+        Ok(Self { accepted: accepted.map(|finding| finding.kind.clone()).collect(), kind, checker })
     }
 
     /// Returns the first violation of this kind in a verdict. A violation without a simple explanation often has one, such as a
@@ -90,7 +95,8 @@ impl FindingKind {
                 || self.kind == LinearizabilityFailure::UNEXPLAINED
         };
         let findings = &verdict.checkers.get(&self.checker)?.findings;
-        findings.iter().find(|finding| finding.valid == Verdict::Invalid && is_related(finding))
+        let mut violations = findings.iter().filter(|finding| finding.valid == Verdict::Invalid);
+        violations.find(|finding| is_related(finding) && !self.accepted.contains(&finding.kind))
     }
 
     /// Returns what a verdict says about this finding.

@@ -35,7 +35,7 @@ pub struct CommonArgs {
     /// Shrink the first failing test. A batch of simulated tests always does this
     #[arg(long, conflicts_with_all = ["shard", "on"], help_heading = "Failures")]
     pub shrink: bool,
-    /// Time limit for shrinking. Confirming the result with real processes takes a few more tests [default: 10m]
+    /// Time limit for shrinking, and for the experiment that follows the finding of a search. Confirming the result with real processes takes a few more tests [default: 10m]
     #[arg(long, value_name = "TIME", value_parser = span::parse, help_heading = "Failures")]
     shrink_time: Option<Duration>,
     #[command(flatten)]

@@ -64,6 +64,7 @@ pub fn execute(catalog: &Catalog, mut command: Command) -> Outcome {
         Command::Search(args) if args.plan().is_simulated() => sim::sim(catalog, &args.into_sim()?),
         Command::Run(args) => {
             check_used(catalog, &args.common, &args.plan(), false)?;
+            args.common.check_shrink_time()?;
             run::run(catalog, &args)
         }
         Command::Search(args) => {
@@ -118,8 +119,7 @@ fn check_used(
     varies_workload: bool,
 ) -> Result<(), Error> {
     catalog.check_used(plan, varies_workload)?;
-    check_seed_count(common.seeds.as_ref())?;
-    common.check_shrink_time()
+    check_seed_count(common.seeds.as_ref())
 }
 
 /// Warns that the reported speed is not representative of an installed binary.

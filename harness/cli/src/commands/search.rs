@@ -12,8 +12,9 @@ use ordalia_campaign::shard::Shards;
 use ordalia_history::verdict::text::{bytes, duration, many, one_line, shorten};
 use ordalia_judge::Exposure;
 use ordalia_runner::Section;
+use ordalia_runner::placement::Site;
 use ordalia_store::plan::{TestPlan, span};
-use ordalia_store::record::RunDirectory;
+use ordalia_store::record::{RunDirectory, read_fault_records};
 
 use crate::args::{LimitArgs, SearchArgs};
 use crate::commands::batch::{self, BatchSize, Outputs, Submitter, print_note};
@@ -26,6 +27,9 @@ use crate::view::{CalibrationPrinter, waiting};
 
 /// How many unknown tests are listed at the end.
 const LISTED: usize = 3;
+
+/// No experiment is conclusive in less time.
+const MIN_EXPERIMENT: Duration = Duration::from_secs(20);
 
 /// Searches for a violation: here, as one shard, or through a scheduler.
 pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
@@ -45,7 +49,7 @@ pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
         accepting =
             args.accept.as_ref().map(|reason| AcceptedFindings::open(baseline, reason)).transpose()?;
         if accepting.is_none() || baseline.exists() {
-            search.policy.accept_from(baseline)?;
+            search.policy.accept_from(baseline, &plan.target)?.iter().for_each(|notice| print_note(notice));
         }
     }
 
@@ -83,13 +87,36 @@ pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
     }
     let searched = search.run(limits.fresh, limits.resume, watcher)?;
     if let Some(accepting) = accepting {
-        accepting.store(&searched.findings)?;
+        accepting.store(&plan.target, &searched.findings)?;
         note!("added {} to the baseline", many(searched.findings.len(), "finding"));
     }
     if let Some(run) = conclude(catalog, &plan, &searched, &outputs)? {
+        if let Some(time) = time_for_experiment(args, &search, &searched, &run, budget)? {
+            shrink::attribute(catalog, &run, args, time, interrupted.clone())?;
+        }
         shrink::follow_finding(catalog, &run, &args.common, &args.processes)?;
     }
     Ok(Some(searched.verdict))
+}
+
+/// Returns how long the search may test which faults its finding needs. `None` if there is nothing to learn, or too little time.
+fn time_for_experiment(
+    args: &SearchArgs,
+    search: &Search<'_>,
+    searched: &SearchSummary,
+    run: &RunDirectory,
+    budget: Duration,
+) -> Result<Option<Duration>, Error> {
+    let has_faults = !read_fault_records(&run.faults())?.is_empty();
+    // A system that was already running keeps the damage, so its tests would not be independent.
+    let is_running = matches!(search.first.target().info().site, Site::Running(_));
+    let is_failure_to_start = searched.finding.as_ref().is_some_and(|found| found.is_failure_to_start);
+    if !has_faults || is_running || is_failure_to_start || args.common.shrink || args.accept.is_some() {
+        return Ok(None);
+    }
+    let left = budget.saturating_sub(Duration::from_millis(searched.wall_ms));
+    let time = (left / 2).min(args.common.shrink_time());
+    Ok((time >= MIN_EXPERIMENT).then_some(time))
 }
 
 /// Prints one of the tests and the goals of the search, without running anything.

@@ -12,8 +12,9 @@ use ordalia_history::verdict::text::{many, shorten};
 use ordalia_report::FindingSummary;
 use ordalia_store::plan::{Command, TestPlan, span};
 use ordalia_store::record::{FaultAblation, RunDirectory, read_json};
+use tokio::sync::watch;
 
-use crate::args::{CommonArgs, LimitArgs, ProcessArgs, ShrinkArgs};
+use crate::args::{CommonArgs, LimitArgs, ProcessArgs, SearchArgs, ShrinkArgs};
 use crate::commands::{consent, interrupt};
 use crate::exit::Outcome;
 use crate::streams::{note, print_json, stdout, wrapped};
@@ -63,6 +64,39 @@ pub fn follow_finding(
         return Ok(());
     }
     print(catalog, &shrunk, run.root())
+}
+
+/// Repeats the finding of a search with and without its faults, and prints what that shows. A failure only costs the answer.
+pub fn attribute(
+    catalog: &Catalog,
+    run: &RunDirectory,
+    args: &SearchArgs,
+    time: Duration,
+    interrupted: watch::Receiver<bool>,
+) -> Result<(), Error> {
+    let limit = span::text(Duration::from_secs(time.as_secs()));
+    note!("testing which faults the finding needs, for at most {limit}; Ctrl-C skips this");
+    let started = Instant::now();
+    let experiment = || {
+        let plan = TestPlan { executable: args.processes.executable.clone(), ..replay_plan(run.root())? };
+        let mut shrink = RunShrinker::new(catalog, run, plan, args.common.batch.limits.jobs())?;
+        // The user has already consented to this test.
+        shrink.first.allow_hazards();
+        shrink.attribute(time, interrupted, &|progress| show(progress, started.elapsed(), time))
+    };
+    match experiment() {
+        Ok(Some(_)) => {
+            let story: FindingSummary = read_json(&run.file(FindingSummary::FILE), "a finding")?;
+            let line = wrapped(&format!("fault       {}\n", story.fault)).to_string();
+            match args.common.output.display.json {
+                true => note!("{}", line.trim_end()),
+                false => write!(stdout(), "{line}")?,
+            }
+        }
+        Ok(None) => note!("the experiment ended before it could show anything"),
+        Err(failure) => note!("the experiment could not be completed: {failure}"),
+    }
+    Ok(())
 }
 
 /// Prints the command that shrinks an invalid run.

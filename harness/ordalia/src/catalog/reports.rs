@@ -34,15 +34,16 @@ impl Catalog {
             .chain(invariants)
             .collect();
 
-        // Collect the commands that the report offers for this run.
+        // Collect the commands that the report offers for this run. Its reader may be in any directory.
+        let root = std::path::absolute(run.root()).unwrap_or_else(|_| run.root().to_owned());
         let mut commands = Vec::new();
         let interactive = info.as_ref().is_some_and(|info| info.workload == crate::run::INTERACTIVE);
         let is_deterministic = info.as_ref().is_some_and(|info| info.determinism.is_some());
         if info.is_some_and(|info| info.simulated) {
-            let repeat = repeat_command(self, run.root());
+            let repeat = repeat_command(self, &root);
             commands.extend([("reproduce", repeat.clone()), ("shrink", repeat + " --shrink")]);
         } else if let Ok(plan) = replay_plan(run.root()) {
-            let path = run.root().display().to_string();
+            let path = root.display().to_string();
             let verb = if interactive { "replay the faults under load" } else { "reproduce" };
             commands.push((verb, Command::new([self.program(), "run", "--replay", &path]).to_string()));
             if is_deterministic {
@@ -50,22 +51,19 @@ impl Catalog {
                 commands.push(("debug", stop.to_string()));
             }
 
-            // Offer the smallest test if shrinking has found one, and offer to shrink if that has not been tried.
             let experiment =
                 read_json::<ShrinkExperiment>(&run.file(ShrinkExperiment::FILE), "an experiment").ok();
-            commands.extend(match experiment.map(|experiment| experiment.smallest) {
-                Some(Some(smallest)) => {
-                    let smallest = run.root().join(smallest).display().to_string();
-                    Some((
-                        "open the smallest test",
-                        Command::new([self.program(), "results", "open", &smallest]).to_string(),
-                    ))
-                }
-                None if !interactive => {
-                    Some(("shrink", Command::new([self.program(), "shrink", &path]).to_string()))
-                }
-                _ => None,
-            });
+            if let Some(smallest) = experiment.as_ref().and_then(|experiment| experiment.smallest.as_ref()) {
+                let smallest = root.join(smallest).display().to_string();
+                let open = Command::new([self.program(), "results", "open", &smallest]);
+                commands.push(("open the smallest test", open.to_string()));
+            }
+            // The brief experiment of a search leaves the test as large as it was.
+            let is_minimal = experiment
+                .is_some_and(|experiment| experiment.smallest.is_none() && experiment.is_conclusive());
+            if !interactive && !is_minimal {
+                commands.push(("shrink", Command::new([self.program(), "shrink", &path]).to_string()));
+            }
             commands.extend(own.and_then(|_| self.in_simulator(plan)).map(|command| ("simulate", command)));
         }
         // The core files of a stopped replay have the environment and the memory of the nodes.

@@ -4,14 +4,17 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use ordalia_campaign::gate::{BASELINE, Baseline, KnownFinding};
-use ordalia_campaign::{CheckerVerdict, Diagnosis};
+use ordalia_campaign::{CheckerVerdict, not_valid_by_kind};
+use ordalia_checker::{TestVerdict, Verdict};
+use ordalia_history::verdict::LinearizabilityFailure;
+use ordalia_store::record::{RunDirectory, read_json, write_json};
 use serde::Serialize;
 
 use super::SearchTestResult;
 use crate::Error;
 
-/// The cell in which a search stores the findings that the user accepts.
-const CELL: &str = "search";
+/// The setting in which a cell of a baseline names its target.
+const TARGET: &str = "target";
 
 /// What a search does about violations.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -23,14 +26,31 @@ pub struct FindingPolicy {
 }
 
 impl FindingPolicy {
-    /// Accepts the known findings of all cells of a baseline.
+    /// Accepts the findings that a baseline has for a target. Returns a notice for each cell that does not name this target.
     ///
     /// # Errors
     /// Fails as wrong usage if the file is no baseline.
-    pub fn accept_from(&mut self, baseline: &Path) -> Result<(), Error> {
-        let baseline = Baseline::read(baseline).map_err(Error::usage_from)?;
-        self.accepted.extend(baseline.known().map(|(_, known)| known.clone()));
-        Ok(())
+    pub fn accept_from(&mut self, path: &Path, target: &str) -> Result<Vec<String>, Error> {
+        let baseline = Baseline::read(path).map_err(Error::usage_from)?;
+        // The targets of a gate are relative to its campaign.
+        let file = if baseline.campaign.is_empty() { path } else { &path.with_file_name(&baseline.campaign) };
+        let own = identity(Path::new(target), target);
+        let mut notices = Vec::new();
+        for (name, cell) in baseline.cells.into_iter().filter(|(_, cell)| !cell.known.is_empty()) {
+            match cell.settings.get(TARGET) {
+                Some(other) if identity(&file.with_file_name(other), other) != own => {
+                    notices.push(format!("the findings accepted for {other} do not apply to {target}"));
+                    continue;
+                }
+                Some(_) => {}
+                None => notices.push(format!(
+                    "the baseline does not say which target the findings of “{name}” belong to, so they apply to {target}"
+                )),
+            }
+            self.accepted.extend(cell.known);
+        }
+        notices.dedup();
+        Ok(notices)
     }
 
     /// Whether any violation of a guarantee ends the search. A test then need not continue after one.
@@ -38,28 +58,45 @@ impl FindingPolicy {
         !self.keeps_going && self.accepted.is_empty()
     }
 
-    /// Whether the violation of a checker is accepted.
-    pub(super) fn accepts(&self, violation: &CheckerVerdict) -> bool {
-        self.accepted.iter().any(|known| known.covers(violation))
-    }
-
-    /// If the main finding of a violation is accepted, names the violation after a kind that is not.
-    pub(super) fn name_new_kind(&self, violation: &mut CheckerVerdict) {
-        let is_accepted = |kind: &String| {
-            self.accepts(&CheckerVerdict { kinds: [kind.clone()].into(), ..violation.clone() })
+    /// Returns the accepted violations of a run, and its other verdicts that are not valid. Each violation has one kind.
+    pub(super) fn split(&self, verdict: &TestVerdict) -> (Vec<CheckerVerdict>, Vec<CheckerVerdict>) {
+        let is_known = |checked: &CheckerVerdict| {
+            checked.verdict == Verdict::Invalid && self.accepted.iter().any(|known| known.covers(checked))
         };
-        let Some(main) = violation.diagnosis.as_ref().filter(|main| is_accepted(&main.kind)) else { return };
-        let Some(kind) = violation.kinds.iter().find(|kind| !is_accepted(kind)).cloned() else { return };
-        violation.why =
-            format!("the run has a {kind} finding besides this accepted {}: {}", main.kind, violation.why);
-        violation.diagnosis = Some(Box::new(Diagnosis { kind, fault: None }));
+        let (mut accepted, mut others): (Vec<_>, Vec<_>) =
+            not_valid_by_kind(verdict).into_iter().partition(is_known);
+        // A lost write looks like a stale read if its key is soon overwritten.
+        if accepted.iter().any(|checked| checked.kinds.contains(LinearizabilityFailure::LOST_WRITE)) {
+            let is_stale =
+                |checked: &mut CheckerVerdict| checked.kinds.contains(LinearizabilityFailure::STALE_READ);
+            accepted.extend(others.extract_if(.., is_stale));
+        }
+        (accepted, others)
     }
+}
+
+/// The file of a target, or else its built-in name.
+fn identity(file: &Path, name: &str) -> PathBuf {
+    file.canonicalize().ok().filter(|file| file.is_file()).unwrap_or_else(|| name.into())
+}
+
+/// Marks the accepted violations in the verdict of a run, so that its report and its reruns are about a new one.
+pub(super) fn mark_accepted(run: &Path, accepted: &[CheckerVerdict]) -> Result<(), Error> {
+    let run = RunDirectory::open(run)?.locked()?;
+    let mut verdict: TestVerdict = read_json(&run.verdict(), "a verdict")?;
+    for CheckerVerdict { checker, kinds, .. } in accepted {
+        for finding in verdict.checkers.get_mut(checker).into_iter().flat_map(|found| &mut found.findings) {
+            finding.accepted |=
+                kinds.contains(&finding.kind) || finding.kind == LinearizabilityFailure::UNEXPLAINED;
+        }
+    }
+    Ok(write_json(&run.verdict(), &verdict)?)
 }
 
 /// The tests of a search in which one checker reported one kind of violation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct FindingGroup {
-    /// The violation in the first of these tests, with the kinds of all of them.
+    /// The violation in the first of these tests.
     pub violation: CheckerVerdict,
     /// The seeds of the tests.
     pub seeds: Vec<u64>,
@@ -88,7 +125,6 @@ impl FindingGroup {
                     });
                     continue;
                 };
-                group.violation.kinds.extend(violation.kinds.iter().cloned());
                 group.seeds.push(tested.seed);
             }
         }
@@ -125,21 +161,76 @@ impl AcceptedFindings {
         Ok(Self { path: path.to_owned(), baseline, reason: reason.to_owned() })
     }
 
-    /// Adds the findings of a search, and writes the file.
+    /// Adds the findings of a search of `target`, and writes the file.
     ///
     /// # Errors
     /// Fails if the file cannot be written.
-    pub fn store(mut self, groups: &[FindingGroup]) -> Result<(), Error> {
-        let known = &mut self.baseline.cells.entry(CELL.to_owned()).or_default().known;
+    pub fn store(mut self, target: &str, groups: &[FindingGroup]) -> Result<(), Error> {
+        let directory = std::path::absolute(&self.path)?.with_file_name("").canonicalize()?;
+        let file = identity(Path::new(target), target);
+        let relative = pathdiff::diff_paths(&file, directory).unwrap_or(file).display().to_string();
+        let cell = self.baseline.cells.entry(format!("search {relative}")).or_default();
+        cell.settings.insert(TARGET.to_owned(), relative);
+
+        // The tests of a search all differ, so it has no frequencies or sizes that a later one could be compared with.
+        let mut added = BTreeMap::<&str, BTreeMap<_, _>>::new();
         for FindingGroup { violation, .. } in groups {
-            // The tests of a search all differ, so it has no frequencies or sizes that a later one could be compared with.
-            known.push(KnownFinding {
-                checker: violation.checker.clone(),
-                reason: self.reason.clone(),
-                kinds: violation.kinds.iter().map(|kind| (kind.clone(), BTreeMap::new())).collect(),
-                ..KnownFinding::default()
-            });
+            let kinds = violation.kinds.iter().map(|kind| (kind.clone(), BTreeMap::new()));
+            added.entry(&violation.checker).or_default().extend(kinds);
         }
+        cell.known.extend(added.into_iter().map(|(checker, kinds)| KnownFinding {
+            checker: checker.to_owned(),
+            reason: self.reason.clone(),
+            kinds,
+            ..KnownFinding::default()
+        }));
         self.baseline.write(&self.path).map_err(Error::harness)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_history::verdict::Judgement;
+
+    use super::*;
+
+    fn verdict(kinds: &[&str]) -> TestVerdict {
+        let mut judgement = Judgement::new(Verdict::Valid);
+        for kind in kinds {
+            judgement.broken(kind, "why");
+        }
+        TestVerdict::compose([("linearizable".to_owned(), judgement)].into())
+    }
+
+    /// Accepts a kind for `accepted_for`, and returns the kinds of a run of `kv.toml` that are still new.
+    fn new_kinds(accepted_for: &str, accepted: &str, kinds: &[&str]) -> Vec<String> {
+        let directory = tempfile::tempdir().unwrap();
+        let target = |name: &str| {
+            std::fs::write(directory.path().join(name), "").unwrap();
+            directory.path().join(name).display().to_string()
+        };
+        let baseline = directory.path().join("known.json");
+        let violation = not_valid_by_kind(&verdict(&[accepted])).remove(0);
+        let group = FindingGroup { violation, seeds: vec![0], after_ms: 0, run: None };
+        AcceptedFindings::open(&baseline, "known").unwrap().store(&target(accepted_for), &[group]).unwrap();
+
+        let mut policy = FindingPolicy::default();
+        let notices = policy.accept_from(&baseline, &target("kv.toml")).unwrap();
+        assert_eq!(notices.is_empty(), accepted_for == "kv.toml", "{notices:?}");
+        policy.split(&verdict(kinds)).1.into_iter().flat_map(|checked| checked.kinds).collect()
+    }
+
+    #[test]
+    fn an_accepted_finding_belongs_to_its_target() {
+        assert!(new_kinds("kv.toml", "lost-write", &["lost-write"]).is_empty());
+        assert_eq!(new_kinds("other.toml", "lost-write", &["lost-write"]), ["lost-write"]);
+    }
+
+    #[test]
+    fn an_accepted_loss_covers_the_stale_reads_of_its_run_but_not_the_reverse() {
+        let both = ["stale-read", "lost-write"];
+        assert!(new_kinds("kv.toml", "lost-write", &both).is_empty());
+        assert_eq!(new_kinds("kv.toml", "lost-write", &both[..1]), ["stale-read"]);
+        assert_eq!(new_kinds("kv.toml", "stale-read", &both), ["lost-write"]);
     }
 }

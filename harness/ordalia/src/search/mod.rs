@@ -152,6 +152,9 @@ impl<'a> Search<'a> {
         let end_seed = self.seeds.as_ref().map(|seeds| seeds.end);
         let (tests, expected) =
             TestSource::run(self, (self.first.settings().seed(), end_seed), resume, watcher)?;
+        for tested in tests.iter().filter(|tested| !tested.accepted.is_empty()) {
+            tested.run.iter().try_for_each(|run| findings::mark_accepted(run, &tested.accepted))?;
+        }
         let searched = SearchSummary::new(&tests, &expected, *watcher.interrupted.borrow(), &[]);
         link_worst_run(&searched, self.results)?;
         Ok(searched)

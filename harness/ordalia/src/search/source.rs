@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use ordalia_campaign::batch::{Batch, BatchJournal, Earlier, Source, StopReason, TimeBudget};
-use ordalia_campaign::{CheckerVerdict, Row, not_valid};
+use ordalia_campaign::{CheckerVerdict, Row};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_judge::{KEYS_REFUSED, RunVerdict};
@@ -389,11 +389,10 @@ impl Source<SearchTestResult> for TestSource<'_> {
         }
 
         // A test that was cancelled proves nothing, unless it has found a violation all the same.
-        let is_counted = |checked: &CheckerVerdict| {
-            checked.verdict == Verdict::Invalid && !self.search.policy.accepts(checked)
-        };
-        let is_invalid =
-            ended.verdict.as_ref().is_ok_and(|verdict| not_valid(verdict).iter().any(is_counted));
+        let is_invalid = ended.verdict.as_ref().is_ok_and(|verdict| {
+            let (_, others) = self.search.policy.split(verdict);
+            others.iter().any(|checked| checked.verdict == Verdict::Invalid)
+        });
         if (ended.was_stopped || *self.cancelled.borrow()) && !is_invalid {
             return self.discard(&test, ended.run.as_deref(), None).map(|()| Vec::new());
         }

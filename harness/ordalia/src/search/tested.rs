@@ -6,7 +6,7 @@ use std::ops::Deref;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use ordalia_campaign::{CheckerVerdict, Record, Row, not_valid};
+use ordalia_campaign::{CheckerVerdict, Record, Row};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::Finding;
 use ordalia_judge::{
@@ -162,14 +162,10 @@ impl SearchTestResult {
         info: Option<&RunInfo>,
         policy: &FindingPolicy,
     ) {
-        let is_accepted =
-            |checked: &CheckerVerdict| checked.verdict == Verdict::Invalid && policy.accepts(checked);
-        let (accepted, mut others): (Vec<_>, Vec<_>) = not_valid(verdict).into_iter().partition(is_accepted);
-        for checked in &mut others {
-            policy.name_new_kind(checked);
-        }
+        let (accepted, mut others) = policy.split(verdict);
         self.row.verdict = others.first().map_or(Verdict::Valid, |worst| worst.verdict);
         self.row.not_valid.clone_from(&others);
+        self.row.not_valid.dedup_by(|later, first| later.checker == first.checker);
         self.why = self.row.why();
         self.is_failure_to_start =
             self.verdict == Verdict::Invalid && info.is_some_and(|info| is_failure_to_start(info, verdict));

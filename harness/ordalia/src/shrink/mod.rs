@@ -304,6 +304,40 @@ impl<'a> RunShrinker<'a> {
         Ok(ShrinkSummary { before, after, trials: trials.count(), end, run, experiment, origins, regression })
     }
 
+    /// Spends at most about `time` on finding out which faults the finding needs, without making the test any smaller than that
+    /// takes. Writes the result like [`run`](Self::run), which continues from these trials. Returns `None` if no test was repeated.
+    ///
+    /// # Errors
+    /// Fails like [`run`](Self::run).
+    pub fn attribute(
+        &self,
+        time: Duration,
+        interrupted: watch::Receiver<bool>,
+        on_progress: &dyn Fn(Progress<'_>),
+    ) -> Result<Option<ShrinkExperiment>, Error> {
+        let directory = self.run.file(DIRECTORY);
+        let budget = TimeBudget::new(Some(time));
+        directory.create_dir_all().map_err(RecordError::at(&directory))?;
+        let _lock = DirectoryLock::new(directory.path())?;
+        let mut trials = RealTrials::open(self, directory.path().to_owned(), interrupted, on_progress)?;
+        let mut strategy = Strategy::new(self.original.clone(), self.nodes);
+        trials.reruns.budget = budget.with_limit(time / 2);
+        let mut stop = strategy.guess(&mut trials).err();
+        if matches!(stop, None | Some(Stop::OutOfTime)) {
+            trials.reruns.budget = budget;
+            stop = strategy.blame_briefly(&mut trials).err();
+        }
+        match stop {
+            Some(Stop::Broken(failure)) => return Err(failure),
+            Some(Stop::Interrupted) => return Ok(None),
+            _ => trials.clean_up(&strategy.smallest)?,
+        }
+        if strategy.repeats == ReproductionCounts::default() {
+            return Ok(None);
+        }
+        Ok(Some(self.store(&strategy, None, None, directory.path())?.1))
+    }
+
     /// Writes the faults of the smallest test as a script, and measures how often that fails. Its timing differs from the test's.
     fn check_regression(
         &self,

@@ -20,6 +20,10 @@ use crate::Error;
 /// The repetitions from which a rate is computed, and the most if these do not tell a fault from chance.
 const REPEATS: u8 = 10;
 const MAX_REPEATS: u8 = 30;
+/// The repetitions of a brief experiment. No fewer can tell a fault from chance.
+const BRIEF_REPEATS: u8 = 4;
+/// A brief experiment has no time for the controls of more faults.
+const MAX_BRIEF_FAULTS: usize = 3;
 /// The maximum number of runs per candidate.
 const MAX_TRIES: u8 = 8;
 /// A simpler test with the same faults is taken only if it fails so often in a row, because the rate is worth more than it.
@@ -116,10 +120,16 @@ impl Strategy {
         Ok(false)
     }
 
+    /// Takes the tests with the faults that are nearest to the finding, for as long as one of them fails.
+    pub(super) fn guess(&mut self, trials: &mut dyn Trials) -> Result<(), Stop> {
+        while self.take_any(trials, &self.smallest.guesses(), 2)? {}
+        Ok(())
+    }
+
     /// Removes faults until no smaller test fails, and then simplifies the rest.
     pub(super) fn minimize(&mut self, trials: &mut dyn Trials) -> Result<(), Stop> {
         loop {
-            while self.take_any(trials, &self.smallest.guesses(), 2)? {}
+            self.guess(trials)?;
             measure(trials, &self.test, REPEATS, &mut self.repeats)?;
             if self.repeats.failed == 0 && self.smallest.run.is_none() {
                 return Ok(());
@@ -277,8 +287,20 @@ impl Strategy {
 
     /// Reruns the smallest test with all its faults, and with each one removed in turn.
     pub(super) fn blame(&mut self, trials: &mut dyn Trials) -> Result<(), Stop> {
+        self.blame_in_steps(trials, REPEATS)
+    }
+
+    /// Like [`Self::blame`], with the fewest runs that can be conclusive.
+    pub(super) fn blame_briefly(&mut self, trials: &mut dyn Trials) -> Result<(), Stop> {
+        if self.test.faults.len() > MAX_BRIEF_FAULTS {
+            return measure(trials, &self.test, BRIEF_REPEATS / 2, &mut self.repeats);
+        }
+        self.blame_in_steps(trials, BRIEF_REPEATS)
+    }
+
+    fn blame_in_steps(&mut self, trials: &mut dyn Trials, step: u8) -> Result<(), Stop> {
         self.controls = vec![ReproductionCounts::default(); self.test.faults.len()];
-        for count in (REPEATS..=MAX_REPEATS).step_by(REPEATS.into()) {
+        for count in (1..=MAX_REPEATS / REPEATS).map(|steps| steps * step) {
             measure(trials, &self.test, count, &mut self.repeats)?;
             if self.repeats.failed == 0 {
                 break;

@@ -102,6 +102,17 @@ fn the_fault_at_the_finding_is_tried_first_with_the_leader_of_its_time() {
 }
 
 #[test]
+fn a_brief_experiment_ends_as_soon_as_it_is_conclusive() {
+    let mut strategy = Strategy::new(original(Some(15_500)), 3);
+    let mut trials =
+        RuleBasedOracle { fails: |test, _| origins(test).contains(&7), left: 16, min_time_ms: 0 };
+    strategy.guess(&mut trials).and_then(|()| strategy.blame_briefly(&mut trials)).unwrap();
+    assert_eq!(origins(&strategy.test), [7]);
+    assert_eq!((strategy.repeats, &strategy.controls[..]), (rate(4, 0), &[rate(0, 4)][..]));
+    assert!(strategy.repeats.exceeds(strategy.controls[0]));
+}
+
+#[test]
 fn two_distant_faults_are_found_although_only_every_third_run_fails() {
     let (strategy, _) = shrunk(None, |test, number| {
         [2, 13].iter().all(|needed| origins(test).contains(needed)) && number % 3 == 2

@@ -314,7 +314,8 @@ mod tests {
 
     /// A test that failed in half of its runs, and has passed everything since its program changed.
     fn fixed() -> Evidence {
-        let finding = FindingKind { checker: "lost-writes".to_owned(), kind: "lost".to_owned() };
+        let finding =
+            FindingKind { checker: "lost-writes".to_owned(), kind: "lost".to_owned(), accepted: Vec::new() };
         Evidence {
             before: counts(5, 5),
             after: counts(0, 12),

@@ -77,7 +77,8 @@ fn core<'a>(loaded: &'a LoadedRun, finding: &Finding) -> Vec<&'a Operation> {
 }
 
 impl<'a> Explanation<'a> {
-    /// `None` unless the run is invalid. What clients saw is preferred to what was found inside the nodes.
+    /// `None` unless the run is invalid. A new finding is preferred to an accepted one, and what clients saw to
+    /// what was found inside the nodes.
     pub fn new(loaded: &'a LoadedRun) -> Option<Self> {
         let inside = |name: &str| {
             let found = loaded.info.as_ref()?.findings.iter().find(|finding| finding.property == name)?;
@@ -95,7 +96,9 @@ impl<'a> Explanation<'a> {
                 LinearizabilityFailure::are_related(&finding.kind, LinearizabilityFailure::LOST_WRITE)
             });
             let precedes_crash = is_wrong_data && start_ns(judgement) < crash_ns;
-            (!precedes_crash, *name != "run", *name == ordalia_judge::LIVENESS, inside(name), !has_operations)
+            let is_accepted = judgement.main_finding().is_some_and(|finding| finding.accepted);
+            let is_liveness = *name == ordalia_judge::LIVENESS;
+            (is_accepted, !precedes_crash, *name != "run", is_liveness, inside(name), !has_operations)
         })?;
         let finding = judgement.main_finding()?;
         let core = core(loaded, finding);

@@ -156,7 +156,7 @@ fn a_crash_on_large_values_is_the_result_of_each_command() {
     for command in [
         "run store.toml --mode crash-large",
         "run --replay results/latest",
-        "search store.toml --mode crash-large",
+        "search store.toml --mode crash-large --shrink-time 1ms",
         "campaign night.toml",
         "target check store.toml --mode crash-large",
     ] {

@@ -69,8 +69,7 @@ fn a_lease_and_a_session_expire_on_time_in_a_fraction_of_real_time() {
 #[test]
 fn a_search_of_a_slow_system_finds_a_short_lease_and_prints_the_rate_in_its_command() {
     let directory = directory();
-    let search =
-        "search leases.toml --flaw short-lease --failover-time 10s --faults pause -t 75s --jobs 1 --seed 1";
+    let search = "search leases.toml --flaw short-lease --failover-time 10s --faults pause -t 75s --jobs 1 --seed 1 --shrink-time 1ms";
     let said = expect_in(directory.path(), search, 1, "expiring");
     assert!(said.contains("idle time passes up to 20×"), "{said}");
     assert!(

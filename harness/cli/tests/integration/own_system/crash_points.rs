@@ -85,7 +85,7 @@ fn a_node_must_start_again_after_a_crash_during_its_first_start() {
 #[test]
 fn a_search_continues_after_a_failure_to_start() {
     let directory = store_with(ANYWHERE);
-    let search = "search store.toml --schedule crash.toml --failover-time none --update unsafe-setup --preload none --seeds 0..2 --jobs 1";
+    let search = "search store.toml --schedule crash.toml --failover-time none --update unsafe-setup --preload none --seeds 0..2 --jobs 1 --shrink-time 1ms";
     let said = expect_in(directory.path(), search, 1, "first-start (liveness) in 2 tests");
     assert_eq!(said.matches("The search goes on").count(), 1, "{said}");
 }

@@ -27,8 +27,7 @@ fn a_quorum_that_never_takes_over_violates_liveness() {
 #[test]
 fn a_search_injects_no_fault_after_a_failover_that_never_came() {
     let directory = directory();
-    let command =
-        "search store.toml --defect no-failover=1 --liveness 10s --seed 1 --jobs 1 --faults kill:leader";
+    let command = "search store.toml --defect no-failover=1 --liveness 10s --seed 1 --jobs 1 --faults kill:leader --shrink-time 1ms";
     expect_in(directory.path(), command, 1, "INVALID: no-failover");
     let faults = fs::read_to_string(directory.path().join("results/latest/faults.jsonl")).unwrap();
     assert_eq!(faults.matches(r#""phase":"start""#).count(), 1, "{faults}");

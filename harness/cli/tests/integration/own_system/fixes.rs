@@ -265,6 +265,15 @@ fn a_search_passes_over_a_finding_that_was_accepted() {
 #[needs("python3")]
 #[nightly]
 #[test]
+fn a_search_shows_by_experiment_which_fault_its_finding_needs() {
+    let search = "search unsynced.toml --faults power-loss,pause -t 4s -j 2 --seed 1";
+    let said = expect_in(roster().path(), search, 1, "Shown by experiment");
+    assert!(said.contains("with just this power-loss"), "{said}");
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
 fn a_search_that_keeps_going_keeps_one_run_of_each_finding() {
     let directory = roster();
     expect_in(

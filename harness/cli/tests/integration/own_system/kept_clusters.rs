@@ -36,7 +36,7 @@ absent = [404]
 conflict = [409]
 "#;
 
-const SEARCH: &str = "search store.toml --seeds 0..3 --jobs 1";
+const SEARCH: &str = "search store.toml --seeds 0..3 --jobs 1 --shrink-time 1ms";
 
 pub(super) fn store() -> TempDir {
     let directory = results();

@@ -125,8 +125,12 @@ fn a_finding_that_does_not_repeat_is_unknown_and_kept() {
 fn a_search_stops_at_a_finding_and_keeps_only_that_run() {
     let directory = example();
     let here = directory.path();
-    let said =
-        expect_in(here, "search python-kv.toml -n 2 -t 4s -r 100 -j 2 --seed 0", 1, "search      found ");
+    let said = expect_in(
+        here,
+        "search python-kv.toml -n 2 -t 4s -r 100 -j 2 --seed 0 --shrink-time 1ms",
+        1,
+        "search      found ",
+    );
     assert!(said.contains("verdict     INVALID: ") && said.contains("ordalia shrink results/"), "{said}");
     let run = here.join("results/latest");
     assert_eq!(json(&run.join("verdict.json"))["valid"], false);
