@@ -55,9 +55,9 @@ pub(crate) struct LoadedRun {
     pub experiment: Option<ShrinkExperiment>,
     /// The file with the minimal failing history, if there is one.
     pub minimal: Option<ConfinedPath>,
-    /// Whether there is a space–time diagram. Only simulated runs have one.
+    /// Whether there is a space–time diagram.
     pub space_time: bool,
-    /// The events of that diagram. They are read only for the page.
+    /// The trace of a simulated or a deterministic run. It is read only for the page.
     pub trace: Vec<ordalia_store::record::TraceEvent>,
     /// The capture or the stored trails, if the run has either.
     pub trail_source: Option<TrailSource>,

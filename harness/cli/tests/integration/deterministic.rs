@@ -44,7 +44,7 @@ fn a_finding_is_proven_and_its_repeat_has_the_same_history_and_logs() {
     let records = || ["history.jsonl", "nodes/n1/log"].map(|file| latest(here, file));
     let first = records();
     let merged = latest(here, "report/merged.log");
-    assert!([" n1 ", " c0 ", " fault "].iter().all(|source| merged.contains(source)), "{merged}");
+    assert!([" n1 ", " client 0 ", " fault "].iter().all(|source| merged.contains(source)), "{merged}");
     assert!(latest(here, "trace.jsonl").contains("\"received\""), "the trace has the traffic between nodes");
     assert!(latest(here, "report/index.html").contains("reproduced exactly"));
 

@@ -24,8 +24,8 @@ use crate::trail::has_plain_values;
 use crate::{LIVENESS, RunVerdict, StoredTrails, Trail, TrailSource};
 use ordalia_store::record::write_whole;
 use ordalia_store::record::{
-    Capture, RecordError, RunDirectory, RunInfo, StoredHistory, each_json_line, merge_node_events,
-    read_fault_records, read_json, write_json,
+    Capture, RecordError, RunDirectory, RunInfo, StoredHistory, TrafficExcerpt, each_json_line,
+    merge_node_events, read_fault_records, read_json, write_json,
 };
 
 /// Judges a stored run against the criteria for its workload and claim, and writes `verdict.json` and the
@@ -44,7 +44,7 @@ pub fn judge_directory(
 }
 
 /// Like [`judge_directory`], for a test whose capture is still in memory. If the run is invalid, this also writes its
-/// [`StoredTrails`], so that later checks and reports do not need the capture.
+/// [`StoredTrails`] and its [`TrafficExcerpt`], so that later checks and reports do not need the capture.
 ///
 /// # Errors
 /// Fails like [`judge_directory`].
@@ -97,17 +97,28 @@ pub fn judge_captured(
     let fresh = capture.map(TrailSource::Capture);
     let stored = LazyCell::new(|| TrailSource::read(directory).ok().flatten());
     let mut trails = StoredTrails::default();
+    let mut first_write_ns = None;
     let trace = &mut |finding: &Finding, cited: &[&Operation]| {
         let trail = Trail::new(finding, cited, &history, &info, fresh.as_ref().or_else(|| stored.as_ref()))?;
         trails.add(finding, &trail);
+        first_write_ns.get_or_insert(trail.followed.write.invoked_ns);
         Some(trail)
     };
     let verdict = conclude(&run, history.in_memory(), &tracker.leadership, criteria, judgements, trace);
-    if let Some(TrailSource::Capture(capture)) = fresh
-        && verdict.valid == Verdict::Invalid
-    {
-        trails.stores_plain_values = has_plain_values(&capture, &history, &info);
-        trails.write(directory)?;
+    if let Some(TrailSource::Capture(capture)) = fresh {
+        if verdict.valid == Verdict::Invalid {
+            trails.stores_plain_values = has_plain_values(&capture, &history, &info);
+            trails.write(directory)?;
+        }
+        if verdict.valid == Verdict::Invalid || info.plan.capture {
+            let failed = verdict.checkers.values().filter(|judgement| judgement.valid == Verdict::Invalid);
+            let found = failed.map(|judgement| judgement.main_finding().and_then(Finding::time_ns));
+            let mut moments = Vec::from_iter(found.map(|ns| ns.unwrap_or(u64::MAX)).chain(first_write_ns));
+            if moments.is_empty() {
+                moments.push(history.faults().first().map_or(0, |fault| fault.start_ns));
+            }
+            TrafficExcerpt::around(&capture, &moments).write(directory)?;
+        }
     }
     let claim = judge_claim(criteria, &verdict, history.in_memory(), budget);
     let verdict = verdict.with_claim(claim);

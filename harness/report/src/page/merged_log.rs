@@ -41,11 +41,11 @@ pub(crate) fn lines(loaded: &LoadedRun) -> Vec<Line> {
             TraceEventKind::Fault { text, .. } => ("fault".to_owned(), text.clone()),
             TraceEventKind::Asked { node, thread, call, text } => {
                 requests.insert(*call, text);
-                (format!("c{thread}"), format!("request to {node}: {text}"))
+                (format!("client {thread}"), format!("request to {node}: {text}"))
             }
             TraceEventKind::Ended { thread, call, outcome, text, .. } => {
                 let request = requests.remove(call).map_or("", String::as_str);
-                (format!("c{thread}"), format!("{outcome}: {request} → {text}"))
+                (format!("client {thread}"), format!("{outcome}: {request} → {text}"))
             }
             _ => continue,
         };
@@ -63,7 +63,7 @@ pub(crate) fn lines(loaded: &LoadedRun) -> Vec<Line> {
 /// The content of [`FILE`].
 pub(crate) fn text(lines: &[Line]) -> String {
     String::from_iter(
-        lines.iter().map(|line| format!("{:>12} {:<5} {}\n", seconds(line), line.source, line.text)),
+        lines.iter().map(|line| format!("{:>12} {:<9} {}\n", seconds(line), line.source, line.text)),
     )
 }
 

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use ordalia_history::EventType;
-use ordalia_history::Process;
+use ordalia_history::{EventType, Operation, Process};
 use serde::Serialize;
 
 use super::causality::Clocks;
@@ -27,9 +26,13 @@ pub(super) struct Data {
     start: i64,
     end: i64,
     focus: (i64, i64),
-    /// The call that cannot be linearized, and the call that set the state it should have seen.
+    /// Whether the initial view shows the start of the focus, rather than its end.
+    shows_start: bool,
+    /// The incorrect call, and the call whose effect it should have seen.
     stuck: i64,
     setter: i64,
+    /// The last event of the failing node up to the failure.
+    failure: i64,
     faults: Vec<Fault>,
     kinds: Vec<Kind>,
     texts: Vec<String>,
@@ -118,7 +121,7 @@ impl Data {
         diagram: &Diagram,
         clocks: &Clocks,
         loaded: &LoadedRun,
-        focus: &Focus,
+        focus: &Focus<'_>,
         shown: Range<usize>,
     ) -> Self {
         let (start, end) = extent(diagram, &shown);
@@ -131,10 +134,16 @@ impl Data {
         }
         let calls: Vec<&Call> =
             diagram.calls.iter().filter(|c| c.start <= end && c.end.is_none_or(|at| at >= start)).collect();
-        let of_operation = |at: Option<usize>| {
-            let found = at.and_then(|at| calls.iter().position(|call| is_call(call, loaded, at)));
+        let of_operation = |operation: Option<&Operation>| {
+            let found = operation
+                .and_then(|operation| calls.iter().position(|call| is_call(call, loaded, operation)));
             found.map_or(-1, |at| at as i64)
         };
+        let failure = focus.place.and_then(|(node, time)| {
+            let lane = diagram.lanes.find(node)?;
+            let earlier = diagram.events.partition_point(|event| event.at <= time);
+            diagram.steps[..earlier].iter().rposition(|step| step.lane == lane)
+        });
         let spans = node_states(diagram);
         let spans = spans.iter().filter(|span| span.start <= end && span.end >= start);
         Data {
@@ -143,8 +152,10 @@ impl Data {
             start,
             end,
             focus: (focus.start.clamp(start, end), focus.end.clamp(start, end)),
-            stuck: of_operation(focus.stuck),
-            setter: of_operation(focus.setter),
+            shows_start: focus.is_at_start,
+            stuck: of_operation(focus.wrong),
+            setter: of_operation(focus.missed),
+            failure: position(failure, &shown),
             faults: faults(loaded, start, end),
             spans: Spans::new(spans, &mut texts),
             events: Events::new(diagram, clocks, shown.clone(), &mut texts),
@@ -168,8 +179,7 @@ pub(super) fn extent(diagram: &Diagram, shown: &Range<usize>) -> (i64, i64) {
 }
 
 /// Whether a call of the trace is this operation of the history: same client thread and same time.
-fn is_call(call: &Call, loaded: &LoadedRun, operation: usize) -> bool {
-    let Some(operation) = loaded.depicted().get(operation) else { return false };
+fn is_call(call: &Call, loaded: &LoadedRun, operation: &Operation) -> bool {
     let threads = loaded.info.as_ref().map_or(u64::MAX, |info| info.concurrency().max(1) as u64);
     let Process::Client(process) = operation.process else { return false };
     i64::try_from(operation.invoked_ns) == Ok(call.start) && process % threads == call.thread as u64

@@ -48,15 +48,20 @@ impl Lanes {
         self.nodes.len()
     }
 
-    /// The names: `n1`, …, and `c0`, … for the clients.
+    /// The names: `n1`, …, and `client 0`, ….
     pub(super) fn names(&self) -> Vec<String> {
-        let clients = self.threads.iter().map(|thread| format!("c{thread}"));
+        let clients = self.threads.iter().map(|thread| format!("client {thread}"));
         self.nodes.iter().map(NodeId::to_string).chain(clients).collect()
+    }
+
+    /// The lane of a node, if it has one.
+    pub(super) fn find(&self, node: NodeId) -> Option<usize> {
+        self.nodes.binary_search(&node).ok()
     }
 
     // The lists hold every node and thread of the trace, so the search always succeeds.
     fn node(&self, node: NodeId) -> usize {
-        self.nodes.binary_search(&node).unwrap_or_default()
+        self.find(node).unwrap_or_default()
     }
 
     fn thread(&self, thread: usize) -> usize {
@@ -456,7 +461,7 @@ mod tests {
         let receives: Vec<Option<Signal>> =
             diagram.calls.iter().map(|call| diagram.steps[call.completed.unwrap()].receives).collect();
         assert_eq!(receives, [Some(Signal::Reply(7)), None]);
-        assert_eq!(diagram.lanes.names(), ["n1", "c3"]);
+        assert_eq!(diagram.lanes.names(), ["n1", "client 3"]);
         let call = &diagram.calls[0];
         assert_eq!((call.client, call.arrived, call.replied), (1, Some(1), Some(2)));
     }

@@ -115,13 +115,16 @@ class Lanes extends Picture {
     this.draw();
   }
 
-  /** Shows the end of the failure: as much of it as can be read, and never an empty part. */
-  goFocus(most = 400) {
-    const { focus, stuck, calls } = this.data;
-    // The focus may be a write long before the operation that has missed it.
+  /** Shows the start or the end of the focus: as much of it as can be read, and never an empty part. */
+  goFocus() {
+    const { focus, stuck, calls } = this.data, most = 400;
+    const times = this.at.filter((_, event) => this.isShown(event));
+    if (this.data.shows_start) {
+      const next = first(times.length, (i) => times[i] >= focus[0]), after = (events) => times[next + events] ?? focus[1];
+      return this.around(focus[0], Math.max(Math.min(focus[1], after(most)), after(12)), 0.15);
+    }
     const showsStuck = stuck >= 0 && this.invokedAt[stuck] <= focus[1];
     const b = showsStuck && calls.length[stuck] >= 0 ? this.endOf(stuck) : focus[1];
-    const times = this.at.filter((_, event) => this.isShown(event));
     const last = Math.max(first(times.length, (i) => times[i] > b), Math.min(times.length, 12)) - 1;
     const before = (events) => times[Math.max(0, last - events)] ?? focus[0];
     const a = Math.min(Math.max(focus[0], before(most)), before(6), showsStuck ? this.invokedAt[stuck] : b);

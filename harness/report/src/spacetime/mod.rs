@@ -1,6 +1,6 @@
-//! The space–time diagram of a simulated or a deterministic run: the events of each process, and the causal past of each event.
+//! The space–time diagram of a run: the events of each process, and the causal past of each event.
 //!
-//! The trace of a run (`trace.jsonl`) becomes events on the lanes of nodes and clients, arrows between them and
+//! The trace of a run (`trace.jsonl`, or see [`native`]) becomes events on the lanes of nodes and clients, arrows between them and
 //! operations ([`diagram`]), the states of nodes ([`states`]), and clocks ([`causality`]). The page is one file that
 //! loads nothing. Its data are compressed columns of numbers ([`data`]), which its script (`lanes.js`, `diagram.js`,
 //! `view.js`, with `picture.js`) draws on a canvas. Of a long run only the part around the failure is drawn
@@ -9,6 +9,7 @@
 mod causality;
 mod data;
 mod diagram;
+mod native;
 mod page;
 mod shiviz;
 mod states;
@@ -17,7 +18,7 @@ mod window;
 use causality::Clocks;
 use data::Data;
 use diagram::Diagram;
-use ordalia_store::record::RunDirectory;
+use ordalia_store::record::{RunDirectory, TrafficExcerpt};
 pub(crate) use page::PAGE;
 use page::SHIVIZ;
 use window::{cut, focus};
@@ -41,27 +42,32 @@ const MAX_BYTES: usize = 3_600_000;
 /// The maximum number of events exported to ShiViz, which is slow with more.
 const MAX_FOR_SHIVIZ: usize = 3_000;
 
-/// Writes the diagram into the report's directory if the run has a trace, and returns whether it did. A trace that
+/// Writes the diagram into the report's directory if the run has a trace or traffic, and returns whether it did. A trace that
 /// cannot be read is noted in `loaded.missing`.
 pub(crate) fn render_run(
     run: &RunDirectory,
     loaded: &mut LoadedRun,
     reporter: &crate::Reporter<'_>,
 ) -> Result<bool, ReportError> {
-    let path = run.trace();
-    if !path.exists() {
-        return Ok(false);
-    }
-    loaded.trace = loaded.lines(&path, "a trace event");
-    crate::debug_text::simplify(&mut loaded.trace);
-    if loaded.trace.is_empty() {
-        return Ok(false);
-    }
-    let merged = merged_log::lines(loaded);
-    if !merged.is_empty() {
-        write(&run.report().join(merged_log::FILE), &merged_log::text(&merged))?;
-    }
-    let diagram = Diagram::new(&loaded.trace, &loaded.nodes(), loaded.load_start());
+    let (diagram, note) = if run.trace().exists() {
+        loaded.trace = loaded.lines(&run.trace(), "a trace event");
+        crate::debug_text::simplify(&mut loaded.trace);
+        if loaded.trace.is_empty() {
+            return Ok(false);
+        }
+        let merged = merged_log::lines(loaded);
+        if !merged.is_empty() {
+            write(&run.report().join(merged_log::FILE), &merged_log::text(&merged))?;
+        }
+        (Diagram::new(&loaded.trace, &loaded.nodes(), loaded.load_start()), "Times are virtual.".to_owned())
+    } else {
+        let excerpt = TrafficExcerpt::read(run).unwrap_or_else(|error| {
+            loaded.missing.push(format!("There is no space–time diagram: {error}"));
+            None
+        });
+        let Some(excerpt) = excerpt else { return Ok(false) };
+        (Diagram::new(&native::trace(loaded, &excerpt), &loaded.nodes(), 0), native::note(loaded, &excerpt))
+    };
     let events = diagram.events.len();
     let processes = diagram.lanes.count();
     if events.saturating_mul(processes) > MAX_CLOCKS_OF_RUN {
@@ -69,14 +75,19 @@ pub(crate) fn render_run(
         loaded.missing.push(format!("There is no space–time diagram, because the run is too large: {size}."));
         return Ok(false);
     }
-    let (page, log) = render(loaded, reporter, &diagram);
+    let (page, log) = render(loaded, reporter, &diagram, &note);
     write(&run.report().join(PAGE), &page)?;
     write(&run.report().join(SHIVIZ), &log)?;
     Ok(true)
 }
 
 /// The page, and the file for ShiViz.
-fn render(loaded: &LoadedRun, reporter: &crate::Reporter<'_>, diagram: &Diagram) -> (String, String) {
+fn render(
+    loaded: &LoadedRun,
+    reporter: &crate::Reporter<'_>,
+    diagram: &Diagram,
+    note: &str,
+) -> (String, String) {
     let clocks = Clocks::new(diagram.lanes.count(), &diagram.steps);
     let focus = focus(loaded);
     let times: Vec<i64> = diagram.events.iter().map(|event| event.at).collect();
@@ -89,7 +100,7 @@ fn render(loaded: &LoadedRun, reporter: &crate::Reporter<'_>, diagram: &Diagram)
         }
         max_events /= 2;
     };
-    let page = page::render(loaded, reporter, diagram, &focus, &shown, &data).into_string();
+    let page = page::render(loaded, reporter, diagram, &focus, &shown, note, &data).into_string();
     let for_shiviz = cut(&times, focus.start, focus.end, MAX_FOR_SHIVIZ);
     (page, shiviz::log(diagram, for_shiviz))
 }

@@ -40,14 +40,15 @@ pub(super) fn render(
     loaded: &LoadedRun,
     reporter: &crate::Reporter<'_>,
     diagram: &Diagram,
-    focus: &Focus,
+    focus: &Focus<'_>,
     shown: &Range<usize>,
+    note: &str,
     packed: &str,
 ) -> Markup {
     let title = loaded.title();
     let main = html! {
         (header(loaded, reporter, diagram, &title))
-        (picture(focus, diagram, shown))
+        (picture(focus, diagram, shown, note))
         (notes())
     };
     let scripts = html! {
@@ -115,7 +116,7 @@ fn seconds(ns: i64) -> String {
 }
 
 /// The canvas with its controls.
-fn picture(focus: &Focus, diagram: &Diagram, shown: &Range<usize>) -> Markup {
+fn picture(focus: &Focus<'_>, diagram: &Diagram, shown: &Range<usize>, note: &str) -> Markup {
     let button = |action: &str, label: &str, title: &str| {
         html! { button type="button" data-do=(action) title=(title) { (label) } }
     };
@@ -123,9 +124,9 @@ fn picture(focus: &Focus, diagram: &Diagram, shown: &Range<usize>) -> Markup {
     html! {
         section #picture {
             @if let Some(cut) = cut_sentence(diagram, shown) { p #cut.note { (cut) } }
-            p.note { "Initial view: " (focus.what) "." }
+            p.note { "Initial view: " (focus.what) ". " (note) }
             div.bar {
-                (button("failure", first, "go to this position and select the failing operation, if there is one (F)"))
+                (button("failure", first, "select the failure, or else return to the initial view (F)"))
                 (button("setter", "Missed operation", "select the operation whose effect the failing one should have seen (S)"))
                 (button("all", "All", "show all events on this page (0)"))
                 (button("in", "+", "zoom in (+)"))
@@ -179,6 +180,6 @@ fn notes() -> Markup {
                 "expression " code { (shiviz::EXPRESSION) } "; its second line, the execution delimiter, is empty."
             }
         }
-        footer { "Times are virtual and relative to the start of the load phase. " (PAGE) " is self-contained." }
+        footer { "Times are relative to the start of the load phase. " (PAGE) " is self-contained." }
     }
 }

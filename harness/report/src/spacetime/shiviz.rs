@@ -22,7 +22,8 @@ const LONGEST: usize = 160;
 
 /// The file, for the events in `shown`.
 pub(super) fn log(diagram: &Diagram, shown: Range<usize>) -> String {
-    let names = diagram.lanes.names();
+    // A host's name cannot contain a space.
+    let names = Vec::from_iter(diagram.lanes.names().iter().map(|name| name.replace(' ', "-")));
     let steps = &diagram.steps[shown.clone()];
     let clocks = Clocks::new(names.len(), steps);
     let messages = messages(diagram);

@@ -44,7 +44,7 @@ function describe(diagram, thing) {
     if (length >= 0) facts.push(["completed", `${at(diagram.invokedAt[i] + length)}, after ${time(length)}`]);
     facts.push(["result", diagram.result(i)]);
     if (calls.arrived[i] < 0) facts.push(["request", "not received in the part shown"]);
-    if (i === data.stuck) facts.push(["verdict", "cannot be linearized"]);
+    if (i === data.stuck) facts.push(["verdict", "its result is incorrect"]);
     if (i === data.setter) facts.push(["verdict", "the failing operation should have seen its effect"]);
     return [diagram.text(calls.text[i]).replace(/ null$/, ""), facts];
   }
@@ -149,7 +149,7 @@ function listColours({ ink, data, chosen }) {
   if (data.calls.outcome.includes(0)) add("operation: ok", ink.ok);
   if (data.calls.outcome.includes(1)) add("failed", ink.fail);
   if (data.calls.outcome.includes(2)) add("unknown", ink.info);
-  if (data.stuck >= 0) add("cannot be linearized", ink.bad);
+  if (data.stuck >= 0) add("incorrect operation", ink.bad);
   if (chosen < 0) return;
   add("causal past", ink.blue, "band");
   add("causal future", ink.orange, "band");
@@ -193,8 +193,9 @@ function listenToMouse(diagram) {
 /** Buttons and keys. */
 function listen(diagram) {
   const { data } = diagram, chooseCall = (call) => { diagram.around(diagram.invokedAt[call], diagram.endOf(call), 1.5); diagram.choose(eventOf(diagram, { call })); };
+  const chooseEvent = (event) => { diagram.around(diagram.at[Math.max(0, event - 40)], diagram.at[event], 0.25); diagram.choose(event); };
   const actions = {
-    failure: () => (data.stuck >= 0 ? chooseCall(data.stuck) : diagram.goFocus(40)),
+    failure: () => (data.stuck >= 0 ? chooseCall(data.stuck) : data.failure >= 0 ? chooseEvent(data.failure) : diagram.goFocus()),
     setter: () => chooseCall(data.setter),
     all: () => diagram.look(data.start, data.end), clear: () => diagram.choose(-1),
     in: () => diagram.zoom(0.6), out: () => diagram.zoom(1 / 0.6), left: () => diagram.pan(-0.2), right: () => diagram.pan(0.2),

@@ -2,22 +2,29 @@
 
 use std::ops::Range;
 
+use ordalia_history::Operation;
 use ordalia_history::verdict::Verdict;
+use ordalia_node::NodeId;
 
+use crate::finding::Explanation;
 use crate::load::LoadedRun;
 
 /// The part that the page shows first.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Focus {
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Focus<'a> {
     /// The start of the focus, in nanoseconds since the start of the load.
     pub start: i64,
     pub end: i64,
     /// What happens there. It follows the words "Initial view: ".
     pub what: String,
+    /// Whether that happens at the start of the focus, rather than at its end.
+    pub is_at_start: bool,
     pub is_failure: bool,
-    /// The operation that cannot be linearized and the one that set the state before it, as positions in the history.
-    pub stuck: Option<usize>,
-    pub setter: Option<usize>,
+    /// The incorrect operation, and the one whose effect it should have seen.
+    pub wrong: Option<&'a Operation>,
+    pub missed: Option<&'a Operation>,
+    /// Where and when the failure happened, in case the incorrect operation is not a client's.
+    pub place: Option<(NodeId, i64)>,
 }
 
 /// The time shown before a failure whose start is not known.
@@ -29,13 +36,28 @@ const CALM_NS: i64 = 400_000_000;
 /// The write whose value was missed, or else the operations that contradict each other. Otherwise the last seconds
 /// before a node exited unexpectedly or before an invalid run ended. Of a valid run: its first fault, or the start of
 /// the load.
-pub(super) fn focus(loaded: &LoadedRun) -> Focus {
-    damage(loaded)
-        .or_else(|| linearizability(loaded))
+pub(super) fn focus(loaded: &LoadedRun) -> Focus<'_> {
+    let Some(finding) = Explanation::new(loaded) else {
+        return death(loaded).or_else(|| end(loaded)).unwrap_or_else(|| calm(loaded));
+    };
+    let focus = damage(&finding)
+        .or_else(|| contradiction(&finding))
         .or_else(|| death(loaded))
-        .or_else(|| finding(loaded))
+        .or_else(|| violation(&finding))
         .or_else(|| end(loaded))
-        .unwrap_or_else(|| calm(loaded))
+        .unwrap_or_else(|| calm(loaded));
+
+    let wrong = finding.failing();
+    let last = wrong.or(finding.core.last().copied());
+    let node = last.and_then(|last| last.node.as_deref());
+    let node = node.or(finding.finding.facts.nodes.first().map(String::as_str));
+    let moment = wrong.map_or(finding.end_ns, |wrong| wrong.completed_ns.unwrap_or(wrong.invoked_ns));
+    Focus {
+        wrong,
+        missed: finding.finding.facts.missed.and_then(|index| loaded.operation(index)),
+        place: node.and_then(|node| Some((node.parse().ok()?, time(moment)))),
+        ..focus
+    }
 }
 
 fn time(ns: u64) -> i64 {
@@ -43,58 +65,31 @@ fn time(ns: u64) -> i64 {
 }
 
 /// The write of a value that was missed much later, for example by a final read.
-fn damage(loaded: &LoadedRun) -> Option<Focus> {
-    let finding = crate::finding::Explanation::new(loaded)?;
+fn damage(finding: &Explanation<'_>) -> Option<Focus<'static>> {
     let (start_ns, end_ns) =
         finding.damage().filter(|(_, end_ns)| time(finding.end_ns) - time(*end_ns) > CALM_NS)?;
-    let contradiction = linearizability(loaded);
-    Some(Focus {
-        start: time(start_ns),
-        end: time(end_ns),
-        what: "the write whose value was later missed".to_owned(),
-        is_failure: true,
-        stuck: contradiction.as_ref().and_then(|focus| focus.stuck),
-        setter: contradiction.and_then(|focus| focus.setter),
-    })
+    let focus = before(time(end_ns), "the write whose value was later missed".to_owned());
+    Some(Focus { start: time(start_ns), is_at_start: true, ..focus })
 }
 
-fn linearizability(loaded: &LoadedRun) -> Option<Focus> {
-    let visualization = loaded.visualization.as_ref()?;
-    let failing = visualization.keys.iter().filter(|key| key.stuck.is_some());
-    let key = failing.min_by_key(|key| {
-        let stuck = key.stuck.and_then(|at| loaded.depicted().get(at));
-        stuck.map(|operation| operation.complete_index)
-    })?;
-    let operation = loaded.depicted().get(key.stuck?)?;
-    let failure = key.failure.as_ref();
-    let (start, end) =
-        failure.map_or((operation.invoked_ns, operation.invoked_ns), |failure| failure.window_ns);
-    let end = end.max(operation.completed_ns.unwrap_or(operation.invoked_ns));
-    let setter = failure.and_then(|failure| failure.setter);
-    // The part begins with the operation that set the state.
-    let set = setter.and_then(|at| loaded.depicted().get(at)).map_or(start, |setter| setter.invoked_ns);
-    let start = time(start.min(set).min(operation.invoked_ns));
-    let what = "the operations that contradict each other".to_owned();
-    Some(Focus { start, end: time(end), what, is_failure: true, stuck: key.stuck, setter })
+fn contradiction(finding: &Explanation<'_>) -> Option<Focus<'static>> {
+    let focus = violation(finding).filter(|_| finding.checker == crate::violation::CHECKER)?;
+    Some(Focus { what: "the operations that contradict each other".to_owned(), ..focus })
 }
 
-fn finding(loaded: &LoadedRun) -> Option<Focus> {
-    let finding = crate::finding::Explanation::new(loaded).filter(|finding| finding.is_timed)?;
+fn violation(finding: &Explanation<'_>) -> Option<Focus<'static>> {
     let focus = before(time(finding.end_ns), format!("the violation of {}", finding.checker));
-    Some(if finding.start_ns < finding.end_ns {
-        Focus { start: time(finding.start_ns), ..focus }
-    } else {
-        focus
-    })
+    let start = if finding.start_ns < finding.end_ns { time(finding.start_ns) } else { focus.start };
+    finding.is_timed.then_some(Focus { start, ..focus })
 }
 
-fn death(loaded: &LoadedRun) -> Option<Focus> {
+fn death(loaded: &LoadedRun) -> Option<Focus<'static>> {
     let death = loaded.info.as_ref()?.deaths.first()?;
     Some(before(time(death.time), format!("the unexpected exit of {}", death.node)))
 }
 
 /// The end of a run that failed in another way: for example, the cluster did not recover.
-fn end(loaded: &LoadedRun) -> Option<Focus> {
+fn end(loaded: &LoadedRun) -> Option<Focus<'static>> {
     let verdict = loaded.verdict.as_ref()?;
     let failed = verdict.valid == Verdict::Invalid;
     let heal = loaded.info.as_ref().and_then(|info| info.phases.iter().find(|phase| phase.name == "heal"));
@@ -104,16 +99,16 @@ fn end(loaded: &LoadedRun) -> Option<Focus> {
     })
 }
 
-fn calm(loaded: &LoadedRun) -> Focus {
+fn calm(loaded: &LoadedRun) -> Focus<'static> {
     let fault = loaded.windows.first();
-    let start = fault.map_or(0, |fault| time(fault.start_ns).saturating_sub(CALM_NS / 4));
+    let start = fault.map_or(0, |fault| time(fault.start_ns));
     let what =
         fault.map_or("the start of the load phase".to_owned(), |fault| format!("the fault {}", fault.label));
-    Focus { start, end: start.saturating_add(CALM_NS), what, is_failure: false, stuck: None, setter: None }
+    Focus { start, end: start.saturating_add(CALM_NS), what, is_at_start: true, ..Focus::default() }
 }
 
-fn before(end: i64, what: String) -> Focus {
-    Focus { start: end.saturating_sub(LEAD_NS), end, what, is_failure: true, stuck: None, setter: None }
+fn before(end: i64, what: String) -> Focus<'static> {
+    Focus { start: end.saturating_sub(LEAD_NS), end, what, is_failure: true, ..Focus::default() }
 }
 
 /// Chooses at most `max_events` events from their sorted times: those from `start` to `end`, and around them three before for

@@ -88,7 +88,7 @@ fn numbers(column: &Value) -> Vec<i64> {
 fn the_page_agrees_with_the_trace() {
     let (page, _) = render(&trace(2, |round| format!("Vote(Vote {{ round: {round} }})")));
     let data = data(&page);
-    assert_eq!((&data["lanes"], &data["nodes"]), (&json!(["n1", "n2", "c0"]), &json!(2)));
+    assert_eq!((&data["lanes"], &data["nodes"]), (&json!(["n1", "n2", "client 0"]), &json!(2)));
     assert_eq!(data["kinds"], json!([{"name": "Vote", "count": 4, "quiet": false}]));
     // Up, up, invoked, arrived, sent, sent, received, traced, replied, completed; sent, sent, received, traced.
     assert_eq!(numbers(&data["events"]["mark"]), [0, 0, 9, 10, 4, 4, 5, 8, 11, 12, 4, 4, 5, 8]);

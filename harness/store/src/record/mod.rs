@@ -72,7 +72,10 @@ mod trace;
 mod traffic;
 
 pub use assertions::{ASSERTIONS, CLIENT_LOG, SHARED_ASSERTIONS_EXTENSION, read_assertions};
-pub use capture::{Capture, CaptureLog, CapturedEvent, FileEvent, FileOperation, Framing, Transfer};
+pub use capture::{
+    Capture, CaptureLog, CapturedEvent, FileEvent, FileOperation, Framing, PeerTransfer, TrafficExcerpt,
+    Transfer,
+};
 pub use commit::Commit;
 pub use compress::{CompressionStats, append_line, plain_or_compressed};
 pub use compression::CompressedTime;

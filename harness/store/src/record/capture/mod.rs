@@ -3,11 +3,13 @@
 //! Every test captures into bounded memory, because a failure may never recur. The file is written only with `--capture`,
 //! because payloads may contain anything. It is binary ([postcard]), because it consists mostly of those payloads.
 
+mod excerpt;
 mod log;
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
 
+pub use excerpt::{PeerTransfer, TrafficExcerpt};
 pub use log::{CaptureLog, CapturedEvent};
 use ordalia_history::decompress;
 use ordalia_node::NodeId;
