@@ -4,7 +4,7 @@
 //!
 //! [`Reporter`] reads a run directory ([`ordalia_store::record`]) and writes `report/index.html` and the
 //! plots as SVG files. If the linearizability checker recorded its result, [`LinearizationPage`] displays it.
-//! A simulated run also gets a space–time diagram, `report/space-time.html`, and a ShiViz event log,
+//! A run with a trace or recorded traffic also gets a space–time diagram, `report/space-time.html`, and a ShiViz event log,
 //! `report/shiviz.log`, and captured traffic becomes `report/traffic.pcapng`. [`Reporter`] also produces the plain-text summary. Both outputs support incomplete
 //! runs: a run that was killed before reaching a verdict is still rendered, and the page lists what is
 //! missing.
@@ -65,6 +65,7 @@ pub use isolation::isolation_page;
 use linearization::LINEARIZATION;
 pub use linearization::LinearizationPage;
 use load::LoadedRun;
+pub use markup::SCRIPT;
 use ordalia_store::record::RunDirectory;
 pub use page::HistoryReport;
 pub use plots::Plot;

@@ -6,8 +6,8 @@ use ordalia_history::verdict::Verdict;
 /// The style sheet. The palette declares the variables of its colours.
 pub(crate) const STYLE: &str = include_str!("style.css");
 
-/// The script of the copy buttons.
-pub(crate) const SCRIPT: &str = include_str!("script.js");
+/// The script of the commands and of the links between pages.
+pub const SCRIPT: &str = include_str!("script.js");
 
 /// A table that scrolls horizontally on a narrow page.
 pub(crate) fn scrolling(table: &Markup) -> Markup {

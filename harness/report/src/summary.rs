@@ -339,10 +339,7 @@ fn recovery(loaded: &LoadedRun) -> Option<String> {
             format::many(measured, "fault")
         ));
     }
-    let overlapped = recoveries
-        .iter()
-        .filter(|recovery| recovery.recovery_ns.is_none() && recovery.is_interrupted)
-        .count();
+    let overlapped = recoveries.iter().filter(|recovery| recovery.is_interrupted()).count();
     if overlapped > 0 {
         parts.push(format!("{} without recovery before the next fault", format::many(overlapped, "fault")));
     }
@@ -361,8 +358,15 @@ pub(crate) struct Recovery {
     pub label: String,
     /// The time from the heal until each kind of operation worked again, in nanoseconds; `None` if that did not happen.
     pub recovery_ns: Option<u64>,
-    /// True if another fault began before the recovery could be measured.
-    pub is_interrupted: bool,
+    /// The fault that began before the recovery was complete.
+    pub interrupted_by: Option<u64>,
+}
+
+impl Recovery {
+    /// Whether another fault began before the recovery could be measured.
+    pub fn is_interrupted(&self) -> bool {
+        self.recovery_ns.is_none() && self.interrupted_by.is_some()
+    }
 }
 
 /// The recoveries in the verdict.
@@ -378,7 +382,7 @@ pub(crate) fn recoveries(verdict: &TestVerdict) -> Vec<Recovery> {
             fault: recovery.fault,
             label: recovery.label,
             recovery_ns: recovery.recovery_ns.filter(|_| has_recovered),
-            is_interrupted: recovery.interrupted_by.is_some(),
+            interrupted_by: recovery.interrupted_by,
         });
     }
     listed

@@ -7,10 +7,7 @@ use ordalia_campaign::{CellLabels, CellSummary, Plan, Row, Summary};
 
 use super::runs::report_of;
 use crate::format;
-use crate::markup::appearance;
-
-/// The maximum length of a square's tooltip, in characters.
-const MAX_TITLE: usize = 300;
+use crate::table::squares;
 
 /// The section with the grid.
 pub(super) fn section(summary: &Summary, labels: &CellLabels) -> Markup {
@@ -31,11 +28,8 @@ pub(super) fn section(summary: &Summary, labels: &CellLabels) -> Markup {
                     }
                 }
             }
-            p.note {
-                "Each square is a run, labelled with its seed. Squares with a border link to the run's \
-                 report. Simulated runs are stored only if they are invalid or unknown, up to 20 per \
-                 cell."
-            }
+            (squares::legend())
+            p.note { "Simulated runs are stored only if they are invalid or unknown, up to 20 per cell." }
         }
     }
 }
@@ -73,15 +67,6 @@ fn square(seed: u64, result: Option<&Row>) -> Markup {
     let Some(result) = result else {
         return html! { span.square title={ "seed " (seed) " · not run yet" } { (seed) } };
     };
-    let (class, _) = appearance(result.verdict);
-    let worst = result.not_valid.first();
-    let checker = worst.map(|worst| worst.checker.as_str());
-    let why = worst.map_or(String::new(), |worst| format!(" · {}: {}", worst.checker, worst.why));
-    let title = format::shorten(&format!("seed {seed} · {}{why}", result.verdict), MAX_TITLE);
-    html! {
-        @match &result.directory {
-            Some(directory) => a.square.kept.(class) href=(report_of(directory, checker)) title=(title) { (seed) },
-            None => span.square.(class) title=(title) { (seed) },
-        }
-    }
+    let checker = result.not_valid.first().map(|worst| worst.checker.as_str());
+    squares::square(result, result.directory.as_ref().map(|directory| report_of(directory, checker)))
 }

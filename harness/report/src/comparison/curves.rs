@@ -1,6 +1,9 @@
 //! The page of a comparison over the values of one or two settings: a figure and a table for each metric.
 
+use std::collections::BTreeMap;
+
 use maud::{Markup, html};
+use ordalia_campaign::Row;
 use ordalia_history::verdict::MetricDirection;
 use ordalia_store::metrics::MetricSummary;
 use ordalia_store::metrics::curves::{AxisValue, Curve, CurveRun, MetricCurves, MetricSeries};
@@ -13,6 +16,7 @@ use crate::plots::comparison::colour;
 use crate::plots::figure::{Axis, DISTINCT_LINES, Figure, Line, Panel, Point};
 use crate::plots::metrics::{self, Series};
 use crate::plots::picture::{Picture, publish_all};
+use crate::table::squares;
 use crate::{ReportError, RunTable, format};
 
 /// The latency by percentile is plotted for at most this many combinations of values.
@@ -55,6 +59,7 @@ pub fn render_curves(
         section #trade-off { (publish_all(trade_off(curves), path)?) }
         @for curve in curves.main_curves() { (section(curve)?) }
         section #percentiles { (publish_all(percentiles(curves, runs), path)?) }
+        (run_section(curves, runs))
         (runs.fault_section())
         h2 { "Other metrics" }
         @for curve in others { (section(curve)?) }
@@ -89,6 +94,25 @@ fn verdicts(curves: &MetricCurves, table: &RunTable<'_>) -> Markup {
             }
         }
     }
+}
+
+/// A square for each run.
+fn run_section(curves: &MetricCurves, runs: &RunTable<'_>) -> Markup {
+    // A row names its run relative to the results, and the curves name it relative to this page.
+    let stored = curves.runs.iter().map(|run| run.directory.as_str()).filter(|run| !run.is_empty());
+    let reports = BTreeMap::from_iter(stored.map(|run| (run.trim_start_matches("../"), run)));
+    let report = |row: &Row| Some(format!("{}/report/index.html", reports.get(row.directory.as_deref()?)?));
+    let table = html! {
+        table {
+            @for (cell, rows) in runs.by_cell() {
+                tr {
+                    th { (format::shorten(&cell.name, 100)) }
+                    td { div.squares { @for row in rows { (squares::square(row, report(row))) } } }
+                }
+            }
+        }
+    };
+    html! { section #runs { h2 { "Runs" } (scrolling(&table)) (squares::legend()) } }
 }
 
 /// Arranges the lines of a curve. Each value of the second setting gets a panel or, if there is only one side, a line. `draw` gets

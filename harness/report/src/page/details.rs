@@ -20,7 +20,7 @@ const LABELS: [(&str, &str); 51] = [
     ("distinct", "distinct identifiers"),
     ("duplicated_count", "duplicated elements"),
     ("effective", "faults that took effect"),
-    ("expired", "expired sessions"),
+    ("expired", "session expiries that a sensor noticed"),
     ("failing_key_count", "failing keys"),
     ("first_response_ms", "time to first response in the final phase"),
     ("gaps", "gaps without an ok operation"),

@@ -78,7 +78,11 @@ fn healing(heal: &HealInfo) -> Markup {
 fn row(window: &FaultWindow, loaded: &LoadedRun, recoveries: &[Recovery]) -> Markup {
     let records: Vec<&FaultRecord> = loaded.faults.iter().filter(|r| r.fault == window.fault).collect();
     let recovery = recoveries.iter().find(|recovery| recovery.fault == window.fault);
-    let recovery = recovery.map(|recovery| recovery.recovery_ns.map_or("never".to_owned(), format::length));
+    let recovery = recovery.map(|recovery| match (recovery.recovery_ns, recovery.interrupted_by) {
+        (Some(ns), _) => format::length(ns),
+        (None, Some(next)) => format!("interrupted by fault {next}"),
+        (None, None) => "not observed".to_owned(),
+    });
     let length = window.end_ns.map(|end| end.saturating_sub(window.start_ns));
     let length = length.map(|ns| if loaded.lacks_times { loaded.span(ns) } else { format::length(ns) });
     html! {

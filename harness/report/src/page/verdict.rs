@@ -137,6 +137,7 @@ fn metrics(loaded: &LoadedRun) -> Markup {
     let gap = longest_gap(loaded);
     let recoveries = loaded.verdict.as_ref().map(recoveries).unwrap_or_default();
     let slowest = recoveries.iter().filter_map(|recovery| recovery.recovery_ns).max();
+    let interrupted = recoveries.iter().filter(|recovery| recovery.is_interrupted()).count();
     let own_metrics = loaded.verdict.as_ref().map_or(&[][..], |verdict| &verdict.metrics);
     html! {
         @for own in own_metrics.iter().take(MAX_OWN_METRICS) { (metric(&own.unit.text(own.value), &own.title)) }
@@ -148,7 +149,8 @@ fn metrics(loaded: &LoadedRun) -> Markup {
         }
         (metric(&loaded.windows.len().to_string(), if loaded.windows.len() == 1 { "fault" } else { "faults" }))
         @if let Some(gap) = gap { (metric(&gap, "longest time without an ok operation")) }
-        @if let Some(slowest) = slowest { (metric(&format::duration(slowest), "slowest recovery")) }
+        @if let Some(slowest) = slowest { (metric(&format::duration(slowest), "slowest measured recovery")) }
+        @if interrupted > 0 { (metric(&interrupted.to_string(), "not recovered before the next fault")) }
     }
 }
 

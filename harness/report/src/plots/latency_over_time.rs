@@ -41,10 +41,15 @@ pub(super) fn render(loaded: &LoadedRun, basis: Basis) -> Result<Option<Plot>, R
     let svg = frame.compose(file, y.axis(), |chart| lines(chart, &windows, width), &legend(&entries))?;
     let why = match basis {
         Basis::Invocation => "",
-        Basis::Intended => " This includes time spent waiting for earlier, slow operations.",
+        Basis::Intended => {
+            " An operation counts in the window in which it was due, even if it succeeded much later, and its latency \
+             includes the wait for earlier operations."
+        }
     };
+    let gap =
+        if basis == Basis::Intended { "in which no ok operation was due" } else { "without ok operations" };
     let caption = format!(
-        "Ok operations in windows of {}; latency is measured from {from}. A gap is a window without ok operations.{why}",
+        "Ok operations in windows of {}; latency is measured from {from}.{why} A gap is a window {gap}.",
         format::duration(width)
     );
     Ok(Some(Plot { file, title, caption, svg }))

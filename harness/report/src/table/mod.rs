@@ -2,6 +2,7 @@
 
 mod export;
 mod faults;
+pub(crate) mod squares;
 
 use std::collections::BTreeMap;
 

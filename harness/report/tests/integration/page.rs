@@ -59,7 +59,7 @@ fn the_page_of_a_complete_run_has_all_sections_and_plots() {
         SECTIONS.iter().map(|id| page.find(&format!("id=\"{id}\"")).expect(id)).collect();
     assert!(positions.is_sorted(), "the sections are out of order: {positions:?}");
     assert!(page.contains("invalid") && page.contains("cas-register") && page.contains("--seed 42"));
-    assert!(page.contains("intended start") && page.contains("never</td>"));
+    assert!(page.contains("intended start") && page.contains("not observed</td>"));
     assert!(!page.contains("incomplete"), "no file of this run is missing");
     assert!(page.len() < 3_000_000, "{}", page.len());
     let plots = svg_files(&run);

@@ -63,7 +63,7 @@ fn metrics(rounds: &Rounds) -> Markup {
             (number(rounds.counted().len(), "released round"))
             (number(passes, "passed barrier"))
             (number(rounds.leaderships.len(), "leadership"))
-            (number(expiries, "expired session"))
+            (fact("session expiries that a sensor noticed", &html! { (expiries) }))
             (number(recorded, "recorded mean"))
             @if repeated > 0 { (number(repeated, "duplicate HTTP call")) }
         }

@@ -104,7 +104,8 @@ fn picture(run: &Run<'_>, rounds: &Rounds, view: &View, style: &Style) -> Result
 fn caption(view: &View, scene: &Scene<'_>, titled: bool) -> String {
     let reading = "Each sensor has a lane, which shows a tall bar while the sensor measures, a short bar while \
          it waits at the barrier, and a green mark with the round number when it passes. A line above \
-         a lane shows when the sensor is the leader. Thin vertical lines are releases, with a dot on \
+         a lane shows when the sensor is the leader of the sensors, whereas the leader in a fault's name \
+         is the coordination service's. Thin vertical lines are releases, with a dot on \
          the releasing leader's lane. Below the lanes, a tick marks when a sensor applied a setting, \
          and a cross marks when a sensor rejected one.";
     let mut text = view.about.clone().unwrap_or_else(|| reading.to_owned());
