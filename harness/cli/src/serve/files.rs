@@ -26,7 +26,8 @@ pub(super) async fn file(
         Some("html") => "text/html; charset=utf-8",
         Some("svg") => "image/svg+xml",
         Some("png") => "image/png",
-        Some("gz" | "zst") => "application/octet-stream",
+        // Browsers download these.
+        Some("gz" | "zst" | "bin" | "pcapng" | "json" | "csv") => "application/octet-stream",
         _ => "text/plain; charset=utf-8",
     };
     let pieces = ReaderStream::with_capacity(tokio::fs::File::from_std(file.open()?), 1 << 16);

@@ -28,26 +28,32 @@ pub(super) fn runs(site: &Site, query: &QueryParameters) -> Page {
     let stored_runs = results::runs(&site.results)?;
     let [words, verdict, mode] = ["q", "verdict", "mode"].map(|name| query.text(name));
     let row_of = |run: &StoredRun| if site.is_safe(&run.root) { run.row() } else { None };
+    let lowercase_words = words.to_lowercase();
     let fitting = stored_runs
         .iter()
         .filter(|run| mode.is_empty() || run.test.ends_with(".sim") == (mode == "simulated"))
         .filter(|run| {
-            words.split_whitespace().all(|word| {
-                run.name.contains(word) || row_of(run).is_some_and(|row| row.target.contains(word))
+            lowercase_words.split_whitespace().all(|word| {
+                let has_word = |text: &str| text.to_lowercase().contains(word);
+                has_word(&run.name) || row_of(run).is_some_and(|row| has_word(&row.target))
             })
         })
         .filter(|run| verdict.is_empty() || state(site, run) == verdict);
-    let (shown, links) = paged(query, query.from()?, fitting);
+    let fitting = Vec::from_iter(fitting);
+    let total = many(stored_runs.len(), "run");
+    let count =
+        if fitting.len() < stored_runs.len() { format!("{} of {total}", fitting.len()) } else { total };
+    let (shown, links) = paged(query, query.from()?, fitting.into_iter());
     let rows = shown.into_iter().map(|run| row(site, run, row_of(run)));
     let content = html! {
         form.filters role="search" {
             label { "Target, workload or bug " input type="search" name="q" value=(words); }
             (choice("Verdict", "verdict", verdict, &STATES))
-            (choice("Mode", "mode", mode, &["real", "simulated"]))
+            (choice("Mode", "mode", mode, &["native", "simulated"]))
             button { "Filter" }
         }
         form #live action="/side-by-side" {
-            p.links { span.quiet { (many(stored_runs.len(), "run")) " in total" } button { "Show A and B side by side" } }
+            p.links { span.quiet { (count) } button { "Show A and B side by side" } }
             (table("runs", &["verdict", "run", "seed", "started (UTC)", "A", "B"], rows))
             (links)
         }

@@ -56,7 +56,10 @@ pub fn serve(results: &std::path::Path, args: &ServeArgs) -> Outcome {
         .route("/files/{*path}", get(files::file))
         .route(
             "/site.js",
-            get(async || ([(header::CONTENT_TYPE, "text/javascript")], include_str!("site.js"))),
+            get(async || {
+                let script = [include_str!("site.js"), ordalia_report::SCRIPT].concat();
+                ([(header::CONTENT_TYPE, "text/javascript")], script)
+            }),
         )
         .route("/favicon.ico", get(async || StatusCode::NO_CONTENT))
         .fallback(async || Problem::missing("page"))

@@ -8,6 +8,7 @@ use ordalia::run::info_of;
 use ordalia_history::FaultPhase;
 use ordalia_history::verdict::text::{shorten, time};
 use ordalia_history::verdict::{TestVerdict, Verdict};
+use ordalia_judge::Coverage;
 use ordalia_report::FindingSummary;
 use ordalia_store::record::{DirectoryLock, FaultRecord, RunDirectory, StatusSample, last_lines, read_json};
 use serde::de::DeserializeOwned;
@@ -48,7 +49,7 @@ pub(super) fn page(site: &Site, query: &QueryParameters) -> Page {
             (nodes(&run))
             h2 { "Recent faults" }
             (faults(&run))
-            @if !events.is_empty() { h2 { "Recent events" } (history::rows(&events)) }
+            @if !events.is_empty() { h2 { "Recent events" } (history::rows(&events, history::clients(&run))) }
         }
     };
     Ok(frame(&run.name, &content))
@@ -69,9 +70,7 @@ pub(super) fn head(site: &Site, run: &StoredRun) -> Markup {
         }
         @match (story(site, run), verdict, state) {
             (Some(story), ..) => section.verdict.invalid { (story) },
-            (_, Ok(verdict), _) => @for (name, judgement) in &verdict.checkers {
-                @if let Some(reason) = judgement.main_finding() { p.reason { b { (name) } ": " (shorten(&reason.to_string(), 500)) } }
-            },
+            (_, Ok(verdict), _) => (summary(&verdict)),
             (.., "running") => p.quiet { "This page updates as the run progresses." },
             (.., "unfinished") => p.missing { "The run ended without a verdict. Use " code { "results report" } " to check what was recorded." },
             (_, Err(error), _) => p.missing { (error) },
@@ -79,10 +78,25 @@ pub(super) fn head(site: &Site, run: &StoredRun) -> Markup {
         @match info {
             Ok(info) => {
                 @if info.version != env!("CARGO_PKG_VERSION") { p.missing { "Version " (info.version) " recorded this run." } }
-                pre { (info.command) }
+                @let id = format!("command of {}", run.name);
+                div.command { code id=(id) { (info.command) } button type="button" data-copy=(id) { "copy" } }
             },
             Err(Problem(_, why)) => p.missing { (why) },
         }
+    }
+}
+
+/// Why a run is not valid, and what it has tested.
+fn summary(verdict: &TestVerdict) -> Markup {
+    let passed = verdict.checkers.iter().filter(|(_, judgement)| judgement.valid == Verdict::Valid);
+    let passed = Vec::from_iter(passed.map(|(name, _)| name.as_str())).join(", ");
+    let tested = Coverage::from_verdict(verdict).map(|coverage| coverage.tested().join("; "));
+    html! {
+        @for (name, judgement) in &verdict.checkers {
+            @if let Some(reason) = judgement.main_finding() { p.reason { b { (name) } ": " (shorten(&reason.to_string(), 500)) } }
+        }
+        @if !passed.is_empty() { p.reason { b { "Passed" } ": " (passed) } }
+        @if let Some(tested) = tested.filter(|tested| !tested.is_empty()) { p.reason { b { "Tested" } ": " (tested) } }
     }
 }
 

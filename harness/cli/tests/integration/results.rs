@@ -130,7 +130,7 @@ fn a_run_is_shown_and_two_are_compared() {
     let names = [&first, &second]
         .map(|run| run.strip_prefix(fs::canonicalize(root).unwrap()).unwrap().to_str().unwrap());
     let differ = stdout_of(&run_in(root, &["diff", names[0], names[1]]));
-    for word in ["rate", "seed", "linearizable", "ok_per_s"] {
+    for word in ["rate", "seed", "linearizable", "throughput"] {
         assert!(differ.contains(word), "{word}: {differ}");
     }
     assert!(!differ.contains("time-limit"), "this setting is equal: {differ}");

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use ordalia_checker::TestVerdict;
 use ordalia_history::verdict::text::one_line;
-use ordalia_store::metrics::{Metrics, metrics_of};
+use ordalia_store::metrics::{MetricKind, Metrics, metrics_of};
 use ordalia_store::record::{RunDirectory, read_json};
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -14,31 +14,22 @@ use crate::Error;
 use crate::results::named;
 use crate::run::info_of;
 
-/// The settings that differ between any two runs.
-const ALWAYS_DIFFERENT: [&str; 23] = [
-    "assertions",
-    "invariants",
-    "command",
-    "started",
-    "phases",
-    "probe",
-    "followers_served",
-    "final_reads",
-    "preload_check",
-    "heal",
-    "deaths",
-    "restarts",
-    "stalls",
-    "retries",
-    "survivors",
-    "interference",
-    "damaged",
-    "unresponsive",
-    "findings",
-    "live_violation",
-    "was_cut_short",
-    "after",
-    "ended_early",
+/// The members of `run.json` that are settings. The others record what happened.
+const SETTINGS: [&str; 14] = [
+    "version",
+    "binary",
+    "commit",
+    "target",
+    "target_file",
+    "workload",
+    "seed",
+    "nodes",
+    "groups",
+    "plan",
+    "simulated",
+    "proxied",
+    "namespaces",
+    "assumptions",
 ];
 
 /// A value of both runs.
@@ -57,6 +48,9 @@ pub struct RunDiff {
     settings: Vec<Difference>,
     verdicts: Vec<Difference>,
     metrics: Vec<Difference>,
+    /// The main metrics with their titles and units.
+    #[serde(skip)]
+    titled_metrics: Vec<[String; 3]>,
 }
 
 impl RunDiff {
@@ -64,7 +58,16 @@ impl RunDiff {
     pub fn new(results: &Path, first: &Path, second: &Path, with_metrics: bool) -> Result<Self, Error> {
         let first = side(results, first, with_metrics)?;
         let second = side(results, second, with_metrics)?;
+        let titled = |kind: MetricKind| {
+            let text = |side: &Side| Some(kind.unit.text(kind.of(side.measured.as_ref()?)?));
+            let texts = [text(&first), text(&second)];
+            let is_measured = texts.iter().any(Option::is_some);
+            let [first, second] = texts.map(|text| text.unwrap_or_else(|| "–".to_owned()));
+            is_measured.then(|| [one_line(&kind.title), first, second])
+        };
+        let kinds = MetricKind::all(first.measured.iter().chain(&second.measured));
         Ok(Self {
+            titled_metrics: kinds.into_iter().filter_map(titled).collect(),
             settings: differences(&first.settings, &second.settings, false),
             verdicts: differences(&first.verdicts, &second.verdicts, true),
             metrics: differences(&first.metrics, &second.metrics, true),
@@ -77,14 +80,18 @@ impl RunDiff {
         let rows = |list: &[Difference]| {
             list.iter()
                 .map(|difference| {
-                    [difference.what.clone(), text(&difference.first), text(&difference.second)]
+                    [
+                        difference.what.trim_start_matches("plan.").to_owned(),
+                        text(&difference.first),
+                        text(&difference.second),
+                    ]
                 })
                 .collect()
         };
         [
             ("settings that differ", rows(&self.settings)),
             ("verdicts", rows(&self.verdicts)),
-            ("metrics", rows(&self.metrics)),
+            ("metrics", self.titled_metrics.clone()),
         ]
     }
 }
@@ -95,6 +102,7 @@ struct Side {
     settings: Map<String, Value>,
     verdicts: Map<String, Value>,
     metrics: Map<String, Value>,
+    measured: Option<Metrics>,
 }
 
 fn side(results: &Path, name: &Path, with_metrics: bool) -> Result<Side, Error> {
@@ -108,6 +116,7 @@ fn side(results: &Path, name: &Path, with_metrics: bool) -> Result<Side, Error> 
         verdicts.extend(checkers.map(|(name, judged)| (name, judged.valid.to_string().into())));
     }
     let mut settings = flat(&serde_json::to_value(info)?);
+    settings.retain(|path, _| path.split('.').next().is_some_and(|member| SETTINGS.contains(&member)));
     let schedule: Option<Value> = read_json(&directory.schedule(), "a fault schedule").ok();
     let faults = schedule.map_or(Value::Null, |schedule| {
         serde_json::to_vec(&schedule)
@@ -115,23 +124,23 @@ fn side(results: &Path, name: &Path, with_metrics: bool) -> Result<Side, Error> 
     });
     settings.insert("schedule (checksum)".to_owned(), faults);
     let mut metrics = Map::new();
-    if with_metrics && let Ok(measured) = metrics_of(&directory) {
+    let measured = if with_metrics { metrics_of(&directory).ok() } else { None };
+    if let Some(measured) = measured.clone() {
         metrics.extend(measured.workload.iter().map(|own| (own.name.clone(), own.value.into())));
         let general = Metrics { workload: Vec::new(), percentiles_us: Vec::new(), ..measured };
         metrics.extend(flat(&serde_json::to_value(general)?));
     }
-    Ok(Side { name: run.name, settings, verdicts, metrics })
+    Ok(Side { name: run.name, settings, verdicts, metrics, measured })
 }
 
-/// All values in an object by their path, without those that always differ.
+/// All values in an object by their path.
 fn flat(value: &Value) -> Map<String, Value> {
     let mut leaves = Map::new();
     let mut waiting: Vec<(String, &Value)> = vec![(String::new(), value)];
     while let Some((path, value)) = waiting.pop() {
         match value {
             Value::Object(members) => {
-                let kept = members.iter().filter(|(name, _)| !ALWAYS_DIFFERENT.contains(&name.as_str()));
-                waiting.extend(kept.map(|(name, value)| {
+                waiting.extend(members.iter().map(|(name, value)| {
                     let path = if path.is_empty() { name.clone() } else { format!("{path}.{name}") };
                     (path, value)
                 }));

@@ -40,9 +40,12 @@ fn check_pages(pattern: &str) {
     up.0.wait().unwrap();
     fs::write(log, format!("{HOSTILE}\n").repeat(50)).unwrap();
     expect("results report", 1);
-    let small = "--engine sim -t 3s -r 50 -c 3 --seeds 0..1";
-    expect(&format!("compare raft-kv 'raft-kv --reads lease' -n 3 --faults kill:one {small}"), 0);
-    expect(&format!("compare raft-kv --faults none --by nodes=3,5 {small}"), 0);
+    let small = "--engine sim -t 3s -r 50 -c 3";
+    expect(
+        &format!("compare raft-kv 'raft-kv --reads lease' -n 3 --faults kill:one {small} --seeds 0..2"),
+        0,
+    );
+    expect(&format!("compare raft-kv --faults none --by nodes=3,5 {small} --seeds 0..1"), 0);
     fs::write(
         directory.path().join("c.toml"),
         "[matrix]\nengine = 'sim'\ntarget = 'bully'\nseeds = '0..3'\n",

@@ -4,6 +4,7 @@
 import { execSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { close, display, loading, open, press, problems, read, send } from "./chromium.mjs";
+import * as journeys from "./journeys.mjs";
 
 const server = process.argv[2];
 const pattern = new RegExp(process.argv[3]);
@@ -97,4 +98,8 @@ const [hostile, a, b] = ["interactive", "raft-kv.register", "pbft"].map((name) =
 await check(server, list);
 await check(`${server}files/${a}/report/space-time.html`, diagram);
 for (const path of ["campaigns", "comparisons", `run?name=${hostile}`, `history?name=${hostile}`, `side-by-side?a=${a}&b=${b}`]) await check(server + path);
+const directory = (pattern) => files.find((file) => pattern.test(file)).split("/").slice(1, -1).join("/");
+await check(`${server}files/${hostile}/report/space-time.html`, () => journeys.staleRead(server, a), false);
+await check(server, () => journeys.campaign(server, directory(/campaigns.*index/)));
+await check(server, () => journeys.comparison(server, directory(/comparisons\/[^/]+\/index/)));
 close();
