@@ -2,4 +2,4 @@ module porcupine-driver
 
 go 1.19
 
-require github.com/anishathalye/porcupine v1.3.0
+require github.com/anishathalye/porcupine v1.3.1

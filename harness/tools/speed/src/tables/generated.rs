@@ -41,6 +41,19 @@ fn shapes(kind: Kind, seed: u64) -> Vec<Shape> {
     shapes
 }
 
+/// Measures the most common models at each power of ten, with a concurrency at which Porcupine decides many of the histories.
+pub(super) fn sizes(mut table: Table, seed: u64, directory: &Path) -> anyhow::Result<Table> {
+    for kind in [Kind::CasRegister, Kind::Kv, Kind::MultiRegister, Kind::FifoQueue, Kind::UnorderedQueue] {
+        for operations in [100, 1_000, 10_000, 100_000, 1_000_000] {
+            for stale in [false, true] {
+                let shape = Shape { kind, operations, clients: 5, crashed: 0, values: None, stale, seed };
+                objects(&mut table, &format!("{operations} operations, "), &shape, directory)?;
+            }
+        }
+    }
+    Ok(table)
+}
+
 /// Measures histories with millions of operations.
 pub(super) fn large(mut table: Table, seed: u64, directory: &Path) -> anyhow::Result<Table> {
     for (size, operations, values) in

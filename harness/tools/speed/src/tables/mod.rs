@@ -21,6 +21,8 @@ const LARGE_SECONDS: u64 = 120;
 enum Name {
     /// Generated histories for each model, compared with Porcupine
     Grid,
+    /// Generated histories of 100 to 1,000,000 operations, compared with Porcupine
+    Sizes,
     /// Recorded histories from the ORDALIA_CORPUS directory, compared with Porcupine and the baseline
     Corpus,
     /// Millions of operations and transactions, compared with the baseline and AWDIT
@@ -33,7 +35,7 @@ enum Name {
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// Tables to measure; the others are left unchanged
-    #[arg(default_values = ["grid", "large", "weak"])]
+    #[arg(default_values = ["grid", "sizes", "large", "weak"])]
     tables: Vec<Name>,
     /// The `ordalia` binary to measure
     #[arg(long, value_name = "FILE", default_value = "target/release/ordalia")]
@@ -81,6 +83,7 @@ fn measure(name: Name, args: &Args) -> anyhow::Result<Table> {
     let short = |peers| table(peers, args.limit.max(args.peer_limit), args.peer_limit);
     match name {
         Name::Grid => generated::grid(short(vec![Program::porcupine()]), args.seed, directory.path()),
+        Name::Sizes => generated::sizes(short(vec![Program::porcupine()]), args.seed, directory.path()),
         Name::Corpus => {
             let corpus = std::env::var_os("ORDALIA_CORPUS").context(
                 "cannot measure `corpus`: set ORDALIA_CORPUS to a directory of recorded histories",
