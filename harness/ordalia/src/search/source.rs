@@ -9,7 +9,7 @@ use ordalia_campaign::batch::{Batch, BatchJournal, Earlier, Source, StopReason, 
 use ordalia_campaign::{CheckerVerdict, Row};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
-use ordalia_judge::{KEYS_REFUSED, RunVerdict};
+use ordalia_judge::RunVerdict;
 use ordalia_runner::{ControllerLog, Observer, lock};
 use ordalia_store::plan::{TestPlan, span};
 use ordalia_store::record::{DiskFull, RunDirectory, RunInfo, has_room_for};
@@ -18,7 +18,7 @@ use tokio::sync::watch;
 use super::admission::Admission;
 use super::planner::{Attempt, Goal, Limits, Magnitude, Planner, TestChoice};
 use super::summary::SearchGoals;
-use super::tested::{has_finding, is_full};
+use super::tested::is_full;
 use super::timing::learned_timing;
 use super::{Search, SearchTestResult, SearchWatcher};
 use crate::Error;
@@ -35,13 +35,15 @@ const WRITE_AMPLIFICATION: u64 = 10;
 /// How long a deterministic test may continue after the end of the budget.
 const OVERTIME: Duration = Duration::from_secs(20);
 
+const FILLED: &str = "earlier tests had filled a used cluster";
+
 pub(super) struct TestSource<'a> {
     search: &'a Search<'a>,
     /// The test whose settings the others inherit, without a measured timing.
     untimed: RealTest,
     keeper: Keeper,
-    /// Why later tests no longer share their clusters.
-    sharing_limit: Option<&'static str>,
+    /// Whether later tests no longer share their clusters, because one was full.
+    has_filled_cluster: bool,
     /// The same test with the timing that has been learned, and that timing.
     timed: Option<(RealTest, TestPlan)>,
     /// Where the runs are stored: the directory of results, or the work directory of a shard.
@@ -125,7 +127,7 @@ impl<'a> TestSource<'a> {
                 .stored_in(resume.directory)
                 .kept_by(&keeper),
             keeper,
-            sharing_limit: None,
+            has_filled_cluster: false,
             timed: None,
             directory: resume.directory,
             watcher,
@@ -170,7 +172,10 @@ impl<'a> TestSource<'a> {
         } else if !is_interrupted() {
             journal.note_exhausted(search.time)?;
         }
-        source.expected.left_out.extend(source.sharing_limit.map(|why| format!("kept clusters: {why}")));
+        source
+            .expected
+            .left_out
+            .extend(source.has_filled_cluster.then(|| format!("kept clusters: {FILLED}")));
         Ok((source.tests, source.expected))
     }
 
@@ -302,18 +307,6 @@ impl<'a> TestSource<'a> {
         Ok((test, TestChoice { workload, faults, magnitude, is_replaced: true, ..wanted }))
     }
 
-    /// Returns the limit of the system that explains why a used cluster has refused the data of a test.
-    fn limit_of_used_cluster(&self, verdict: &RunVerdict) -> Option<&'static str> {
-        if is_full(verdict) {
-            return Some("earlier tests had filled a used cluster");
-        }
-        // A system that has accepted the keys of one later test knows such keys, so the test stays unknown.
-        let knows_keys =
-            self.tests.iter().any(|tested| tested.earlier_tests.is_some() && !tested.is_inconclusive());
-        (has_finding(verdict, KEYS_REFUSED) && !knows_keys)
-            .then_some("a used cluster accepted only the keys of its first test")
-    }
-
     /// Lets the number of concurrent tests follow the load of the machine.
     fn note_load(&mut self, was_overloaded: bool) {
         let Some(admission) = &mut self.admission else { return };
@@ -400,13 +393,9 @@ impl Source<SearchTestResult> for TestSource<'_> {
         // The test is repeated on an empty cluster.
         let settings = test.settings();
         let is_used = info.as_ref().is_some_and(|info| info.earlier_tests.is_some());
-        if is_used
-            && !is_invalid
-            && let Some(why) =
-                ended.verdict.as_ref().ok().and_then(|verdict| self.limit_of_used_cluster(verdict))
-        {
-            (self.watcher.note)(&format!("{why}, so each test now gets a new one"));
-            self.sharing_limit = Some(why);
+        if is_used && !is_invalid && ended.verdict.as_ref().is_ok_and(is_full) {
+            (self.watcher.note)(&format!("{FILLED}, so each test now gets a new one"));
+            self.has_filled_cluster = true;
             self.keeper.close();
             self.next_seed = self.next_seed.min(settings.seed());
             return self.discard(&test, ended.run.as_deref(), None).map(|()| Vec::new());

@@ -199,7 +199,7 @@ impl SearchTestResult {
     }
 }
 
-pub(super) fn has_finding(verdict: &RunVerdict, kind: &str) -> bool {
+fn has_finding(verdict: &RunVerdict, kind: &str) -> bool {
     verdict.checkers.values().flat_map(|judgement| &judgement.findings).any(|finding| finding.kind == kind)
 }
 

@@ -14,7 +14,7 @@ MODE is "correct", or one of these:
 - "slow-key": like "stuck-key", until the node is four seconds old.
 - "wears-out": acknowledges but drops writes once its keys have numbers more than 500 apart, which takes two tests.
 - "fills-up": is out of space from then on.
-- "closes": refuses new keys once their numbers are more than 1,500 apart, which takes three tests.
+- "closes": refuses new keys from then on.
 - "breaks": responds with an error to every write from then on.
 - "sluggish-key": takes two seconds for each write to its first key, except for the first one.
 """
@@ -40,9 +40,9 @@ started = time.monotonic()
 writes = collections.Counter()
 
 
-def is_worn(path, span=500):
+def is_worn(path):
     numbers = [int(re.search(r"\d+$", key)[0]) for key in [path, *values]]
-    return max(numbers) - min(numbers) > span
+    return max(numbers) - min(numbers) > 500
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -83,7 +83,7 @@ class Handler(BaseHTTPRequestHandler):
                 return self.respond(409)
             if is_first and writes[self.path] >= 5 and mode == "tight-key" and length > len(values[self.path]):
                 return self.respond(503)
-            if mode == "closes" and self.path not in values and is_worn(self.path, 1500):
+            if mode == "closes" and self.path not in values and is_worn(self.path):
                 return self.respond(503)
             if mode == "breaks" and is_worn(self.path):
                 values["/broken/0"] = values["/broken/9999"] = ""
