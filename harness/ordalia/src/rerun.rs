@@ -40,9 +40,9 @@ pub struct FindingKind {
     pub checker: String,
     /// The kind of anomaly, such as `stale-read`.
     pub kind: String,
-    /// The checker's other kinds in that run that a baseline accepts. They never count as this finding.
+    /// The other checkers and kinds in that run that a baseline accepts. Reruns ignore them.
     #[serde(skip)]
-    pub(crate) accepted: Vec<String>,
+    pub(crate) accepted: Vec<(String, String)>,
 }
 
 /// What a run says about an earlier finding.
@@ -81,10 +81,19 @@ impl FindingKind {
                 verdict.valid
             )));
         };
-        let judgement = &verdict.checkers[&checker];
-        let kind = judgement.main_finding().map(|finding| finding.kind.clone()).unwrap_or_default();
-        let accepted = judgement.findings.iter().filter(|finding| finding.accepted && finding.kind != kind);
-        Ok(Self { accepted: accepted.map(|finding| finding.kind.clone()).collect(), kind, checker })
+        let main = verdict.checkers[&checker].main_finding();
+        let kind = main.map(|finding| finding.kind.clone()).unwrap_or_default();
+        let mut accepted = Vec::new();
+        for (name, judgement) in &verdict.checkers {
+            let findings = judgement.findings.iter().filter(|finding| finding.accepted);
+            accepted.extend(findings.map(|finding| (name.clone(), finding.kind.clone())));
+        }
+        accepted.retain(|(name, other)| (name, other) != (&checker, &kind));
+        Ok(Self { checker, kind, accepted })
+    }
+
+    fn is_accepted(&self, checker: &str, kind: &str) -> bool {
+        self.accepted.iter().any(|accepted| accepted.0 == checker && accepted.1 == kind)
     }
 
     /// Returns the first violation of this kind in a verdict. A violation without a simple explanation often has one, such as a
@@ -96,7 +105,7 @@ impl FindingKind {
         };
         let findings = &verdict.checkers.get(&self.checker)?.findings;
         let mut violations = findings.iter().filter(|finding| finding.valid == Verdict::Invalid);
-        violations.find(|finding| is_related(finding) && !self.accepted.contains(&finding.kind))
+        violations.find(|finding| is_related(finding) && !self.is_accepted(&self.checker, &finding.kind))
     }
 
     /// Returns what a verdict says about this finding.
@@ -104,7 +113,10 @@ impl FindingKind {
         if self.find_in(verdict).is_some() {
             return Recurrence::Recurred;
         }
-        let not_valid = not_valid(verdict);
+        let mut not_valid = not_valid(verdict);
+        not_valid.retain(|CheckerVerdict { checker, kinds, .. }| {
+            kinds.is_empty() || !kinds.iter().all(|kind| self.is_accepted(checker, kind))
+        });
         let Some(worst) = not_valid.first() else { return Recurrence::Passed };
         if worst.verdict == Verdict::Invalid {
             return Recurrence::OtherFinding(worst.checker.clone());
@@ -301,6 +313,19 @@ impl Reruns<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_rerun_with_only_an_accepted_finding_has_passed() {
+        let checker = "linearizable".to_owned();
+        let accepted = vec![(checker.clone(), "stale-read".to_owned())];
+        let finding = FindingKind { checker: checker.clone(), kind: "lost-write".to_owned(), accepted };
+        let recurrence = |kind| {
+            let mut judgement = ordalia_checker::Judgement::new(Verdict::Valid);
+            judgement.broken(kind, "why");
+            finding.recurrence(&TestVerdict::compose([(checker.clone(), judgement)].into()))
+        };
+        assert_eq!(["stale-read", "lost-write"].map(recurrence), [Recurrence::Passed, Recurrence::Recurred]);
+    }
 
     #[test]
     fn a_rarer_failure_needs_more_runs() {
