@@ -43,8 +43,8 @@ pub(crate) use final_phase::{advise_on_unread, required_reads};
 pub use liveness::WRITES_STOPPED;
 pub use names::{ASSERTIONS, CLIENTS, JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY, RESPONSES, STATUS};
 use ordalia_history::verdict::{
-    Budget, Checker, Finding, History, Judgement, Metric, MetricInputs, OperationSource, TestVerdict,
-    Verdict, VerdictCriteria,
+    Budget, Checker, Finding, History, Judgement, LinearizabilityFailure, Metric, MetricInputs,
+    OperationSource, TestVerdict, Verdict, VerdictCriteria,
 };
 use ordalia_history::{FaultWindow, Operation};
 use ordalia_node::Assertions;
@@ -302,6 +302,12 @@ fn add_context(run: &StreamedRun<'_>, trace: &mut Tracer<'_>, verdict: &mut Test
         }
         let trail = if is_first && !cited.is_empty() { trace(finding, &cited) } else { None };
         let identified = suspects.identify(finding, &cited, trail.as_ref());
+        // A history cannot tell a loss from a stale read if the key is soon overwritten.
+        if finding.kind == LinearizabilityFailure::STALE_READ
+            && trail.is_some_and(|trail| identified.iter().any(|suspect| suspect.has_destroyed(&trail)))
+        {
+            LinearizabilityFailure::LOST_WRITE.clone_into(&mut finding.kind);
+        }
         finding.faults = identified.iter().map(|suspect| suspect.fault.fault).collect();
         finding.suspect = identified.first().map(|suspect| suspect.fault.kind.clone());
     }

@@ -73,6 +73,15 @@ pub enum FaultEvidence {
     OnlyKind,
 }
 
+impl Suspect<'_> {
+    /// Returns whether the fault is known to have destroyed every copy of a value.
+    pub(crate) fn has_destroyed(&self, trail: &Trail) -> bool {
+        self.evidence == FaultEvidence::DiscardedValue
+            && trail.keepers().is_empty()
+            && trail.holders(u64::MAX).is_subset(&victims(self.fault))
+    }
+}
+
 impl<'a> SuspectFaults<'a> {
     /// Returns the faults that the evidence points to, which may be none. `cited` contains the finding's operations.
     pub fn identify(

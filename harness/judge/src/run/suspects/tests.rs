@@ -118,6 +118,17 @@ fn power_loss_that_discarded_the_value_is_preferred_to_a_larger_one() {
 }
 
 #[test]
+fn a_value_is_destroyed_only_if_no_other_node_had_received_it() {
+    let faults = Faults::default().power_loss(500..600, &["n1"], 7);
+    let suspect = Suspect { fault: &faults.windows[0], evidence: FaultEvidence::DiscardedValue };
+    let is_destroyed = |scenario: Scenario| {
+        suspect.has_destroyed(&scenario.store(103, 1, VALUE).discard(510, 1, [VALUE, ""]).trail())
+    };
+    assert!(is_destroyed(with_visible_traffic()));
+    assert!(!is_destroyed(with_visible_traffic().send(102, [1, 3], VALUE)));
+}
+
+#[test]
 fn discarded_copy_is_ignored_if_a_majority_stored_the_value() {
     let scenario = Scenario::default()
         .store(102, 1, VALUE)
