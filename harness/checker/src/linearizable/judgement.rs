@@ -108,10 +108,12 @@ fn explain(
         if kinds.insert(finding.kind.clone()) || position == 0 {
             judgement.add(finding);
         }
-        if position == 0 && failing.len() > 1 {
-            let others = failing[1..].iter().map(|at| keys[*at].key());
-            judgement.broken(LinearizabilityFailure::UNEXPLAINED, also_failing(others));
-        }
+    }
+    if let [_, others @ ..] = failing
+        && !others.is_empty()
+    {
+        let others = others.iter().map(|at| keys[*at].key());
+        judgement.broken(LinearizabilityFailure::UNEXPLAINED, also_failing(others));
     }
     failures
 }

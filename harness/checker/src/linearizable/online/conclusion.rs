@@ -88,11 +88,12 @@ fn list_failing(analysis: &mut LinearizabilityAnalysis, history: &History, unexp
     let mut failing: Vec<_> =
         analysis.keys.iter().filter_map(|key| Some((failure(key.stuck)?, &key.key))).collect();
     let findings = &mut analysis.judgement.findings;
-    let Some(first) = findings.iter().position(|finding| finding.valid == Verdict::Invalid) else { return };
+    let Some(last) = findings.iter().rposition(|finding| finding.valid == Verdict::Invalid) else { return };
     if !unexplained.is_empty() {
         failing.sort_by_key(|(index, _)| *index);
         let others = also_failing(failing.iter().skip(1).map(|(_, key)| *key).chain(unexplained));
-        let listed = first + 1..first + 1 + usize::from(failing.len() > 1);
+        // With several failing keys, the last violation is already such a list.
+        let listed = last + usize::from(failing.len() < 2)..last + 1;
         findings
             .splice(listed, [Finding::new(Verdict::Invalid, LinearizabilityFailure::UNEXPLAINED, others)]);
     }
