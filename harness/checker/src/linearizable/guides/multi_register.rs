@@ -31,7 +31,7 @@ struct SettledHistory {
     positions: Vec<usize>,
 }
 
-/// The guide for several registers. It has only a search.
+/// The guide for several registers.
 pub(crate) fn multi_register_guide(
     history: &ObjectHistory<MultiRegister>,
     reservation: &mut MemoryReservation<'_>,
@@ -89,7 +89,36 @@ fn deadline(
 }
 
 impl SearchHeuristic for SettledHistory {
+    /// Looks for a read of a value that had certainly been overwritten. The search would first try every order of the earlier calls.
     fn contradiction(&self, _: &BudgetTracker) -> Result<Option<u64>, BudgetLimit> {
+        let calls = &self.history.calls;
+        // For each pair, the event after which no write of it can take effect.
+        let mut written_by: HashMap<ValueId, u64> = HashMap::default();
+        let mut writes = Vec::new();
+        for call in calls {
+            for step in call.op.iter().filter(|step| step.writes) {
+                let end = written_by.entry(step.pair).or_default();
+                *end = call.complete.unwrap_or(u64::MAX).max(*end);
+                writes.extend(call.complete.map(|complete| (complete, call.invoke, step.register)));
+            }
+        }
+        writes.sort_unstable();
+
+        // For each register, the last invocation of a write that completed before the present call began.
+        let mut last_write: HashMap<ValueId, u64> = HashMap::default();
+        let mut writes = writes.into_iter().peekable();
+        for call in calls {
+            while let Some((_, invoke, register)) = writes.next_if(|(complete, ..)| *complete < call.invoke) {
+                let last = last_write.entry(register).or_default();
+                *last = invoke.max(*last);
+            }
+            let mut reads = call.op.iter().filter(|step| !step.writes);
+            if call.complete.is_some()
+                && reads.any(|read| written_by.get(&read.pair) < last_write.get(&read.register))
+            {
+                return Ok(call.complete);
+            }
+        }
         Ok(None)
     }
 
@@ -104,5 +133,33 @@ impl SearchHeuristic for SettledHistory {
             }),
             LinearizationResult::Exhausted { limit, .. } => Err(limit),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Budget;
+    use crate::linearizable::ValueInterner;
+    use crate::models::RegisterAccess;
+
+    #[test]
+    fn only_a_read_that_began_after_a_later_write_is_a_contradiction() {
+        let mut values = ValueInterner::default();
+        let register = values.intern(&"x".into());
+        let [old, new] = [1, 2].map(|value| values.intern(&value.into()));
+        let call = |writes, value, invoke, complete| Call {
+            op: MultiRegisterTxn::from([RegisterAccess { writes, register, value, pair: value }]),
+            invoke,
+            complete: Some(complete),
+        };
+        let contradiction = |second_write_end| {
+            let calls =
+                vec![call(true, old, 0, 1), call(true, new, 2, second_write_end), call(false, old, 4, 5)];
+            let history = ObjectHistory { init: Default::default(), calls };
+            SettledHistory { history, positions: Vec::new() }
+                .contradiction(&BudgetTracker::new(&Budget::default()))
+        };
+        assert_eq!([contradiction(3), contradiction(6)], [Ok(Some(5)), Ok(None)]);
     }
 }
