@@ -1,10 +1,13 @@
 //! Reasons for which an invalid history may only be misread. Each is tried before it is suggested.
 
+use std::borrow::Cow;
+use std::cell::OnceCell;
 use std::time::Duration;
 
 use crate::Catalog;
 use ordalia_checker::properties::RevisionOrderChecker;
-use ordalia_checker::{Budget, History, TestVerdict, Verdict};
+use ordalia_checker::{Budget, History, Judgement, TestVerdict, Verdict};
+use ordalia_history::verdict::LinearizabilityFailure;
 use ordalia_history::verdict::details::ImportHints;
 use ordalia_history::{EventNumbering, Operation, Outcome, Value, coerce, replace_by_nil};
 use ordalia_store::plan::Command;
@@ -18,6 +21,8 @@ use super::{alternatives, any_initial, model::make};
 /// The longest history, in events, that is copied and checked again to try a hint.
 pub(super) const MAX_EVENTS: usize = 500_000;
 const TIME: Duration = Duration::from_secs(2);
+/// The operations whose values must have been written.
+const OBSERVATIONS: [&str; 3] = ["read", "get", "cas"];
 
 pub(super) fn budget() -> Budget {
     Budget { time: TIME, ..Budget::default() }
@@ -25,18 +30,26 @@ pub(super) fn budget() -> Budget {
 
 /// An invalid history, with the model and the initial value of its check.
 struct Trial<'a> {
-    history: &'a History,
+    input: &'a CheckInput,
+    /// A list of the operations costs more than their check, so it is made only for a hint that may apply.
+    listed: OnceCell<Cow<'a, History>>,
     model: &'a str,
     initial: Option<&'a Value>,
 }
 
 /// The flags with which a history that is not linearizable would be.
-pub fn for_model(history: &CheckInput, model: &str, initial: Option<&Value>) -> Vec<String> {
+pub fn for_model(
+    history: &CheckInput,
+    model: &str,
+    initial: Option<&Value>,
+    judgement: &Judgement,
+) -> Vec<String> {
     if history.event_count() > MAX_EVENTS {
         return Vec::new();
     }
-    let trial = Trial { history: &history.listed(), model, initial };
-    let mut hints = Vec::from_iter(trial.coerced().or_else(|| trial.split()).or_else(|| trial.unwritten()));
+    let trial = Trial { input: history, listed: OnceCell::new(), model, initial };
+    let mut hints =
+        Vec::from_iter(trial.coerced().or_else(|| trial.split()).or_else(|| trial.unwritten(judgement)));
     if model == "multi-register" {
         hints.push("hint: to check these transactions against an isolation level, use --level".to_owned());
     }
@@ -77,6 +90,14 @@ pub fn add_to_properties(
 }
 
 impl Trial<'_> {
+    fn history(&self) -> &History {
+        self.listed.get_or_init(|| self.input.listed())
+    }
+
+    fn has_operation(&self, mut is: impl FnMut(&Operation) -> bool) -> bool {
+        self.input.operations().find(&mut |_, operation| is(operation)).is_some()
+    }
+
     fn is_valid(&self, history: &History, initial: Option<&Value>) -> bool {
         make(self.model, initial, "auto")
             .is_ok_and(|checker| checker.check(history, &budget()).valid == Verdict::Valid)
@@ -84,12 +105,16 @@ impl Trial<'_> {
 
     /// Whether the history is valid after a change, which returns whether it has changed an operation.
     fn is_valid_after(&self, mut change: impl FnMut(&mut Operation) -> bool) -> bool {
-        let mut changed = History { events: Vec::new(), operations: self.history.operations.clone() };
+        let mut changed = History { events: Vec::new(), operations: self.history().operations.clone() };
         changed.operations.iter_mut().map(&mut change).filter(|is_changed| *is_changed).count() > 0
             && self.is_valid(&changed, self.initial)
     }
 
     fn coerced(&self) -> Option<String> {
+        let is_coercible = |value: &Value| !value.is_i64() && coerce(&mut value.clone());
+        if !self.has_operation(|one| one.key.iter().chain([&one.input, &one.output]).any(is_coercible)) {
+            return None;
+        }
         let mut example = None;
         let is_valid = self.is_valid_after(|operation| {
             for value in operation.key.iter_mut().chain([&mut operation.input, &mut operation.output]) {
@@ -111,8 +136,10 @@ impl Trial<'_> {
     }
 
     fn split(&self) -> Option<String> {
-        let mut results = self.history.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
-        let are_pairs = results.all(|operation| operation.key.is_none() && operation.output.get(1).is_some());
+        // A list in the first place is a step of a transaction.
+        let is_pair =
+            |one: &Operation| one.key.is_none() && one.output.get(1).is_some() && !one.output[0].is_array();
+        let are_pairs = !self.has_operation(|one| one.outcome == Outcome::Ok && !is_pair(one));
         let split = |operation: &mut Operation| {
             for value in [&mut operation.input, &mut operation.output] {
                 let (key, rest) = match value.as_array().map(Vec::as_slice) {
@@ -130,8 +157,15 @@ impl Trial<'_> {
     }
 
     /// Explains a value that was read before anybody wrote it.
-    fn unwritten(&self) -> Option<String> {
-        let value = unwritten(self.history)?;
+    fn unwritten(&self, judgement: &Judgement) -> Option<String> {
+        // No flag can explain an overwritten value.
+        let finding = judgement.main_finding()?;
+        let is_overwritten =
+            LinearizabilityFailure::are_related(&finding.kind, LinearizabilityFailure::STALE_READ);
+        if is_overwritten || !self.has_operation(|operation| OBSERVATIONS.contains(&operation.f.as_str())) {
+            return None;
+        }
+        let value = unwritten(self.history())?;
         let word = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         let as_nil = || {
             let replace = |operation: &mut Operation| {
@@ -141,7 +175,7 @@ impl Trial<'_> {
             self.is_valid_after(replace).then(|| Command::new(["--nil", &word]).to_string())
         };
         let as_initial = || {
-            (self.initial.is_none() && self.is_valid(self.history, Some(value))).then(|| {
+            (self.initial.is_none() && self.is_valid(self.history(), Some(value))).then(|| {
                 format!("--initial {}", if value.is_number() { word.clone() } else { format!("'{value}'") })
             })
         };
@@ -151,11 +185,11 @@ impl Trial<'_> {
     }
 
     fn with_any_initial(&self) -> Option<String> {
-        let is_possible = self.initial.is_none() && any_initial::supports(self.model, self.history);
+        let is_possible = self.initial.is_none() && any_initial::supports(self.model, self.history());
         if !is_possible {
             return None;
         }
-        let mut history = self.history.clone();
+        let mut history = self.history().clone();
         let checker = make(self.model, None, "auto").ok()?;
         any_initial::assume(&mut history, &mut EventNumbering::default(), checker.as_ref(), &budget())
             .ok()?;
@@ -179,9 +213,8 @@ fn unwritten(history: &History) -> Option<&Value> {
         history.operations.iter().filter(|operation| operation.outcome == Outcome::Ok).map(|operation| {
             (operation, if operation.f == "cas" { &operation.input[0] } else { &operation.output })
         });
-    let mut observed = observed.filter(|(operation, value)| {
-        !value.is_null() && ["read", "get", "cas"].contains(&operation.f.as_str())
-    });
+    let mut observed = observed
+        .filter(|(operation, value)| !value.is_null() && OBSERVATIONS.contains(&operation.f.as_str()));
     observed
         .find(|(operation, value)| {
             written.get(&(&operation.key, *value)).is_none_or(|at| Some(*at) > operation.complete_index)
