@@ -161,7 +161,7 @@ impl<'a> FailureContext<'a> {
     }
 
     fn overwritten(&self, text: &str, proof: OverwriteProof, by_write: bool) -> Message {
-        let OverwriteProof { after, last, is_direct, .. } = proof;
+        let OverwriteProof { by, after, last, is_direct } = proof;
         let stuck = self.stuck();
         let newer = self.operation(last);
         let earlier = between(newer.completed_ns.unwrap_or(newer.invoked_ns), stuck.invoked_ns);
@@ -171,13 +171,21 @@ impl<'a> FailureContext<'a> {
             (true, false) => "at the latest by",
             (false, _) => "before",
         };
-        let message = message!(
+        let mut message = message!(
             "the value {text} had been overwritten {how} {}, which completed{} {} before this {} began",
             self.named(last),
             completed,
             earlier,
             &stuck.f
         );
+        // The last write may be so recent that the result looks almost right.
+        let first = self.operation(by);
+        if let Some(outdated_ns) = first.completed_ns.filter(|ns| Some(*ns) < newer.completed_ns) {
+            message.push(message!(
+                "; it had been outdated for {}",
+                span(stuck.invoked_ns.saturating_sub(outdated_ns))
+            ));
+        }
         message.with([missed(newer)]).with(after.map(|call| events(self.operation(call))))
     }
 
