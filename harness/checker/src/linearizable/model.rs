@@ -62,6 +62,11 @@ pub trait Model: Send + Sync {
     /// violation, since a blind write is always legal.
     fn depends_on_state(&self, op: &Self::Op) -> bool;
 
+    /// Returns whether any result is legal for the first such operation, because it determines the initial state.
+    fn learns_initial_state(&self) -> bool {
+        false
+    }
+
     /// Returns the results that are reachable from `init` under any ordering, or `None` if the model does not
     /// support this. The checker uses it to detect impossible results immediately, even under high
     /// concurrency.

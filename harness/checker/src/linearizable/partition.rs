@@ -80,7 +80,9 @@ impl<M: Model> KeyHistory<M> {
 
     /// Whether a completed operation shows the state of the object. If none does, every history is legal.
     pub(super) fn is_observed(&self, model: &M) -> bool {
-        self.history.calls.iter().any(|call| call.complete.is_some() && model.depends_on_state(&call.op))
+        let completed = self.history.calls.iter().filter(|call| call.complete.is_some());
+        let mut observations = completed.filter(|call| model.depends_on_state(&call.op));
+        observations.nth(model.learns_initial_state().into()).is_some()
     }
 
     fn add(&mut self, model: &M, source: usize, operation: &Operation) -> Result<(), UnsupportedOperation> {

@@ -125,6 +125,10 @@ impl Model for Bank {
         matches!(op, BankOp::Read(_))
     }
 
+    fn learns_initial_state(&self) -> bool {
+        self.initial.is_none()
+    }
+
     fn state_after(&self, op: &BankOp) -> Option<Self::State> {
         if let BankOp::Read(read) = op { Some(Some(read.clone())) } else { None }
     }
@@ -167,11 +171,15 @@ mod tests {
 
     /// Judges a transfer of 30 with this outcome, between two reads.
     fn verdict(initial: Option<&Value>, outcome: Outcome, last: [i64; 2]) -> Verdict {
-        let steps = [
+        let steps = vec![
             ("read", json!({"0": 30, "1": 100}), Outcome::Ok),
             ("transfer", json!({"from": 0, "to": 1, "amount": 30}), outcome),
             ("read", json!(last), Outcome::Ok),
         ];
+        judge(initial, steps)
+    }
+
+    fn judge(initial: Option<&Value>, steps: Vec<(&str, Value, Outcome)>) -> Verdict {
         let operation = |(step, (f, value, outcome)): (u64, (&str, Value, Outcome))| Operation {
             process: Process::Client(step),
             f: f.into(),
@@ -198,6 +206,12 @@ mod tests {
         assert_eq!(verdicts(Outcome::Ok), [Verdict::Valid, Verdict::Invalid]);
         assert_eq!(verdicts(Outcome::Fail), [Verdict::Invalid, Verdict::Valid]);
         assert_eq!(verdicts(Outcome::Info), [Verdict::Valid, Verdict::Valid]);
+    }
+
+    #[test]
+    fn a_single_read_proves_nothing_without_initial_balances() {
+        let verdict = |initial| judge(initial, vec![("read", json!([5]), Outcome::Ok)]);
+        assert_eq!([verdict(None), verdict(Some(&json!([5])))], [Verdict::Unknown, Verdict::Valid]);
     }
 
     #[test]

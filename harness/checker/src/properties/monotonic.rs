@@ -18,6 +18,7 @@ use std::collections::HashMap;
 
 use ordalia_history::{Operation, Outcome, Process, Value};
 
+use crate::models::integer;
 use crate::wording::{KeyOperations, by_key, describe, expected, found, key_prefix, show, wrong};
 use crate::{Budget, Checker, FindingCollector, HistoryView, Judgement, Message, message, wording};
 
@@ -112,7 +113,7 @@ fn observation(operation: &Operation) -> Result<Option<Vec<i128>>, Message> {
     if operation.outcome != Outcome::Ok {
         return Ok(None);
     }
-    let number = |value: &Value| value.as_i64().map(i128::from).ok_or_else(|| show(value));
+    let number = |value: &Value| integer(value).ok_or_else(|| show(value));
     match value {
         Value::Null if operation.f == "read" => Ok(Some(Vec::new())),
         // An increment without a result.
@@ -160,7 +161,7 @@ fn raise<'a, 'b>(greatest: &mut Option<&'b Observation<'a>>, observation: &'b Ob
 
 fn backwards(key: Option<&Value>, later: &Observation<'_>, earlier: &Observation<'_>, who: &str) -> Message {
     let number = |observation: &Observation<'_>| {
-        observation.1.and_then(|number| i64::try_from(number).ok()).map(Value::from)
+        observation.1.and_then(serde_json::Number::from_i128).map(Value::Number)
     };
     let prefix = key_prefix(key);
     let what = wrong(later.0);
